@@ -3,15 +3,15 @@ import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";
 import { pause } from "../../harness/bed/process/deadline.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { UsageError } from "../../harness/support/usage-error.ts";
 import {
   type ClusterFile,
   clusterFolder,
   findCluster,
   readClusters,
-} from "../../harness/cluster/cluster-file.ts";
-import { askCluster } from "../../harness/cluster/control-client.ts";
-import { HarnessError } from "../../harness/support/errors.ts";
-import { UsageError } from "../../harness/support/usage-error.ts";
+} from "./control/cluster-file.ts";
+import { askCluster } from "./control/control-client.ts";
 import type { AnswerOf, ArgsOf, Op } from "./requests.ts";
 
 /** Generous, because a heavily loaded machine needs several seconds. */

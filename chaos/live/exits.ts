@@ -2,12 +2,12 @@
 import { join } from "node:path";
 import { lastLines } from "../../harness/bed/process/child.ts";
 import { hasDiskFailed, nameOfExit } from "../../harness/bed/process/ready.ts";
-import type { FaultView } from "../../harness/cluster/control.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import { isEvent } from "../../harness/record/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import { has, type RealRig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import type { FaultView } from "../run/timeline/by-hand.ts";
 import type { LiveContext } from "./context.ts";
 
 export interface Exit {

@@ -1,8 +1,9 @@
 /** Each host's latest report on its components. */
-import type { HostHealth } from "../../harness/cluster/control.ts";
+
 import { eventFold } from "../../harness/record/event-fold.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { type ComponentHealth, HINTS } from "../../node/core/pair/contract/health.ts";
+import type { HostHealth } from "./control/control.ts";
 
 const reportsOf = eventFold(
   () => new Map<string, HostHealth["components"]>(),

@@ -1,8 +1,8 @@
 /** Turns the cluster of a run that did not pass into a live one, for `--keep-cluster`. */
 
-import { clusterFolder } from "../../harness/cluster/cluster-file.ts";
 import { isReal, type Rig } from "../../harness/rig/rig.ts";
 import type { LeftBehind } from "../run/run.ts";
+import { clusterFolder } from "./control/cluster-file.ts";
 import { ClusterService } from "./service.ts";
 
 /** Does nothing for a bed without child processes. The service closes when `use` ends. */

@@ -1,10 +1,11 @@
 /** Sends an operator command, such as `migrate`, to a host and waits for the outcome. */
 
 import * as v from "valibot";
-import type { ClusterStatus, FaultView } from "../../harness/cluster/control.ts";
 import { vmName } from "../../harness/record/by-vm.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import type { FaultView } from "../run/timeline/by-hand.ts";
 import type { LiveContext } from "./context.ts";
+import type { ClusterStatus } from "./control/control.ts";
 import { defineRequest, STEP_FIELDS } from "./request.ts";
 import { statusOf } from "./status.ts";
 

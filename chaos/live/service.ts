@@ -3,9 +3,6 @@
  */
 
 import { randomBytes } from "node:crypto";
-import { removeClusterFile, writeClusterFile } from "../../harness/cluster/cluster-file.ts";
-import type { ClusterStatus, ControlRequest } from "../../harness/cluster/control.ts";
-import { type ControlServer, startControlServer } from "../../harness/cluster/control-server.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
@@ -13,6 +10,9 @@ import type { AnyFault } from "../faults/registry.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
 import type { Injection } from "../run/timeline/injections.ts";
 import type { LiveContext } from "./context.ts";
+import { removeClusterFile, writeClusterFile } from "./control/cluster-file.ts";
+import type { ClusterStatus, ControlRequest } from "./control/control.ts";
+import { type ControlServer, startControlServer } from "./control/control-server.ts";
 import { retryExited } from "./exits.ts";
 import { unknownRequest } from "./request.ts";
 import { type Op, REQUESTS } from "./requests.ts";

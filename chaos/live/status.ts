@@ -1,9 +1,9 @@
-import type { ClusterStatus } from "../../harness/cluster/control.ts";
 import { vmName } from "../../harness/record/by-vm.ts";
 import { has } from "../../harness/rig/rig.ts";
 import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
 import { alertsOf } from "./alerts/alerts.ts";
 import type { LiveContext } from "./context.ts";
+import type { ClusterStatus } from "./control/control.ts";
 import { runningLevelOf, vmStatusOf } from "./vm-status.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */

@@ -1,7 +1,7 @@
-import type { PoolStatus, VmStatus } from "../../harness/cluster/control.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import type { HostView, Rig } from "../../harness/rig/rig.ts";
 import type { LiveContext } from "./context.ts";
+import type { PoolStatus, VmStatus } from "./control/control.ts";
 import { healthOf } from "./health.ts";
 
 const resyncPercentOf = eventFold(

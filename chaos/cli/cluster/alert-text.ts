@@ -1,8 +1,9 @@
 /** Alerts and hints, as `status` and `up` print them. */
-import type { ClusterAlert } from "../../../harness/cluster/control.ts";
+
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 import { type CommandPlace, withCommandsAt } from "../../live/commands.ts";
+import type { ClusterAlert } from "../../live/control/control.ts";
 
 const MARGIN = "    ";
 const NO_BREAK = "\u00a0";

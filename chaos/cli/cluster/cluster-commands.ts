@@ -2,10 +2,10 @@
 import { resolve } from "node:path";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
-import { clusterFolder, readClusters } from "../../../harness/cluster/cluster-file.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { ClusterClient } from "../../live/client.ts";
+import { clusterFolder, readClusters } from "../../live/control/cluster-file.ts";
 import { UsageError } from "../shared/failure.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { statusLines, statusPrinter } from "./cluster-text.ts";

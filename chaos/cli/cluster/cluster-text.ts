@@ -1,11 +1,12 @@
 /** Renders a live cluster's status and usage hints. */
 
-import type { ClusterStatus, FaultView } from "../../../harness/cluster/control.ts";
 import { isExternal } from "../../../harness/record/level.ts";
 import type { ClientAddress } from "../../../harness/rig/rig.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 import { type CommandPlace, commandAt } from "../../live/commands.ts";
+import type { ClusterStatus } from "../../live/control/control.ts";
+import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { alertLines } from "./alert-text.ts";
 import { drLines } from "./dr-text.ts";
 import { healthLines } from "./health-text.ts";

@@ -1,6 +1,7 @@
 /** Component health, as `status` prints it. */
-import type { VmStatus } from "../../../harness/cluster/control.ts";
+
 import { painter, type Screen } from "../../../reports/support/screen.ts";
+import type { VmStatus } from "../../live/control/control.ts";
 
 const STYLES = { failed: "red", degraded: "yellow", ok: "green" } as const;
 const WORST_FIRST = ["failed", "degraded", "ok"] as const;

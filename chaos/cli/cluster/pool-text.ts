@@ -1,6 +1,7 @@
 /** The Level 1 part of a cluster's status. */
-import type { ClusterStatus, PoolStatus } from "../../../harness/cluster/control.ts";
+
 import type { painter } from "../../../reports/support/screen.ts";
+import type { ClusterStatus, PoolStatus } from "../../live/control/control.ts";
 
 export function poolLines(
   { vms = [] }: ClusterStatus,

@@ -1,6 +1,7 @@
 /** The VMs of a live cluster as text. */
-import type { VmStatus } from "../../../harness/cluster/control.ts";
+
 import type { Paint } from "../../../reports/support/screen.ts";
+import type { VmStatus } from "../../live/control/control.ts";
 
 export function vmState({ active, level, redundant, resyncPercent, hosts }: VmStatus): string {
   const reports = (state: string): boolean => hosts.some(({ derived }) => derived === state);

@@ -1,9 +1,9 @@
 /** What needs an operator's attention, with its cause and the next command. Most urgent first. */
 import { serviceOf } from "../../../harness/bed/compose/layout.ts";
-import type { ClusterAlert, ClusterStatus } from "../../../harness/cluster/control.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import { has, type RealRig } from "../../../harness/rig/rig.ts";
 import { STALE_LAG_MS } from "../../../node/core/dr/site.ts";
+import type { ClusterAlert, ClusterStatus } from "../control/control.ts";
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
 import { healthAlerts } from "./components.ts";
 import { recentAlerts } from "./recent.ts";

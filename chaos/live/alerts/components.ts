@@ -1,10 +1,5 @@
 /** Alerts from the hosts' checks of their components. */
-import type {
-  ClusterAlert,
-  ClusterStatus,
-  HostHealth,
-  VmStatus,
-} from "../../../harness/cluster/control.ts";
+import type { ClusterAlert, ClusterStatus, HostHealth, VmStatus } from "../control/control.ts";
 
 type Finding = HostHealth["components"][number] & { readonly host: string; readonly of: VmStatus };
 

@@ -1,10 +1,11 @@
 /** Alerts about things that happened, as opposed to states that last. Each is shown for a while. */
-import type { ClusterAlert } from "../../../harness/cluster/control.ts";
+
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import { isEvent } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { HINTS } from "../../../node/core/pair/contract/health.ts";
+import type { ClusterAlert } from "../control/control.ts";
 
 export const MACHINE_BUSY = "machine-busy";
 

@@ -1,6 +1,7 @@
 /** The console's buttons, as requests to the live cluster. */
-import type { FaultView } from "../../../harness/cluster/control.ts";
+
 import type { Action, Request } from "../../../reports/console/view.ts";
+import type { FaultView } from "../../run/timeline/by-hand.ts";
 
 interface FaultButton {
   readonly fault: string;

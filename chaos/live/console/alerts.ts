@@ -1,7 +1,9 @@
 /** What needs an operator's attention, the most urgent first. */
-import type { ClusterStatus, FaultView, VmStatus } from "../../../harness/cluster/control.ts";
+
 import type { Alert } from "../../../reports/console/view.ts";
+import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { type CommandPlace, withCommandsAt } from "../commands.ts";
+import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { command, isActive } from "./actions.ts";
 import { needsResolve } from "./vm-view.ts";
 

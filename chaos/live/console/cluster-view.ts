@@ -1,15 +1,16 @@
 /** Turns a live cluster's status into what the console shows. */
 
 import { percentile } from "../../../harness/check/stats.ts";
-import type { ClusterStatus, FaultView } from "../../../harness/cluster/control.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import type { ClusterView, LinkItem, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import { counted, ms } from "../../../reports/model/format.ts";
+import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { MACHINE_BUSY } from "../alerts/recent.ts";
 import type { CommandPlace } from "../commands.ts";
 import type { LiveContext } from "../context.ts";
+import type { ClusterStatus } from "../control/control.ts";
 import { distanceNow, hasTwoSites } from "../distance.ts";
 import { statusOf } from "../status.ts";
 import { FAULT_BUTTONS, faultActions, isActive } from "./actions.ts";

@@ -1,9 +1,10 @@
 /** What a recovery site adds to the console. */
-import type { ClusterStatus } from "../../../harness/cluster/control.ts";
+
 import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { Action, Alert, Site } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import { whole } from "../../../reports/model/format.ts";
+import type { ClusterStatus } from "../control/control.ts";
 import { command, faultActions } from "./actions.ts";
 import { bad, degraded, good } from "./states.ts";
 

@@ -3,7 +3,7 @@
  * writes again. If the reply is overdue it writes anyway, slowly and to another key: one hung
  * request must not hide a recovery, and writes to one row would queue for its lock.
  */
-import type { ClusterStatus } from "../../../harness/cluster/control.ts";
+
 import type { SystemSession } from "../../../harness/rig/connection.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
@@ -15,6 +15,7 @@ import {
 } from "../../../reports/console/latency-series.ts";
 import { seconds } from "../../../reports/model/format.ts";
 import type { LiveContext } from "../context.ts";
+import type { ClusterStatus } from "../control/control.ts";
 import { hasTwoSites } from "../distance.ts";
 import type { ProbeClient } from "./probe-client.ts";
 

@@ -1,11 +1,11 @@
 /** Keeps the open pages up to date and performs their requests. With no page open, nothing runs. */
 import * as v from "valibot";
 import type { WebSocket } from "ws";
-import type { ControlRequest } from "../../../harness/cluster/control.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import type { ServerMessage } from "../../../reports/console/view.ts";
 import { seconds } from "../../../reports/model/format.ts";
 import { type CommandPlace, withCommandsAt } from "../commands.ts";
+import type { ControlRequest } from "../control/control.ts";
 import type { Outcome } from "../operator.ts";
 import type { ClusterService } from "../service.ts";
 import { faultSpansOf } from "./activity.ts";

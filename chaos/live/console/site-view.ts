@@ -1,11 +1,12 @@
 /** Sites, with the hosts, switches and services in them. */
-import type { ClusterStatus, VmStatus } from "../../../harness/cluster/control.ts";
+
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import type { NodeItem, Site, State } from "../../../reports/console/view.ts";
 import { STATE_GROUPS } from "../../../reports/model/host-states.ts";
 import type { LiveContext } from "../context.ts";
+import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { FAULT_BUTTONS, faultActions } from "./actions.ts";
 import { bad, degraded, good, neutral, outageOf } from "./states.ts";
 import { isStandalone } from "./vm-view.ts";

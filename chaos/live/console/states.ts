@@ -1,6 +1,7 @@
 /** Badges in the report's colours. */
-import type { ClusterStatus } from "../../../harness/cluster/control.ts";
+
 import type { State } from "../../../reports/console/view.ts";
+import type { ClusterStatus } from "../control/control.ts";
 
 export const good = (label: string): State => ({ label, colour: "var(--green)" });
 export const degraded = (label: string): State => ({ label, colour: "var(--amber)" });

@@ -1,11 +1,12 @@
 /** The nodes of a system without VMs: an adapter's servers, or the services of a compose file. */
-import type { ClusterStatus } from "../../../harness/cluster/control.ts";
+
 import type { HostView } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import type { NodeItem, Site, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import { isServed } from "../../run/timeline/converge.ts";
 import type { LiveContext } from "../context.ts";
+import type { ClusterStatus } from "../control/control.ts";
 import { hasTwoSites } from "../distance.ts";
 import { FAULT_BUTTONS, faultActions } from "./actions.ts";
 import { bad, degraded, good, outageOf } from "./states.ts";

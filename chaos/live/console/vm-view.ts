@@ -1,6 +1,7 @@
 /** A VM's row in the console. */
-import type { ClusterStatus, VmStatus } from "../../../harness/cluster/control.ts";
+
 import type { Action, State, VmItem } from "../../../reports/console/view.ts";
+import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { command } from "./actions.ts";
 import { bad, busy, degraded, good, neutral } from "./states.ts";
 

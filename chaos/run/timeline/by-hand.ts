@@ -1,6 +1,6 @@
 /** Faults that a user injects into a live cluster and heals on request. */
 import * as v from "valibot";
-import type { FaultView } from "../../../harness/cluster/control.ts";
+import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { type AnyFault, FAULTS } from "../../faults/registry.ts";
@@ -15,6 +15,19 @@ import {
 } from "../../plan/steps.ts";
 import { type Injection, Injections } from "./injections.ts";
 import { commandHost, untilAccepted } from "./operate.ts";
+
+/** A manually injected fault. */
+export interface FaultView {
+  readonly id: number;
+  readonly fault: string;
+  readonly target: string;
+  readonly at: Micros;
+  readonly state: "active" | "healed";
+  /** Null: lasts until it is healed. */
+  readonly forMs: number | null;
+  /** Evidence of its effect; null while it is too early to check. */
+  readonly proof: { readonly hasBitten: boolean; readonly why: string } | null;
+}
 
 /** From a command to its answer; those that move a VM take a boot. */
 const SETTLED_WITHIN_US = 10_000_000;

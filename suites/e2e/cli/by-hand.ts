@@ -7,16 +7,16 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
-import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
-import { pause } from "../../../harness/bed/process/deadline.ts";
-import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import {
   type ClusterFile,
   clusterFolder,
   findCluster,
   readClusters,
-} from "../../../harness/cluster/cluster-file.ts";
-import { askCluster } from "../../../harness/cluster/control-client.ts";
+} from "../../../chaos/live/control/cluster-file.ts";
+import { askCluster } from "../../../chaos/live/control/control-client.ts";
+import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
+import { pause } from "../../../harness/bed/process/deadline.ts";
+import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import { eventually } from "../local/echo.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");

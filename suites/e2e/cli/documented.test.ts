@@ -15,7 +15,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
-import { clusterFolder, findCluster } from "../../../harness/cluster/cluster-file.ts";
+import { clusterFolder, findCluster } from "../../../chaos/live/control/cluster-file.ts";
 import { eventually, openClient } from "../local/echo.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");

@@ -2,8 +2,8 @@
 import { once } from "node:events";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";
+import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
 import type { Project } from "../../../harness/bed/compose/project.ts";
-import type { ClusterStatus } from "../../../harness/cluster/control.ts";
 import { PROTOCOL } from "../../../reports/console/view.ts";
 import {
   docker,

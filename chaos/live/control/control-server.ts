@@ -1,9 +1,11 @@
 import { timingSafeEqual } from "node:crypto";
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import type { AddressInfo } from "node:net";
 import * as v from "valibot";
-import type { Endpoint } from "../../node/ports/process-file.ts";
-import { encodeError, HarnessError } from "../support/errors.ts";
+import { encodeError, HarnessError } from "../../../harness/support/errors.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
+
+type Endpoint = Pick<AddressInfo, "address" | "port">;
 
 /** A request is a few hundred bytes. */
 const BODY_MAX = 16_384;

@@ -18,8 +18,8 @@ import {
 } from "node:fs";
 import { join, relative } from "node:path";
 import * as v from "valibot";
-import { makeFolder } from "../record/make-folder.ts";
-import { HarnessError, messageOf } from "../support/errors.ts";
+import { makeFolder } from "../../../harness/record/make-folder.ts";
+import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 
 const endpoint = v.object({ address: v.string(), port: v.number() });
 

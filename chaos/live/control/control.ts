@@ -3,29 +3,17 @@
  * cluster's own address.
  */
 
-import type { DrStatus } from "../record/dr.ts";
-import type { Micros } from "../record/types.ts";
-import type { HostView } from "../rig/rig.ts";
-import type { Capacity } from "../rig/system.ts";
-import type { SentError } from "../support/errors.ts";
+import type { DrStatus } from "../../../harness/record/dr.ts";
+import type { Micros } from "../../../harness/record/types.ts";
+import type { HostView } from "../../../harness/rig/rig.ts";
+import type { Capacity } from "../../../harness/rig/system.ts";
+import type { SentError } from "../../../harness/support/errors.ts";
+import type { FaultView } from "../../run/timeline/by-hand.ts";
 
 /** A request's name and its arguments. `chaos/live/requests.ts` defines them. */
 export interface ControlRequest {
   readonly op: string;
   readonly [argument: string]: unknown;
-}
-
-/** A manually injected fault. */
-export interface FaultView {
-  readonly id: number;
-  readonly fault: string;
-  readonly target: string;
-  readonly at: Micros;
-  readonly state: "active" | "healed";
-  /** Null: lasts until it is healed. */
-  readonly forMs: number | null;
-  /** Evidence of its effect; null while it is too early to check. */
-  readonly proof: { readonly hasBitten: boolean; readonly why: string } | null;
 }
 
 /** See docs/reference/health.md. `code`, `detail` and `hint` are absent for state `ok`. */

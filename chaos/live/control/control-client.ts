@@ -1,5 +1,5 @@
-import { fetchText } from "../bed/process/fetch-text.ts";
-import { decodeError, HarnessError, messageOf } from "../support/errors.ts";
+import { fetchText } from "../../../harness/bed/process/fetch-text.ts";
+import { decodeError, HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import type { ClusterFile } from "./cluster-file.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
 
