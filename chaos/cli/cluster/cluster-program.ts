@@ -3,7 +3,6 @@ import type { Command } from "@commander-js/extra-typings";
 import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
 import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
-import { addDr } from "./dr-program.ts";
 import { addFault, addHeal } from "./fault-program.ts";
 import { addOperatorCommands } from "./operator-program.ts";
 import { addUp } from "./up-program.ts";
@@ -72,4 +71,30 @@ function addDown(program: Command, shell: Shell, end: End): void {
       const { downCommand } = await import("./cluster-commands.ts");
       end(await downCommand(options, shell));
     });
+}
+
+const DR_MOVES = [
+  { name: "failover", host: "dr", description: "Move the VM to the recovery site." },
+  { name: "failback", host: "active", description: "Move the VM back to the primary site." },
+] as const;
+
+const DR_HELP = `
+Without --force the guest is stopped, its last writes are shipped, and it boots
+at the other site. Nothing is lost. Start the cluster with up --dr 80ms.`;
+
+function addDr(program: Command, shell: Shell, end: End): void {
+  const dr = program.command("dr").description("Fail over to the recovery site, or back.");
+  for (const { name, host, description } of DR_MOVES) {
+    dr.command(name)
+      .description(description)
+      .option("--force", "do not wait for the other site; unshipped writes are lost", false)
+      .option(...CLUSTER)
+      .option(...OUT)
+      .option(...JSON_ONLY)
+      .addHelpText("after", DR_HELP)
+      .action(async ({ force, ...options }) => {
+        const { operatorCommand } = await import("./operator-command.ts");
+        end(await operatorCommand({ operator: `dr-${name}`, force }, { ...options, host }, shell));
+      });
+  }
 }

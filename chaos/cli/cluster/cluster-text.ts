@@ -1,5 +1,6 @@
 /** Renders a live cluster's status and usage hints. */
 
+import type { DrStatus } from "../../../harness/record/dr.ts";
 import { isExternal } from "../../../harness/record/level.ts";
 import type { ClientAddress } from "../../../harness/rig/rig.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
@@ -8,7 +9,6 @@ import { type CommandPlace, commandAt } from "../../live/commands.ts";
 import type { ClusterStatus } from "../../live/control/control.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { alertLines } from "./alert-text.ts";
-import { drLines } from "./dr-text.ts";
 import { healthLines } from "./health-text.ts";
 import { poolLines, poolSummary } from "./pool-text.ts";
 import { vmSummary, vmTable } from "./vm-text.ts";
@@ -216,4 +216,16 @@ function hostText({ host, alive, derived, right, runs }: ClusterStatus["hosts"][
     ...(runs && derived !== "primary" ? ["runs the VM"] : []),
   ];
   return `${host} ${of.join(", ")}`;
+}
+
+/** The rows that a recovery site adds to `faultline status`. */
+function drLines(dr: DrStatus | undefined): readonly string[] {
+  if (dr === undefined) return [];
+  const { sites, epoch, link, lagMs, active, saved } = dr;
+  const lag = lagMs === null ? "" : `, ${active === null ? "last " : ""}lag ${lagMs} ms`;
+  return [
+    `  sites       primary ${sites.primary}, recovery ${sites.recovery} (epoch ${epoch})`,
+    `  DR copy     ${link}${lag}`,
+    ...saved.map((file) => `  unshipped   ${file}`),
+  ];
 }

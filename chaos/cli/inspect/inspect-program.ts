@@ -1,4 +1,4 @@
-/** Options and help of the commands that read stored files: `check`, `audit` and `trace`. */
+/** Options and help of the commands that read stored files: check, audit, trace and report. */
 import { type Command, Option } from "@commander-js/extra-typings";
 import { ISOLATION_LEVELS } from "../../../harness/check/transactions/anomalies.ts";
 import { TRACE_LEGEND } from "../../../reports/trace/legend.ts";
@@ -127,5 +127,31 @@ export function addTrace(program: Command, shell: Shell, end: End): void {
     .action(async (run, options) => {
       const { traceCommand } = await import("./trace-command.ts");
       end(traceCommand(run, options, shell));
+    });
+}
+
+const REPORT_HELP = `
+One run gives a page with its timeline, disk map and events. Several runs give
+a table of downtime by fault and level. The file opens offline.
+
+Examples:
+  faultline report
+  faultline report .faultline/runs --output nightly.html
+
+Exit status:
+  0 written, whatever the verdicts   3 a verdict is unreadable   4 wrong usage`;
+
+export function addReport(program: Command, shell: Shell, end: End): void {
+  program
+    .command("report")
+    .description("Write an HTML report of stored runs.")
+    .argument("[folder...]", "run folders, or folders that contain them (default: the latest run)")
+    .option("-o, --output <file>", "the .html file to write", `${OUT_FOLDER}/report.html`)
+    .addHelpText("after", REPORT_HELP)
+    .action(async (folders, { output }) => {
+      const { reportCommand } = await import("./report-command.ts");
+      end(
+        reportCommand(folders.length > 0 ? folders : [`${OUT_FOLDER}/runs/latest`], output, shell),
+      );
     });
 }

@@ -1,9 +1,8 @@
 /** The commands that take the plan of a recorded run, and their options. */
 import type { Command } from "@commander-js/extra-typings";
+import type { End } from "../shared/exit-status.ts";
 import type { Shell } from "../shared/shell.ts";
 import { OUT_FOLDER, parseLines, parseTimeLimit, parseTimes } from "../shared/values.ts";
-
-type End = (status: number) => void;
 
 const REPLAY_HELP = `
 A simulated run is repeated and compared with its record, byte for byte. With

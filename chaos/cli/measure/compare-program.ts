@@ -5,7 +5,7 @@ import type { End } from "../shared/exit-status.ts";
 import { addOption, GUEST } from "../shared/setting-options.ts";
 import type { Shell } from "../shared/shell.ts";
 import { SITE_FLAGS } from "../shared/site-options.ts";
-import { OUT_FOLDER, parseSeed, parseSpan, parseTimes } from "../shared/values.ts";
+import { OUT_FOLDER, parseDuration, parseSeed, parseTimes } from "../shared/values.ts";
 
 const HELP = `
 Examples:
@@ -24,7 +24,7 @@ export function addCompare(program: Command, shell: Shell, end: End): void {
     .argument("<systems...>", "names (see `list`) or adapter files")
     .option("--fault <fault>", "fault to inject", "kill-host")
     .option("--on <target>", "its target", "active")
-    .option("--for <time>", "heal it after this time (default: never)", parseSpan)
+    .option("--for <time>", "heal it after this time (default: never)", parseDuration)
     .option("--runs <n>", "runs of each system", parseTimes, 5)
     .option("--seed <n>", "seed of the first run", parseSeed, 1)
     .addOption(new Option("--bed <bed>", "test bed").choices(BEDS).default("local" as const))

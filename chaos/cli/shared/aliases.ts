@@ -1,7 +1,8 @@
 /** The released names of flags that have another name now. They work, but `--help` hides them. */
 import { type Command, Option } from "@commander-js/extra-typings";
 import { PROFILES } from "../../../harness/rig/profiles.ts";
-import { parseMinutes, parseRate, parseSeconds, parseSpan, parseTimes } from "./values.ts";
+import { duration, wholeNumber } from "../../../harness/support/input/quantities.ts";
+import { parseDuration, parseFlag, parseTimes } from "./values.ts";
 
 interface Alias {
   readonly commands: readonly string[];
@@ -13,24 +14,20 @@ interface Alias {
   readonly choices?: readonly string[];
 }
 
+const minutes = (text: string): number =>
+  60_000 * parseFlag(duration({ unit: "m", min: 1 / 60, max: 10_000, fractions: true }), text);
+const seconds = (text: string): number =>
+  1_000 * parseFlag(duration({ unit: "s", min: 1, max: 86_400 }), text);
+const kBps = (text: string): number => parseFlag(wholeNumber(0, 100_000_000), text);
+
 export const ALIASES: readonly Alias[] = [
-  {
-    commands: ["run", "sim"],
-    released: "--minutes <n>",
-    sets: "--time-limit",
-    parse: (text) => parseMinutes(text) * 60_000,
-  },
-  {
-    commands: ["shrink"],
-    released: "--seconds <n>",
-    sets: "--time-limit",
-    parse: (text) => parseSeconds(text) * 1_000,
-  },
-  { commands: ["check"], released: "--budget-ms <ms>", sets: "--time-limit", parse: parseSpan },
+  { commands: ["run", "sim"], released: "--minutes <n>", sets: "--time-limit", parse: minutes },
+  { commands: ["shrink"], released: "--seconds <n>", sets: "--time-limit", parse: seconds },
+  { commands: ["check"], released: "--budget-ms <ms>", sets: "--time-limit", parse: parseDuration },
   { commands: ["replay", "shrink"], released: "--times <n>", sets: "--runs", parse: parseTimes },
   { commands: ["run"], released: "--keep", sets: "--keep-cluster" },
   { commands: ["up"], released: "--name <name>", sets: "--cluster" },
-  { commands: ["fault"], released: "--rate <kB/s>", sets: "--bandwidth", parse: parseRate },
+  { commands: ["fault"], released: "--rate <kB/s>", sets: "--bandwidth", parse: kBps },
   { commands: ["limits"], released: "--link <file>", sets: "--ping" },
   { commands: ["limits"], released: "--dr", sets: "--with-dr" },
   // `--distance`, with a unit for bare numbers.

@@ -2,6 +2,7 @@
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import * as v from "valibot";
 import { duration, percentage, wholeNumber } from "../../../harness/support/input/quantities.ts";
+import type { SeedRange } from "../../experiments/batch/types.ts";
 import { SETTINGS } from "../../plan/settings.ts";
 
 /** The default of `--out`. */
@@ -11,13 +12,6 @@ const SEED_MAX = 2_147_483_647;
 const SEEDS_MAX = 1_000_000;
 const JOBS_MAX = 256;
 const LINES_MAX = 1_000_000;
-const RATE_MAX = 100_000_000;
-
-/** Seeds from the first to the last, both included. */
-export interface SeedRange {
-  readonly first: number;
-  readonly last: number;
-}
 
 export function parseSeed(text: string): number {
   return parseWhole(text, 0, SEED_MAX);
@@ -48,18 +42,10 @@ export function parseTimes(text: string): number {
   return parseWhole(text, 1, 10_000);
 }
 
-export function parseSeconds(text: string): number {
-  return parseFlag(duration({ unit: "s", min: 1, max: 86_400 }), text);
-}
-
 /** Milliseconds. A bare number is refused, because it could mean any unit. */
 export function parseTimeLimit(text: string): number {
   if (/^[\d.\s]+$/.test(text)) throw new InvalidArgumentError("Add a unit, as in 90s or 2m.");
   return parseFlag(duration({ min: 1, max: 600_000_000 }), text);
-}
-
-export function parseMinutes(text: string): number {
-  return parseFlag(duration({ unit: "m", min: 1 / 60, max: 10_000, fractions: true }), text);
 }
 
 /** Rows before and after one. */
@@ -67,19 +53,9 @@ export function parseLines(text: string): number {
   return parseWhole(text, 0, LINES_MAX);
 }
 
-/** Unit: milliseconds. */
-export function parseSpan(text: string): number {
-  return parseFlag(duration(), text);
-}
-
-/** Unit: 1,000 bytes a second. 0: no limit. */
-export function parseRate(text: string): number {
-  return parseWhole(text, 0, RATE_MAX);
-}
-
 /** `500ms`, `3s`, `2m`; a bare number is milliseconds. Unit of the result: milliseconds. */
 export function parseDuration(text: string): number {
-  return parseSpan(text);
+  return parseFlag(duration(), text);
 }
 
 /** Milliseconds, which may be fractional. */

@@ -3,17 +3,16 @@ import { resolve } from "node:path";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import { factsOfMachine } from "../../../harness/record/origin.ts";
 import type { Plan } from "../../plan/plan.ts";
+import type { RunSettings } from "../../plan/settings.ts";
 import { bedStarter } from "../../run/beds.ts";
 import { type RunOptions, type RunOutcome, runScenario } from "../../run/run.ts";
 import type { Place } from "./types.ts";
 
-export interface PlanRunsAsked {
+export interface PlanRunsAsked extends Pick<RunSettings, "hostCommand"> {
   /** Folder for run folders. */
   readonly out: string;
   /** Faultline's commit, for the record. */
   readonly commit: string;
-  /** Program in place of the built host; absent: none. */
-  readonly hostCommand?: readonly string[] | undefined;
 }
 
 export type RunPlan = (

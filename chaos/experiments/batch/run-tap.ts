@@ -1,13 +1,15 @@
 /** Runs a user's tap files and collects their assertions and run folders. */
+
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
+import { Parser, type Result } from "tap-parser";
+import { stringify } from "yaml";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { TestCase } from "../../../reports/ci/summary.ts";
 import { OUT_VARIABLE } from "../../run/suite/options.ts";
-import { casesFromTap } from "./tap-results.ts";
 import type { Place } from "./types.ts";
 
 export interface TapRun {
@@ -68,4 +70,44 @@ function runsIn(folder: string): readonly string[] {
   return readdirSync(folder)
     .filter((name) => name !== "latest" && !name.startsWith("."))
     .sort();
+}
+
+/** One case for each assertion, grouped by the outermost subtest, which is the tap file. */
+export function casesFromTap(text: string): readonly TestCase[] {
+  const cases: TestCase[] = [];
+  const parser = new Parser();
+  collect(parser, [], cases);
+  parser.end(text);
+  return cases;
+}
+
+function collect(parser: Parser, path: readonly string[], cases: TestCase[]): void {
+  let subtest: TestCase[] = [];
+  const flush = (): void => {
+    for (const test of subtest) cases.push(test);
+    subtest = [];
+  };
+  parser.on("child", (child: Parser) => collect(child, [...path, child.name], subtest));
+  parser.on("assert", (result: Result) => {
+    // The line that closes a subtest matters only if it adds something, such as a crash.
+    const isExplained = subtest.some(({ status }) => result.ok || status === "fail");
+    flush();
+    if (!isExplained) cases.push(toCase([...path, result.name], result));
+  });
+  parser.on("complete", flush);
+}
+
+function toCase([group = "", ...names]: readonly string[], result: Result): TestCase {
+  const label = { group, name: names.join(" > ") || "whole file" };
+  const directive = result.skip || result.todo;
+  if (directive) return { ...label, status: "skipped", why: directive === true ? [] : [directive] };
+  if (result.ok) return { ...label, status: "pass", why: [] };
+  // The other diagnostics of a crashed file can include its environment, and so CI secrets.
+  const { diff, at, exitCode, signal } = (result.diag ?? {}) as Record<string, unknown>;
+  const details = stringify({ diff, at, exitCode, signal }).trimEnd().split("\n");
+  return {
+    ...label,
+    status: "fail",
+    why: [result.name, ...details.filter((line) => line !== "{}")],
+  };
 }

@@ -23,19 +23,15 @@ import { planSwarm, profileNamed } from "../../random/draw-plan.ts";
 import { randomScenarioFor } from "../../random/system-plan.ts";
 import { requireDevices } from "../../run/beds.ts";
 import type { RunOptions, RunOutcome } from "../../run/run.ts";
-import { planRunner } from "./plan-runs.ts";
+import { type PlanRunsAsked, planRunner } from "./plan-runs.ts";
 import type { Place } from "./types.ts";
 
 /** Plain data, which can be sent to a worker thread. Files are named as their loaders returned. */
-export interface RunsAsked extends RunSettings {
+export interface RunsAsked extends RunSettings, PlanRunsAsked {
   /** A built-in scenario, a random profile or a file path. */
   readonly name: string;
   /** The file of `--plan`, which replaces the plan that the seed gives. */
   readonly plan?: string | undefined;
-  /** Folder for run folders. */
-  readonly out: string;
-  /** Faultline's commit, for the record. */
-  readonly commit: string;
   /** In bed `sim`, records only the runs that do not pass, by running them again. */
   readonly isLean?: boolean;
   /** Workers do the runs, so this machine need not be able to. */

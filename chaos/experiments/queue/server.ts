@@ -1,13 +1,16 @@
 /** A connection to the queue's Redis or Valkey server, and the list of who else is using it. */
 
+import { createHash } from "node:crypto";
+import { readdirSync, readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import { hostname } from "node:os";
+import { join } from "node:path";
 import { Redis } from "ioredis";
 import * as v from "valibot";
 import { within } from "../../../harness/bed/process/deadline.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
+import { builtFile } from "../../../harness/support/package-paths.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { buildId } from "./build.ts";
 
 export const HEARTBEAT_MS = 1_000;
 export const POLL_MS = 100;
@@ -130,4 +133,19 @@ function addressOf(text: string): string {
     "--queue is not a Redis URL",
     "Write redis://[:password@]host[:port][/db], with the password URL-encoded.",
   );
+}
+
+/**
+ * A hash of the code that decides a seed's result. The commit would not do: an image does not know
+ * it, and two modified checkouts share it.
+ */
+function buildId(): string {
+  const hash = createHash("sha256");
+  for (const folder of ["node", "harness", "chaos"].map(builtFile)) {
+    const names = readdirSync(folder, { recursive: true, encoding: "utf8" })
+      .filter((name) => /\.(js|wasm)$/.test(name))
+      .map((name) => name.replaceAll("\\", "/"));
+    for (const name of names.sort()) hash.update(name).update(readFileSync(join(folder, name)));
+  }
+  return hash.digest("hex").slice(0, 12);
 }

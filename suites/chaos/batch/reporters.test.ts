@@ -1,6 +1,6 @@
 import fc from "fast-check";
 import t from "tap";
-import { casesFromTap } from "../../../chaos/experiments/batch/tap-results.ts";
+import { casesFromTap } from "../../../chaos/experiments/batch/run-tap.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import { renderCsv } from "../../../reports/ci/csv.ts";
 import { renderJunit } from "../../../reports/ci/junit.ts";
