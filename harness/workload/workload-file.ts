@@ -17,7 +17,8 @@ const target = v.object({
 
 const WorkloadFileSchema = v.object({
   schema: v.literal(1),
-  spec: v.object({
+  /** Loose, so that a new load setting reaches the clients without an entry here. */
+  spec: v.looseObject({
     kind: v.picklist(["reference", "probe", "none"]),
     clients: v.pipe(count, v.maxValue(1_000)),
     workload: v.optional(v.string()),
