@@ -10,7 +10,7 @@ type Server = (key: string, now: number) => number | null;
 function watch(server: Server): { downtime: unknown; latency: unknown } {
   const clock = createClock({ below: () => 0 });
   const clientClock = { ...clock, isReal: false, until: async () => true };
-  const probe = new LatencyProbe("vm1", { now: clock.now, clientClock }, () => ({
+  const probe = new LatencyProbe("vm1", { now: () => clock.now(), clientClock }, () => ({
     isOpen: () => true,
     invoke(_method, [key], done) {
       const at = server(String(key), clock.now() / 1_000);
