@@ -63,6 +63,7 @@ await t.test("a standalone host must serve on a slow disk, unless it is very slo
   t.match(check([slow(150)], { more }), { verdict: "fail", byDesign: { length: 0 } });
   t.match(check([slow(150)], { more, resumedAt: 3 * SECOND }), { verdict: "pass" });
   t.match(check([slow(2_000)], { more }), { byDesign: { length: 1 } });
+  t.same(check([slow(150), { ...slow(150), on: "b" }]).byDesign, [], "two slow disks");
 });
 
 await t.test("an outage that only the repair ends fails", async (t) => {

@@ -24,6 +24,8 @@ export interface Period {
 
 export const DOWN = "was down";
 export const HALTED = "was halted after a mismatch";
+/** No service is required of such a host, but its outage is not by design either. */
+export const SLOW = "had a slow disk";
 const STALE = "had a stale disk";
 
 const PEERS = [
@@ -158,18 +160,16 @@ function obstacleOf(host: string, peer: string, cluster: Cluster): string | null
   const hasClients = cluster.clientSites.some((site) =>
     works(`${host}>${SWITCH_AT[site]}/lan`, cluster),
   );
+  const defect = defectOf(host, cluster);
+  if (defect !== null && defect !== SLOW) return defect;
   return (
-    defectOf(host, cluster) ??
-    missingRightOf(host, peer, cluster) ??
-    (hasClients ? null : "could not reach its clients")
+    missingRightOf(host, peer, cluster) ?? (hasClients ? defect : "could not reach its clients")
   );
 }
 
 function defectOf(host: string, cluster: Cluster): string | null {
-  const isStandalone = cluster.pages.get(host)?.["right"] === "sole";
-  const fault = cluster.faults.find(
-    ({ parts, isTolerable }) => parts.includes(host) && !(isTolerable && isStandalone),
-  );
+  const faults = cluster.faults.filter(({ parts }) => parts.includes(host));
+  const fault = faults.find(({ isTolerable }) => !isTolerable);
   const state = cluster.states.get(host);
   const copy = cluster.pages.get(host)?.["copy"];
   if (cluster.down.has(host) || fault?.isPowerLoss === true) return DOWN;
@@ -177,7 +177,8 @@ function defectOf(host: string, cluster: Cluster): string | null {
   if (state === "split-brain") return "was in a split brain";
   if (fault !== undefined) return `was impaired by ${fault.fault}`;
   if (cluster.crashed.has(host)) return "was backing off after a guest crash";
-  return copy === "in-sync" || copy === "ahead" ? null : STALE;
+  if (copy !== "in-sync" && copy !== "ahead") return STALE;
+  return faults.length > 0 && cluster.pages.get(host)?.["right"] !== "sole" ? SLOW : null;
 }
 
 function missingRightOf(host: string, peer: string, cluster: Cluster): string | null {

@@ -9,7 +9,7 @@ import type { CheckResult, Micros, Outage } from "../../../record/types.ts";
 import type { VmRecord } from "../../../rig/definition.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { bootMsOf } from "../../vm/guests/registry.ts";
-import { DOWN, HALTED, type Period, wasServed } from "./able-hosts.ts";
+import { DOWN, HALTED, type Period, SLOW, wasServed } from "./able-hosts.ts";
 
 type Span = Pick<Period, "from" | "to">;
 
@@ -116,7 +116,7 @@ function causeOf({ obstacles, faults }: Period): string | null {
   if (reasons.every((reason) => reason === DOWN || reason === HALTED)) {
     return "the lockstep machines differed, and the pair waited for an operator to choose one";
   }
-  if (reasons.includes(null) || faults.length === 0) return null;
+  if (reasons.includes(null) || reasons.includes(SLOW) || faults.length === 0) return null;
   const each = [...obstacles].map(([host, reason]) => `host ${host} ${reason}`);
   return `${each.join(" and ")}; serving would risk split brain or data loss`;
 }
