@@ -29,7 +29,12 @@ const SCAN_MS = 100;
 const SCAN_SHARE = 0.03;
 const REST_MAX_MS = 600;
 /** A refusal makes a caller fall back to IPv4 at once. */
-const NO_IPV6 = "*filter\n-A INPUT ! -i lo -j DROP\n-A OUTPUT ! -o lo -j REJECT\nCOMMIT\n";
+const NO_IPV6 = `*filter
+-A INPUT ! -i lo -j DROP
+-A OUTPUT ! -o lo -p tcp -j REJECT --reject-with tcp-reset
+-A OUTPUT ! -o lo -j REJECT
+COMMIT
+`;
 const knocks: string[] = [];
 
 function iptables(program: string, args: readonly string[], input = ""): Promise<string> {
