@@ -5,7 +5,7 @@
 import type { BedName } from "../record/beds.ts";
 import type { BedSetup, RealBed } from "./local/real-bed.ts";
 
-export type RealBedName = Exclude<BedName, "sim">;
+export type RealBedName = Exclude<BedName, "sim" | "containers">;
 
 export const REAL_BEDS: Readonly<Record<RealBedName, (setup: BedSetup) => Promise<RealBed>>> = {
   local: async (setup) => (await import("./local/open.ts")).openLocalBed(setup),

@@ -127,6 +127,11 @@ export function bedsOf({ start }: SystemDefinition): BedName[] {
   return BEDS.filter((bed) => bed in start);
 }
 
+/** For a compose file, flags and stored plans may say `local` and mean `containers`. */
+export function bedFor(choice: Pick<ClusterSpec, "system">, bed: BedName): BedName {
+  return bed === "local" && systemOf(choice).hasContainers === true ? "containers" : bed;
+}
+
 /** In bed `compose` this must run in the controller container. */
 export async function startSystem(
   bed: BedName,
@@ -144,7 +149,7 @@ export function starterOf(
 ): StartSystem {
   requireGuestBed(choice, bed);
   const system = systemOf(choice);
-  const start = system.start[bed];
+  const start = system.start[bedFor(choice, bed)];
   if (start !== undefined) return start;
   throw new HarnessError("BAD_SCENARIO", `${system.name} does not run in bed ${bed}`, {
     hint: `Use bed ${bedsOf(system).join(" or ")}.`,

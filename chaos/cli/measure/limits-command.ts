@@ -6,7 +6,12 @@ import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { expandSystemFlags, loadSystem, starterOf } from "../../../harness/systems/registry.ts";
+import {
+  bedFor,
+  expandSystemFlags,
+  loadSystem,
+  starterOf,
+} from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { answerAt } from "../../../reports/limits/direct-answer.ts";
@@ -84,7 +89,8 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
       ? undefined
       : await loadSystem(options.system, shell.cwd, shell.env);
   const guest = await loadGuest(options.guest, shell.cwd);
-  const { bed = "local", seed = 1 } = options;
+  const { seed = 1 } = options;
+  const bed = bedFor({ system }, options.bed ?? "local");
   const { flags, cautions } = withLink(options, shell.cwd);
   const workload = await workloadFrom({ ...options, system, guest }, bed, shell.cwd);
   const settings = settingsOf({ ...flags, system, guest }, workload);

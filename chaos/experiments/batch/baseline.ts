@@ -1,6 +1,6 @@
 /** Finds the scenarios that became slower than a baseline by more than run-to-run noise. */
 import { median, medianAbsoluteDeviation } from "simple-statistics";
-import { isSimulated } from "../../../harness/record/beds.ts";
+import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import type { Comparison, Regression, Results, RunEntry } from "../../../reports/ci/summary.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
 import { formatMs } from "../../../reports/model/format.ts";
@@ -59,7 +59,9 @@ function hasPassed({ verdict }: RunEntry): boolean {
 
 /** The seed picks the active site and the length of each fault, so only equal seeds compare. */
 function conditionsOf({ verdict }: RunEntry): string {
-  return [verdict.scenario, verdict.bed, verdict.level, verdict.seed].join(" ");
+  // Earlier releases recorded the runs of a compose file as `local`.
+  const bed = usesServices(verdict.bed) ? "local" : verdict.bed;
+  return [verdict.scenario, bed, verdict.level, verdict.seed].join(" ");
 }
 
 async function confirmedIncreases(

@@ -1,7 +1,7 @@
 /** Validates the arguments of `run` and loads what they name, before anything starts. */
 
 import { resolve } from "node:path";
-import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
+import { isSimulated, usesChildProcesses, usesServices } from "../../../harness/record/beds.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -162,7 +162,8 @@ function refuseOutsideLocal(
   { bed }: ScenarioRuns,
   { hostCommand, keepCluster, seeds }: RunFlags,
 ): void {
-  if (!usesChildProcesses(bed) && (hostCommand !== undefined || keepCluster)) {
+  const isHere = usesChildProcesses(bed) || usesServices(bed);
+  if (!isHere && (hostCommand !== undefined || keepCluster)) {
     throw new UsageError(
       "--host-command and --keep-cluster are for real processes",
       "Add --bed local, or leave them out.",

@@ -8,7 +8,7 @@ import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-l
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import { hasCapability, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
+import { bedFor, hasCapability, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { applyGates, applyToRandomPlan } from "../../plan/apply-settings.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
@@ -196,7 +196,8 @@ function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario 
 
 function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined): BedName {
   const { beds: guestBeds } = guestOf({ guest });
-  const chosen = bed ?? beds.find((it) => guestBeds.includes(it)) ?? beds[0];
+  const asked = bed ?? beds.find((it) => guestBeds.includes(it)) ?? beds[0];
+  const chosen = asked && bedFor({ system }, asked);
   try {
     if (chosen !== undefined) requireGuestBed({ guest }, chosen);
   } catch (error: unknown) {
@@ -206,7 +207,7 @@ function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined
   }
   // A scenario that is written for child processes runs in containers too.
   const isListed = beds.some(
-    (it) => it === chosen || (usesContainers(chosen) && usesChildProcesses(it)),
+    (it) => bedFor({ system }, it) === chosen || (usesContainers(chosen) && usesChildProcesses(it)),
   );
   if (chosen !== undefined && isListed && chosen in systemOf({ system }).start) return chosen;
   throw new NotRunnable(

@@ -4,6 +4,7 @@ import type { Contender } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import {
+  bedFor,
   bedsOf,
   hasCapability,
   isAdapterFile,
@@ -59,7 +60,7 @@ export async function entrantsOf(
     const system = systemOf(offer);
     if (entrants.some((it) => it.name === name))
       throw new UsageError(`${name} is named twice`, "Name each system once.");
-    if (!bedsOf(system).includes(conditions.bed)) {
+    if (!bedsOf(system).includes(bedFor(offer, conditions.bed))) {
       throw new UsageError(
         `${name} does not run in bed ${conditions.bed}`,
         `Use --bed ${bedsOf(system).join(" or --bed ")}.`,

@@ -6,7 +6,7 @@ import type { SystemDefinition } from "../../../harness/rig/definition.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
-import { starterOf, systemOf } from "../../../harness/systems/registry.ts";
+import { bedFor, starterOf, systemOf } from "../../../harness/systems/registry.ts";
 import { BEDS, type BedName, SWITCHES } from "../../plan/choices.ts";
 import { type LoadOptions, loadSchema, withLoad } from "../../plan/load.ts";
 import { didYouMean } from "../../plan/nearest.ts";
@@ -111,12 +111,13 @@ function knownOptions(options: object, known: object): object {
 /** @throws HarnessError BAD_SCENARIO for an invalid option */
 export function planOf(options: ClusterOptions): Plan {
   const parsed = selectSystem(parseOptions(optionsSchema, options, HINT));
-  const { name, bed, seed, level, clients } = parsed;
+  const { name, seed, level, clients } = parsed;
   const fields = {
     ...knownOptions(parsed.topology, topologyEntries),
     ...knownOptions(options, { ...optionsSchema.entries, ...topologyEntries }),
   };
   const topology = parseClusterSpec(fields, parsed);
+  const bed = bedFor(topology, parsed.bed);
   starterOf(topology, bed);
   if (clients.sites.includes("b") && topology.switches !== "two") {
     throw new HarnessError("BAD_SCENARIO", "clients at site b need two sites", { hint: HINT });

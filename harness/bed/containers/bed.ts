@@ -35,7 +35,7 @@ export interface ContainerSetup {
 }
 
 export class ContainerBed extends RealTime implements Bed {
-  readonly bed = "local";
+  readonly bed = "containers";
   readonly setup: ContainerSetup;
   readonly project: RunProject;
   readonly containers: Containers;

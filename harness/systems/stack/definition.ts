@@ -45,7 +45,8 @@ export function defineStack(stack: Stack, clients: readonly string[] = []): Syst
     validateRun: (spec, run) => validateRun(stack, spec, run),
     topology: (spec) => topologyOf(stack, spec),
     start: {
-      local: async (spec, context) => (await import("./start.ts")).startStack(stack, spec, context),
+      containers: async (spec, context) =>
+        (await import("./start.ts")).startStack(stack, spec, context),
     },
   };
 }

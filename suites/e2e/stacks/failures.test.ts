@@ -83,7 +83,7 @@ export default {
     });
     const ran = await inProject(
       dir,
-      "run pause.yaml --system ./compose.yml --workload ./ping.mjs --option client=tcp://cache:6379",
+      "run pause.yaml --bed local --system ./compose.yml --workload ./ping.mjs --option client=tcp://cache:6379",
     );
     t.match(ran, {
       status: 0,
@@ -93,6 +93,7 @@ export default {
     t.same(await leftOf(project), []);
     t.same(await leftOf(alive), [`${alive}_data`]);
     const verdict = latestVerdict(dir);
+    t.equal(verdict.bed, "containers", "the released name of the bed still selects it");
     t.match(checksOf(verdict), { pong: /^pass/, faults: /^pass.*cache was paused/ });
     t.match(verdict.notJudged, [{ name: "linearizability" }, { name: "durability" }]);
   });

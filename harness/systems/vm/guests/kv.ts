@@ -1,10 +1,9 @@
-import { BEDS } from "../../../record/beds.ts";
 import { builtFile } from "../../../support/package-paths.ts";
 import type { GuestDefinition } from "./guest.ts";
 
 export const kv: GuestDefinition = {
   name: "kv",
   summary: "a key-value store that speaks the Redis protocol (the default)",
-  beds: BEDS,
+  beds: ["local", "sim", "compose"],
   wasm: () => builtFile("node/guests/kv.wasm"),
 };

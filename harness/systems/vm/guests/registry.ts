@@ -1,7 +1,7 @@
 /** The guests that a VM can run. */
 
 import { parse, resolve } from "node:path";
-import type { BedName } from "../../../record/beds.ts";
+import { type BedName, usesServices } from "../../../record/beds.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import type { GuestDefinition } from "./guest.ts";
@@ -78,7 +78,8 @@ export function bootMsOf(spec: GuestChoice & Pick<ClusterSpec, "bootDelayMs">): 
 /** @throws HarnessError BAD_SCENARIO if the guest does not run in this bed */
 export function requireGuestBed(choice: GuestChoice, bed: BedName): void {
   const { name, beds, whyNotElsewhere } = guestOf(choice);
-  if (beds.includes(bed)) return;
+  // That bed runs no VM, whatever the guest.
+  if (beds.includes(bed) || usesServices(bed)) return;
   const why = whyNotElsewhere === undefined ? "" : `: ${whyNotElsewhere}`;
   throw new HarnessError("BAD_SCENARIO", `the guest ${name} does not run in bed ${bed}${why}`, {
     hint: `Use bed ${beds.join(" or ")}.`,

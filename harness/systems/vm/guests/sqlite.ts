@@ -1,6 +1,5 @@
 /** SQLite in WebAssembly: node/guests/sqlite. */
 import { checkIntegrity } from "../../../check/integrity.ts";
-import { BEDS } from "../../../record/beds.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { builtFile } from "../../../support/package-paths.ts";
 import type { GuestDefinition } from "./guest.ts";
@@ -10,7 +9,7 @@ const MINIMUM = { memoryPages: 32, volumeBlocks: 64 } as const;
 export const sqlite: GuestDefinition = {
   name: "sqlite",
   summary: 'SQLite 3.50 in WebAssembly; reach it with redis-cli SQL "..."',
-  beds: BEDS,
+  beds: ["local", "sim", "compose"],
   wasm: () => builtFile("node/guests/sqlite.wasm"),
   client: { dialect: "sqlite" },
   probePeriodMs: 10,
