@@ -20,7 +20,7 @@ const plan = (profile: ProfileName, seed: number) => planSwarm(profile, { seed, 
 const kindOf = (step: ReturnType<typeof plan>["steps"][number]): string =>
   isFaultStep(step) ? step.fault : step.operator;
 
-await t.test("a drawn plan is plain data, the same every time", (t) => {
+await t.test("a random plan is plain data, the same every time", (t) => {
   for (const profile of PROFILES) {
     for (const seed of SEEDS.slice(0, 50)) {
       const drawn = plan(profile, seed);
@@ -37,7 +37,7 @@ await t.test("a drawn plan is plain data, the same every time", (t) => {
   t.end();
 });
 
-await t.test("each profile draws its own families, and everything draws all", (t) => {
+await t.test("each profile uses its own fault families, and `everything` uses all", (t) => {
   const kindsOf = (profile: ProfileName): ReadonlySet<string> =>
     new Set(SEEDS.flatMap((seed) => plan(profile, seed).steps.map(kindOf)));
   t.equal(kindsOf("calm").size, 0);

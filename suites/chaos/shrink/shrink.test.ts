@@ -22,7 +22,7 @@ import { nameOfStep } from "../../../chaos/plan/steps.ts";
 import { planSwarm } from "../../../chaos/random/draw-plan.ts";
 import { PROFILES } from "../../../harness/rig/profiles.ts";
 
-/** Drawn once and kept, with two quorum services, two sites and a long way between them. */
+/** A stored random plan with two quorum services and two distant sites. */
 const FORTY = parsePlan(readDataFile("suites/chaos/stored/forty-faults.json"), "forty-faults.json");
 const LONG = completePlan({
   ...FORTY,
@@ -42,7 +42,7 @@ await t.test("ddmin leaves what is needed and nothing else", async (t) => {
   t.ok(asked <= 12, `one of 40 items: ${asked} tries`);
   asked = 0;
   t.same(await ddmin(numbers(40), needs([3, 31])), [3, 31], "two that lie apart");
-  // Of each of six divisions at most every part and every rest.
+  // At most every part and every complement, in each of six divisions.
   t.ok(asked <= 2 * (2 + 4 + 8 + 16 + 32 + 40), `two of 40 items: ${asked} tries`);
   t.same(await ddmin([], needs([])), []);
   t.same(await ddmin([1], needs([1])), [1], "a single item is left");

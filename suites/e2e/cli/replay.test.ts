@@ -1,6 +1,6 @@
 /**
- * Goal: a simulated run comes out again to the byte in another process, and a change of one byte is found, from the command line.
- * Method: the built command; usage, for which nothing runs, by the commands' own functions.
+ * `replay` reproduces a simulated run byte for byte in another process, and detects a change of one
+ * byte. Usage errors are tested in this process.
  */
 import {
   cpSync,

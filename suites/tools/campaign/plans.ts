@@ -16,7 +16,7 @@ const GRACE_MINUTES = 10;
 
 const seedsSchema = v.array(v.object({ seed: v.number() }));
 
-/** What `faultline sim --json` prints, as far as it is told here. */
+/** The fields of `faultline sim --json` that are used here. */
 const documentSchema = v.object({
   level: v.picklist(LEVELS),
   commit: v.string(),
@@ -85,14 +85,14 @@ export function rowOf(
 }
 
 /**
- * @param result document of a campaign that ran elsewhere; null: one is run now
+ * @param result the output of a campaign that ran elsewhere; null runs one now
  * @returns whether every seed passed
  */
 export async function runPlans(of: {
   readonly level: number;
   readonly minutes: number;
   readonly result: string | null;
-  /** For whoever reads the row. */
+  /** A remark for the table's row. */
   readonly note?: string;
 }): Promise<boolean> {
   const rows = rowsOf(readSection(SECTION));
