@@ -27,7 +27,11 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   /** The links that passed a probe before their fault, so that silence proves the fault. */
   readonly #answered = new Set<Planned>();
 
-  constructor(plan: AddressPlan, geography: Geography, bed: LinkHost & { proxy(): ProxyLinks }) {
+  constructor(
+    plan: AddressPlan,
+    geography: Geography,
+    bed: LinkHost & { proxy: () => ProxyLinks },
+  ) {
     super(plan.links, geography, bed, (link, at) => distanceOf(link, plan.topology, at));
     this.#proxy = bed.proxy;
   }

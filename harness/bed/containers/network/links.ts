@@ -26,7 +26,7 @@ export class HolderLinks extends LinkTable {
   constructor(
     topology: Topology,
     geography: Geography,
-    bed: LinkHost & { holderOf(node: string): Holder },
+    bed: LinkHost & { holderOf: (node: string) => Holder },
   ) {
     super([...topology.links, ...(topology.clientLinks ?? [])], geography, bed, (link, at) => {
       const { linkDelayMs, quorumRtt = 2 * linkDelayMs } = at;
