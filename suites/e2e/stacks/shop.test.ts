@@ -156,7 +156,7 @@ await t.test(
   async (t) => {
     t.match(await docker("logs", "shop-app"), SECRETS, "the application does log them");
     const records = allText(join(dir, ".faultline"));
-    t.match(records, "using [secret] under [secret]");
+    t.match(records, "using postgres://clerk:[secret]@database/shop under [secret]");
     t.notMatch(records, SECRETS);
     t.same(await userState(), before);
   },
