@@ -8,6 +8,8 @@ import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { checksOf, latestVerdict, projectIn } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
+/** A busy machine cannot serve the default rate. */
+const RUN = "run cut.yaml --system ./compose.yml --workload http://front:8080/ --rate 10";
 
 /** It sends datagrams to all link-local nodes, and logs those of the other service. */
 const SERVICE = `const own = process.env.NAME;
@@ -38,7 +40,7 @@ networks:
 
 /** Runs the cut. The stack becomes healthy only after `prepare`. */
 async function runAfter(dir: string, prepare: (project: string) => Promise<unknown>) {
-  const run = faultline("run cut.yaml --system ./compose.yml --workload http://front:8080/", dir);
+  const run = faultline(RUN, dir);
   try {
     const project = projectIn(await run.prints(/as the project \S+/));
     const isUp = (name: string) => docker("ps", "-q", "-f", `name=${project}-${name}`);
