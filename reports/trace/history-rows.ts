@@ -7,9 +7,9 @@ import { phaseStart } from "../../harness/check/operations.ts";
 import { linesOfVm } from "../../harness/record/by-vm.ts";
 import type { HistoryEvent, HistoryLine, Micros } from "../../harness/record/types.ts";
 import { ms } from "./recorded.ts";
-import type { Told } from "./words.ts";
+import type { Description } from "./words.ts";
 
-export interface HistoryEntry extends Told {
+export interface HistoryEntry extends Description {
   readonly at: Micros;
   /** In `history.ndjson`, from 1. */
   readonly line: number;

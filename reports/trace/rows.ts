@@ -7,7 +7,7 @@ import { createColumns, type Processes, type Snapshot } from "./columns.ts";
 import { type HistoryEntry, historyEntries } from "./history-rows.ts";
 import { namesIn } from "./names.ts";
 import { numberIn, type Recorded, wordOf } from "./recorded.ts";
-import { isCommand, type Mark, noiseOf, tell } from "./words.ts";
+import { describeEvent, isCommand, type Mark, noiseOf } from "./words.ts";
 
 export interface Row {
   /** Line of `events.ndjson`, from 1, or `h` and a line of `history.ndjson`. */
@@ -59,7 +59,7 @@ export function rowsOf(
       const seen = { active: active.size, after: columns.snapshot(), event: null, site };
       return { id: `h${line}`, at, sinceUs, mark, who: "", what, noise, text, ...seen };
     }
-    const { text: told, mark } = tell(of, names);
+    const { text: told, mark } = describeEvent(of, names);
     const isOfOtherVm = shown.vm !== null && !concerns(of, shown.vm);
     const text = isOfOtherVm ? `[${wordOf(of.vm)}] ${told}` : told;
     columns.take(of);
@@ -71,7 +71,7 @@ export function rowsOf(
       sinceUs: since === null ? null : at - since,
       mark,
       active: active.size,
-      who: whoSays(of),
+      who: originOf(of),
       what: of.what,
       noise: noiseOf(of),
       text,
@@ -112,7 +112,7 @@ function count(event: RunEvent, active: Set<string>): void {
   else active.add(fault);
 }
 
-function whoSays({ source, ...event }: RunEvent): string {
+function originOf({ source, ...event }: RunEvent): string {
   if (event.what === "log") return wordOf(event["process"]);
   if (source === "harness" || source === "invariant") return "";
   const kinds = ["host", "quorum", "switch", "shared"] as const;

@@ -9,14 +9,14 @@ import { ms, numberIn, textIn, wordOf } from "./recorded.ts";
 /** The highlight of a row. `command` is an operator command. */
 export type Mark = "fault" | "command" | "heal" | "trouble";
 
-export interface Told {
+export interface Description {
   readonly text: string;
   /** Null: no highlight. */
   readonly mark: Mark | null;
 }
 
-type Teller = (event: RunEvent, names: Names) => string | Told;
-type Tellers = ReadonlyMap<string, Teller>;
+type Describer = (event: RunEvent, names: Names) => string | Description;
+type Describers = ReadonlyMap<string, Describer>;
 
 /** The names of operator commands in a plan's steps. */
 const COMMANDS: ReadonlySet<string> = new Set([
@@ -53,12 +53,12 @@ export function isCommand(event: RunEvent): boolean {
 }
 
 /** Describes an event. For an unknown kind, lists all its fields. */
-export function tell(event: RunEvent, names: Names): Told {
-  const said = tellersOf(event)?.get(event.what)?.(event, names) ?? tellFields(event);
-  return typeof said === "string" ? { text: said, mark: null } : said;
+export function describeEvent(event: RunEvent, names: Names): Description {
+  const described = describersOf(event)?.get(event.what)?.(event, names) ?? describeFields(event);
+  return typeof described === "string" ? { text: described, mark: null } : described;
 }
 
-function tellersOf({ source }: RunEvent): Tellers | undefined {
+function describersOf({ source }: RunEvent): Describers | undefined {
   if (source === "harness") return HARNESS;
   if (source === "invariant") return RULES;
   if (source.startsWith("server ")) return SERVER;
@@ -68,12 +68,12 @@ function tellersOf({ source }: RunEvent): Tellers | undefined {
   return nameOf(source, "switch") === null ? undefined : SWITCH;
 }
 
-function tellFields({ at: _at, source: _source, what, ...fields }: RunEvent): string {
+function describeFields({ at: _at, source: _source, what, ...fields }: RunEvent): string {
   const named = Object.entries(fields).map(([name, value]) => `${name}=${wordOf(value)}`);
   return [what, ...named].join(" ");
 }
 
-function trouble(text: string): Told {
+function trouble(text: string): Description {
   return { text, mark: "trouble" };
 }
 
@@ -84,7 +84,7 @@ function because(event: RunEvent, none = ""): string {
 }
 
 /** Events common to all processes. */
-const PROCESS: readonly (readonly [string, Teller])[] = [
+const PROCESS: readonly (readonly [string, Describer])[] = [
   ["started", (it) => `process ${wordOf(it["pid"])} is up, node ${wordOf(it["node"])}`],
   ["mark", (it) => `coverage point ${wordOf(it["mark"])}`],
   ["invariant", (it) => trouble(`RULE BROKEN ${wordOf(it["rule"])}`)],
@@ -98,7 +98,7 @@ const PROCESS: readonly (readonly [string, Teller])[] = [
   ["failed", (it) => trouble(`failed with ${wordOf(it["code"])}${because(it)}`)],
 ];
 
-const HOST: Tellers = new Map<string, Teller>([
+const HOST: Describers = new Map<string, Describer>([
   ...PROCESS,
   [
     "page",
@@ -181,7 +181,7 @@ const HOST: Tellers = new Map<string, Teller>([
 ]);
 
 /** Describes a quorum service's record after the event. */
-function tellRecord(verb: string): Teller {
+function describeRecord(verb: string): Describer {
   return (it, names) => {
     const after = textIn(it, "from") === null ? "" : ` after ${names.gen(it["from"])}`;
     const holder = textIn(it, "holder") ?? "no host";
@@ -189,7 +189,7 @@ function tellRecord(verb: string): Teller {
   };
 }
 
-const QUORUM: Tellers = new Map<string, Teller>([
+const QUORUM: Describers = new Map<string, Describer>([
   ...PROCESS,
   [
     "granted",
@@ -198,14 +198,14 @@ const QUORUM: Tellers = new Map<string, Teller>([
       return `grants ${names.gen(it["gen"])} to ${wordOf(it["holder"])}${after}`;
     },
   ],
-  ["registered", tellRecord("registers")],
-  ["overridden", tellRecord("overridden by an operator:")],
-  ["refused", tellRecord("refuses, has")],
-  ["behind", tellRecord("behind, has")],
-  ["stale", tellRecord("stale, has")],
+  ["registered", describeRecord("registers")],
+  ["overridden", describeRecord("overridden by an operator:")],
+  ["refused", describeRecord("refuses, has")],
+  ["behind", describeRecord("behind, has")],
+  ["stale", describeRecord("stale, has")],
 ]);
 
-const SWITCH: Tellers = new Map<string, Teller>([
+const SWITCH: Describers = new Map<string, Describer>([
   ...PROCESS,
   [
     "announce",
@@ -250,7 +250,7 @@ function stepOf(event: RunEvent): string {
   return step === null ? "" : ` ${step}`;
 }
 
-function tellFault(event: RunEvent): Told {
+function describeFault(event: RunEvent): Description {
   const what = `${wordOf(event["fault"])} of ${wordOf(event["target"])}`;
   const step = stepOf(event);
   const isHealed = event["state"] === "healed";
@@ -262,7 +262,7 @@ function tellFault(event: RunEvent): Told {
   return { text: `FAULT${step} ${what}`, mark: "fault" };
 }
 
-function tellExit(event: RunEvent): Told {
+function describeExit(event: RunEvent): Description {
   const how =
     textIn(event, "signal") === null
       ? `with status ${wordOf(event["status"])}`
@@ -273,9 +273,9 @@ function tellExit(event: RunEvent): Told {
   return { text: `${text}, as planned`, mark: null };
 }
 
-const HARNESS: Tellers = new Map<string, Teller>([
-  ["fault", tellFault],
-  ["exit", tellExit],
+const HARNESS: Describers = new Map<string, Describer>([
+  ["fault", describeFault],
+  ["exit", describeExit],
   ["started", (it) => `${wordOf(it["process"])} restarted (incarnation ${wordOf(it["life"])})`],
   [
     "proof",
@@ -327,8 +327,10 @@ const HARNESS: Tellers = new Map<string, Teller>([
   ["stray-output", (it) => `stray output of ${wordOf(it["process"])}: ${wordOf(it["text"])}`],
 ]);
 
-const SERVER: Tellers = new Map<string, Teller>([["log", (it) => `log: ${wordOf(it["line"])}`]]);
+const SERVER: Describers = new Map<string, Describer>([
+  ["log", (it) => `log: ${wordOf(it["line"])}`],
+]);
 
-const RULES: Tellers = new Map<string, Teller>([
+const RULES: Describers = new Map<string, Describer>([
   ["violation", (it) => trouble(`VIOLATION ${wordOf(it["name"])}: ${wordOf(it["detail"])}`)],
 ]);

@@ -9,8 +9,8 @@ export interface FaultCase {
   /** What it was told at the heal; a second heal tells it at most the same. */
   readonly healed: readonly string[];
   readonly target: string;
-  /** With this the fault does not bite. */
-  readonly toothless: Wrongs;
+  /** With this the fault takes no effect. */
+  readonly ineffective: Wrongs;
   readonly why: RegExp;
 }
 
@@ -50,7 +50,7 @@ export const CASES: {
     injected: ["kill a"],
     healed: [],
     target: "a",
-    toothless: DEAD,
+    ineffective: DEAD,
     why: /a is alive after its kill/,
   },
   "restart-host": {
@@ -58,7 +58,7 @@ export const CASES: {
     injected: ["kill b"],
     healed: ["start b"],
     target: "b",
-    toothless: DEAD,
+    ineffective: DEAD,
     why: /b is alive after its kill/,
   },
   "pause-host": {
@@ -66,7 +66,7 @@ export const CASES: {
     injected: ["pause a"],
     healed: ["resume a"],
     target: "a",
-    toothless: { pauseMisses: true },
+    ineffective: { pauseMisses: true },
     why: /a was not seen to pause/,
   },
   "pause-machine": {
@@ -74,7 +74,7 @@ export const CASES: {
     injected: ["pause machine a"],
     healed: ["resume machine a"],
     target: "a",
-    toothless: { pauseMisses: true },
+    ineffective: { pauseMisses: true },
     why: /a has no machine to pause/,
   },
   "cut-power": {
@@ -82,7 +82,7 @@ export const CASES: {
     injected: ["kill a b"],
     healed: ["start b", "start a"],
     target: "a and b, b first",
-    toothless: DEAD,
+    ineffective: DEAD,
     why: /a is alive after its kill, b is alive after its kill/,
   },
   "kill-quorum": {
@@ -90,7 +90,7 @@ export const CASES: {
     injected: ["kill q1"],
     healed: ["start q1"],
     target: "q1",
-    toothless: DEAD,
+    ineffective: DEAD,
     why: /q1 is alive after its kill/,
   },
   "isolate-host": {
@@ -98,7 +98,7 @@ export const CASES: {
     injected: [`cut ${A_LINKS} jam both`],
     healed: [`mend ${A_LINKS}`],
     target: "a",
-    toothless: { leaksOn: "b>a/mgmt" },
+    ineffective: { leaksOn: "b>a/mgmt" },
     why: /4 links cut, but nothing was stopped on b>a\/mgmt/,
   },
   partition: {
@@ -106,7 +106,7 @@ export const CASES: {
     injected: [`cut ${A_LINKS} jam both`],
     healed: [`mend ${A_LINKS}`],
     target: "a (a | q1 b)",
-    toothless: { leaksOn: "b>a/mgmt" },
+    ineffective: { leaksOn: "b>a/mgmt" },
     why: /4 links cut, but nothing was stopped on b>a\/mgmt/,
   },
   "flap-link": {
@@ -114,7 +114,7 @@ export const CASES: {
     injected: ["cut a>b/alink0 refuse both"],
     healed: ["mend a>b/alink0"],
     target: "a>b/alink0",
-    toothless: { leaksOn: "a>b/alink0" },
+    ineffective: { leaksOn: "a>b/alink0" },
     why: /a>b\/alink0/,
   },
   "refuse-link": {
@@ -122,7 +122,7 @@ export const CASES: {
     injected: ["cut a>b/alink0 a>b/alink1 refuse both"],
     healed: ["mend a>b/alink0 a>b/alink1"],
     target: "a (alink)",
-    toothless: { leaksOn: "a>b/alink1" },
+    ineffective: { leaksOn: "a>b/alink1" },
     why: /nothing was stopped on a>b\/alink1/,
   },
   "blackhole-link": {
@@ -130,7 +130,7 @@ export const CASES: {
     injected: [`cut ${ALL_OF_A} blackhole both`],
     healed: [`mend ${ALL_OF_A}`],
     target: "a",
-    toothless: { leaksOn: "a>s1/lan" },
+    ineffective: { leaksOn: "a>s1/lan" },
     why: /5 links cut, but nothing was stopped on a>s1\/lan/,
   },
   "jam-link": {
@@ -138,7 +138,7 @@ export const CASES: {
     injected: ["cut a>b/alink0 jam backward"],
     healed: ["mend a>b/alink0"],
     target: "a>b/alink0",
-    toothless: { leaksOn: "a>b/alink0" },
+    ineffective: { leaksOn: "a>b/alink0" },
     why: /nothing was stopped on a>b\/alink0/,
   },
   "delay-link": {
@@ -154,7 +154,7 @@ export const CASES: {
     injected: ["delay b>a/mgmt both"],
     healed: ["undelay b>a/mgmt"],
     target: "all (mgmt)",
-    toothless: { leaksOn: "b>a/mgmt" },
+    ineffective: { leaksOn: "b>a/mgmt" },
     why: /1 links slowed, but no delay was observed on b>a\/mgmt/,
   },
   "blank-disk": {
@@ -162,7 +162,7 @@ export const CASES: {
     injected: ["kill b", "replace b blank"],
     healed: ["start b"],
     target: "b",
-    toothless: { sameDisk: true },
+    ineffective: { sameDisk: true },
     why: /b ended by SIGKILL, 0 blocks of its disk changed/,
   },
   "break-disk": {
@@ -170,7 +170,7 @@ export const CASES: {
     injected: ['break b {"kind":"error","on":["write"],"code":"ENOSPC"}'],
     healed: ['break b {"kind":"none"}'],
     target: "b",
-    toothless: { diskIdle: true },
+    ineffective: { diskIdle: true },
     why: /0 disk calls failed/,
   },
   "rot-disk": {
@@ -178,7 +178,7 @@ export const CASES: {
     injected: ["disks", "disks", "rot b 1", "disks"],
     healed: ["kill b", "start b"],
     target: "b",
-    toothless: { sameDisk: true },
+    ineffective: { sameDisk: true },
     why: /0 of 1 written blocks were corrupted/,
   },
   "lose-flushes": {
@@ -186,7 +186,7 @@ export const CASES: {
     injected: ['break b {"kind":"lost-flushes"}'],
     healed: ["kill b", 'break b {"kind":"none"}', "start b"],
     target: "b",
-    toothless: { diskIdle: true },
+    ineffective: { diskIdle: true },
     why: /0 flushes were acknowledged but skipped/,
   },
   "misdirect-write": {
@@ -194,7 +194,7 @@ export const CASES: {
     injected: ["disks", 'break b {"kind":"misdirected","from":40960,"onto":40960}'],
     healed: ['break b {"kind":"none"}', "kill b", "start b"],
     target: "b",
-    toothless: { diskIdle: true },
+    ineffective: { diskIdle: true },
     why: /0 writes were misdirected/,
   },
   "old-disk": {
@@ -202,7 +202,7 @@ export const CASES: {
     injected: ["kill a", "replace a 5"],
     healed: ["start a"],
     target: "a",
-    toothless: { sameDisk: true },
+    ineffective: { sameDisk: true },
     why: /0 blocks of its disk changed/,
   },
   "memory-bitflip": {
@@ -210,7 +210,7 @@ export const CASES: {
     injected: ["flip b"],
     healed: [],
     target: "b",
-    toothless: { flipsUnseen: true },
+    ineffective: { flipsUnseen: true },
     why: /no host detected the flip/,
   },
 };

@@ -7,7 +7,7 @@ import { seconds } from "../../../reports/model/format.ts";
 import type { FaultSpan } from "../../../reports/model/timeline.ts";
 import { namesIn } from "../../../reports/trace/names.ts";
 import { wordOf } from "../../../reports/trace/recorded.ts";
-import { noiseOf, tell } from "../../../reports/trace/words.ts";
+import { describeEvent, noiseOf } from "../../../reports/trace/words.ts";
 import type { LiveContext } from "../context.ts";
 
 const LOG_LINES = 60;
@@ -21,7 +21,7 @@ export const logOf = eventFold<readonly LogLine[]>(
   (lines, event) => {
     const isProgress = event.what === "resync" && event.state === "progress";
     if (noiseOf(event) !== null || UNLISTED.has(event.what) || isProgress) return lines;
-    const { text, mark } = tell(event, namesIn([event]));
+    const { text, mark } = describeEvent(event, namesIn([event]));
     const vm = typeof event.vm === "string" ? `${event.vm}: ` : "";
     const line = { at: seconds(event.at), who: event.source, isNotable: mark !== null };
     return [{ ...line, text: vm + text }, ...lines.slice(0, LOG_LINES - 1)];

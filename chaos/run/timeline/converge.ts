@@ -27,11 +27,11 @@ export function isServed(rig: Rig): boolean {
 
 /** How hosts are named in a message when they did not get where they should. */
 export function describeViews(views: readonly HostView[]): string {
-  const word = ({ host, alive, derived, right, runs }: HostView): string =>
+  const describe = ({ host, alive, derived, right, runs }: HostView): string =>
     alive
       ? `${host} ${derived ?? "silent"}${right === null ? "" : `, right ${right}`}${runs && derived !== "primary" ? ", runs the VM" : ""}`
       : `${host} down`;
-  return views.map(word).join("; ");
+  return views.map(describe).join("; ");
 }
 
 /** As `describeViews`. Of several VMs it lists those that lack redundancy. */

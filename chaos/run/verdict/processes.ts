@@ -22,12 +22,13 @@ export function checkProcesses(
   by: { readonly areRulesChecked: boolean },
 ): CheckResult {
   const name = "processes";
-  const surprising = exits.filter(
+  const unexpected = exits.filter(
     ({ expected, status }) => !expected && !(by.areRulesChecked && status === INVARIANT_STATUS),
   );
-  const said = surprising.map(({ process, status, signal }) => {
+  const reasons = unexpected.map(({ process, status, signal }) => {
     return `${process} ended with ${signal ?? `status ${status}`}`;
   });
-  if (said.length > 0) return { name, verdict: "fail", why: `unexpected exit: ${said.join("; ")}` };
+  if (reasons.length > 0)
+    return { name, verdict: "fail", why: `unexpected exit: ${reasons.join("; ")}` };
   return { name, verdict: "pass", why: `${exits.length} exited, all as expected` };
 }

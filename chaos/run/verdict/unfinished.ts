@@ -1,6 +1,5 @@
 /** The verdict of a run that was interrupted, or that the harness could not finish. */
 
-import { checkBaseline } from "../../../harness/check/baseline.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { composeVerdict, runGuarded } from "../../../harness/check/verdict.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
@@ -49,7 +48,11 @@ function causesIn(events: readonly RunEvent[]): readonly CheckResult[] {
       { areRulesChecked: true },
     ),
   ].filter(({ verdict }) => verdict === "fail");
-  return [...failed, ...checkBaseline(events)];
+  // A system that served no probe before the first fault says nothing about that fault.
+  const untested = eventsNamed(events, "no-baseline").map(
+    ({ why }) => ({ name: "baseline", verdict: "unknown", why: String(why) }) as const,
+  );
+  return [...failed, ...untested];
 }
 
 function judgeSoFar(

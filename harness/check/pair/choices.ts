@@ -16,27 +16,27 @@ export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResul
   const name = "choices";
   // Lines of different sources need not be in the order of their times.
   const events = recorded.toSorted((left, right) => left.at - right.at);
-  const words = eventsNamed(events, ASKED).filter(
+  const commands = eventsNamed(events, ASKED).filter(
     ({ source, op }) => source === "harness" && op === "resolve",
   );
-  const went = unchosen(events, words);
-  if (went !== null) return [{ name, verdict: "fail", why: went }];
+  const unrequested = unchosen(events, commands);
+  if (unrequested !== null) return [{ name, verdict: "fail", why: unrequested }];
   const periods = solePeriods(events);
   for (const own of periods) {
     if (!own.isGivenUp || isOldImage(own, events)) continue;
     const other = periods.find((one) => areSplit(own, one));
     if (other === undefined) continue;
     const since = Math.max(own.from, other.from);
-    const isChosen = words.some(
+    const isChosen = commands.some(
       ({ at, keep }) => keep === other.host && at >= since && at <= own.until,
     );
-    if (isChosen || (words.length === 0 && !hasToldOfSplit(own, since, events))) continue;
+    if (isChosen || (commands.length === 0 && !hasReportedSplit(own, since, events))) continue;
     const when = (own.until / 1_000).toFixed(3);
     const why = `host ${own.host} discarded its copy at ${when} ms, but no operator had chosen host ${other.host}`;
     return [{ name, verdict: "fail", why }];
   }
-  if (words.length === 0) return [];
-  return [{ name, verdict: "pass", why: `${words.length} resolve commands, none contradicted` }];
+  if (commands.length === 0) return [];
+  return [{ name, verdict: "pass", why: `${commands.length} resolve commands, none contradicted` }];
 }
 
 /**
@@ -54,7 +54,7 @@ function isOldImage({ host, n, from }: SolePeriod, events: readonly RunEvent[]):
 }
 
 /** The host knew of the other side, so only an operator could choose. */
-function hasToldOfSplit(
+function hasReportedSplit(
   { host, until }: SolePeriod,
   since: Micros,
   events: readonly RunEvent[],
@@ -75,7 +75,7 @@ const WHOLE: readonly unknown[] = ["duplex", "joining", "pre-elected"];
 /** Finds a halted host that went standalone without being chosen after the mismatch. */
 function unchosen(
   events: readonly RunEvent[],
-  words: readonly StoredEvent<"asked">[],
+  commands: readonly StoredEvent<"asked">[],
 ): string | null {
   const stopped = new Set<string>();
   /** The halted hosts that have persisted the mismatch. */
@@ -98,7 +98,8 @@ function unchosen(
     }
     if (what !== "page" || right !== "sole" || since === null || !stopped.has(host)) continue;
     const from = since;
-    if (words.some((word) => word.keep === host && word.at >= from && word.at <= at)) continue;
+    if (commands.some((command) => command.keep === host && command.at >= from && command.at <= at))
+      continue;
     return `host ${host} left a mismatch stop and became standalone at ${(at / 1_000).toFixed(3)} ms, but no operator had chosen its machine`;
   }
   return null;

@@ -29,8 +29,8 @@ export function durabilityBySide(
   sides: readonly SplitSide[],
   events: readonly RunEvent[],
 ): DurabilityFigures {
-  const owed = sides.map((side) => ({ ...side, operations: owedOn(side) }));
-  const writes = writesBySide(owed);
+  const required = sides.map((side) => ({ ...side, operations: requiredOn(side) }));
+  const writes = writesBySide(required);
   const figures = durabilityOf(writes, events);
   const { name, verdict } = figures.check;
   const why = `on both sides, ${figures.check.why}`;
@@ -72,7 +72,7 @@ export function writesBySide(sides: readonly SplitSide[]): readonly Acknowledged
 }
 
 /** A discarded side's own writes may be lost, but still count as further writes to their keys. */
-function owedOn({ operations, acknowledged, isGivenUp }: SplitSide): readonly Operation[] {
+function requiredOn({ operations, acknowledged, isGivenUp }: SplitSide): readonly Operation[] {
   if (!isGivenUp) return operations;
   const givenUp = new Set(acknowledged);
   return operations.map((operation) =>

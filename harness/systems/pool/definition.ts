@@ -3,9 +3,8 @@
 import { POOL_TICK, poolTiming } from "../../../node/core/pool/timing.ts";
 import { topologyOf } from "../../bed/local/address-plan.ts";
 import { checkFencing, checkOneInstance } from "../../check/pool/exclusion.ts";
-import { checkPoolLiveness, poolOutages } from "../../check/pool/liveness.ts";
+import { checkPoolLiveness, checkRestartBound, poolOutages } from "../../check/pool/liveness.ts";
 import { bootsIn, poolPeriods } from "../../check/pool/periods.ts";
-import { checkRestartBound } from "../../check/pool/restart-bound.ts";
 import type { SystemDefinition, SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { moveDisk, requireSameVm } from "./move-disk.ts";

@@ -56,7 +56,7 @@ export class SimPoolProcess implements SimProcess {
   #core: PoolCore | null = null;
   #isAlive = true;
   /** Timers and disk operations of an earlier incarnation are ignored. */
-  #deaths = 0;
+  #incarnation = 0;
 
   constructor(world: World, options: Options) {
     const stream = (purpose: string): Draws => drawsOf(world, `${options.source}/${purpose}`);
@@ -85,7 +85,7 @@ export class SimPoolProcess implements SimProcess {
   kill(): void {
     if (!this.#isAlive) return;
     this.#isAlive = false;
-    this.#deaths += 1;
+    this.#incarnation += 1;
     this.#core = null;
     this.#pause.reset();
     for (const machine of this.#machines.values()) machine.stop();
@@ -174,12 +174,12 @@ export class SimPoolProcess implements SimProcess {
     });
     const found = store.open();
     invariant(found.ok, "a power loss leaves a disk that opens");
-    const deaths = this.#deaths;
+    const incarnation = this.#incarnation;
     const queue = createCommitQueue(this.#world, {
       disk,
       store,
       draws: this.#draws,
-      isAlive: () => deaths === this.#deaths,
+      isAlive: () => incarnation === this.#incarnation,
       tell: (result) => {
         const { kind } = result;
         if (kind === "disk-done" || kind === "disk-failed" || kind === "volumes-read")
@@ -199,7 +199,7 @@ export class SimPoolProcess implements SimProcess {
       name === STORAGE ? new Storage(config) : new PoolHost(name, config, () => this.#draws.id());
     this.#step({ kind: "start", disks });
     if (name !== STORAGE) this.#tick();
-    if (this.#deaths > 0) reportStart(this.#world, name, this.#deaths);
+    if (this.#incarnation > 0) reportStart(this.#world, name, this.#incarnation);
     ready();
   }
 
@@ -209,9 +209,9 @@ export class SimPoolProcess implements SimProcess {
   }
 
   #after(spanUs: number, act: () => void): void {
-    const deaths = this.#deaths;
+    const incarnation = this.#incarnation;
     this.#world.clock.after(spanUs, () => {
-      if (deaths === this.#deaths) this.#pause.passTimer(act);
+      if (incarnation === this.#incarnation) this.#pause.passTimer(act);
     });
   }
 

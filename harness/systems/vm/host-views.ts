@@ -2,7 +2,7 @@ import { concerns } from "../../record/by-vm.ts";
 import type { RunEvent } from "../../record/types.ts";
 import type { HostView } from "../../rig/rig.ts";
 
-interface Heard {
+interface LastReport {
   derived: string | null;
   right: string | null;
   runs: boolean;
@@ -39,14 +39,14 @@ export function createHostViews(hosts: readonly string[], vms: readonly string[]
 }
 
 function createViewsOfVm(hosts: readonly string[]): HostViews {
-  const heard = new Map(hosts.map((host) => [`host ${host}`, blank()]));
+  const reports = new Map(hosts.map((host) => [`host ${host}`, blank()]));
   let announcements = 0;
   /** A cache, emptied by each host event. The simulator reads it after every step. */
   let views: readonly HostView[] = [];
-  const of = (host: string): Heard => heard.get(`host ${host}`) ?? blank();
+  const of = (host: string): LastReport => reports.get(`host ${host}`) ?? blank();
   return {
     take(event) {
-      const state = heard.get(event.source);
+      const state = reports.get(event.source);
       if (state === undefined) return;
       views = [];
       if (event.what === "page") state.right = event.right ?? null;
@@ -74,7 +74,7 @@ function createViewsOfVm(hosts: readonly string[]): HostViews {
       }
     },
     begin(host) {
-      if (heard.has(`host ${host}`)) heard.set(`host ${host}`, blank());
+      if (reports.has(`host ${host}`)) reports.set(`host ${host}`, blank());
       views = [];
     },
     views(isAlive) {
@@ -93,7 +93,7 @@ function createViewsOfVm(hosts: readonly string[]): HostViews {
 
 function viewOf(
   host: string,
-  { derived, right, runs, suspended }: Heard,
+  { derived, right, runs, suspended }: LastReport,
   alive: boolean,
 ): HostView {
   return alive
@@ -101,6 +101,6 @@ function viewOf(
     : { host, alive, derived: null, right: null, runs: false, suspended: false };
 }
 
-function blank(): Heard {
+function blank(): LastReport {
   return { derived: null, right: null, runs: false, suspended: false, announced: 0 };
 }

@@ -49,7 +49,7 @@ await t.test("every fault is looked at here", (t) => {
   t.end();
 });
 
-for (const [kind, { spec, injected, healed, target, toothless, why }] of Object.entries(CASES)) {
+for (const [kind, { spec, injected, healed, target, ineffective, why }] of Object.entries(CASES)) {
   await t.test(`${kind} breaks what it names, proves it, and is undone`, async (t) => {
     const rig = fakeRig();
     const before = rig.now();
@@ -65,7 +65,7 @@ for (const [kind, { spec, injected, healed, target, toothless, why }] of Object.
   });
 
   await t.test(`${kind} says so when it did not bite`, async (t) => {
-    const fault = await strike(spec, fakeRig(toothless));
+    const fault = await strike(spec, fakeRig(ineffective));
     t.match(fault.proof(), { hasBitten: false, why });
     await fault.heal();
   });

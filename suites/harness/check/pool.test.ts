@@ -2,9 +2,12 @@
 import t from "tap";
 import { disruptionOf } from "../../../chaos/faults/registry.ts";
 import { checkFencing, checkOneInstance } from "../../../harness/check/pool/exclusion.ts";
-import { checkPoolLiveness, poolOutages } from "../../../harness/check/pool/liveness.ts";
+import {
+  checkPoolLiveness,
+  checkRestartBound,
+  poolOutages,
+} from "../../../harness/check/pool/liveness.ts";
 import { type PoolPeriod, poolPeriods } from "../../../harness/check/pool/periods.ts";
-import { checkRestartBound } from "../../../harness/check/pool/restart-bound.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
 import type { EventName, HistoryLine, RunEvent } from "../../../harness/record/types.ts";
 

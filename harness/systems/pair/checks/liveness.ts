@@ -14,7 +14,7 @@ import { DOWN, HALTED, type Period, SLOW, wasServed } from "./able-hosts.ts";
 type Span = Pick<Period, "from" | "to">;
 
 /** A time in which one host was able to serve and no step was injected or healed. */
-interface Duty extends Pick<Period, "from" | "to" | "faults"> {
+interface AbleSpan extends Pick<Period, "from" | "to" | "faults"> {
   readonly host: string;
 }
 
@@ -28,18 +28,18 @@ export function checkLiveness(
   const { stepTimeout } = timingOf(spec);
   const boundMs = 2 * stepTimeout + bootMsOf(spec);
   const writes = timelyWrites(operations, 1_000 * stepTimeout);
-  const duties = dutiesOf(periods);
-  if (duties.length === 0) return [notJudged(name, "no host was able to serve after a fault")];
+  const spans = ableSpansOf(periods);
+  if (spans.length === 0) return [notJudged(name, "no host was able to serve after a fault")];
   let longestMs = 0;
-  for (const duty of duties) {
-    const { from, to } = longestGap(duty, writes);
+  for (const span of spans) {
+    const { from, to } = longestGap(span, writes);
     const gapMs = Math.round((to - from) / 1_000);
-    const faults = [...new Set(duty.faults.map(({ fault }) => fault))];
-    const limitMs = boundMs + Math.max(0, ...duty.faults.map(({ unnoticedMs = 0 }) => unnoticedMs));
+    const faults = [...new Set(span.faults.map(({ fault }) => fault))];
+    const limitMs = boundMs + Math.max(0, ...span.faults.map(({ unnoticedMs = 0 }) => unnoticedMs));
     if (gapMs > limitMs) {
       const during = faults.length === 0 ? "" : ` during ${faults.join(", ")}`;
       const outage = `no service for ${gapMs} ms from ${Math.round(from / 1_000)} ms${during}`;
-      const why = `${outage}, although host ${duty.host} was able to serve (limit ${limitMs} ms)`;
+      const why = `${outage}, although host ${span.host} was able to serve (limit ${limitMs} ms)`;
       return [{ name, verdict: "fail", why }];
     }
     if (limitMs === boundMs) longestMs = Math.max(longestMs, gapMs);
@@ -59,8 +59,8 @@ function timelyWrites(operations: readonly Operation[], withinUs: Micros): reado
     .sort((left, right) => left.to - right.to);
 }
 
-function dutiesOf(periods: readonly Period[]): readonly Duty[] {
-  const duties: Duty[] = [];
+function ableSpansOf(periods: readonly Period[]): readonly AbleSpan[] {
+  const spans: AbleSpan[] = [];
   const since = new Map<string, Micros>();
   for (const [index, { from, to, changedAt, faults, obstacles }] of periods.entries()) {
     const next = periods[index + 1];
@@ -69,18 +69,18 @@ function dutiesOf(periods: readonly Period[]): readonly Duty[] {
       const start = since.get(host) ?? from;
       since.set(host, start);
       if (next?.changedAt === changedAt && next.obstacles.get(host) === null) continue;
-      duties.push({ host, from: start, to, faults });
+      spans.push({ host, from: start, to, faults });
       since.delete(host);
     }
   }
-  return duties;
+  return spans;
 }
 
 /** From the sending of one successful write to the acknowledgement of the next. */
-function longestGap(duty: Duty, writes: readonly Span[]): Span {
-  let { from } = duty;
+function longestGap(span: AbleSpan, writes: readonly Span[]): Span {
+  let { from } = span;
   let longest = { from, to: from };
-  for (const next of [...writes.filter(({ to }) => to > duty.from && to < duty.to), duty]) {
+  for (const next of [...writes.filter(({ to }) => to > span.from && to < span.to), span]) {
     if (next.to - from > longest.to - longest.from) longest = { from, to: next.to };
     from = Math.max(from, next.from);
   }

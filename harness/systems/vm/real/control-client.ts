@@ -94,7 +94,7 @@ async function attachOnce(options: ControlOptions): Promise<ControlClient> {
       waiting.delete(message.value.id);
     }
   };
-  await greet(socket, options, take);
+  await handshake(socket, options, take);
   socket.on("error", (error) => lose(error.message));
   socket.on("close", (code) => lose(`closed with ${code}`));
   if (socket.readyState !== WebSocket.OPEN) lose("closed after the hello");
@@ -121,25 +121,25 @@ async function attachOnce(options: ControlOptions): Promise<ControlClient> {
 }
 
 /** Performs the handshake. Later messages are delivered in order, without loss. */
-async function greet(
+async function handshake(
   socket: WebSocket,
   options: ControlOptions,
   take: (text: string) => void,
 ): Promise<void> {
-  const greeted = new Promise<void>((resolve, reject) => {
-    let isGreeted = false;
+  const accepted = new Promise<void>((resolve, reject) => {
+    let isAccepted = false;
     const { cluster, secret } = options;
     const own = { cluster, role: "harness", name: "harness", path: null, secret } as const;
     socket.on("open", () => socket.send(encodeHello(own)));
     socket.on("message", (data: Buffer) => {
       const text = data.toString();
-      if (isGreeted) return take(text);
+      if (isAccepted) return take(text);
       const hello = parseHello(text);
       if (!hello.ok) return reject(new Error(hello.why));
       if (hello.value.cluster !== cluster || !isSameSecret(hello.value.secret, secret)) {
         return reject(new Error("it belongs to another run"));
       }
-      isGreeted = true;
+      isAccepted = true;
       return resolve();
     });
     socket.once("error", (error: NodeJS.ErrnoException) => {
@@ -156,7 +156,7 @@ async function greet(
   });
   const late = (): Error => new Error(`no hello within ${ATTACH_DEADLINE_MS} ms`);
   try {
-    await within(greeted, ATTACH_DEADLINE_MS, late);
+    await within(accepted, ATTACH_DEADLINE_MS, late);
   } catch (cause: unknown) {
     // Without a listener, a later error would crash the harness.
     socket.on("error", () => undefined);

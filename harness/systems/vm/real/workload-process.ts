@@ -62,8 +62,8 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
     stdout: "pipe",
   });
   options.onSpawn(child);
-  const heard = listen(child, options);
-  await within(heard.ready, READY_DEADLINE_MS, () => {
+  const received = listen(child, options);
+  await within(received.ready, READY_DEADLINE_MS, () => {
     return failed(child, `no answer of the guest within ${READY_DEADLINE_MS} ms`);
   });
   return {
@@ -71,17 +71,21 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
       child.stdin.write(`phase ${name}\n`);
       return Promise.resolve();
     },
-    inFlightWrites: () => heard.inFlightWrites(),
-    probeReplies: () => heard.probeReplies(),
+    inFlightWrites: () => received.inFlightWrites(),
+    probeReplies: () => received.probeReplies(),
     async finish(deadline) {
       child.stdin.write(`finish ${deadline}\n`);
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
       const late = failed(child, `silent for ${FINISH_GRACE_MS} ms after its deadline`);
-      for (let waitMs = spanMs, seen = 0; ; waitMs = FINISH_GRACE_MS, seen = heard.heartbeats()) {
+      for (
+        let waitMs = spanMs, seen = 0;
+        ;
+        waitMs = FINISH_GRACE_MS, seen = received.heartbeats()
+      ) {
         try {
-          return await within(heard.done, waitMs, () => late);
+          return await within(received.done, waitMs, () => late);
         } catch (error: unknown) {
-          if (error !== late || heard.heartbeats() === seen) throw error;
+          if (error !== late || received.heartbeats() === seen) throw error;
         }
       }
     },
@@ -103,7 +107,7 @@ function contentOf(options: WorkloadOptions): unknown {
   };
 }
 
-interface Heard {
+interface Received {
   readonly ready: Promise<void>;
   readonly done: Promise<void>;
   inFlightWrites(): number;
@@ -112,7 +116,7 @@ interface Heard {
   heartbeats(): number;
 }
 
-function listen(child: Child, { onChange, onError }: WorkloadOptions): Heard {
+function listen(child: Child, { onChange, onError }: WorkloadOptions): Received {
   let inFlightWrites = 0;
   let probeReplies = 0;
   let heartbeats = 0;

@@ -43,7 +43,7 @@ class SimConnection implements Connection {
   #line: Line | null = null;
   #isClosed = false;
   /** Why the line before was dropped, where no command could end with it: the next one does. */
-  #untold: string | null = null;
+  #unreported: string | null = null;
 
   constructor(world: World, target: Dialled, events: ConnectionEvents) {
     this.#world = world;
@@ -64,9 +64,9 @@ class SimConnection implements Connection {
       clock.after(0, () => done({ kind: "lost", error: "NOT_CONNECTED" }));
       return;
     }
-    const error = this.#untold;
+    const error = this.#unreported;
     if (error !== null) {
-      this.#untold = null;
+      this.#unreported = null;
       clock.after(0, () => done({ kind: "lost", error }));
       return;
     }
@@ -108,7 +108,7 @@ class SimConnection implements Connection {
     line.socket.destroy();
     const lost = line.waiting.filter(({ done }) => done !== null);
     line.waiting = [];
-    if (lost.length === 0 && error.startsWith(BAD_REPLY)) this.#untold = error;
+    if (lost.length === 0 && error.startsWith(BAD_REPLY)) this.#unreported = error;
     if (!this.#isClosed) this.#world.clock.after(RECONNECT_US, () => this.#dial());
     for (const waiting of lost) end(waiting, error);
   }

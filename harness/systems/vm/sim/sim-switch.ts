@@ -84,12 +84,12 @@ class Switch implements SimSwitch {
   readonly #clients = new Map<SessionId, Client>();
   #state: SwitchState;
   /** Sends over the trunk. */
-  #sayTrunk: (conn: number, frame: TrunkFrame) => void = () => undefined;
+  #sendOnTrunk: (conn: number, frame: TrunkFrame) => void = () => undefined;
   /** Session numbers are unique across restarts. */
   #sessions = 0;
   #isAlive = true;
   /** The incarnation, from 0. Timers of older ones are ignored. */
-  #life = 0;
+  #incarnation = 0;
 
   constructor(world: World, options: SimSwitchOptions) {
     this.name = options.name;
@@ -115,7 +115,7 @@ class Switch implements SimSwitch {
     if (!this.#isAlive) return;
     for (const session of [...this.#clients.keys()]) this.#endClient(session);
     this.#isAlive = false;
-    this.#life += 1;
+    this.#incarnation += 1;
     this.#links.clear();
   }
 
@@ -146,7 +146,7 @@ class Switch implements SimSwitch {
   attachTrunk(side: Side, link: TrunkLink): LinkEnd<TrunkFrame> {
     const send = (conn: number, parcel: Parcel<TrunkFrame>): void =>
       side === "dialler" ? link.sendForward(conn, parcel) : link.sendBackward(conn, parcel);
-    this.#sayTrunk = (conn, frame) => {
+    this.#sendOnTrunk = (conn, frame) => {
       if (!this.#world.isEncoded) {
         send(conn, { open: () => frame, size: () => sizeOfAll(encodeTrunk(frame)) });
         return;
@@ -182,7 +182,7 @@ class Switch implements SimSwitch {
       events,
       isDeaf: false,
       paused: null,
-      toClient: lane((item) => tellClient(client, item)),
+      toClient: lane((item) => deliverToClient(client, item)),
     };
     const toSwitch = lane((item) => this.#arrive(client, item));
     if (this.#isAlive) toSwitch.send({ kind: "greeting" });
@@ -218,7 +218,7 @@ class Switch implements SimSwitch {
         return;
       }
       case "send-trunk":
-        this.#sayTrunk(effect.conn, effect.frame);
+        this.#sendOnTrunk(effect.conn, effect.frame);
         return;
       case "write-client": {
         const { session, bytes, upTo } = effect;
@@ -292,9 +292,9 @@ class Switch implements SimSwitch {
 
   /** Unless it was killed meanwhile. */
   #after(span: Micros, act: () => void): void {
-    const life = this.#life;
+    const incarnation = this.#incarnation;
     this.#world.clock.after(span, () => {
-      if (life === this.#life) act();
+      if (incarnation === this.#incarnation) act();
     });
   }
 
@@ -309,7 +309,7 @@ export function createSimSwitch(world: World, options: SimSwitchOptions): SimSwi
   return new Switch(world, options);
 }
 
-function tellClient(client: Client, item: Item<Uint8Array>): void {
+function deliverToClient(client: Client, item: Item<Uint8Array>): void {
   if (client.isDeaf) return;
   if (item.kind === "greeting") client.events.opened();
   else if (item.kind === "frame") client.events.data(item.parcel.open() ?? NOTHING);
