@@ -40,6 +40,13 @@ module.exports = {
       to: { path: "^harness/systems/" },
     },
     {
+      name: "shared-code-knows-no-system",
+      comment: "Ask the system's definition or its rig. Only the public index exports a system.",
+      severity: "error",
+      from: { path: "^(chaos|reports)/", pathNot: "^chaos/index\\.ts$" },
+      to: { path: "^harness/systems/(pair|pool|stack)/" },
+    },
+    {
       name: "systems-know-no-other-system",
       comment: "What the pair and the pool share is in harness/systems/vm.",
       severity: "error",

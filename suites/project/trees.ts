@@ -98,6 +98,10 @@ export const IMPORTS_PLANTED: Readonly<Record<string, { path: string; source: st
     path: "chaos/planted-frame.ts",
     source: 'import "../node/wire/frame.ts";\n',
   },
+  "shared-code-knows-no-system": {
+    path: "chaos/planted-system.ts",
+    source: 'import "../harness/systems/pair/planted-state.ts";\n',
+  },
   "reports-read-records": {
     path: "reports/planted-rig.ts",
     source: 'import "../harness/rig/rig.ts";\n',
