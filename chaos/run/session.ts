@@ -66,7 +66,7 @@ export class RunSession {
     if (!(await rig.waitFor(() => rig.isRedundant(), rig.now() + withinMs * 1_000))) {
       throw new HarnessError(
         "NO_CONVERGENCE",
-        `the pair was not redundant within ${withinMs} ms of its start: ${describeHosts(rig)}`,
+        `the cluster was not redundant within ${withinMs} ms of its start: ${describeHosts(rig)}`,
         { hint: "Read the hosts' logs in the run folder; the last alert gives the cause." },
       );
     }
@@ -97,13 +97,13 @@ export class RunSession {
     const hasFaultPhase = plan.swarm || plan.steps.length === 0 || injections.all.length > 0;
     if (!hasFaultPhase) {
       rig.report("not-redundant", { hosts: describeHosts(rig) });
-      onProgress("no fault injected: the pair is not redundant");
+      onProgress("no fault injected: the cluster is not redundant");
     }
     const hasConverged = hasFaultPhase && (await this.#converge());
     // A resync that is still running fails `convergence`; its backlog is not divergence.
     const mustBeEqual =
       hasConverged && plan.converge !== "service" && plan.converge !== "safety-only";
-    // If the pair reports redundancy, only a fault it cannot detect excuses a difference.
+    // If the system reports redundancy, only a fault it cannot detect excuses a difference.
     const claimsEqual =
       hasFaultPhase &&
       rig.isRedundant() &&

@@ -33,7 +33,7 @@ export const HARNESS_ERRORS = {
     todo: "read its log",
   },
   NO_CONVERGENCE: {
-    meaning: "the pair did not become redundant in time after starting",
+    meaning: "the cluster did not become redundant in time after starting",
     todo: "read the last alert in the hosts' logs",
   },
   WORKLOAD_FAILED: {

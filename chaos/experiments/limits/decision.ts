@@ -17,7 +17,8 @@ const ORDER: readonly Answer[] = ["no", "undecided", "yes"];
 export function decide(point: Measurement, objectives: readonly Objective[]): Judgement {
   const bare = { estimate: null, margin: null };
   const requirement = brokenRequirement(point);
-  const why = point.violations[0] ?? point.incomplete ?? "the pair lost protection without a fault";
+  const why =
+    point.violations[0] ?? point.incomplete ?? "the cluster lost protection without a fault";
   const broken = { ...bare, objective: requirement ?? "", answer: "no", why } as const;
   if (point.violations.length > 0) return broken;
   const isUnchecked = point.falseFailovers === 0 && why.includes(UNCHECKED);

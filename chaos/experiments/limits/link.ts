@@ -27,7 +27,7 @@ export function withLink(flags: SweepFlags, cwd: string): Linked {
   const lossPercent = 100 * (1 - Math.sqrt(received / sent));
   if (meanMs > 500 || lossPercent > 50) {
     const found = `a round trip of ${meanMs.toFixed(0)} ms and ${received} replies to ${sent} pings`;
-    throw badFlag(`${link} shows ${found}, which no pair can use`, "--ping ping.txt");
+    throw badFlag(`${link} shows ${found}, which no cluster can use`, "--ping ping.txt");
   }
   const text = (value: number, unit: string): string => `${Number(value.toFixed(4))}${unit}`;
   const cautions: string[] = [];

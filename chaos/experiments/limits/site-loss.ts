@@ -75,7 +75,7 @@ export async function losePrimarySite(session: ScriptedSession): Promise<void> {
 export async function untilRedundant({ rig, plan }: ScriptedSession, since: string): Promise<void> {
   const withinMs = 2 * redundantWithinMs(plan.topology);
   if (await rig.waitFor(() => rig.isRedundant(), rig.now() + withinMs * 1_000)) return;
-  throw new Incomplete(`the pair was not redundant within ${withinMs} ms of ${since}`);
+  throw new Incomplete(`the cluster was not redundant within ${withinMs} ms of ${since}`);
 }
 
 function timing(session: ScriptedSession) {

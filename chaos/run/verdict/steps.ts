@@ -15,7 +15,7 @@ export function checkFaults({ plan, injected, missed, events, vm }: Evidence): C
   const name = "faults";
   const early = eventsNamed(events, "not-redundant").at(0);
   if (early !== undefined) {
-    const why = `none injected: the pair lost redundancy before the first fault (${early.hosts})`;
+    const why = `none injected: the cluster lost redundancy before the first fault (${early.hosts})`;
     return { name, verdict: "unknown", why };
   }
   if (plan.swarm) {

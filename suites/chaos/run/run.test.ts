@@ -10,7 +10,7 @@ import { join } from "node:path";
 import t from "tap";
 import { inject } from "../../../chaos/faults/registry.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
-import { parsePlan, planRun } from "../../../chaos/plan/plan.ts";
+import { type Plan, parsePlan, planRun } from "../../../chaos/plan/plan.ts";
 import {
   type RunOptions,
   type RunOutcome,
@@ -24,6 +24,7 @@ import { recheckRun } from "../../../chaos/run/verdict/recheck.ts";
 import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
 import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { summaryView } from "../../../reports/model/summary.ts";
 import type { Wrongs } from "../fake-parts.ts";
 import { createFakeRig, type FakeRig } from "../fake-rig.ts";
 
@@ -47,6 +48,7 @@ async function run(
     startBed?: StartBed;
     signal?: AbortSignal;
     bed?: "sim" | "local";
+    plan?: Plan;
     keep?: RunOptions["keep"];
     onProgress?: RunOptions["onProgress"];
   } = {},
@@ -56,7 +58,7 @@ async function run(
     rig = createFakeRig(spec.preferred, runDir, wrongs);
     return Promise.resolve(rig);
   };
-  const plan = planRun(more.scenario ?? KILL, { seed: SEED, bed: more.bed ?? "sim" });
+  const plan = more.plan ?? planRun(more.scenario ?? KILL, { seed: SEED, bed: more.bed ?? "sim" });
   const outcome = await runScenario(plan, {
     startBed: more.startBed ?? start,
     runRoot: root,
@@ -221,7 +223,7 @@ await t.test(
   async (t) => {
     const { verdict, folder } = await run({ neverDuplex: true });
     t.equal(verdict.verdict, "fail");
-    t.match(checkNamed(verdict, "start"), /^fail: the pair was not redundant within 10000 ms/);
+    t.match(checkNamed(verdict, "start"), /^fail: the cluster was not redundant within 10000 ms/);
     const again = recheckRun(folder, folder);
     t.match(again, { verdict: "fail", checks: [{ name: "start" }] }, "by the record alone");
     const real = await run({ neverDuplex: true }, { bed: "local" });
@@ -229,6 +231,26 @@ await t.test(
     t.end();
   },
 );
+
+await t.test("a run of another system never speaks of a pair", async (t) => {
+  const etcd = planRun(loadScenario("any/kill-primary", "etcd"), { seed: SEED, bed: "local" });
+  const endings = [
+    [{ neverDuplex: true }, /the cluster was not redundant/],
+    [{ fallsApart: true }, /the cluster lost redundancy/],
+    [{ noTakeover: true }, /"convergence","verdict":"fail"/],
+  ] as const;
+  for (const system of ["etcd", "redis-sentinel", "postgres", "/shop/compose.yml"]) {
+    for (const [wrongs, expected] of endings) {
+      const plan = { ...etcd, topology: { ...etcd.topology, system, options: {} } };
+      const lines: string[] = [];
+      const { verdict } = await run(wrongs, { plan, onProgress: (line) => lines.push(line) });
+      const text = JSON.stringify([lines, verdict, summaryView(verdict)]);
+      t.match(text, expected, system);
+      t.notMatch(text, /\bpair\b/i, system);
+    }
+  }
+  t.end();
+});
 
 await t.test("a bed that does not come up leaves a broken run with its plan", async (t) => {
   const startBed: StartBed = () =>
