@@ -72,7 +72,7 @@ export function isSplitExpected({ checks, swarm, topology }: Plan): boolean {
 }
 
 /** Processes that ended, in the order of their ends. */
-export function exitsOf(events: readonly RunEvent[]): readonly ProcessExit[] {
+function exitsOf(events: readonly RunEvent[]): readonly ProcessExit[] {
   return eventsNamed(events, "exit")
     .filter(({ source }) => source === "harness")
     .map((event) => ({

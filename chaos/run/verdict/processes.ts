@@ -7,7 +7,7 @@ import { nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 
 /** Such as the exit of a host that starts on a disk which a fault has broken. */
-export function isDueToFault({ status, process }: ProcessExit, { injected }: Evidence): boolean {
+function isDueToFault({ status, process }: ProcessExit, { injected }: Evidence): boolean {
   return injected.some(
     ({ step, target }) => target === process && faultOf(nameOfStep(step))?.exitStatus === status,
   );
@@ -18,10 +18,11 @@ export function isDueToFault({ status, process }: ProcessExit, { injected }: Evi
  * @param by with `areRulesChecked`, exits on a violation are left to the `invariants` check
  */
 export function checkProcesses(
-  exits: readonly ProcessExit[],
+  evidence: Evidence,
   by: { readonly areRulesChecked: boolean },
 ): CheckResult {
   const name = "processes";
+  const exits = evidence.exits.filter((exit) => !isDueToFault(exit, evidence));
   const unexpected = exits.filter(
     ({ expected, status }) => !expected && !(by.areRulesChecked && status === INVARIANT_STATUS),
   );

@@ -10,7 +10,7 @@ import { customChecksIn } from "./custom-checks.ts";
 import { checkExpectations } from "./expectations.ts";
 import type { Facts } from "./facts.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
-import { checkProcesses, isDueToFault } from "./processes.ts";
+import { checkProcesses } from "./processes.ts";
 import { checkConvergence, checkFaults, checkUnfinishedWrites } from "./steps.ts";
 import { checkWorkload, isUndeclined, unlessWithoutData } from "./workload.ts";
 
@@ -65,10 +65,7 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
   {
     name: "processes",
     check: (facts) =>
-      checkProcesses(
-        facts.exits.filter((exit) => !isDueToFault(exit, facts)),
-        { areRulesChecked: facts.plan.checks.includes("invariants") },
-      ),
+      checkProcesses(facts, { areRulesChecked: facts.plan.checks.includes("invariants") }),
   },
 ];
 

@@ -7,7 +7,7 @@ import type { CheckResult, HistoryLine, RunEvent } from "../../../harness/record
 import { WORKLOAD_PROCESS } from "../../../harness/rig/rig.ts";
 import { messageOf } from "../../../harness/support/errors.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { evidenceOf, exitsOf } from "./evidence.ts";
+import { evidenceOf } from "./evidence.ts";
 import { type Judged, NOTHING_JUDGED } from "./facts.ts";
 import { judge } from "./judge.ts";
 import { checkProcesses } from "./processes.ts";
@@ -26,7 +26,7 @@ export function judgeUnfinished(
   }: { readonly lines: readonly HistoryLine[]; readonly events: readonly RunEvent[] },
   end: "interrupted" | "failed" | "broken",
 ): Judged {
-  const causes = end === "broken" ? [] : causesIn(events);
+  const causes = end === "broken" ? [] : causesIn(plan, events);
   const soFar = judgeSoFar(plan, lines, events);
   const isOpen = causes.length === 0;
   const checks = [...causes, ...soFar.checks];
@@ -36,17 +36,18 @@ export function judgeUnfinished(
 }
 
 /** What the system did that may have ended the run. */
-function causesIn(events: readonly RunEvent[]): readonly CheckResult[] {
+function causesIn(plan: Plan, events: readonly RunEvent[]): readonly CheckResult[] {
   const failed = [
     ...eventsNamed(events, "never-served").map(
       ({ why }) => ({ name: "start", verdict: "fail", why: String(why) }) as const,
     ),
     ...runGuarded("invariants", () => checkInvariants(events)),
-    // The clients belong to the harness.
-    checkProcesses(
-      exitsOf(events).filter(({ process }) => process !== WORKLOAD_PROCESS),
-      { areRulesChecked: true },
-    ),
+    ...runGuarded("processes", () => {
+      const evidence = evidenceOf(plan, [], events);
+      // The clients belong to the harness.
+      const exits = evidence.exits.filter(({ process }) => process !== WORKLOAD_PROCESS);
+      return checkProcesses({ ...evidence, exits }, { areRulesChecked: true });
+    }),
   ].filter(({ verdict }) => verdict === "fail");
   // A system that served no probe before the first fault says nothing about that fault.
   const untested = eventsNamed(events, "no-baseline").map(
