@@ -176,6 +176,8 @@ await t.test("a run is judged again from its record alone", async (t) => {
 
   const events = readFileSync(join(moved, "events.ndjson"), "utf8");
   writeFileSync(join(moved, "events.ndjson"), events.replace(/^.*"what":"audit".*\n/gm, ""));
+  t.match(await faultline("check", "moved"), { status: 1, out: /run: the run was interrupted/ });
+  writeFileSync(join(moved, "history.ndjson"), history);
   t.match(await faultline("check", "moved"), { status: 2, out: /run: the run was interrupted/ });
   t.end();
 });

@@ -8,6 +8,7 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
+import * as v from "valibot";
 import { inject } from "../../../chaos/faults/registry.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { type Plan, parsePlan, planRun } from "../../../chaos/plan/plan.ts";
@@ -24,6 +25,7 @@ import { recheckRun } from "../../../chaos/run/verdict/recheck.ts";
 import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
 import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import { summaryView } from "../../../reports/model/summary.ts";
 import type { Wrongs } from "../fake-parts.ts";
 import { createFakeRig, type FakeRig } from "../fake-rig.ts";
@@ -241,7 +243,8 @@ await t.test("a run of another system never speaks of a pair", async (t) => {
   ] as const;
   for (const system of ["etcd", "redis-sentinel", "postgres", "/shop/compose.yml"]) {
     for (const [wrongs, expected] of endings) {
-      const plan = { ...etcd, topology: { ...etcd.topology, system, options: {} } };
+      const options = v.parse(v.object(systemOf({ system }).options), {});
+      const plan = { ...etcd, topology: { ...etcd.topology, system, options } };
       const lines: string[] = [];
       const { verdict } = await run(wrongs, { plan, onProgress: (line) => lines.push(line) });
       const text = JSON.stringify([lines, verdict, summaryView(verdict)]);
@@ -285,9 +288,7 @@ await t.test("an interrupted run is torn down, kept, and unknown", async (t) => 
 await t.test("the history of an unfinished run is counted and checked", async (t) => {
   const interruptedAt = (line: string, wrongs: Wrongs): Promise<Ran> => {
     const interruption = new AbortController();
-    const onProgress = (said: string): void => {
-      if (said === line) interruption.abort();
-    };
+    const onProgress = (it: string): void => (it === line ? interruption.abort() : undefined);
     return run(wrongs, { signal: interruption.signal, onProgress });
   };
   const whole = (await run({})).verdict.operations;
