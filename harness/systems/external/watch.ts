@@ -108,14 +108,15 @@ export class RoleWatch {
 
   async #watch(name: string, { open, everyMs = POLL_MS, timeoutMs }: WatchedNode): Promise<void> {
     const ask = (): Promise<Role> => this.#ask(name, open);
-    for (; !this.#isClosed; await sleep(everyMs, null, { ref: false })) {
+    const isClosed = (): boolean => this.#isClosed;
+    for (; !isClosed(); await sleep(everyMs, null, { ref: false })) {
       const check = { at: this.#bed.now(), error: null as string | null };
       const failed = (error: unknown): null => {
         check.error = messageOf(error);
         return null;
       };
       const role = this.#bed.alive(name) ? await inTime(ask, timeoutMs).catch(failed) : null;
-      if (this.#isClosed) return;
+      if (isClosed()) return;
       const observer = this.#observers.get(name);
       if (role === null && observer !== undefined && this.#observers.delete(name))
         discard(observer);

@@ -31,7 +31,7 @@ function watchOf(t: Test, isHealthy = (): boolean => true) {
     roles = next;
     await bed.waitFor(() => watch.isCurrent(at), at + 20_000_000);
     const events = bed.events().slice(seen);
-    return events.map((it) => `${it.what} ${it["host"] ?? it["isRedundant"]}`);
+    return events.map((it) => `${it.what} ${String(it["host"] ?? it["isRedundant"])}`);
   };
   return { watch, eventsAfter };
 }

@@ -3,6 +3,7 @@
  */
 import type { Redis } from "ioredis";
 import type { Address } from "../../../rig/connection.ts";
+import { messageOf } from "../../../support/errors.ts";
 import {
   type Monitor,
   missingLibrary,
@@ -80,7 +81,7 @@ export async function dialRedis(
 function isLocked(client: Redis): Promise<boolean> {
   return client.ping().then(
     () => false,
-    ({ message }: Error) => message.startsWith("NOAUTH"),
+    (error: unknown) => messageOf(error).startsWith("NOAUTH"),
   );
 }
 
