@@ -252,7 +252,6 @@ await t.test("a run of another system never speaks of a pair", async (t) => {
       t.notMatch(text, /\bpair\b/i, system);
     }
   }
-  t.end();
 });
 
 await t.test("a bed that does not come up leaves a broken run with its plan", async (t) => {
@@ -308,7 +307,6 @@ await t.test("the history of an unfinished run is counted and checked", async (t
   t.match(verdict, { verdict: "unknown", lost: { acknowledged: 0 } }, "nothing was read back");
   t.ok(verdict.operations.ok > 0);
   t.same(recheckRun(folder, folder).stored?.differences, []);
-  t.end();
 });
 
 await t.test("what a person does to the cluster of a failed run is not judged", async (t) => {
