@@ -51,7 +51,7 @@ await t.test("a failed point keeps its disks, and the printed commands work", as
 
 await t.test("the replay command selects one point and keeps the other flags", async (t) => {
   const { topology } = planOf({ seed: 1, level: 3, rtt: 4 });
-  const sweep = { miles: "0..600", points: "9", level: "2,3", dr: true, loss: "1%" };
+  const sweep = { miles: "0..600", points: "9", level: "2,3", withDr: true, loss: "1%" };
   t.equal(pointReplay(sweep, topology), `${FAULTLINE} limits --rtt 4ms --level 3 --loss 1%`);
   t.match(
     pointReplay(sweep, { ...topology, dr: 80 }),
