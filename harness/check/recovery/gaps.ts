@@ -39,6 +39,20 @@ export function gapsIn(gaps: readonly Gap[], window: FaultWindow): readonly Gap[
     .map((gap) => (gap.from > before && gap.to > next ? { from: gap.from, to: next } : gap));
 }
 
+/** How far back, and how many times, a gap must have occurred to be the service's current pace. */
+const PACE = { withinUs: 2_500_000, times: 3 } as const;
+
+/**
+ * The gap that kept recurring from `after` to just before `at`. A service on slow disks replies in
+ * bursts, so a pause of this length is not the start of an outage.
+ */
+export function paceAt(gaps: readonly Gap[], after: Micros, at: Micros): Micros {
+  const recent = gaps.filter(
+    ({ from, to }) => from >= after && to <= at && to > at - PACE.withinUs,
+  );
+  return recent.map(lengthOf).sort((left, right) => right - left)[PACE.times - 1] ?? 0;
+}
+
 /** The first of equally long ones. */
 export function longestOf(gaps: readonly Gap[]): Gap | null {
   return gaps.reduce<Gap | null>(

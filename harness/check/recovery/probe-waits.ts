@@ -11,8 +11,8 @@ import { leastAround } from "./least-around.ts";
 export interface Waits {
   /** Each runs from when a reply was due until the client got it or gave up. */
   readonly spans: readonly Gap[];
-  /** The waits of writes that were acknowledged within a second. */
-  readonly timely: readonly Gap[];
+  /** The waits of acknowledged writes. */
+  readonly answered: readonly (Gap & { readonly tookUs: Micros })[];
   /** The longest wait of the baseline, in microseconds. */
   readonly baselineLongest: number;
 }
@@ -56,27 +56,31 @@ export function waitsOf(
       isInBaseline(from) && to < baseline.to ? Math.max(longest, to - from) : longest,
     0,
   );
-  const timely = answered.filter(({ tookUs }) => tookUs <= DISTANT_MAX);
-  return { spans, timely, baselineLongest };
+  return { spans, answered, baselineLongest };
 }
 
 /**
  * How long a write had been overdue when the window ended. Behind a saturated link some write
- * always is: a wait does not count if writes that waited about as long were still being answered.
+ * always is: a wait does not count if writes that waited about as long were still being answered,
+ * within a second or at a steady pace.
  */
 export function openWait(
-  { spans, timely }: Waits,
+  { spans, answered }: Waits,
   { before, until }: FaultWindow,
   toleranceUs: Micros,
+  isInPace: boolean,
 ): Micros {
   const longest = spans.reduce(
     (most, { from, to }) =>
       to > until && from < Math.min(before, until) ? Math.max(most, until - from) : most,
     0,
   );
-  const isQueueMoving = timely.some(
-    ({ from, to }) =>
-      to <= until && until - to <= toleranceUs && to - from >= longest - toleranceUs,
+  const isQueueMoving = answered.some(
+    ({ from, to, tookUs }) =>
+      (isInPace || tookUs <= DISTANT_MAX) &&
+      to <= until &&
+      until - to <= toleranceUs &&
+      to - from >= longest - toleranceUs,
   );
   return isQueueMoving ? 0 : longest;
 }

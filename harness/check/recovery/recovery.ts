@@ -9,7 +9,15 @@ import { type AcknowledgedWrite, checkWrites } from "../durability/read-back.ts"
 import { type FaultInstant, faultsOf, healedAt } from "../events.ts";
 import { type Operation, phaseStart } from "../operations.ts";
 import { type Summary, summarize as summaryOf } from "../stats.ts";
-import { type FaultWindow, type Gap, gapsIn, lengthOf, longestOf, windowOf } from "./gaps.ts";
+import {
+  type FaultWindow,
+  type Gap,
+  gapsIn,
+  lengthOf,
+  longestOf,
+  paceAt,
+  windowOf,
+} from "./gaps.ts";
 import { type LatencyRecord, latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { givenUpAt, openWait, type Waits, waitsOf } from "./probe-waits.ts";
 import { NO_STAGES, recoveryEvents, redundantAfter, stagesOf } from "./stages.ts";
@@ -90,12 +98,16 @@ export function checkRecovery(
     return meters.map(({ probe, gaps, latencyAround }, place): Recovery => {
       const { site, waits } = probe;
       const noise = GAP_FACTOR * Math.max(baselineLongest[place] ?? period, waits.baselineLongest);
-      const window = windowOf(fault.at, next, noise, gaps.open.to);
+      const pace = paceAt(gaps.closed, fault.at, Math.min(next, gaps.open.to));
+      const window = windowOf(fault.at, next, noise + pace, gaps.open.to);
+      // The reply after the measurement shows whether the service kept its pace.
+      const isInPace = gaps.nextAck - gaps.open.from <= noise + pace && pace > noise;
       const entry = recoverFrom(fault, {
         gaps: gapsIn(gaps.closed, window),
         open: gapsIn([gaps.open], window)[0] ?? null,
         waits: gapsIn(waits.spans, window),
-        openWaitUs: openWait(waits, window, noise),
+        openWaitUs: openWait(waits, window, isInPace ? noise + pace : noise, isInPace),
+        isInPace,
         window,
         baselineLongest: baselineLongest[place] ?? period,
         baselineWait: waits.baselineLongest,
@@ -156,13 +168,14 @@ function probesOf(
 
 /**
  * Divides the whole measurement at the acknowledgements, so that no time is left out. It ends at
- * convergence or with the probe's timetable; the `open` gap lasts until then.
+ * convergence or with the probe's timetable; the `open` gap lasts until then, and `nextAck` is
+ * the first acknowledgement after it.
  */
 function gapsOf(
   { sent, acks }: SiteProbe,
   firstFault: Micros,
   convergedAt: Micros | null,
-): { readonly closed: readonly Gap[]; readonly open: Gap } {
+): { readonly closed: readonly Gap[]; readonly open: Gap; readonly nextAck: Micros } {
   const start = Math.min(firstFault, sent[0]?.invokedAt ?? firstFault);
   const lastSent = sent.reduce((last, { invokedAt }) => Math.max(last, invokedAt), 0);
   const until = Math.min(convergedAt ?? lastSent, lastSent);
@@ -170,6 +183,7 @@ function gapsOf(
   return {
     closed: inside.map((to, index) => ({ from: inside[index - 1] ?? start, to })),
     open: { from: inside.at(-1) ?? start, to: until },
+    nextAck: acks[inside.length] ?? Number.POSITIVE_INFINITY,
   };
 }
 
@@ -194,6 +208,8 @@ interface Observed {
   readonly window: FaultWindow;
   readonly waits: readonly Gap[];
   readonly openWaitUs: number;
+  /** The open gap is one of the pauses between the bursts of a slow service. */
+  readonly isInPace: boolean;
   readonly baselineLongest: number;
   readonly baselineWait: number;
   readonly period: number;
@@ -208,7 +224,7 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   const redundantMs = redundantAfter(fault, observed.events);
   const { open, window } = observed;
   const openUs = open?.to === window.until ? lengthOf(open) : 0;
-  const isDown = openUs > GAP_FACTOR * observed.baselineLongest;
+  const isDown = !observed.isInPace && openUs > GAP_FACTOR * observed.baselineLongest;
   const isStalled =
     observed.openWaitUs > GAP_FACTOR * Math.max(observed.baselineLongest, observed.baselineWait);
   const silentUs = Math.max(isDown ? openUs : 0, isStalled ? observed.openWaitUs : 0);

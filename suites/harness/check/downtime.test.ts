@@ -150,6 +150,28 @@ await t.test("nor is it blamed if a few writes failed just before the outage", a
   t.match(recovery, [{ interruptionMs: 34 }, { interruptionMs: 12_700 }]);
 });
 
+/** From 400 ms on, the service replies in bursts 150 ms apart. It refuses writes during `down`. */
+function inBursts(faults: readonly number[], [from, to]: readonly [number, number]): Run {
+  const outcomeAt = (at: number): Outcome => {
+    const took = at < 400 ? 1 : 300 - (at % 150);
+    return at + took > from && at < to ? REFUSED : { ...SERVED, took };
+  };
+  return { faults, end: 6_100, outcomeAt };
+}
+
+await t.test("a slow service's pause between bursts is no outage", async (t) => {
+  const { check, recovery } = measure(inBursts([400, 2_200], [2_200, 3_000]));
+  t.equal(check.verdict, "pass", check.why);
+  t.match(recovery, [{ interruptionMs: 209 }, { interruptionMs: 1_200 }], "the second is blamed");
+  const queued = ({ outcomeAt, ...run }: Run): Run => ({
+    ...run,
+    outcomeAt: (at) => ({ ...SERVED, took: outcomeAt(at).took + (at < 400 ? 0 : 1_200) }),
+  });
+  t.equal(measure(queued(inBursts([400], [0, 0]))).check.verdict, "pass", "nor behind a queue");
+  const stopped = measure(inBursts([400], [6_000, 9_000])).check;
+  t.match(stopped, { verdict: "unknown", why: "failed or hung for the last 100.0 ms" });
+});
+
 await t.test("a service that keeps no write after the fault has not recovered", async (t) => {
   const losing = (until: number): Run => {
     return { faults: [500], end: END, outcomeAt: (at) => (at < until ? LOST : SERVED) };
