@@ -35,7 +35,7 @@ await t.test("a file that leaves state behind fails by name", async (t) => {
   });
   t.equal(exitCode, 1);
   t.match(stdout, /^not ok \d+ - env\.mjs changed the environment/m);
-  t.match(stdout, /^not ok \d+ - hook\.mjs threw/m);
+  t.match(stdout, /^not ok \d+ - t\.beforeEach on the root test/m);
   t.match(stdout, /^not ok \d+ - late\.mjs did not await its tests/m);
   t.notMatch(stdout, /not ok.*clean\.mjs/);
 });
