@@ -34,12 +34,16 @@ export function compareDisks(
 }
 
 /**
- * Pauses the hosts, compares their disks and records the result. If the hosts still have writes
- * queued, blocks that they know to differ prove neither divergence nor equality.
+ * Pauses the hosts, compares their disks and records the result. Blocks that the hosts know to
+ * differ prove neither divergence nor equality while writes are still queued, or after a stall of
+ * the machine has ended the redundancy that `wasRedundant` reports.
  */
 export async function recordAudit(
   rig: Rig,
-  by: Parameters<typeof compareDisks>[1] & { readonly mirror: MirrorStates | undefined },
+  by: Parameters<typeof compareDisks>[1] & {
+    readonly mirror: MirrorStates | undefined;
+    readonly wasRedundant: boolean;
+  },
 ): Promise<void> {
   const seen = rig.events().length;
   await rig.quiesce();
@@ -52,10 +56,15 @@ export async function recordAudit(
   for (const vm of eachVm(rig)) {
     // The second host may keep an old copy of an unprotected VM. Its differences must be known.
     const mustBeEqual = by.mustBeEqual && by.mirror?.isUnprotected(vm) !== true;
-    const found = compareDisks(vm, { ...by, mustBeEqual: mustBeEqual && !isQueued });
+    const isLost = by.wasRedundant && !vm.isRedundant();
+    const isSettled = !isQueued && !isLost;
+    const found = compareDisks(vm, { ...by, mustBeEqual: mustBeEqual && isSettled });
     const differing = found.figures?.divergence.knownBlocks ?? 0;
-    const isOpen = isQueued && mustBeEqual && differing > 0 && found.check.verdict === "pass";
-    const doubt = { verdict: "unknown", why: `${found.check.why}; writes were still queued` };
+    const isOpen = !isSettled && mustBeEqual && differing > 0 && found.check.verdict === "pass";
+    const cause = isLost
+      ? "redundancy was lost again before the audit"
+      : "writes were still queued";
+    const doubt = { verdict: "unknown", why: `${found.check.why}; ${cause}` };
     vm.report(AUDIT, { ...auditFields(found), ...(isOpen ? doubt : {}) });
   }
 }

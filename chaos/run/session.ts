@@ -3,6 +3,7 @@
  * redundancy → load → faults → convergence → disk audit → heal → read-back → disk audit → teardown.
  * They differ only in who chooses the faults. `conclude` then checks the record.
  */
+import { isSimulated } from "../../harness/record/beds.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
@@ -109,7 +110,9 @@ export class RunSession {
       rig.isRedundant() &&
       !injections.open().some(({ step }) => isSilentOnDisk(nameOfStep(step)));
     const mirror = systemOf(plan.topology).states?.mirror;
-    const audit = { isSplitExpected: isSplitExpected(plan), mirror };
+    // The simulator has no stalls, so there a later failover is a bug.
+    const wasRedundant = !isSimulated(plan.bed) && rig.isRedundant();
+    const audit = { isSplitExpected: isSplitExpected(plan), mirror, wasRedundant };
     // The clients wait meanwhile; nothing is measured any more.
     await recordAudit(rig, {
       ...audit,
