@@ -85,10 +85,11 @@ export class ContainerBed extends RealTime implements Bed {
     return this.#inject(() => this.containers.start(node));
   }
 
-  async pause(node: string): Promise<Micros> {
-    await this.containers.untilIdle(node);
-    requireAlive(this, node);
-    return this.#inject(() => this.containers.setPaused(node, true));
+  pause(node: string): Promise<Micros> {
+    return this.containers.whenIdle(node, async () => {
+      requireAlive(this, node);
+      return this.#inject(() => this.containers.setPaused(node, true));
+    });
   }
 
   resume(node: string): Promise<void> {

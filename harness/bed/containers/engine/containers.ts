@@ -43,6 +43,10 @@ export interface Container {
   intervalMs: number;
   /** When the last command in it ended, by `performance.now`. Null while one runs. */
   idleSince: number | null;
+  /** Our own commands in it that have not ended. Docker reports their start too late. */
+  commands: number;
+  /** A pause is about to begin, so none of our commands may start. */
+  isPausing: boolean;
 }
 
 interface Observer {
@@ -86,6 +90,8 @@ export class Containers {
       doubtedAt: 0,
       intervalMs: INTERVAL_MS,
       idleSince: 0,
+      commands: 0,
+      isPausing: false,
     }));
   }
 
@@ -160,13 +166,14 @@ export class Containers {
   }
 
   /**
-   * Waits briefly for a gap between two health checks. If a check is frozen while it starts, Docker
-   * cannot resume the container until that check has timed out.
+   * Calls `freeze` in a gap between two commands in the container, if one comes soon. If a command
+   * is frozen while it starts, Docker cannot resume the container until it has timed out.
    */
-  async untilIdle(node: string): Promise<void> {
+  async whenIdle<Value>(node: string, freeze: () => Promise<Value>): Promise<Value> {
     const container = this.of(node);
-    const isBusy = ({ idleSince, intervalMs, check }: Container): boolean => {
-      if (idleSince === null) return true;
+    container.isPausing = true;
+    const isBusy = ({ idleSince, intervalMs, check, commands }: Container): boolean => {
+      if (idleSince === null || commands > 0) return true;
       const dueInMs = idleSince + intervalMs - performance.now();
       return (
         check !== null && dueInMs > -COMMAND_MS && dueInMs < Math.min(COMMAND_MS, 0.8 * intervalMs)
@@ -174,6 +181,9 @@ export class Containers {
     };
     const deadline = performance.now() + IDLE_WITHIN_MS;
     while (isBusy(container) && performance.now() < deadline) await pause(2);
+    return freeze().finally(() => {
+      container.isPausing = false;
+    });
   }
 
   async setPaused(node: string, isPaused: boolean): Promise<void> {
@@ -184,9 +194,15 @@ export class Containers {
     if (!isPaused && performance.now() - began > IDLE_WITHIN_MS) this.resumedLate.push(node);
   }
 
-  async succeeds({ name }: Container, command: readonly string[]): Promise<boolean> {
-    const within = { withinMs: CHECK_WITHIN_MS };
-    return (await this.#project.attempt(["docker", "exec", name, ...command], within)).isOk;
+  async succeeds(container: Container, command: readonly string[]): Promise<boolean> {
+    while (container.isPausing) await pause(10);
+    const line = ["docker", "exec", container.name, ...command] as const;
+    container.commands += 1;
+    try {
+      return (await this.#project.attempt(line, { withinMs: CHECK_WITHIN_MS })).isOk;
+    } finally {
+      container.commands -= 1;
+    }
   }
 
   /** It may hold secrets. */
@@ -207,7 +223,8 @@ export class Containers {
 
   async #command(verb: string, { name }: Container, isDone: () => boolean): Promise<void> {
     this.hasFault = true;
-    const { isOk, all } = await this.#project.attempt(["docker", verb, name]);
+    const within = { withinMs: CHECK_WITHIN_MS + SETTLE_MS };
+    const { isOk, all } = await this.#project.attempt(["docker", verb, name], within);
     // The command also fails if the container has just exited by itself.
     const deadline = performance.now() + (isOk ? SETTLE_MS : CHECK_EVERY_MS);
     while (!isDone() && performance.now() < deadline) await pause(2);
