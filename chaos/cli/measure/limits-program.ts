@@ -17,7 +17,7 @@ Examples:
   faultline limits --distance 365km --loss 0.1% --failure-timeout 1s \\
     --request "12 writes, 3 reads, 40ms" --objective "request p99 < 200ms"
   faultline limits --ping ping.txt --request "5 writes" --rate 50
-  faultline limits --distance 0..600mi --level 2,3 --objective "write p99 < 15ms"
+  faultline limits --distance 0..600mi --objective "write p99 < 15ms"
   faultline limits --distance 0,100,250km --loss 0.1% --bed sim
   faultline limits --system postgres --rtt 0..20ms
   faultline limits --from .faultline/limits/latest --objective "read p50 < 2ms"

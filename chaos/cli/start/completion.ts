@@ -30,7 +30,7 @@ export function completionFor(
     const options = command.options.flatMap(({ long, short, hidden }) =>
       hidden ? [] : [long, short],
     );
-    const all = [...options, "--help", ...(words[command.name()] ?? [])];
+    const all = [...options.sort(), "--help", ...(words[command.name()] ?? [])];
     return `    ${command.name()}) words="${all.filter((word) => word !== undefined).join(" ")}" ;;`;
   });
   const commands = program.commands.map((command) => command.name()).join(" ");

@@ -48,10 +48,11 @@ export function openCampaign(scenario: ScenarioRuns, flags: RunFlags, { cwd }: P
   return Campaign.open(join(folder, `${words.join("-")}.json`), scope, flags.resume === true);
 }
 
-function scopeOf({ asked, name, bed, planFor }: ScenarioRuns, flags: RunFlags): CampaignScope {
+function scopeOf(scenario: ScenarioRuns, flags: RunFlags): CampaignScope {
+  const { asked, name, bed } = scenario;
   const { guest, workload, commit } = asked;
   const { seeds = OPEN_SEEDS, shard } = flags;
-  const plan = planFor(seeds.first);
+  const plan = scenario.planFor(seeds.first);
   const { system } = plan.topology;
   const definition = systemOf({ system });
   const scope = {

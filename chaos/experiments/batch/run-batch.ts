@@ -61,15 +61,19 @@ export async function runTasks(
   const runners = pools
     .flatMap((pool) => pool.runners)
     .map((run) => (task: Task) => run(task.scenario.asked, task.seed));
-  await drain(runners.length === 0 ? [runHere] : runners, async (runner) => {
-    const task = signal.aborted ? undefined : take();
-    if (task === undefined) return false;
-    const began = performance.now();
-    const outcome = await runner(task);
-    if (outcome.isInterrupted && outcome.verdict.verdict !== "fail") return false;
-    onOutcome(task, outcome, began);
-    return true;
-  }).finally(() => Promise.all(pools.map((pool) => pool.close())));
+  try {
+    await drain(runners.length === 0 ? [runHere] : runners, async (runner) => {
+      const task = signal.aborted ? undefined : take();
+      if (task === undefined) return false;
+      const began = performance.now();
+      const outcome = await runner(task);
+      if (outcome.isInterrupted && outcome.verdict.verdict !== "fail") return false;
+      onOutcome(task, outcome, began);
+      return true;
+    });
+  } finally {
+    await Promise.all(pools.map((pool) => pool.close()));
+  }
 }
 
 /** Decides how many real clusters run at once, and says so unless the default is one. */
