@@ -28,10 +28,10 @@ export function completionFor(
 ): string {
   const cases = program.commands.map((command) => {
     const options = command.options.flatMap(({ long, short, hidden }) =>
-      hidden ? [] : [long, short],
+      hidden ? [] : [long, short].filter((word) => word !== undefined),
     );
     const all = [...options.sort(), "--help", ...(words[command.name()] ?? [])];
-    return `    ${command.name()}) words="${all.filter((word) => word !== undefined).join(" ")}" ;;`;
+    return `    ${command.name()}) words="${all.join(" ")}" ;;`;
   });
   const commands = program.commands.map((command) => command.name()).join(" ");
   const script = `_faultline() {
