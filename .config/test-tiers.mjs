@@ -1,5 +1,5 @@
 /** Assigns every test file to one tier, and each tier to the command that runs it. */
-import { readdirSync } from "node:fs";
+import { existsSync, readdirSync } from "node:fs";
 
 /** Paths below suites/ that start clusters, servers or a browser, or simulate many runs. */
 const SLOW = [
@@ -31,7 +31,8 @@ export function tierOf(file) {
 
 /** Every tier with its command and files. `--slow` includes the quick tier, as does no flag. */
 export function tiersFor(flags) {
-  const files = readdirSync("suites", { recursive: true }).filter((it) => it.endsWith(".test.ts"));
+  const all = existsSync("suites") ? readdirSync("suites", { recursive: true }) : [];
+  const files = all.filter((it) => it.endsWith(".test.ts"));
   const quick = flags.slow || Object.keys(flags).length === 0;
   return Object.entries(COMMANDS).map(([name, command]) => ({
     name,

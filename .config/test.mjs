@@ -87,7 +87,8 @@ const filesOf = (...names) =>
 
 const isBuilt = runNode(".config/build.mjs");
 if (!isBuilt) fail("build");
-if (filesOf("quick").length > 0 && !runNode(".config/check.mjs")) fail("check");
+const isQuick = tiers.some(({ name, isChosen }) => name === "quick" && isChosen);
+if (isQuick && !runNode(".config/check.mjs")) fail("check");
 if (isBuilt) {
   buildTap();
   writeBack();

@@ -26,7 +26,8 @@ export function createCondition(when: When, context: WaitContext): () => boolean
   const saw = (matches: (event: RunEvent) => boolean): (() => boolean) =>
     watchEvents(rig, (event) => event.at >= since && matches(event));
   const step = when.step ?? stepBefore;
-  switch (when.after) {
+  // The other states are the system's own, so any name may reach the default.
+  switch (when.after as string) {
     case "calm":
       return () => true;
     case "injected":

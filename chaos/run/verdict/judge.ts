@@ -16,8 +16,8 @@ function judgeOneVm(evidence: Evidence): Judged {
   const facts = factsOf(evidence);
   const { checks: ofSystem, ...system } = checkSystem(evidence, facts.operations);
   const checks: CheckResult[] = [];
-  for (const { name, check } of checkersFor(facts))
-    checks.push(...runGuarded(name, () => check({ ...facts, ofSystem, earlier: checks })));
+  for (const it of checkersFor(facts))
+    checks.push(...runGuarded(it.name, () => it.check({ ...facts, ofSystem, earlier: checks })));
   const gates = gatesOf(facts, checks);
   return {
     ...system,

@@ -35,7 +35,7 @@ export function checkLiveness(
     const { from, to } = longestGap(span, writes);
     const gapMs = Math.round((to - from) / 1_000);
     const faults = [...new Set(span.faults.map(({ fault }) => fault))];
-    const limitMs = boundMs + Math.max(0, ...span.faults.map(({ unnoticedMs = 0 }) => unnoticedMs));
+    const limitMs = boundMs + Math.max(0, ...span.faults.map(({ unnoticedMs }) => unnoticedMs));
     if (gapMs > limitMs) {
       const during = faults.length === 0 ? "" : ` during ${faults.join(", ")}`;
       const outage = `no service for ${gapMs} ms from ${Math.round(from / 1_000)} ms${during}`;
