@@ -6,15 +6,12 @@ import { addFaultFlags } from "./cluster/fault-program.ts";
 import type { PlaceOptions } from "./cluster/place.ts";
 import { addAudit, addCheck, addReport, addTrace } from "./inspect/inspect-program.ts";
 import { addPlanCommands } from "./inspect/plan-program.ts";
-import { addCompare } from "./measure/compare-program.ts";
-import { addLimits } from "./measure/limits-program.ts";
-import { addMerge, addRun, addSim, addSuite } from "./run/run-program.ts";
-import { addWorker } from "./run/worker-program.ts";
+import { addCompare, addLimits } from "./measure/measure-program.ts";
+import { addMerge, addRun, addSim, addSuite, addWorker } from "./run/run-program.ts";
 import { addAliases } from "./shared/aliases.ts";
-import { type End, EXIT_HELP } from "./shared/exit-status.ts";
 import { reportFailure } from "./shared/failure.ts";
 import { groupCommands } from "./shared/help-groups.ts";
-import { type Shell, STATUS } from "./shared/shell.ts";
+import { type End, EXIT_HELP, type Shell, STATUS } from "./shared/shell.ts";
 import { OUT_FOLDER } from "./shared/values.ts";
 import { addInitCommands } from "./start/init-program.ts";
 

@@ -1,5 +1,5 @@
-/** Kills processes with SIGKILL for a fault, and proves that the fault caused their exit. */
-
+/** Kills and restarts processes for a fault, and proves that the fault caused their exit. */
+import * as v from "valibot";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { wholeRig } from "../../harness/systems/vm/vm-view.ts";
@@ -73,4 +73,30 @@ function proofOf(target: string, end: ReturnType<typeof endsOf>[number] | undefi
     return { hasBitten: false, why: `${target} had ended by itself with ${how}` };
   }
   return { hasBitten: true, why: `${target} ended by SIGKILL` };
+}
+
+/** Whether healing a disk fault power-cycles the host. */
+export const restartEntry = v.optional(v.boolean());
+export const RESTART_FLAG = {
+  flag: "--restart",
+  help: "healing power-cycles the host",
+  negated: "healing leaves the host running",
+} as const;
+
+/** Kills the processes, and drops their unflushed writes wherever the rig can. */
+export function powerOff(processes: readonly string[], rig: Rig): Promise<Micros> {
+  return rig.cutPower?.(...processes) ?? rig.kill(...processes);
+}
+
+/**
+ * Power-cycles the host, which exposes what its disk really holds. Starts the host if it is down.
+ * @param comeBack the result of `returnOf`
+ */
+export async function powerCycle(
+  host: string,
+  rig: Rig,
+  comeBack: () => Promise<void>,
+): Promise<void> {
+  await powerOff([host], rig);
+  await comeBack();
 }

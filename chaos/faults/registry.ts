@@ -2,31 +2,24 @@
 import { CAPABILITIES, has, type PairRig, type Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { onVm } from "../../harness/systems/vm/vm-view.ts";
-import { blackholeLink } from "./blackhole-link.ts";
-import { blankDisk } from "./blank-disk.ts";
-import { breakDisk } from "./break-disk.ts";
 import { driftClock, jumpClock } from "./clock-faults.ts";
-import { crashGuest } from "./crash-guest.ts";
-import { cutPower } from "./cut-power.ts";
 import { damageDisk } from "./damage-disk.ts";
 import { delayLink } from "./delay-link.ts";
+import { breakDisk, loseFlushes, misdirectWrite } from "./device-faults.ts";
+import { blankDisk, oldDisk } from "./disk-exchange.ts";
 import type { ActiveFault, Fault, FaultContext, SpecOf } from "./fault.ts";
-import { flapLink } from "./flap-link.ts";
-import { isolateHost } from "./isolate-host.ts";
-import { jamLink } from "./jam-link.ts";
-import { killHost } from "./kill-host.ts";
-import { killQuorum } from "./kill-quorum.ts";
-import { killStorage } from "./kill-storage.ts";
-import { loseFlushes } from "./lose-flushes.ts";
+import { blackholeLink, flapLink, isolateHost, jamLink, refuseLink } from "./link-faults.ts";
 import { loseSite } from "./lose-site.ts";
-import { memoryBitflip } from "./memory-bitflip.ts";
-import { misdirectWrite } from "./misdirect-write.ts";
-import { oldDisk } from "./old-disk.ts";
+import { crashGuest, memoryBitflip, pauseMachine } from "./machine-faults.ts";
 import { partition } from "./partition.ts";
-import { pauseHost } from "./pause-host.ts";
-import { pauseMachine } from "./pause-machine.ts";
-import { refuseLink } from "./refuse-link.ts";
-import { restartHost } from "./restart-host.ts";
+import {
+  cutPower,
+  killHost,
+  killQuorum,
+  killStorage,
+  pauseHost,
+  restartHost,
+} from "./process-faults.ts";
 import { restoreQuorum } from "./restore-quorum.ts";
 import { rotDisk } from "./rot-disk.ts";
 import { cutSitePower, isolateSite } from "./site-faults.ts";

@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { oldDisk } from "./disk-exchange.ts";
 import { defineFault } from "./fault.ts";
-import { oldDisk } from "./old-disk.ts";
 import { killProcesses } from "./process-end.ts";
 import { A_SERVICE, itsTarget, resolveService, targetSchema } from "./target.ts";
 

@@ -1,8 +1,7 @@
 import * as v from "valibot";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { defineFault } from "./fault.ts";
-import { powerCycle, RESTART_FLAG, restartEntry } from "./power-cycle.ts";
-import { returnOf } from "./process-end.ts";
+import { powerCycle, RESTART_FLAG, restartEntry, returnOf } from "./process-end.ts";
 import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 import { lookAt, PLACE_FLAG, placeEntry, writtenBlocks } from "./written-blocks.ts";
 

@@ -1,12 +1,11 @@
 import { siteOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { defineFault } from "./fault.ts";
-import { isolateHost } from "./isolate-host.ts";
 import { cutLinks } from "./link-cuts.ts";
+import { isolateHost } from "./link-faults.ts";
 import type { LinkTarget } from "./link-target.ts";
 import { CUT_FLAG } from "./link-target.ts";
-import { powerOff } from "./power-cycle.ts";
-import { returnOf } from "./process-end.ts";
+import { powerOff, returnOf } from "./process-end.ts";
 import { type Places, resolveHost, targetSchema } from "./target.ts";
 
 /** `name` is the site's host; `links` have exactly one end at the site. */

@@ -2,14 +2,56 @@
 import * as v from "valibot";
 import { usesContainers } from "../../harness/record/beds.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { clusterLevelSchema } from "../plan/system.ts";
 import { checkDisks } from "../run/compare-disks.ts";
 import type { LiveContext } from "./context.ts";
 import { distance } from "./distance.ts";
 import { healExits } from "./exits.ts";
 import { operator } from "./operator.ts";
 import { defineRequest, NO_ARGS, STEP_FIELDS } from "./request.ts";
-import { restartAtLevel } from "./restart-at-level.ts";
 import { statusOf } from "./status.ts";
+
+/**
+ * Moves the VM between a pool (Level 1) and a pair. Answers at once. The cluster then stops, and
+ * comes back with its data under the same name and addresses.
+ */
+const restartAtLevel = defineRequest(
+  v.strictObject({ level: clusterLevelSchema }),
+  (context, { level }) =>
+    context.exclusive(async () => {
+      const [why, hint] = obstacleOf(context, level) ?? [];
+      if (hint !== undefined)
+        throw new HarnessError("BAD_SCENARIO", `cannot change to Level ${level}: ${why}`, { hint });
+      context.planRestart?.(level);
+      context.stop();
+      return null;
+    }),
+);
+
+function obstacleOf(context: LiveContext, level: number): readonly [string, string] | null {
+  const { vms = [], faults, dr } = statusOf(context);
+  if (dr !== undefined)
+    return ["a pool cannot have a recovery site", "Use a cluster without --dr."];
+  if ((level === 1) === (context.level === 1))
+    return ["it needs no restart", `Run \`faultline level vm1 ${level}\`.`];
+  if (context.planRestart === undefined) {
+    return [
+      "this cluster cannot restart itself",
+      "Use a cluster that faultline up started outside Docker.",
+    ];
+  }
+  if (vms.length > 1)
+    return [
+      "a cluster is either a pool or a pair, and this one has other VMs",
+      "Use a cluster with one VM.",
+    ];
+  if (vms[0]?.level === null)
+    return ["the VM is unprotected", "Run `faultline protect vm1` first."];
+  const isHealthy = context.rig.isRedundant() && faults.every(({ state }) => state !== "active");
+  return isHealthy
+    ? null
+    : ["the cluster is degraded", "Run `faultline heal`, and wait until all hosts are back."];
+}
 
 export const REQUESTS = {
   status: defineRequest(NO_ARGS, statusOf),

@@ -1,16 +1,16 @@
 /**
  * Serves requests to a running cluster: one from `faultline up`, or one kept after a failed run.
  */
-
 import { randomBytes } from "node:crypto";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
-import { type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
+import { isReal, type Rig, type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
 import type { AnyFault } from "../faults/registry.ts";
+import type { LeftBehind } from "../run/run.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
 import type { Injection } from "../run/timeline/injections.ts";
 import type { LiveContext } from "./context.ts";
-import { removeClusterFile, writeClusterFile } from "./control/cluster-file.ts";
+import { clusterFolder, removeClusterFile, writeClusterFile } from "./control/cluster-file.ts";
 import type { ClusterStatus, ControlRequest } from "./control/control.ts";
 import { type ControlServer, startControlServer } from "./control/control-server.ts";
 import { retryExited } from "./exits.ts";
@@ -137,5 +137,23 @@ export class ClusterService implements LiveContext {
       startedAt: new Date().toISOString(),
     });
     this.#isPublished = true;
+  }
+}
+
+/** Serves the cluster of a failed run until `use` ends, if its bed has child processes. */
+export async function keepCluster(
+  rig: Rig,
+  { verdict: { level, seed }, faults: open, known }: LeftBehind,
+  { out, onError }: { readonly out: string; readonly onError: (message: string) => void },
+  use: (kept: ClusterService) => Promise<unknown>,
+): Promise<void> {
+  if (!isReal(rig)) return;
+  await rig.release();
+  const place = { name: `kept-${seed}`, folder: clusterFolder(out) };
+  const kept = await ClusterService.open(rig, { ...place, level, open, known, onError });
+  try {
+    await use(kept);
+  } finally {
+    kept.close();
   }
 }

@@ -1,10 +1,12 @@
+/** The status of a live cluster and of its VMs. */
 import { vmName } from "../../harness/record/by-vm.ts";
-import { has } from "../../harness/rig/rig.ts";
+import { eventFold } from "../../harness/record/event-fold.ts";
+import { type HostView, has, type Rig } from "../../harness/rig/rig.ts";
 import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
+import { type ComponentHealth, HINTS } from "../../node/core/pair/contract/health.ts";
 import { alertsOf } from "./alerts/alerts.ts";
 import type { LiveContext } from "./context.ts";
-import type { ClusterStatus } from "./control/control.ts";
-import { runningLevelOf, vmStatusOf } from "./vm-status.ts";
+import type { ClusterStatus, HostHealth, PoolStatus, VmStatus } from "./control/control.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
@@ -48,4 +50,79 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     faults: faults.list(),
     runDir: rig.real.runDir,
   };
+}
+
+const resyncPercentOf = eventFold(
+  () => 0,
+  (percent, event) => {
+    if (event.what === "session") return 0;
+    if (event.what !== "resync") return percent;
+    if (event.state === "done") return 100;
+    return event.state === "progress" ? Number(event.percent) : 0;
+  },
+);
+
+const levelsOf = eventFold(
+  () => new Map<string, number>(),
+  (levels, { what, source, level }) =>
+    what === "state" && typeof level === "number" ? levels.set(source, level) : levels,
+);
+
+/** The level at the host that runs the VM. */
+export function runningLevelOf(rig: Rig): number | undefined {
+  const active = rig.hosts().find(({ host, runs }) => runs && !rig.isPaused(host));
+  return active && levelsOf(rig).get(`host ${active.host}`);
+}
+
+/** The status of one VM on a pair, or in a pool. */
+function vmStatusOf(
+  rig: LiveContext["rig"],
+  vm: string,
+  level: number | null,
+  pool?: PoolStatus,
+): VmStatus {
+  const hosts = rig.hosts();
+  // A paused host cannot report that it has lost the VM.
+  const awake = hosts.filter(({ host, alive }) => alive && !rig.isPaused(host));
+  const active = awake.find(({ runs, suspended }) => runs && !suspended)?.host ?? null;
+  const isCopying = awake.some(({ derived }) => derived === "resync-source");
+  return {
+    vm,
+    level: hosts.some(({ derived }) => derived === "unprotected") ? null : level,
+    active,
+    redundant:
+      active !== null &&
+      (pool === undefined ? awake.filter(isInSync).length >= 2 : pool.tolerates > 0),
+    resyncPercent: isCopying ? resyncPercentOf(rig) : null,
+    health: healthOf(rig),
+    clients: rig.clients(),
+    hosts,
+  };
+}
+
+function isInSync({ derived }: HostView): boolean {
+  return derived === "duplex" || derived === "pre-elected";
+}
+
+const reportsOf = eventFold(
+  () => new Map<string, HostHealth["components"]>(),
+  (reports, event) => {
+    if (event.what !== "health") return reports;
+    const components = event.components as readonly ComponentHealth[];
+    return reports.set(
+      event.source,
+      components.map((it) => (it.state === "ok" ? it : { ...it, hint: HINTS[it.code] })),
+    );
+  },
+);
+
+/** A dead or paused host is left out, because its last report is stale. */
+export function healthOf(rig: Rig): readonly HostHealth[] {
+  const reports = reportsOf(rig);
+  return rig.topology.hosts.flatMap((host) => {
+    const components = reports.get(`host ${host}`);
+    return components === undefined || !rig.alive(host) || rig.isPaused(host)
+      ? []
+      : { host, components };
+  });
 }

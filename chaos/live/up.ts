@@ -20,9 +20,8 @@ import { redundantWithinMs } from "../run/timeline/spans.ts";
 import { checkName, clusterFolder, refuseTaken } from "./control/cluster-file.ts";
 import { keepLogs } from "./logs.ts";
 import { patienceFor } from "./patience.ts";
-import { type PoolFlags, poolOptionsOf } from "./pool-flags.ts";
 import { ClusterService } from "./service.ts";
-import { type VmFlags, vmFieldsOf } from "./vm-flags.ts";
+import { type PoolFlags, poolOptionsOf, type VmFlags, vmFieldsOf } from "./up-flags.ts";
 
 export interface UpOptions extends PoolFlags, VmFlags, SiteOptions {
   readonly name: string;

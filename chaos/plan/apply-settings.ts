@@ -1,9 +1,13 @@
-/** Applies the settings of a run to a plan that exists already. Its faults stay the same. */
+/** Applies the settings of a run to a scenario, or to a plan, whose faults stay the same. */
+
+import { HarnessError } from "../../harness/support/errors.ts";
+import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { withLoad } from "./load.ts";
 import { completePlan, type Plan, sharedByVms } from "./plan.ts";
+import { refusalsOf, type Scenario } from "./scenario.ts";
 import { fieldsOf, type RunSettings } from "./settings.ts";
-import { parseGuest } from "./system.ts";
+import { defaultChecks, parseGuest, type SystemChoice } from "./system.ts";
 import { MEMORY_PAGES, withGuestDefaults } from "./topology.ts";
 import { workloadFor } from "./workloads.ts";
 
@@ -46,4 +50,65 @@ function withWorkload(plan: Plan, name: string | undefined): Plan {
   const { afterServiceMs } = plan.workload;
   const workload = sharedByVms({ ...load, name, spec, afterServiceMs }, topology);
   return completePlan({ ...plan, workload });
+}
+
+/**
+ * Unless a user's file lists its checks, the scenario gets those that the system supports.
+ *
+ * @throws HarnessError BAD_SCENARIO naming what the system cannot do
+ */
+export function onSystem(scenario: Scenario, choice: SystemChoice, isBuiltIn: boolean): Scenario {
+  const { system = scenario.system } = choice;
+  const target = systemOf({ system });
+  if (target === systemOf(scenario))
+    return { ...scenario, options: { ...scenario.options, ...choice.options } };
+  const hint = "The scenarios any/* run against every system.";
+  if (scenario.system !== undefined) {
+    throw new HarnessError("BAD_SCENARIO", `it is written for ${scenario.system}`, { hint });
+  }
+  const checks = scenario.listsChecks && !isBuiltIn ? scenario.checks : defaultChecks(target);
+  const moved = { ...scenario, ...choice, checks, beds: bedsOf(target) };
+  const refusals = new Set(refusalsOf(moved).map(({ why }) => why));
+  if (refusals.size === 0) return moved;
+  throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });
+}
+
+/**
+ * @throws HarnessError BAD_SCENARIO if the scenario names another guest, or this one cannot run it
+ */
+export function onGuest(
+  scenario: Scenario,
+  guest: string | undefined,
+  isBuiltIn: boolean,
+): Scenario {
+  if (guest === undefined) return scenario;
+  const hint = "See docs/guides/guests.md.";
+  if (scenario.guest !== undefined && guestOf(scenario) !== guestOf({ guest })) {
+    throw new HarnessError("BAD_SCENARIO", `it is written for the guest ${scenario.guest}`, {
+      hint,
+    });
+  }
+  const isAdapted = isBuiltIn && guestOf({ guest }).program !== undefined;
+  const moved = { ...scenario, guest, expect: isAdapted ? ofNative(scenario) : scenario.expect };
+  const refusals = new Set(refusalsOf(moved).map(({ why }) => why));
+  if (refusals.size === 0) return moved;
+  throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });
+}
+
+/**
+ * The built-in scenarios' downtime limits leave no time for an application's recovery. And where
+ * the active host loses its disk or LAN, a native program is rebooted on the peer, not moved live.
+ */
+function ofNative({ expect, steps }: Scenario): Scenario["expect"] {
+  const { interruptionMaxMs: _limit, ...untimed } = expect;
+  const isMoved = steps.some(
+    (step) =>
+      "fault" in step &&
+      "on" in step &&
+      step.on === "active" &&
+      (step.fault === "break-disk" || ("channels" in step && String(step.channels) === "lan")),
+  );
+  if (!isMoved) return untimed;
+  const { resets: _resets, unserved: _unserved, ...rest } = untimed;
+  return { ...rest, boots: 1 };
 }

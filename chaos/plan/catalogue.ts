@@ -5,7 +5,7 @@ import { basename, dirname, extname, join } from "node:path";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { packageRoot } from "../../harness/support/package-paths.ts";
 import { readDataFile } from "./data-file.ts";
-import { nearestNames } from "./nearest.ts";
+import { nearestNames } from "./problems.ts";
 import { parseScenario, type Scenario } from "./scenario.ts";
 import { mistakeOf } from "./targets.ts";
 

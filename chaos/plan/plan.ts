@@ -15,10 +15,8 @@ import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import { sharedProbePeriodMs } from "../../harness/workload/places.ts";
 import { BEDS, type BedName, MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "./choices.ts";
 import { parseDataFile } from "./data-file.ts";
-import { drEntries } from "./dr.ts";
 import { type Expectations, expectationsSchema, gatesSchema } from "./expectations-schema.ts";
 import { type LoadSettings, mergeLoads, withLoad } from "./load.ts";
-import { policySchema } from "./policy.ts";
 import {
   budgetSchema,
   clientsEntries,
@@ -31,7 +29,7 @@ import { LOAD_FIELDS } from "./settings.ts";
 import { geographyEntries } from "./sites.ts";
 import { countSchema, PROTECTIONS, type Protection, planStepsSchema } from "./steps.ts";
 import { systemEntries } from "./system.ts";
-import { clusterSpec } from "./topology.ts";
+import { clusterSpec, drEntries, policySchema } from "./topology.ts";
 import { vmEntries } from "./vms.ts";
 import { enoughFor, WARM_UP_MAX_MS, workloadFor } from "./workloads.ts";
 

@@ -1,8 +1,9 @@
 /** Turns validation issues into plain sentences, the same for files, flags and API calls. */
+
+import { distance } from "fastest-levenshtein";
 import * as v from "valibot";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { escapeControls } from "../../harness/support/input/escape.ts";
-import { didYouMean } from "./nearest.ts";
 
 type Issue = v.BaseIssue<unknown>;
 type Path = readonly v.IssuePathItem[];
@@ -111,4 +112,37 @@ function entriesAt(schema: Nested | undefined, path: Path): Entries {
     wrapped ?? getter?.(input) ?? options?.find((it) => it.entries?.[key]?.literal === input[key]);
   if (inner !== undefined) return entriesAt(inner, path);
   return rest.length === 0 ? entries : entriesAt(item ?? entries[String(first.key)], rest);
+}
+
+/** Maximum edit distance for a suggestion, as a share of the name's length. */
+const ALIKE_SHARE = 0.4;
+const NAMED_MAX = 3;
+
+/** @returns the names closest to `name`, nearest first; empty if none is similar */
+export function nearestNames(name: string, names: readonly string[]): readonly string[] {
+  return names
+    .map((known) => {
+      // A name without a folder is compared with the last path segment.
+      const compared = name.includes("/") ? known : known.slice(known.lastIndexOf("/") + 1);
+      return { known, edits: distance(name, compared) };
+    })
+    .filter(({ edits }) => edits <= name.length * ALIKE_SHARE)
+    .sort((left, right) => left.edits - right.edits)
+    .slice(0, NAMED_MAX)
+    .map(({ known }) => known);
+}
+
+/** The end of a message that suggests a field or value; empty if none is similar. */
+export function didYouMean(name: string, names: readonly string[]): string {
+  // Ignores case, separators, a unit suffix and swapped letters.
+  const letters = (text: string): string =>
+    text
+      .toLowerCase()
+      .replace(/[-_]|[mu]s$/g, "")
+      .split("")
+      .sort()
+      .join("");
+  const meant =
+    names.find((known) => letters(known) === letters(name)) ?? nearestNames(name, names)[0];
+  return meant === undefined ? "" : `; did you mean "${meant}"?`;
 }

@@ -7,16 +7,54 @@ import type { ClusterSpec, Geography } from "../../harness/rig/rig.ts";
 import { timingOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
-import { systemOf } from "../../harness/systems/registry.ts";
+import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { type GuestChoice, guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
+import { DEFAULT_POLICY } from "../../node/core/pair/contract/policy.ts";
 import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
-import { admitDr, drEntries } from "./dr.ts";
-import { policySchema } from "./policy.ts";
 import { parseOptions } from "./problems.ts";
 import { resolveSites, siteEntries } from "./sites.ts";
 import { parseSystem } from "./system.ts";
 import { admitVms, vmEntries } from "./vms.ts";
+
+/** A connection's handshake takes two round trips and must end within a second. */
+export const DR_RTT_MAX_MS = 400;
+/** 500 MiB. The journal is as large as the volume, and a VM's volumes may total 1 GiB. */
+const DR_VOLUME_BLOCKS_MAX = 128_000;
+
+export const drEntries = {
+  /** Adds a recovery site at this round trip. */
+  dr: v.optional(duration({ max: DR_RTT_MAX_MS, fractions: true })),
+};
+
+/** @throws HarnessError BAD_SCENARIO */
+function admitDr(spec: ClusterSpec): void {
+  const need = spec.dr === undefined ? null : unmetNeed(spec);
+  if (need === null) return;
+  throw new HarnessError("BAD_SCENARIO", `a recovery site (dr) needs ${need}`, {
+    hint: "See the limits in docs/guides/disaster-recovery.md.",
+  });
+}
+
+function unmetNeed({ system, vms = [], peerLoss, volumeBlocks }: ClusterSpec): string | null {
+  if (!hasCapability({ system }, "pair")) return "a pair at Level 2 or 3";
+  if (vms.length > 1) return `a cluster with one VM, not ${vms.length}`;
+  if (peerLoss === "continue") return "peerLoss: preferred, because it cannot follow a split brain";
+  const most = DR_VOLUME_BLOCKS_MAX;
+  return volumeBlocks > most ? `volumeBlocks of at most ${most}` : null;
+}
+
+/** The field `policy` (docs/reference/health.md). */
+export const policySchema = v.strictObject({
+  slowDiskMs: v.optional(duration({ min: 20, max: 1_000 }), DEFAULT_POLICY.slowDiskMs),
+  flapBackOffMaxMs: v.optional(
+    duration({ min: 1_000, max: 600_000 }),
+    DEFAULT_POLICY.flapBackOffMaxMs,
+  ),
+  resyncKBps: v.optional(wholeNumber(0, 10_000_000), DEFAULT_POLICY.resyncKBps),
+  scrubKBps: v.optional(wholeNumber(0, 50_000), DEFAULT_POLICY.scrubKBps),
+  guestCrashLimit: v.optional(wholeNumber(0, 1_000), DEFAULT_POLICY.guestCrashLimit),
+});
 
 /** The default memory of a VM: 4 MiB. */
 export const MEMORY_PAGES = 64;

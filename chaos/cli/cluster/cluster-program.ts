@@ -1,7 +1,6 @@
 /** The commands for a live cluster. */
 import type { Command } from "@commander-js/extra-typings";
-import type { End } from "../shared/exit-status.ts";
-import type { Shell } from "../shared/shell.ts";
+import type { End, Shell } from "../shared/shell.ts";
 import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
 import { addFault, addHeal } from "./fault-program.ts";
 import { addOperatorCommands } from "./operator-program.ts";

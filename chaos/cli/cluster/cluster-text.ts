@@ -9,9 +9,7 @@ import { type CommandPlace, commandAt } from "../../live/commands.ts";
 import type { ClusterStatus } from "../../live/control/control.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { alertLines } from "./alert-text.ts";
-import { healthLines } from "./health-text.ts";
-import { poolLines, poolSummary } from "./pool-text.ts";
-import { vmSummary, vmTable } from "./vm-text.ts";
+import { healthLines, poolLines, poolSummary, vmSummary, vmTable } from "./vm-text.ts";
 
 const LABEL_WIDTH = 12;
 

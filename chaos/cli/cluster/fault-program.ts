@@ -1,8 +1,7 @@
 /** The options of `faultline fault` and `heal`. */
 import { type Command, InvalidArgumentError } from "@commander-js/extra-typings";
-import type { End } from "../shared/exit-status.ts";
 import { addOption } from "../shared/setting-options.ts";
-import type { Shell } from "../shared/shell.ts";
+import type { End, Shell } from "../shared/shell.ts";
 import { parseDuration } from "../shared/values.ts";
 import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
 import type { FaultOptions } from "./fault-command.ts";

@@ -1,11 +1,17 @@
 /** Operator commands, such as `migrate`, on a live cluster. */
+
+import { pause } from "../../../harness/bed/process/deadline.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
+import { commandAt } from "../../live/commands.ts";
+import type { Level } from "../../plan/system.ts";
 import { UsageError } from "../shared/failure.ts";
+import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { hintLines } from "./alert-text.ts";
 import { type ClusterOptions, connect } from "./cluster-commands.ts";
 import { placeOf } from "./place.ts";
+import { vmState } from "./vm-text.ts";
 
 export async function operatorCommand(
   fields: Readonly<Record<string, unknown>>,
@@ -39,10 +45,78 @@ export async function vmCommand(
 }
 
 /** @throws UsageError for a VM that the cluster does not have */
-export async function requireVm(vm: string, options: ClusterOptions, shell: Shell): Promise<void> {
+async function requireVm(vm: string, options: ClusterOptions, shell: Shell): Promise<void> {
   const status = await (await connect(options, shell)).ask("status", {});
   const names = status.vms?.map((it) => it.vm) ?? [status.vm];
   if (names.includes(vm)) return;
   const hint = `Its ${names.length === 1 ? "VM is" : "VMs are"} ${names.join(", ")}.`;
   throw new UsageError(`${status.name} has no VM "${vm}"`, hint);
+}
+
+/** Between Levels 2 and 3 the VM keeps running; to or from Level 1 it restarts. */
+export async function levelCommand(
+  vm: string,
+  level: Level,
+  options: ClusterOptions,
+  shell: Shell,
+): Promise<number> {
+  const cluster = await connect(options, shell);
+  const { level: before } = await cluster.ask("status", {});
+  if (before !== 1 && level !== 1)
+    return vmCommand(vm, { operator: "level", level }, options, shell);
+  await requireVm(vm, options, shell);
+  const restarted = before !== level;
+  if (restarted) {
+    await cluster.ask("restart-at-level", { level });
+    shell.err(`restarting ${vm} at Level ${level}: its clients are disconnected\n`);
+    await cluster.untilRestarted(shell.signal);
+    if (shell.signal.aborted) return STATUS.interrupted;
+  }
+  const after = await (await connect({ ...options, cluster: cluster.file.name }, shell)).ask(
+    "status",
+    {},
+  );
+  const isDone = !restarted || (after.level === level && after.hosts.some(({ runs }) => runs));
+  const done = restarted
+    ? `was restarted at Level ${level}, with its data`
+    : "is already at Level 1";
+  const why = `${vm} ${isDone ? done : `does not run at Level ${level}: see the output of faultline up`}`;
+  const document = { vm, level: after.level, restarted, proof: { hasBitten: isDone, why } };
+  shell.out(`${options.json ? canonicalJson(document, 2) : why}\n`);
+  return isDone ? STATUS.done : EXIT_STATUS.fail;
+}
+
+const POLL_MS = 50;
+
+/** Starts the copy, and with `--wait` follows it. */
+export async function protectCommand(
+  vm: string,
+  options: ClusterOptions & { readonly level: string; readonly wait: boolean },
+  shell: Shell,
+): Promise<number> {
+  const fields = { operator: "protect", level: Number(options.level) };
+  const status = await vmCommand(vm, fields, options, shell);
+  if (status !== STATUS.done) return status;
+  if (options.wait) return followCopy(vm, options, shell);
+  if (!options.json)
+    shell.out(`progress: ${commandAt("status --watch", placeOf(options, shell))}\n`);
+  return STATUS.done;
+}
+
+/** Ctrl-C ends only the wait. An `unprotect` from elsewhere makes it fail. */
+async function followCopy(vm: string, options: ClusterOptions, shell: Shell): Promise<number> {
+  const cluster = await connect(options, shell);
+  const onProgress = progressTo(shell, { isQuiet: false });
+  let shown = "";
+  while (!shell.signal.aborted) {
+    // The hosts' own reports may trail the reply.
+    await pause(POLL_MS);
+    const status = (await cluster.ask("status", {})).vms?.find((it) => it.vm === vm);
+    if (status === undefined) return EXIT_STATUS.fail;
+    if (vmState(status) !== shown) onProgress(`${vm}: ${vmState(status)}`);
+    shown = vmState(status);
+    if (status.redundant) return STATUS.done;
+    if (status.hosts.every(({ derived }) => derived === "unprotected")) return EXIT_STATUS.fail;
+  }
+  return STATUS.interrupted;
 }

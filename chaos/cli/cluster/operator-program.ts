@@ -1,11 +1,8 @@
 /** The options of the operator commands. */
-
-import type { Command } from "@commander-js/extra-typings";
-import type { End } from "../shared/exit-status.ts";
-import type { Shell } from "../shared/shell.ts";
+import { type Command, Option } from "@commander-js/extra-typings";
+import type { End, Shell } from "../shared/shell.ts";
 import { parseLevel } from "../shared/values.ts";
 import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
-import { addProtectCommands } from "./protect-program.ts";
 
 export function addOperatorCommands(program: Command, shell: Shell, end: End): void {
   addResolve(program, shell, end);
@@ -76,7 +73,7 @@ function addLevel(program: Command, shell: Shell, end: End): void {
     .option(...OUT)
     .option(...JSON_ONLY)
     .action(async (vm, level, options) => {
-      const { levelCommand } = await import("./level-command.ts");
+      const { levelCommand } = await import("./operator-command.ts");
       end(await levelCommand(vm, level, options, shell));
     });
 }
@@ -108,5 +105,34 @@ function addUndrain(program: Command, shell: Shell, end: End): void {
     .action(async (host, options) => {
       const { operatorCommand } = await import("./operator-command.ts");
       end(await operatorCommand({ operator: "undrain" }, { ...options, host }, shell));
+    });
+}
+
+function addProtectCommands(program: Command, shell: Shell, end: End): void {
+  program
+    .command("protect")
+    .description("Copy a running VM to the other host and keep it redundant.")
+    .argument("<vm>", "VM name, as shown by faultline status")
+    .addOption(
+      new Option("--level <n>", "2: mirrored disk; 3: lockstep").choices(["2", "3"]).default("2"),
+    )
+    .option("--wait", "show progress until the VM is redundant", false)
+    .option(...CLUSTER)
+    .option(...OUT)
+    .option(...JSON_ONLY)
+    .action(async (vm, options) => {
+      const { protectCommand } = await import("./operator-command.ts");
+      end(await protectCommand(vm, options, shell));
+    });
+  program
+    .command("unprotect")
+    .description("Stop mirroring a VM; it keeps running on its host.")
+    .argument("<vm>", "VM name, as shown by faultline status")
+    .option(...CLUSTER)
+    .option(...OUT)
+    .option(...JSON_ONLY)
+    .action(async (vm, options) => {
+      const { vmCommand } = await import("./operator-command.ts");
+      end(await vmCommand(vm, { operator: "unprotect" }, options, shell));
     });
 }

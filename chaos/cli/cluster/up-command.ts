@@ -11,7 +11,7 @@ import {
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { withCommandsAt } from "../../live/commands.ts";
 import { startConsole } from "../../live/console/console.ts";
-import { probeClientOf } from "../../live/console/probe-client.ts";
+import { probeClientOf } from "../../live/console/latency-probe.ts";
 import { failureTimeoutOf } from "../../live/patience.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
 import { progressTo } from "../shared/progress.ts";

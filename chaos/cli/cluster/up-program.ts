@@ -1,10 +1,8 @@
 /** The options of `faultline up`. */
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../plan/choices.ts";
-import type { End } from "../shared/exit-status.ts";
-import { GUEST, OPTION, SITE, SYSTEM } from "../shared/setting-options.ts";
-import type { Shell } from "../shared/shell.ts";
-import { SITE_FLAGS } from "../shared/site-options.ts";
+import { GUEST, OPTION, SITE, SITE_FLAGS, SYSTEM } from "../shared/setting-options.ts";
+import type { End, Shell } from "../shared/shell.ts";
 import { parseLevel } from "../shared/values.ts";
 import { OUT } from "./cluster-options.ts";
 

@@ -1,7 +1,6 @@
-/** The VMs of a live cluster as text. */
-
-import type { Paint } from "../../../reports/support/screen.ts";
-import type { VmStatus } from "../../live/control/control.ts";
+/** The VMs of a live cluster as text: their states, their pool and their health. */
+import { type Paint, painter, type Screen } from "../../../reports/support/screen.ts";
+import type { ClusterStatus, PoolStatus, VmStatus } from "../../live/control/control.ts";
 
 export function vmState({ active, level, redundant, resyncPercent, hosts }: VmStatus): string {
   const reports = (state: string): boolean => hosts.some(({ derived }) => derived === state);
@@ -44,4 +43,65 @@ export function vmSummary(vms: readonly VmStatus[]): readonly string[] {
     groups.set(state, `${groups.get(state) ?? ""}${status.vm} `);
   }
   return [...groups].map(([state, names]) => names + state);
+}
+
+export function poolLines(
+  { vms = [] }: ClusterStatus,
+  pool: PoolStatus,
+  paint: ReturnType<typeof painter>,
+): readonly string[] {
+  const rows = pool.vms.map(({ vm, priority, memoryMiB }, index) => {
+    const { active = null, clients = [] } = vms[index] ?? {};
+    const place = active === null ? paint("red", "down     ") : paint("green", `on host ${active}`);
+    const [address] = clients.map((it) => `${it.address}:${it.port}`);
+    return `  ${vm.padEnd(12)}${place}      ${priority} priority, ${memoryMiB} MiB, ${address}`;
+  });
+  const style = pool.tolerates >= pool.required ? "green" : "red";
+  return [...rows, `  planner     ${paint(style, toleranceOf(pool))}`];
+}
+
+/** The phrases of the one-line status. */
+export function poolSummary(
+  { vms = [], hosts }: ClusterStatus,
+  pool: PoolStatus,
+): readonly string[] {
+  const outside = hosts.filter(({ derived }) => derived !== "member");
+  return [
+    ...vms.map(({ vm, active }) => `${vm} ${active === null ? "down" : `on ${active}`}`),
+    ...outside.map(
+      ({ host, alive, derived }) => `${host} ${alive ? (derived ?? "starting") : "dead"}`,
+    ),
+    toleranceOf(pool),
+  ];
+}
+
+function toleranceOf({ tolerates, required }: PoolStatus): string {
+  if (tolerates < 0) return "cannot run all VMs";
+  return `tolerates ${tolerates} host failure${tolerates === 1 ? "" : "s"} (${required} required)`;
+}
+
+const STYLES = { failed: "red", degraded: "yellow", ok: "green" } as const;
+const WORST_FIRST = ["failed", "degraded", "ok"] as const;
+const COLUMN = 12;
+
+const distinct = <Value>(values: readonly Value[]): readonly Value[] => [...new Set(values)];
+
+/** With several VMs, a cell shows the worst state that any of them reports. */
+export function healthLines(vms: readonly VmStatus[], screen: Screen): readonly string[] {
+  const paint = painter(screen);
+  const findings = vms.flatMap(({ health = [] }) =>
+    health.flatMap(({ host, components }) => components.map((it) => ({ ...it, host }))),
+  );
+  if (findings.length === 0) return [];
+  const hosts = distinct(findings.map(({ host }) => host));
+  const head = ["component", ...hosts.map((host) => `host ${host}`)].map((it) => it.padEnd(COLUMN));
+  const rows = distinct(findings.map(({ name }) => name)).map((name) => {
+    const cells = hosts.map((host) => {
+      const own = findings.filter((it) => it.name === name && it.host === host);
+      const worst = WORST_FIRST.find((state) => own.some((it) => it.state === state));
+      return worst === undefined ? "-".padEnd(COLUMN) : paint(STYLES[worst], worst.padEnd(COLUMN));
+    });
+    return `  ${name.padEnd(COLUMN)}${cells.join("")}`.trimEnd();
+  });
+  return ["", `  ${paint("dim", head.join("").trimEnd())}`, ...rows, ""];
 }

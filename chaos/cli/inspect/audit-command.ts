@@ -13,7 +13,7 @@ import { counted } from "../../../harness/check/wording.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { headline, type Row, renderRows } from "../shared/findings.ts";
+import { headline, type Row, renderRows } from "../shared/rows.ts";
 import type { Shell } from "../shared/shell.ts";
 
 /**

@@ -15,7 +15,7 @@ import type { Screen } from "../../../reports/support/screen.ts";
 import { renderVerdict } from "../../../reports/text/line.ts";
 import { checkPath, nameOf } from "../../experiments/replay/check-path.ts";
 import type { Recheck } from "../../run/verdict/recheck.ts";
-import { headline, type Row, renderRows } from "../shared/findings.ts";
+import { headline, type Row, renderRows } from "../shared/rows.ts";
 import type { Shell } from "../shared/shell.ts";
 
 export interface CheckCommandOptions extends HistoryOptions {

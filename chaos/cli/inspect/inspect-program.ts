@@ -2,9 +2,8 @@
 import { type Command, Option } from "@commander-js/extra-typings";
 import { ISOLATION_LEVELS } from "../../../harness/check/transactions/anomalies.ts";
 import { TRACE_LEGEND } from "../../../reports/trace/legend.ts";
-import type { End } from "../shared/exit-status.ts";
 import { UsageError } from "../shared/failure.ts";
-import type { Shell } from "../shared/shell.ts";
+import type { End, Shell } from "../shared/shell.ts";
 import { OUT_FOLDER, parseLines, parseTimeLimit } from "../shared/values.ts";
 
 const CHECK_HELP = `

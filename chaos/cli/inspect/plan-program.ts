@@ -1,7 +1,6 @@
 /** The commands that take the plan of a recorded run, and their options. */
 import type { Command } from "@commander-js/extra-typings";
-import type { End } from "../shared/exit-status.ts";
-import type { Shell } from "../shared/shell.ts";
+import type { End, Shell } from "../shared/shell.ts";
 import { OUT_FOLDER, parseLines, parseTimeLimit, parseTimes } from "../shared/values.ts";
 
 const REPLAY_HELP = `

@@ -145,7 +145,7 @@ function singleOutput(own: OwnOutput, summary: RunSummary, json: boolean, shell:
 /** Until Ctrl-C, or `faultline down`. */
 async function keepFailed(rig: Rig, left: LeftBehind, out: string, shell: Shell): Promise<void> {
   const { cwd, err, errScreen } = shell;
-  const { keepCluster } = await import("../../live/keep.ts");
+  const { keepCluster } = await import("../../live/service.ts");
   const onError = (message: string): void => err(`${message}\n`);
   await keepCluster(rig, left, { out: resolve(cwd, out), onError }, (kept) => {
     const status = kept.status();

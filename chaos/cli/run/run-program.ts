@@ -1,19 +1,50 @@
-/** Options and help of the commands that run tests: `run`, `sim`, `suite` and `merge`. */
-import { type Command, Option } from "@commander-js/extra-typings";
+/** Options and help of the commands that run tests: `run`, `sim`, `suite`, `merge` and `worker`. */
+import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { escapeLines } from "../../../harness/support/input/escape.ts";
+import { defaultJobs } from "../../../harness/support/resources.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import type { Shard } from "../../../reports/ci/summary.ts";
+import { REPORTERS, type ReporterChoice } from "../../experiments/batch/reporter-names.ts";
+import { needingBullMq } from "../../experiments/queue/load.ts";
 import type { RunSettings } from "../../plan/settings.ts";
-import { type End, EXIT_HELP } from "../shared/exit-status.ts";
-import { BASELINE, REPORTER, SHARD } from "../shared/report-options.ts";
+import { progressTo } from "../shared/progress.ts";
 import { SITE, settingOptions } from "../shared/setting-options.ts";
-import type { Shell } from "../shared/shell.ts";
+import { type End, EXIT_HELP, type Shell, STATUS } from "../shared/shell.ts";
 import {
   OUT_FOLDER,
+  parseDuration,
   parseJobs,
   parseSeed,
   parseSeeds,
   parseTimeLimit,
   parseTimes,
 } from "../shared/values.ts";
+
+const SHARDS_MAX = 1_000;
+
+const REPORTER = [
+  "--reporter <name[:file]>",
+  `write a report, repeatable: ${REPORTERS.join(", ")}`,
+  addReporter,
+] as const;
+const SHARD = ["--shard <i/n>", "run part i of n; `merge` joins the parts", parseShard] as const;
+const BASELINE = ["--baseline <file>", "fail on regressions against this summary.json"] as const;
+
+function addReporter(
+  text: string,
+  earlier: readonly ReporterChoice[] | undefined,
+): readonly ReporterChoice[] {
+  const [, given, path] = /^([^:]+)(?::(.+))?$/.exec(text) ?? [];
+  const name = REPORTERS.find((known) => known === given);
+  if (name !== undefined) return [...(earlier ?? []), { name, path }];
+  throw new InvalidArgumentError(`Use one of ${REPORTERS.join(", ")}, as in junit:junit.xml.`);
+}
+
+function parseShard(text: string): Shard {
+  const [, index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(text)?.map(Number) ?? [];
+  if (index >= 1 && index <= count && count <= SHARDS_MAX) return { index, count };
+  throw new InvalidArgumentError(`Use i/n with 1 <= i <= n <= ${SHARDS_MAX}, as in 2/4.`);
+}
 
 const RUN_HELP = `
 Each run writes its plan, history, events, verdict and logs to <out>/runs/.
@@ -143,4 +174,42 @@ export function addMerge(program: Command, shell: Shell, end: End): void {
       const { mergeCommand } = await import("./merge-command.ts");
       end(await mergeCommand(shards, options, shell));
     });
+}
+
+export function addWorker(program: Command, shell: Shell, end: End): void {
+  program
+    .command("worker")
+    .description("Take jobs from `sim --queue` and `run --queue` until Ctrl-C.")
+    .addOption(
+      new Option("--queue <url>", "Redis or Valkey: redis://host:6379")
+        .env("FAULTLINE_QUEUE")
+        .makeOptionMandatory(),
+    )
+    .option(
+      "--system <name|file>",
+      "a system that it runs; repeatable (default: pair and pool)",
+      (system, earlier: readonly string[] | undefined) => [...(earlier ?? []), system],
+    )
+    .option("--jobs <n>", "parallel simulated runs (default: all cores)", parseJobs)
+    .addOption(
+      new Option("--lock-timeout <time>", "silence after which other workers take over")
+        .argParser(parseLockTimeout)
+        .default(10_000, "10s"),
+    )
+    .addHelpText("after", "\nGuide: docs/guides/campaigns.md")
+    .action(async ({ jobs = defaultJobs(), ...options }) => {
+      const { runWorker } = await needingBullMq(import("../../experiments/queue/worker.ts"));
+      const progress = progressTo(shell, { isQuiet: false });
+      await runWorker(
+        { ...options, jobs, onProgress: (line) => progress(escapeLines(line)) },
+        shell,
+      );
+      end(STATUS.interrupted);
+    });
+}
+
+function parseLockTimeout(text: string): number {
+  const timeout = parseDuration(text);
+  if (timeout < 1_000) throw new InvalidArgumentError("Use at least 1s.");
+  return timeout;
 }

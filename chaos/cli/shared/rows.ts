@@ -1,4 +1,8 @@
-import { type Screen, wrap } from "../../../reports/support/screen.ts";
+/** Labelled rows on the terminal. */
+
+import type { Verdict } from "../../../harness/record/types.ts";
+import { escapeControls } from "../../../harness/support/input/escape.ts";
+import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 
 const INDENT = "  ";
 const LABEL_WIDTH = 14;
@@ -9,4 +13,21 @@ export function row(label: string, text: string, { width }: Screen): readonly st
   const [first = "", ...rest] = wrap(text, width - margin.length);
   const gap = label.length < LABEL_WIDTH ? " ".repeat(LABEL_WIDTH - label.length) : "  ";
   return [INDENT + label + gap + first, ...rest.map((line) => margin + line)];
+}
+
+export type Row = readonly [label: string, text: string];
+
+const COLOURS = { pass: "green", unknown: "yellow", fail: "red", broken: "red" } as const;
+
+export function headline(verdict: Verdict, subject: string, screen: Screen): string {
+  const paint = painter(screen);
+  return `${paint(COLOURS[verdict], paint("bold", verdict.toUpperCase()))}  ${escapeControls(subject)}\n`;
+}
+
+/** The text may come from users' files, so it is escaped. */
+export function renderRows(rows: readonly Row[], screen: Screen): string {
+  const lines = rows.flatMap(([label, text]) =>
+    row(escapeControls(label), escapeControls(text), screen),
+  );
+  return `${lines.join("\n")}\n`;
 }

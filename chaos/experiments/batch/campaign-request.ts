@@ -9,9 +9,9 @@ import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { workloadOf } from "../../../harness/workload/registry.ts";
 import { givenIn, wordsOf } from "../../plan/settings.ts";
 import { Campaign, type CampaignScope, coveragePointsOf } from "./campaign.ts";
+import { shardOfSeeds } from "./plan-batch.ts";
 import type { RunFlags } from "./run-request.ts";
 import type { ScenarioRuns } from "./scenario-runs.ts";
-import { shardOfSeeds } from "./shard.ts";
 import { hashOf } from "./summary-file.ts";
 import type { Place } from "./types.ts";
 

@@ -3,7 +3,6 @@ import { resolve } from "node:path";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Results, ScenarioNote, Shard } from "../../../reports/ci/summary.ts";
 import { NotRunnable, prepareRuns, type RunsAsked, type ScenarioRuns } from "./scenario-runs.ts";
-import { shardOfRuns } from "./shard.ts";
 import { hashOf } from "./summary-file.ts";
 import type { Place, SeedRange } from "./types.ts";
 
@@ -60,4 +59,29 @@ export function planBatch(
     tasks: shardOfRuns(all, shard),
     shard: shard === undefined ? null : { ...shard, batch },
   };
+}
+
+/** Deals the runs in turn, which spreads a slow scenario's seeds over all shards. */
+export function shardOfRuns<Run>(runs: readonly Run[], shard: Shard | undefined): readonly Run[] {
+  if (shard === undefined) return runs;
+  refuseEmptyShards(runs.length, shard);
+  return runs.filter((_, position) => position % shard.count === shard.index - 1);
+}
+
+/** A contiguous part of the range, so that a shard can be resumed like any campaign. */
+export function shardOfSeeds(seeds: SeedRange, shard: Shard | undefined): SeedRange {
+  if (shard === undefined) return seeds;
+  const total = seeds.last - seeds.first + 1;
+  refuseEmptyShards(total, shard);
+  const boundary = (index: number): number =>
+    seeds.first + Math.floor((total * index) / shard.count);
+  return { first: boundary(shard.index - 1), last: boundary(shard.index) - 1 };
+}
+
+function refuseEmptyShards(runs: number, { count }: Shard): void {
+  if (runs >= count) return;
+  throw new UsageError(
+    `there are more shards (${count}) than runs (${runs})`,
+    "Use fewer shards, or add scenarios or --seeds.",
+  );
 }

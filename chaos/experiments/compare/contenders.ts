@@ -16,7 +16,7 @@ import { requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts"
 import { span } from "../../faults/fault.ts";
 import { faultOf } from "../../faults/registry.ts";
 import type { BedName } from "../../plan/choices.ts";
-import { didYouMean } from "../../plan/nearest.ts";
+import { didYouMean } from "../../plan/problems.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
 import type { Place } from "../batch/types.ts";
 

@@ -15,10 +15,9 @@ import {
   samplesNeeded,
 } from "../../../reports/limits/objective.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
-import { DR_RTT_MAX_MS } from "../../plan/dr.ts";
 import { parseSites, type Sites } from "../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../plan/system.ts";
-import { parseClusterSpec } from "../../plan/topology.ts";
+import { DR_RTT_MAX_MS, parseClusterSpec } from "../../plan/topology.ts";
 import type { Method } from "./experiment.ts";
 import {
   badFlag,

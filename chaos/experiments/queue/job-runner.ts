@@ -1,4 +1,5 @@
 /** Runs the jobs that a worker receives. */
+
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,7 +13,6 @@ import { planRunner } from "../batch/plan-runs.ts";
 import type { Place } from "../batch/types.ts";
 import { type Admitted, admit, type OwnSystems } from "./admit.ts";
 import { type PlanResult, resultsSchema, type SeedResult, seedsIn } from "./messages.ts";
-import { Turns } from "./turns.ts";
 
 /** Redis accepts values of up to 512 MB. Unit: characters of Base64. */
 const RECORD_MAX = 200_000_000;
@@ -110,4 +110,27 @@ function takeRecord(folder: string): readonly PackedFile[] {
   rmSync(folder, { recursive: true });
   const size = files.flatMap(({ pieces }) => pieces).reduce((sum, it) => sum + it[1].length, 0);
   return size <= RECORD_MAX ? files : files.filter(({ path }) => !path.endsWith(".disk"));
+}
+
+/**
+ * Lets simulated runs share a worker, and gives a real run the whole of it, in order of arrival.
+ */
+export class Turns {
+  #lastAlone: Promise<unknown> = Promise.resolve();
+  readonly #sharing = new Set<Promise<unknown>>();
+
+  shared<Value>(act: () => Promise<Value>): Promise<Value> {
+    const result = this.#lastAlone.then(act);
+    const ended: Promise<unknown> = Promise.allSettled([result]).then(() =>
+      this.#sharing.delete(ended),
+    );
+    this.#sharing.add(ended);
+    return result;
+  }
+
+  alone<Value>(act: () => Promise<Value>): Promise<Value> {
+    const result = Promise.all([this.#lastAlone, ...this.#sharing]).then(act);
+    this.#lastAlone = Promise.allSettled([result]);
+    return result;
+  }
 }

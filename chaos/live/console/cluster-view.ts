@@ -1,27 +1,25 @@
 /** Turns a live cluster's status into what the console shows. */
-
 import { percentile } from "../../../harness/check/stats.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
-import type { ClusterView, LinkItem, State } from "../../../reports/console/view.ts";
+import type { Alert, ClusterView, LinkItem, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import { counted, ms } from "../../../reports/model/format.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { MACHINE_BUSY } from "../alerts/recent.ts";
-import type { CommandPlace } from "../commands.ts";
+import { type CommandPlace, withCommandsAt } from "../commands.ts";
 import type { LiveContext } from "../context.ts";
-import type { ClusterStatus } from "../control/control.ts";
+import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { distanceNow, hasTwoSites } from "../distance.ts";
 import { statusOf } from "../status.ts";
-import { FAULT_BUTTONS, faultActions, isActive } from "./actions.ts";
+import { command, FAULT_BUTTONS, faultActions, isActive } from "./actions.ts";
 import { logOf } from "./activity.ts";
-import { alertItems } from "./alerts.ts";
 import { drAlerts, drFacts, recoverySites } from "./dr-view.ts";
 import type { LinkReading } from "./link-meter.ts";
 import { sitesOf } from "./site-view.ts";
 import { bad, degraded, good, neutral } from "./states.ts";
 import { systemFacts, systemSites, systemTrouble } from "./system-view.ts";
-import { hasDiverged, vmItems } from "./vm-view.ts";
+import { hasDiverged, needsResolve, vmItems } from "./vm-view.ts";
 
 export function clusterView(
   context: LiveContext,
@@ -114,5 +112,42 @@ function linkItem(link: LinkReading, faults: readonly FaultView[]): LinkItem {
     detail: rttMs === null ? "" : ms(rttMs),
     isDown,
     actions: faultActions(FAULT_BUTTONS.link, target, faults),
+  };
+}
+
+/** The most urgent first. */
+function alertItems(
+  { vms = [], faults, alerts = [] }: ClusterStatus,
+  place: CommandPlace,
+): readonly Alert[] {
+  return [
+    ...vms.filter(needsResolve).map(divergenceAlert),
+    ...faults.filter(isActive).map(faultAlert),
+    ...alerts.map(({ code, details, hint }) => ({
+      message: code,
+      hint: `${details.join("; ")}. ${withCommandsAt(hint, place)}`,
+      actions: [],
+    })),
+  ];
+}
+
+function divergenceAlert({ vm, hosts }: VmStatus): Alert {
+  return {
+    message: `The copies of ${vm} have diverged`,
+    hint: "Choose the host whose data is kept.",
+    actions: hosts.map(({ host, alive }) => ({
+      label: `Keep ${host}`,
+      title: `Keep ${host}'s copy of ${vm}`,
+      warning: "The VM loses the writes that only the other host has.",
+      request: command(alive ? host : null, { operator: "resolve", vm, keep: host }),
+    })),
+  };
+}
+
+function faultAlert({ id, fault, target, proof }: FaultView): Alert {
+  return {
+    message: `Fault ${id}: ${fault} of ${target}`,
+    hint: proof?.why ?? "",
+    actions: [{ label: "Heal", title: `Heal fault ${id}`, request: { op: "heal", id } }],
   };
 }

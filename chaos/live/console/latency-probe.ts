@@ -3,10 +3,18 @@
  * writes again. If the reply is overdue it writes anyway, slowly and to another key: one hung
  * request must not hide a recovery, and writes to one row would queue for its lock.
  */
-
 import type { SystemSession } from "../../../harness/rig/connection.ts";
-import { has } from "../../../harness/rig/rig.ts";
+import {
+  type ClusterSpec,
+  has,
+  type RealRig,
+  type Rig,
+  type SiteName,
+} from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
+import { operationsOfSystem } from "../../../harness/systems/registry.ts";
+import { DRIVER_PACE } from "../../../harness/workload/clients/guest-endpoint.ts";
+import { httpEndpoint } from "../../../harness/workload/clients/http.ts";
 import { startTimetable } from "../../../harness/workload/loops.ts";
 import {
   LatencySeries,
@@ -14,23 +22,20 @@ import {
   PROBE_PERIOD_MS,
 } from "../../../reports/console/latency-series.ts";
 import { seconds } from "../../../reports/model/format.ts";
-import type { LiveContext } from "../context.ts";
 import type { ClusterStatus } from "../control/control.ts";
 import { hasTwoSites } from "../distance.ts";
-import type { ProbeClient } from "./probe-client.ts";
 
 /** In a key-value guest the keys expire, so the console leaves nothing in the user's data. */
 const KEY = "faultline:console";
 /** An application's request costs far more than a write of one key. */
 const REQUEST_PERIOD_MS = 100;
 
-type Rig = LiveContext["rig"];
-type Timing = Pick<Rig, "now" | "clientClock">;
+type Timing = Pick<RealRig, "now" | "clientClock">;
 
 /** One stopped probe for each VM, or for a system without VMs, at each site. */
 export function probesFor(
   { vms = [], vm: system }: ClusterStatus,
-  rig: Rig,
+  rig: RealRig,
   client: ProbeClient | undefined,
 ): LatencyProbe[] {
   if (!has(rig, "vm")) {
@@ -98,4 +103,35 @@ export class LatencyProbe {
     this.#stop?.();
     this.#stop = undefined;
   }
+}
+
+export interface ProbeClient {
+  /** What one call is, in the console's words. */
+  readonly noun: "write" | "request";
+  readonly dial: (site: SiteName) => SystemSession;
+}
+
+const GET = { method: "GET", body: "", status: 200 };
+
+/**
+ * @param url is requested in place of a write
+ * @returns undefined for a system that has no client
+ */
+export function probeClientOf(
+  rig: Rig,
+  spec: ClusterSpec,
+  url: string | undefined,
+): ProbeClient | undefined {
+  if (url === undefined) {
+    const isWritable = operationsOfSystem(spec)?.includes("write") ?? true;
+    return isWritable ? { noun: "write", dial: (site) => rig.connect(site) } : undefined;
+  }
+  const dial = (site: SiteName): SystemSession =>
+    httpEndpoint(new URL(url), GET, {
+      operations: [],
+      pace: DRIVER_PACE,
+      dial: (options) => rig.connect(site, options),
+      tunnel: rig.tunnel?.bind(rig, site),
+    }).dial();
+  return { noun: "request", dial };
 }

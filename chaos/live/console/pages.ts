@@ -10,9 +10,8 @@ import type { Outcome } from "../operator.ts";
 import type { ClusterService } from "../service.ts";
 import { faultSpansOf } from "./activity.ts";
 import { clusterView } from "./cluster-view.ts";
-import { type LatencyProbe, probesFor } from "./latency-probe.ts";
+import { type LatencyProbe, type ProbeClient, probesFor } from "./latency-probe.ts";
 import { LinkMeter } from "./link-meter.ts";
-import type { ProbeClient } from "./probe-client.ts";
 
 const REFRESH_MS = 50;
 const REFRESHES_PER_POINT = 5;

@@ -9,9 +9,8 @@ import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { bedFor, starterOf, systemOf } from "../../../harness/systems/registry.ts";
 import { BEDS, type BedName, SWITCHES } from "../../plan/choices.ts";
 import { type LoadOptions, loadSchema, withLoad } from "../../plan/load.ts";
-import { didYouMean } from "../../plan/nearest.ts";
 import { type Plan, seedSchema, sharedByVms } from "../../plan/plan.ts";
-import { parseOptions } from "../../plan/problems.ts";
+import { didYouMean, parseOptions } from "../../plan/problems.ts";
 import { checksSchemaOf, clientsEntries, DEADLINE_MS, nameSchema } from "../../plan/scenario.ts";
 import {
   clusterLevelSchema,

@@ -1,17 +1,16 @@
 /** A step in which an operator asks something of a host. */
-
 import { ASKED } from "../../../harness/check/pair/choices.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
-import type { OperatorCommand, Rig, RigWith } from "../../../harness/rig/rig.ts";
-import { has } from "../../../harness/rig/rig.ts";
+import { has, type OperatorCommand, type Rig, type RigWith } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { eachVm, onVm, vmOfView } from "../../../harness/systems/vm/vm-view.ts";
+import type { DrCommand } from "../../../node/core/dr/contract/messages.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
+import { resolvePromoted } from "../../faults/lose-site.ts";
 import { resolveHost } from "../../faults/target.ts";
 import { checkVmTarget, scopeOfCommand } from "../../faults/vm-target.ts";
 import type { OperatorStep } from "../../plan/steps.ts";
-import { promote } from "./promote.ts";
 
 /**
  * Sends a command to host `on`. It took effect if the host completes it or a host exits meanwhile.
@@ -166,4 +165,35 @@ function proofOf(op: string, target: string, last: Answer | undefined): Proof {
   if (last === undefined) return { hasBitten: false, why: `${target} did not reply to ${op}` };
   const why = `${target} replied to ${op}: ${last.state} (${last.why})`;
   return { hasBitten: last.state === "done", why };
+}
+
+/** @throws HarnessError BAD_SCENARIO if the site to promote does not exist or is down */
+async function promote(command: DrCommand, on: string, rig: RigWith<"pair">): Promise<ActiveFault> {
+  const { op } = command;
+  const status = rig.drStatus?.();
+  const site = op === "dr-failover" ? "recovery" : "primary";
+  if (status !== undefined && status.epoch > 0 && status.sites[site] === "down") {
+    const hint = "Run `faultline heal`, and wait until `faultline status` shows the site again.";
+    throw new HarnessError("BAD_SCENARIO", `the ${site} site is down`, { hint });
+  }
+  const target = resolvePromoted(op, on, rig);
+  const from = rig.events().length;
+  const at = await rig.operator(target, command);
+  const outcome = (): RunEvent | undefined =>
+    rig
+      .events()
+      .slice(from)
+      .find((event) => event.what === "operator" && event.op === op && event.state !== "accepted");
+  return {
+    target,
+    at,
+    isSettled: () => outcome() !== undefined || !rig.alive(target),
+    heal: () => Promise.resolve(),
+    proof() {
+      const { state, why } = outcome() ?? { state: null, why: null };
+      if (state === "done") return { hasBitten: true, why: String(why) };
+      const pending = "not completed yet";
+      return { hasBitten: false, why: state === null ? pending : `refused: ${String(why)}` };
+    },
+  };
 }

@@ -1,6 +1,7 @@
 /** Reads one VM's record once, into what its checks and figures share. */
 import { durabilityOf } from "../../../harness/check/durability/durability.ts";
 import { checkWrites } from "../../../harness/check/durability/read-back.ts";
+import { healedAt } from "../../../harness/check/events.ts";
 import {
   type AnyOperation,
   countOperations,
@@ -12,11 +13,16 @@ import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";
 import type { RunFacts } from "../../../harness/check/registry.ts";
 import { guardChecker } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
-import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
-import type { VmFindings, VmRecord } from "../../../harness/rig/definition.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
+import type { CheckResult, Micros, VerdictDocument } from "../../../harness/record/types.ts";
+import type { Impairment, VmFindings, VmRecord } from "../../../harness/rig/definition.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
+import { impairedByCustom } from "../../faults/custom.ts";
+import { faultOf } from "../../faults/registry.ts";
+import type { Places } from "../../faults/target.ts";
+import { scopeOfCommand } from "../../faults/vm-target.ts";
+import { nameOfStep } from "../../plan/steps.ts";
 import { type Evidence, isSplitExpected } from "./evidence.ts";
-import { impairmentsOf } from "./impairments.ts";
 import { accountedWrites, readOperations } from "./workload.ts";
 
 /** The part of a verdict that comes from the record. */
@@ -118,4 +124,39 @@ export function vmRecordOf(evidence: Evidence, operations: readonly Operation[])
     hasFaults: injected.length > 0,
     impairments: () => impairmentsOf(evidence),
   };
+}
+
+/** With slower flushes, a boot or a write can outlast the limits of `liveness`. */
+const TOLERABLE_FLUSH_MS = 200;
+
+function impairmentsOf({ plan, injected, events, vm }: Evidence): readonly Impairment[] {
+  const topology = systemOf(plan.topology).topology(plan.topology);
+  const places: Places = {
+    topology: { ...topology, quorumSite: plan.topology.quorumSite },
+    resolve: (name) => name,
+  };
+  return injected.flatMap(({ step, target, at }) => {
+    const fault = nameOfStep(step);
+    const definition = faultOf(fault);
+    // A fault inside another VM excuses no outage of this one.
+    const isInsideVm = (definition ?? scopeOfCommand(fault)).vm === "one";
+    if (vm !== undefined && step.vm !== vm && isInsideVm) return [];
+    // A target reads like "a" or "a (alink, mgmt)".
+    const [on = target] = target.split(" (");
+    const parts =
+      definition?.impairs({ ...step, on }, places) ?? impairedByCustom({ ...step, on }, places);
+    const { damage, isPowerLoss = false, unnoticedMs = 0 } = definition ?? {};
+    const healed = healedAt({ fault, target, at }, events);
+    const to = damage === undefined ? healed : redundantAfter(healed, events);
+    const isTolerable =
+      "slowMs" in step && step.how === "slow" && Number(step.slowMs) <= TOLERABLE_FLUSH_MS;
+    return { fault, parts, isTolerable, from: at, to, isPowerLoss, unnoticedMs };
+  });
+}
+
+function redundantAfter(from: Micros, events: Evidence["events"]): Micros {
+  const duplex = eventsNamed(events, "state").find(
+    (event) => event.at > from && event.derived === "duplex",
+  );
+  return duplex?.at ?? Number.POSITIVE_INFINITY;
 }

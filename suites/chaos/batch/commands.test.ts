@@ -12,8 +12,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import fc from "fast-check";
 import t from "tap";
+import { shardOfRuns, shardOfSeeds } from "../../../chaos/experiments/batch/plan-batch.ts";
 import { expandPattern } from "../../../chaos/experiments/batch/select.ts";
-import { shardOfRuns, shardOfSeeds } from "../../../chaos/experiments/batch/shard.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { commandHere, type Ended } from "../cli/here.ts";
 

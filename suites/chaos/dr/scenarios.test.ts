@@ -5,7 +5,7 @@ import { parseScenario, type Scenario } from "../../../chaos/plan/scenario.ts";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { planSwarm, profileNamed } from "../../../chaos/random/draw-plan.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
-import { drWarnings } from "../../../reports/model/dr.ts";
+import { drWarnings } from "../../../reports/model/summary.ts";
 import { verdictOf } from "../passes.ts";
 
 const run = (scenario: Scenario, level: 2 | 3 = 2): Promise<VerdictDocument> =>

@@ -3,8 +3,7 @@
  * them again and reads every key. The seed chooses everything but the part and the kind of damage.
  */
 import t from "tap";
-import { DAMAGES } from "../../../chaos/faults/damage-disk.ts";
-import { DISK_PARTS } from "../../../chaos/faults/disk-parts.ts";
+import { DAMAGES, DISK_PARTS } from "../../../chaos/faults/damage-disk.ts";
 import { type Cluster, startCluster } from "../../../chaos/index.ts";
 import { planDraws } from "../../../harness/workload/plan-draws.ts";
 

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { onSystem } from "../../../chaos/plan/on-system.ts";
+import { onSystem } from "../../../chaos/plan/apply-settings.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
 import type { SystemChoice } from "../../../chaos/plan/system.ts";

@@ -1,8 +1,7 @@
 import t from "tap";
-import { healthLines } from "../../../../../chaos/cli/cluster/health-text.ts";
-import { healthAlerts } from "../../../../../chaos/live/alerts/components.ts";
-import { healthOf } from "../../../../../chaos/live/health.ts";
-import { runningLevelOf } from "../../../../../chaos/live/vm-status.ts";
+import { healthLines } from "../../../../../chaos/cli/cluster/vm-text.ts";
+import { healthAlerts } from "../../../../../chaos/live/alerts/alerts.ts";
+import { healthOf, runningLevelOf } from "../../../../../chaos/live/status.ts";
 import { parseClusterSpec } from "../../../../../chaos/plan/topology.ts";
 import type { MakeCore } from "../../../../../harness/systems/pair/sim/core.ts";
 import { startSim } from "../../../../../harness/systems/pair/sim/start-sim.ts";

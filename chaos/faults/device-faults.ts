@@ -1,12 +1,13 @@
+/** Faults of the device under a running host. */
 import * as v from "valibot";
 import { DISK_FAILED_STATUS } from "../../harness/check/invariants.ts";
 import { type DiskFault, has } from "../../harness/rig/rig.ts";
 import { unreachable } from "../../harness/support/errors.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
 import { defineFault, type Proof } from "./fault.ts";
-import { powerCycle, powerOff, RESTART_FLAG, restartEntry } from "./power-cycle.ts";
-import { returnOf } from "./process-end.ts";
+import { powerCycle, powerOff, RESTART_FLAG, restartEntry, returnOf } from "./process-end.ts";
 import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
+import { lookAt, PLACE_FLAG, placeEntry, writtenBlocks } from "./written-blocks.ts";
 
 /** Failure modes of the device below the disk port. */
 const HOW = ["offline", "read-error", "write-error", "full", "stall", "slow"] as const;
@@ -104,3 +105,95 @@ function proofOf(calls: number, how: (typeof HOW)[number]): Proof {
   const what = how === "slow" ? "took longer" : how === "stall" ? "were held back" : "failed";
   return { hasBitten: calls > 0, why: `${calls} disk calls ${what}` };
 }
+
+/**
+ * The disk acknowledges flushes but keeps the data in its cache. Healing power-cycles the host, so
+ * parts of its copy revert to older data.
+ */
+export const loseFlushes = defineFault({
+  name: "lose-flushes",
+  needs: ["drives"],
+  usesDevice: true,
+  summary:
+    "makes a disk acknowledge flushes without performing them; healing power-cycles the host",
+  effect: {
+    local:
+      "writes stay in the host's write cache, of which SIGKILL leaves a random subset. A server loses them all",
+    sim: "only a random subset of the affected writes survives the power cycle",
+  },
+  proves: "at least one flush was skipped",
+  fields: { on: targetSchema },
+  targets: A_HOST,
+  impairs: itsTarget,
+  damage: "silent",
+  async inject({ on }, rig) {
+    const target = resolveHost(on, rig);
+    const comeBack = returnOf(target, rig);
+    const disks = rig.brokenDisks;
+    const before = disks.bitten(target);
+    const at = await disks.set(target, { kind: "lost-flushes" });
+    return {
+      target,
+      at,
+      async heal() {
+        await powerOff([target], rig);
+        await disks.set(target, { kind: "none" });
+        await comeBack();
+      },
+      proof() {
+        const flushes = disks.bitten(target) - before;
+        const why = `${flushes} flushes were acknowledged but skipped`;
+        return { hasBitten: flushes > 0, why };
+      },
+    };
+  },
+});
+
+/**
+ * The disk writes a block to the wrong address. One block misses its update and another is
+ * overwritten. Neither is detected until it is read.
+ */
+export const misdirectWrite = defineFault({
+  name: "misdirect-write",
+  needs: ["disks"],
+  summary: "makes a disk write one block to the wrong address; healing power-cycles the host",
+  effect: {
+    local: "the next write of another block overwrites the chosen one",
+    sim: "the same with a simulated disk",
+  },
+  proves: "a write was misdirected",
+  fields: {
+    on: targetSchema,
+    /** The block to overwrite, as a position among the written blocks in thousandths. */
+    place: placeEntry,
+    restart: restartEntry,
+  },
+  flags: { place: PLACE_FLAG, restart: RESTART_FLAG },
+  targets: A_HOST,
+  impairs: itsTarget,
+  vm: "first",
+  damage: "silent",
+  async inject({ on, place, restart = true }, rig) {
+    const target = resolveHost(on, rig);
+    const comeBack = returnOf(target, rig);
+    const disks = rig.brokenDisks;
+    const before = disks.bitten(target);
+    const written = lookAt(target, rig, (disk) => writtenBlocks(disk, place));
+    const [onto = 0] = written;
+    // With no block written there is none to overwrite, and no offset qualifies.
+    const from = written.reduce((least, at) => Math.min(least, at), Number.MAX_SAFE_INTEGER);
+    const at = await disks.set(target, { kind: "misdirected", from, onto });
+    return {
+      target,
+      at,
+      async heal() {
+        await disks.set(target, { kind: "none" });
+        if (restart) await powerCycle(target, rig, comeBack);
+      },
+      proof() {
+        const writes = disks.bitten(target) - before;
+        return { hasBitten: writes > 0, why: `${writes} writes were misdirected` };
+      },
+    };
+  },
+});

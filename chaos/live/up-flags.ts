@@ -1,10 +1,28 @@
-/** Turns the VM flags of `up` into topology fields, which the topology schema then validates. */
+/** Turns the pool and VM flags of `up` into fields, which their schemas then validate. */
 import * as v from "valibot";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
 import { vmNamesOf } from "../../harness/systems/vm/vms.ts";
 import { parseOptions } from "../plan/problems.ts";
 import { vmEntries } from "../plan/vms.ts";
+
+export interface PoolFlags {
+  readonly hosts?: string;
+  readonly hostMemory?: string;
+  readonly tolerate?: string;
+  /** `high:8,normal`: each VM's priority and, optionally, its memory in MiB. */
+  readonly poolVms?: string;
+}
+
+export function poolOptionsOf(flags: PoolFlags): Readonly<Record<string, unknown>> {
+  const { hosts, hostMemory: hostMemoryMiB, tolerate, poolVms } = flags;
+  const vms = poolVms?.split(",").map((vm) => {
+    const [priority, memoryMiB] = vm.trim().split(/:(.*)/);
+    return { priority, memoryMiB };
+  });
+  const options = Object.entries({ hosts, hostMemoryMiB, tolerate, vms });
+  return Object.fromEntries(options.filter(([, value]) => value !== undefined));
+}
 
 export interface VmFlags {
   readonly vms?: string;
