@@ -12,7 +12,7 @@ import { addAliases } from "./shared/aliases.ts";
 import { reportFailure } from "./shared/failure.ts";
 import { groupCommands } from "./shared/help-groups.ts";
 import { type End, EXIT_HELP, type Shell, STATUS } from "./shared/shell.ts";
-import { OUT_FOLDER } from "./shared/values.ts";
+import { JSON_ONLY, OUT_FOLDER } from "./shared/values.ts";
 import { addInitCommands } from "./start/init-program.ts";
 
 /** Runs one command line, without the program's own name. Returns the exit status. */
@@ -108,7 +108,7 @@ function addList(program: Command, shell: Shell, end: End): void {
     .command("list")
     .description("List scenarios, faults, checkers and systems.")
     .option("--system <name|file>", "add the faults and checkers of this system or adapter")
-    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .option(...JSON_ONLY)
     .action(async (options) => {
       const { listCommand } = await import("./start/list-command.ts");
       end(await listCommand(options, shell));
@@ -120,7 +120,7 @@ function addDoctor(program: Command, shell: Shell, end: End): void {
     .command("doctor")
     .description("Check prerequisites and timing noise.")
     .option("--out <dir>", "folder for run folders, which must be writable", OUT_FOLDER)
-    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .option(...JSON_ONLY)
     .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
     .action(async (options) => {
       const { doctorCommand } = await import("./start/doctor-command.ts");

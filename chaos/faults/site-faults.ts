@@ -3,8 +3,7 @@ import { HarnessError } from "../../harness/support/errors.ts";
 import { defineFault } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import { isolateHost } from "./link-faults.ts";
-import type { LinkTarget } from "./link-target.ts";
-import { CUT_FLAG } from "./link-target.ts";
+import { CUT_FLAG, type LinkTarget } from "./link-target.ts";
 import { powerOff, returnOf } from "./process-end.ts";
 import { type Places, resolveHost, targetSchema } from "./target.ts";
 

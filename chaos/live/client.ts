@@ -21,6 +21,7 @@ const GONE_POLL_MS = 20;
 const RESTARTED_WITHIN_MS = 60_000;
 const LOG_POLL_MS = 500;
 const TAIL_BYTES = 65_536;
+const LOST_HINT = "Look at the terminal in which faultline up runs.";
 
 export class ClusterClient {
   readonly file: ClusterFile;
@@ -59,8 +60,8 @@ export class ClusterClient {
       cluster.pid === pid && cluster.secret !== secret;
     while (!signal.aborted && !readClusters(this.#folder).some(isBack)) {
       if (performance.now() > deadline) {
-        const hint = "Look at the terminal in which faultline up runs.";
-        throw new HarnessError("CLUSTER_LOST", `cluster ${name} did not come back`, { hint });
+        const message = `cluster ${name} did not come back`;
+        throw new HarnessError("CLUSTER_LOST", message, { hint: LOST_HINT });
       }
       await pause(GONE_POLL_MS);
     }
@@ -113,14 +114,8 @@ export async function askCluster(cluster: ClusterFile, asked: ControlRequest): P
     // Not validated, because the server is also Faultline.
     answer = JSON.parse(text) as ControlAnswer;
   } catch (cause: unknown) {
-    throw new HarnessError(
-      "CLUSTER_LOST",
-      `cluster ${cluster.name} at ${address}:${port}: ${messageOf(cause)}`,
-      {
-        hint: "Look at the terminal in which faultline up runs.",
-        cause,
-      },
-    );
+    const message = `cluster ${cluster.name} at ${address}:${port}: ${messageOf(cause)}`;
+    throw new HarnessError("CLUSTER_LOST", message, { hint: LOST_HINT, cause });
   }
   if (answer.ok) return answer.value;
   throw decodeError(answer);

@@ -3,7 +3,13 @@
  */
 import { randomBytes } from "node:crypto";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
-import { isReal, type Rig, type SavedDisk, saveDisks } from "../../harness/rig/rig.ts";
+import {
+  isReal,
+  type RealRig,
+  type Rig,
+  type SavedDisk,
+  saveDisks,
+} from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
 import type { AnyFault } from "../faults/registry.ts";
 import type { LeftBehind } from "../run/run.ts";
@@ -38,7 +44,7 @@ const SECRET_BYTES = 16;
 
 export class ClusterService implements LiveContext {
   readonly name: string;
-  readonly rig: LiveContext["rig"];
+  readonly rig: RealRig;
   readonly faults: HandFaults;
   readonly level: number;
   readonly levels: Map<string, number>;
@@ -52,7 +58,7 @@ export class ClusterService implements LiveContext {
   #isPublished = false;
 
   /** Starts serving. The caller must `close` the service, and still owns the rig. */
-  static async open(rig: LiveContext["rig"], options: ServiceOptions): Promise<ClusterService> {
+  static async open(rig: RealRig, options: ServiceOptions): Promise<ClusterService> {
     const images = [...(await saveDisks(rig))];
     const service = new ClusterService(rig, images, options);
     try {
@@ -64,7 +70,7 @@ export class ClusterService implements LiveContext {
     return service;
   }
 
-  private constructor(rig: LiveContext["rig"], images: SavedDisk[], options: ServiceOptions) {
+  private constructor(rig: RealRig, images: SavedDisk[], options: ServiceOptions) {
     this.name = options.name;
     this.rig = rig;
     this.level = options.level;

@@ -1,7 +1,7 @@
 /** The status of a live cluster and of its VMs. */
 import { vmName } from "../../harness/record/by-vm.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
-import { type HostView, has, type Rig } from "../../harness/rig/rig.ts";
+import { type HostView, has, type RealRig, type Rig } from "../../harness/rig/rig.ts";
 import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
 import { type ComponentHealth, HINTS } from "../../node/core/pair/contract/health.ts";
 import { alertsOf } from "./alerts/alerts.ts";
@@ -75,12 +75,7 @@ export function runningLevelOf(rig: Rig): number | undefined {
 }
 
 /** The status of one VM on a pair, or in a pool. */
-function vmStatusOf(
-  rig: LiveContext["rig"],
-  vm: string,
-  level: number | null,
-  pool?: PoolStatus,
-): VmStatus {
+function vmStatusOf(rig: RealRig, vm: string, level: number | null, pool?: PoolStatus): VmStatus {
   const hosts = rig.hosts();
   // A paused host cannot report that it has lost the VM.
   const awake = hosts.filter(({ host, alive }) => alive && !rig.isPaused(host));

@@ -8,6 +8,7 @@ import { requireLinux } from "../../harness/bed/local/open.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder } from "../../harness/record/run-folder.ts";
 import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
+import { messageOf } from "../../harness/support/errors.ts";
 import { hasCapability, levelOf, startSystem, systemOf } from "../../harness/systems/registry.ts";
 import { lockDataFolder, storedVmCount } from "../../harness/systems/vm/real/stored-data.ts";
 import { invariant } from "../../node/core/invariant.ts";
@@ -101,8 +102,7 @@ async function runAtEachLevel(options: UpOptions, host: UpEnvironment, use: Use)
       host.onProgress(`restarting at Level ${next.level}; the old disks are in ${backup}`);
       start = next;
     } catch (error: unknown) {
-      const why = error instanceof Error ? error.message : String(error);
-      host.onError(`cannot move the data, restarting at Level ${start.level}: ${why}`);
+      host.onError(`cannot move the data, restarting at Level ${start.level}: ${messageOf(error)}`);
       start = { ...next, level: start.level };
     }
   }
@@ -148,7 +148,10 @@ async function runCluster(
     port,
     number,
   });
-  const rig = await unlessInterrupted(starting, signal);
+  const rig = await starting.catch((error: unknown) => {
+    if (signal.aborted) return null;
+    throw error;
+  });
   if (rig === null) return null;
   invariant(isReal(rig), "a live cluster consists of real processes");
   let next: (Start & { readonly data: string }) | null = null;
@@ -192,17 +195,4 @@ function isDegraded(rig: Rig): boolean {
 function reportHealthOnceServed(rig: Rig): void {
   if (isServed(rig)) writeFileSync(HEALTH_FILE, "");
   else setTimeout(reportHealthOnceServed, HEALTH_POLL_MS, rig).unref();
-}
-
-/** Returns null if the work failed because it was interrupted. */
-async function unlessInterrupted<Value>(
-  work: Promise<Value>,
-  signal: AbortSignal,
-): Promise<Value | null> {
-  try {
-    return await work;
-  } catch (error: unknown) {
-    if (signal.aborted) return null;
-    throw error;
-  }
 }

@@ -121,23 +121,14 @@ export function readDataFile(path: string, maxBytes: number = MIB): string {
 function offsetOf(document: Document, keys: readonly (string | number)[]): number {
   for (let depth = keys.length; depth > 0; depth -= 1) {
     const parent = depth === 1 ? document.contents : document.getIn(keys.slice(0, depth - 1), true);
-    const own = isMap(parent) ? keyOffset(parent.items, keys[depth - 1]) : null;
+    const isOwn = (key: unknown): boolean => isScalar(key) && key.value === keys[depth - 1];
+    const own = isMap(parent) ? parent.items.map(({ key }) => key).find(isOwn) : undefined;
     const node: unknown = document.getIn(keys.slice(0, depth), true);
     const offset = isNode(node) ? node.range?.[0] : undefined;
     if (offset !== undefined) return offset;
-    if (own !== null) return own;
+    if (isScalar(own) && own.range) return own.range[0];
   }
   return document.contents?.range?.[0] ?? 0;
-}
-
-function keyOffset(
-  items: readonly { readonly key: unknown }[],
-  wanted: string | number | undefined,
-): number | null {
-  for (const { key } of items) {
-    if (isScalar(key) && key.value === wanted) return key.range?.[0] ?? null;
-  }
-  return null;
 }
 
 function badFile(problems: readonly string[]): HarnessError {

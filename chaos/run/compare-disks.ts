@@ -1,12 +1,10 @@
 /** The audit of a bed's two disks. The hosts are quiesced, or dead. */
-
 import { AUDIT, auditFields } from "../../harness/check/disk/audit-event.ts";
 import { auditDisks, type DivergenceFigures } from "../../harness/check/disk/divergence.ts";
 import { mergeVmChecks } from "../../harness/check/merge-vms.ts";
 import { type Guarded, guardChecker } from "../../harness/check/verdict.ts";
 import type { CheckResult } from "../../harness/record/types.ts";
-import type { Rig } from "../../harness/rig/rig.ts";
-import { has } from "../../harness/rig/rig.ts";
+import { has, type Rig } from "../../harness/rig/rig.ts";
 import type { MirrorStates } from "../../harness/rig/states.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { eachVm, vmOfView } from "../../harness/systems/vm/vm-view.ts";
@@ -73,17 +71,13 @@ export async function recordAudit(
 export async function checkDisks(rig: Rig): Promise<CheckResult> {
   try {
     await rig.quiesce();
-    return compareEachVm(rig);
+    const by = { name: "divergence", mustBeEqual: false };
+    const vms = eachVm(rig);
+    if (vms.length === 1) return compareDisks(rig, by).check;
+    return mergeVmChecks(
+      vms.map((vm) => ({ ...compareDisks(vm, by).check, vm: vmOfView(vm) ?? "" })),
+    );
   } finally {
     await rig.release();
   }
-}
-
-function compareEachVm(rig: Rig): CheckResult {
-  const by = { name: "divergence", mustBeEqual: false };
-  const vms = eachVm(rig);
-  if (vms.length === 1) return compareDisks(rig, by).check;
-  return mergeVmChecks(
-    vms.map((vm) => ({ ...compareDisks(vm, by).check, vm: vmOfView(vm) ?? "" })),
-  );
 }

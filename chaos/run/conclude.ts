@@ -62,11 +62,8 @@ export function conclude(run: EndedRun): VerdictDocument {
     const checkers = [...(systemOf(plan.topology).checkers ?? []), ...(run.checkers ?? [])];
     const seen = { lines: history.lines, events: record.events() };
     for (const result of runCustomCheckers(checkers, plan, seen)) record.add(result);
-    for (const result of runWorkloadCheckers(plan, {
-      lines: history.lines,
-      events: record.events(),
-    }))
-      record.add(result);
+    const checked = { ...seen, events: record.events() };
+    for (const result of runWorkloadCheckers(plan, checked)) record.add(result);
     const judged = judge(evidenceOf(plan, history.lines, record.events()));
     if (judged.verdict !== "pass" && full !== null) return unfinished("broken", full);
     return { ...head, ...judged, broken: null };

@@ -1,10 +1,8 @@
 /** The findings of a sweep in words, for the terminal and the page. */
-
 import { isSimulated } from "../../harness/record/beds.ts";
 import { KM_PER_MILE, milesOfRtt } from "../../harness/record/fibre.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
-import type { Sweep } from "./sweep.ts";
-import { subjectOf } from "./sweep.ts";
+import { type Sweep, subjectOf } from "./sweep.ts";
 
 type Scale = Pick<Sweep, "unit" | "routeFactor">;
 

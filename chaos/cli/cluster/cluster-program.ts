@@ -1,51 +1,29 @@
 /** The commands for a live cluster. */
 import type { Command } from "@commander-js/extra-typings";
 import type { End, Shell } from "../shared/shell.ts";
-import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
-import { addFault, addHeal } from "./fault-program.ts";
+import { CLUSTER, OUT, onCluster } from "./cluster-options.ts";
+import { addFaultCommands } from "./fault-program.ts";
 import { addOperatorCommands } from "./operator-program.ts";
 import { addUp } from "./up-program.ts";
 
 export function addClusterCommands(program: Command, shell: Shell, end: End): void {
   addUp(program, shell, end);
-  addStatus(program, shell, end);
-  addConsole(program, shell, end);
-  addFault(program, shell, end);
-  addHeal(program, shell, end);
-  addLogs(program, shell, end);
-  addOperatorCommands(program, shell, end);
-  addDr(program, shell, end);
-  addDown(program, shell, end);
-}
-
-function addStatus(program: Command, shell: Shell, end: End): void {
-  program
+  const status = program
     .command("status")
     .description("Show the cluster's state.")
-    .option("--watch", "refresh until Ctrl-C", false)
-    .option(...CLUSTER)
-    .option(...OUT)
-    .option(...JSON_ONLY)
-    .action(async (options) => {
-      const { statusCommand } = await import("./cluster-commands.ts");
-      end(await statusCommand(options, shell));
-    });
-}
-
-function addConsole(program: Command, shell: Shell, end: End): void {
-  program
+    .option("--watch", "refresh until Ctrl-C", false);
+  onCluster(status).action(async (options) => {
+    const { statusCommand } = await import("./cluster-commands.ts");
+    end(await statusCommand(options, shell));
+  });
+  const link = program
     .command("console")
-    .description("Print the link to the cluster's web console.")
-    .option(...CLUSTER)
-    .option(...OUT)
-    .option(...JSON_ONLY)
-    .action(async (options) => {
-      const { consoleCommand } = await import("./cluster-commands.ts");
-      end(await consoleCommand(options, shell));
-    });
-}
-
-function addLogs(program: Command, shell: Shell, end: End): void {
+    .description("Print the link to the cluster's web console.");
+  onCluster(link).action(async (options) => {
+    const { consoleCommand } = await import("./cluster-commands.ts");
+    end(await consoleCommand(options, shell));
+  });
+  addFaultCommands(program, shell, end);
   program
     .command("logs")
     .description("Print a process's log.")
@@ -57,19 +35,13 @@ function addLogs(program: Command, shell: Shell, end: End): void {
       const { logsCommand } = await import("./cluster-commands.ts");
       end(await logsCommand(name, { ...options, json: false }, shell));
     });
-}
-
-function addDown(program: Command, shell: Shell, end: End): void {
-  program
-    .command("down")
-    .description("Stop the cluster.")
-    .option(...CLUSTER)
-    .option(...OUT)
-    .option(...JSON_ONLY)
-    .action(async (options) => {
-      const { downCommand } = await import("./cluster-commands.ts");
-      end(await downCommand(options, shell));
-    });
+  addOperatorCommands(program, shell, end);
+  addDr(program, shell, end);
+  const down = program.command("down").description("Stop the cluster.");
+  onCluster(down).action(async (options) => {
+    const { downCommand } = await import("./cluster-commands.ts");
+    end(await downCommand(options, shell));
+  });
 }
 
 const DR_MOVES = [
@@ -84,16 +56,14 @@ at the other site. Nothing is lost. Start the cluster with up --dr 80ms.`;
 function addDr(program: Command, shell: Shell, end: End): void {
   const dr = program.command("dr").description("Fail over to the recovery site, or back.");
   for (const { name, host, description } of DR_MOVES) {
-    dr.command(name)
+    const move = dr
+      .command(name)
       .description(description)
       .option("--force", "do not wait for the other site; unshipped writes are lost", false)
-      .option(...CLUSTER)
-      .option(...OUT)
-      .option(...JSON_ONLY)
-      .addHelpText("after", DR_HELP)
-      .action(async ({ force, ...options }) => {
-        const { operatorCommand } = await import("./operator-command.ts");
-        end(await operatorCommand({ operator: `dr-${name}`, force }, { ...options, host }, shell));
-      });
+      .addHelpText("after", DR_HELP);
+    onCluster(move).action(async ({ force, ...options }) => {
+      const { operatorCommand } = await import("./operator-command.ts");
+      end(await operatorCommand({ operator: `dr-${name}`, force }, { ...options, host }, shell));
+    });
   }
 }

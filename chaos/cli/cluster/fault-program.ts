@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError } from "@commander-js/extra-typings"
 import { addOption } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
 import { parseDuration } from "../shared/values.ts";
-import { CLUSTER, JSON_ONLY, OUT } from "./cluster-options.ts";
+import { onCluster } from "./cluster-options.ts";
 import type { FaultOptions } from "./fault-command.ts";
 
 const FAULT_HELP = `
@@ -23,15 +23,19 @@ Examples:
 export async function addFaultFlags(program: Command): Promise<void> {
   const { faultOptions } = await import("./fault-flags.ts");
   const command = program.commands.find((it) => it.name() === "fault");
-  for (const option of faultOptions()) command?.addOption(option);
-  command
-    ?.option("--option <name=value>", "a field of an adapter's fault; repeatable", addOption)
-    .option(...CLUSTER)
-    .option(...OUT)
-    .option(...JSON_ONLY);
+  if (command === undefined) return;
+  for (const option of faultOptions()) command.addOption(option);
+  command.option("--option <name=value>", "a field of an adapter's fault; repeatable", addOption);
+  onCluster(command);
 }
 
-export function addFault(program: Command, shell: Shell, end: End): void {
+function parseId(text: string): number {
+  const id = Number(text.replace(/^#/, ""));
+  if (Number.isSafeInteger(id) && id > 0) return id;
+  throw new InvalidArgumentError("Use the fault number from faultline status.");
+}
+
+export function addFaultCommands(program: Command, shell: Shell, end: End): void {
   program.hook("preSubcommand", async (_program, command) => {
     if (command.name() === "fault") await addFaultFlags(program);
   });
@@ -47,24 +51,12 @@ export function addFault(program: Command, shell: Shell, end: End): void {
       const { faultCommand } = await import("./fault-command.ts");
       end(await faultCommand(name, options as FaultOptions, shell));
     });
-}
-
-export function addHeal(program: Command, shell: Shell, end: End): void {
-  program
+  const heal = program
     .command("heal")
     .description("Heal one fault, or all of them.")
-    .argument("[id]", "number of the fault", parseId)
-    .option(...CLUSTER)
-    .option(...OUT)
-    .option(...JSON_ONLY)
-    .action(async (id, options) => {
-      const { healCommand } = await import("./fault-command.ts");
-      end(await healCommand(id ?? null, options, shell));
-    });
-}
-
-function parseId(text: string): number {
-  const id = Number(text.replace(/^#/, ""));
-  if (Number.isSafeInteger(id) && id > 0) return id;
-  throw new InvalidArgumentError("Use the fault number from faultline status.");
+    .argument("[id]", "number of the fault", parseId);
+  onCluster(heal).action(async (id, options) => {
+    const { healCommand } = await import("./fault-command.ts");
+    end(await healCommand(id ?? null, options, shell));
+  });
 }

@@ -3,9 +3,9 @@
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
 import { commandAt } from "../../live/commands.ts";
 import type { Level } from "../../plan/system.ts";
-import { UsageError } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { hintLines } from "./alert-text.ts";

@@ -1,10 +1,10 @@
 /** Options and help of the commands that read stored files: check, audit, trace and report. */
 import { type Command, Option } from "@commander-js/extra-typings";
 import { ISOLATION_LEVELS } from "../../../harness/check/transactions/anomalies.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
 import { TRACE_LEGEND } from "../../../reports/trace/legend.ts";
-import { UsageError } from "../shared/failure.ts";
 import type { End, Shell } from "../shared/shell.ts";
-import { OUT_FOLDER, parseLines, parseTimeLimit } from "../shared/values.ts";
+import { JSON_ONLY, OUT_FOLDER, parseLines, parseTimeLimit } from "../shared/values.ts";
 
 const CHECK_HELP = `
 Reads Faultline's JSON and Jepsen's EDN, JSON and logs, up to 256 MiB, plain or
@@ -90,7 +90,7 @@ export function addAudit(program: Command, shell: Shell, end: End): void {
     .argument("[disk]", "disk file of the other host")
     .option("--cluster <name>", "cluster to audit (default: the only running one)")
     .option("--out <dir>", "folder of clusters and run folders", OUT_FOLDER)
-    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .option(...JSON_ONLY)
     .addHelpText("after", AUDIT_HELP)
     .action(async (left, right, options) => {
       if (left === undefined) {
@@ -121,7 +121,7 @@ export function addTrace(program: Command, shell: Shell, end: End): void {
     .option("--history", "include failed client operations and downtime", false)
     .option("--all", "include high-volume events", false)
     .option("--wide", "do not truncate lines", false)
-    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .option(...JSON_ONLY)
     .addHelpText("after", TRACE_HELP)
     .action(async (run, options) => {
       const { traceCommand } = await import("./trace-command.ts");

@@ -1,7 +1,7 @@
 /** The commands that take the plan of a recorded run, and their options. */
 import type { Command } from "@commander-js/extra-typings";
 import type { End, Shell } from "../shared/shell.ts";
-import { OUT_FOLDER, parseLines, parseTimeLimit, parseTimes } from "../shared/values.ts";
+import { JSON_ONLY, OUT_FOLDER, parseLines, parseTimeLimit, parseTimes } from "../shared/values.ts";
 
 const REPLAY_HELP = `
 A simulated run is repeated and compared with its record, byte for byte. With
@@ -36,7 +36,6 @@ Exit status:
   130 interrupted: the smallest plan so far is saved`;
 
 const OUT = ["--out <dir>", "folder for run folders, which go to <dir>/runs/", OUT_FOLDER] as const;
-const JSON_ONLY = ["--json", "print one JSON document on stdout and nothing else", false] as const;
 
 const WORKLOAD_FILE = [
   "--workload <file>",
@@ -50,11 +49,6 @@ const HOST_COMMAND = [
 const GUEST_FILE = ["--guest <file>", "the guest's file of the run, if it had one"] as const;
 
 export function addPlanCommands(program: Command, shell: Shell, end: End): void {
-  addReplay(program, shell, end);
-  addShrink(program, shell, end);
-}
-
-function addReplay(program: Command, shell: Shell, end: End): void {
   program
     .command("replay")
     .description("Repeat a recorded run and compare the results.")
@@ -73,9 +67,6 @@ function addReplay(program: Command, shell: Shell, end: End): void {
       const { replayCommand } = await import("./replay-command.ts");
       end(await replayCommand(run, options, shell));
     });
-}
-
-function addShrink(program: Command, shell: Shell, end: End): void {
   program
     .command("shrink")
     .description("Reduce a failed run to the steps that cause the failure.")

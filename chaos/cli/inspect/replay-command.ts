@@ -7,6 +7,7 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
 import { loadSystem, requireLoaded } from "../../../harness/systems/registry.ts";
 import { painter } from "../../../reports/support/screen.ts";
 import { renderVerdict } from "../../../reports/text/line.ts";
@@ -26,7 +27,6 @@ import {
 } from "../../experiments/replay/stored-run.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { SUITE_REPLAY } from "../../run/scripted-session.ts";
-import { UsageError } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
 import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
@@ -117,12 +117,9 @@ async function replaySim(stored: StoredRun, by: By): Promise<number> {
   const status = EXIT_STATUS[replay.result];
   if (options.json) {
     const commits = { stored: stored.verdict?.commit ?? null, now: commit };
-    const found = difference === null ? null : inJson(difference);
-    const result = {
-      isIdentical: compared.length > 0 && found === null,
-      compared,
-      difference: found,
-    };
+    const found = difference && inJson(difference);
+    const isIdentical = compared.length > 0 && found === null;
+    const result = { isIdentical, compared, difference: found };
     const document = { schema: RECORD_SCHEMA, bed: "sim", ...result, commits, folder, verdict };
     shell.out(`${canonicalJson(document, 2)}\n`);
     return status;

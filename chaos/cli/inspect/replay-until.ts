@@ -5,6 +5,7 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { type Micros, RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { readDurationWithUnit } from "../../../harness/support/input/duration.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
 import { renderTrace } from "../../../reports/trace/render.ts";
 import { traceOf } from "../../../reports/trace/trace.ts";
 import { planRunner } from "../../experiments/batch/plan-runs.ts";
@@ -15,7 +16,6 @@ import {
   type StopPoint,
 } from "../../experiments/replay/snapshot.ts";
 import type { StoredRun } from "../../experiments/replay/stored-run.ts";
-import { UsageError } from "../shared/failure.ts";
 import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 

@@ -32,10 +32,14 @@ export function reportCommand(folders: readonly string[], output: string, shell:
     ...batch.map((finding) => finding.verdict),
   ]);
   const path = resolve(shell.cwd, output);
-  write(
-    path,
-    renderReport(runs, { verdict, notes: [...batch.map(({ why }) => why), ...unreadable] }),
-  );
+  const page = renderReport(runs, {
+    verdict,
+    notes: [...batch.map(({ why }) => why), ...unreadable],
+  });
+  orUsageError("cannot write the report", "Name a writable file with --output.", () => {
+    makeFolder(dirname(path));
+    writeFileSync(path, page);
+  });
   for (const why of unreadable) shell.err(`left out: ${plainText(why)}\n`);
   shell.out(`${shortPath(path, shell.cwd)}\n`);
   return unreadable.length === 0 ? STATUS.done : STATUS.crashed;
@@ -48,13 +52,6 @@ function runFoldersIn(given: string, { cwd }: Shell): readonly string[] {
   const found = orUsageError(`cannot search ${given}`, hint, () => findRunFolders(path));
   if (found.length === 0) throw new UsageError(`${given} is not a folder with runs`, hint);
   return found;
-}
-
-function write(path: string, text: string): void {
-  orUsageError("cannot write the report", "Name a writable file with --output.", () => {
-    makeFolder(dirname(path));
-    writeFileSync(path, text);
-  });
 }
 
 function orUsageError<Result>(what: string, hint: string, access: () => Result): Result {

@@ -15,14 +15,10 @@ import { progressTo } from "../shared/progress.ts";
 import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
-export interface ShrinkCommandOptions extends ShrinkFlags {
-  readonly json: boolean;
-}
-
 /** @returns the exit status */
 export async function shrinkCommand(
   given: string,
-  { json, ...flags }: ShrinkCommandOptions,
+  { json, ...flags }: ShrinkFlags & { readonly json: boolean },
   shell: Shell,
 ): Promise<number> {
   const commit = commitOf(shell.packageRoot);

@@ -9,11 +9,11 @@ import {
   type Truncation,
 } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
 import { renderTraceJson } from "../../../reports/trace/document.ts";
 import type { Recorded } from "../../../reports/trace/recorded.ts";
 import { renderTrace } from "../../../reports/trace/render.ts";
 import { traceOf } from "../../../reports/trace/trace.ts";
-import { UsageError } from "../shared/failure.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
 export interface TraceCommandOptions {

@@ -3,7 +3,7 @@ import { type Command, Option } from "@commander-js/extra-typings";
 import { BEDS } from "../../plan/choices.ts";
 import { addOption, GUEST, OPTION, SITE, SITE_FLAGS, SYSTEM } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
-import { OUT_FOLDER, parseDuration, parseSeed, parseTimes } from "../shared/values.ts";
+import { JSON_ONLY, OUT_FOLDER, parseDuration, parseSeed, parseTimes } from "../shared/values.ts";
 
 const LIMITS_HELP = `
 Objectives:
@@ -61,7 +61,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option("--seed <n>", "seed of the simulated hardware (default: 1)", parseSeed)
     .option("--from <folder>", "report on a stored sweep instead of measuring")
     .option("--out <dir>", "results go to <dir>/limits/", OUT_FOLDER)
-    .option("--json", "print one JSON document on stdout and nothing else", false)
+    .option(...JSON_ONLY)
     .addHelpText("after", LIMITS_HELP)
     .action(async (options) => {
       const { limitsCommand } = await import("./limits-command.ts");

@@ -1,12 +1,7 @@
-import { HarnessError, type HarnessErrorCode } from "../../../harness/support/errors.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
 import { escapeLines } from "../../../harness/support/input/escape.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { type Shell, STATUS } from "./shell.ts";
-
-export { UsageError };
-
-/** Mistakes in a file that was named on the command line, found before anything is started. */
-const USAGE_CODES: ReadonlySet<HarnessErrorCode> = new Set(["BAD_SCENARIO"]);
 
 /** Prints an error with its code and hint. Returns the exit status. */
 export function reportFailure(error: unknown, shell: Pick<Shell, "err">): number {
@@ -18,7 +13,8 @@ export function reportFailure(error: unknown, shell: Pick<Shell, "err">): number
   }
   if (error instanceof HarnessError) {
     print(error.code, error.message, error.hint);
-    return USAGE_CODES.has(error.code) ? STATUS.usage : STATUS.crashed;
+    // A mistake in a file that was named on the command line, found before anything is started.
+    return error.code === "BAD_SCENARIO" ? STATUS.usage : STATUS.crashed;
   }
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
   print("INTERNAL", text, "This is a bug in Faultline. Please report it.");

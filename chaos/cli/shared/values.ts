@@ -7,6 +7,11 @@ import { SETTINGS } from "../../plan/settings.ts";
 
 /** The default of `--out`. */
 export const OUT_FOLDER = ".faultline";
+export const JSON_ONLY = [
+  "--json",
+  "print one JSON document on stdout and nothing else",
+  false,
+] as const;
 
 const SEED_MAX = 2_147_483_647;
 const SEEDS_MAX = 1_000_000;

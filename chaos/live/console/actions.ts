@@ -12,14 +12,13 @@ interface FaultButton {
   readonly forMs?: number;
 }
 
+function kill(fault: string, warning: string): FaultButton {
+  return { fault, label: "Kill", undo: "Start", warning };
+}
+
 export const FAULT_BUTTONS = {
   host: [
-    {
-      fault: "kill-host",
-      label: "Kill",
-      undo: "Start",
-      warning: "The host loses its unflushed data and stays down until you start it.",
-    },
+    kill("kill-host", "The host loses its unflushed data and stays down until you start it."),
     {
       fault: "restart-host",
       label: "Restart",
@@ -35,12 +34,7 @@ export const FAULT_BUTTONS = {
     },
   ],
   server: [
-    {
-      fault: "kill-host",
-      label: "Kill",
-      undo: "Start",
-      warning: "It gets SIGKILL and stays down until you start it.",
-    },
+    kill("kill-host", "It gets SIGKILL and stays down until you start it."),
     {
       fault: "restart-host",
       label: "Restart",
@@ -61,14 +55,7 @@ export const FAULT_BUTTONS = {
       warning: "Its links to the other nodes silently drop all traffic.",
     },
   ],
-  witness: [
-    {
-      fault: "kill-quorum",
-      label: "Kill",
-      undo: "Start",
-      warning: "It gets SIGKILL and stays down until you start it.",
-    },
-  ],
+  witness: [kill("kill-quorum", "It gets SIGKILL and stays down until you start it.")],
   disk: [
     {
       fault: "break-disk",
@@ -77,21 +64,9 @@ export const FAULT_BUTTONS = {
       warning: "Every read and write of the host's disk fails until you repair it.",
     },
   ],
-  quorum: [
-    {
-      fault: "kill-quorum",
-      label: "Kill",
-      undo: "Start",
-      warning: "Without a quorum service, the loss of a host can stop its VMs.",
-    },
-  ],
+  quorum: [kill("kill-quorum", "Without a quorum service, the loss of a host can stop its VMs.")],
   storage: [
-    {
-      fault: "kill-storage",
-      label: "Kill",
-      undo: "Start",
-      warning: "Every VM in the pool stops serving until you start the storage.",
-    },
+    kill("kill-storage", "Every VM in the pool stops serving until you start the storage."),
   ],
   site: [
     {

@@ -1,14 +1,13 @@
 /** What has happened lately: the marks on the chart and the event log, both bounded. */
-
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
+import type { RealRig } from "../../../harness/rig/rig.ts";
 import { CHART_SECONDS, type LogLine } from "../../../reports/console/view.ts";
 import { seconds } from "../../../reports/model/format.ts";
 import type { FaultSpan } from "../../../reports/model/timeline.ts";
 import { namesIn } from "../../../reports/trace/names.ts";
 import { wordOf } from "../../../reports/trace/recorded.ts";
 import { describeEvent, noiseOf } from "../../../reports/trace/words.ts";
-import type { LiveContext } from "../context.ts";
 
 const LOG_LINES = 60;
 /** Protocol details, which `faultline trace` shows. */
@@ -40,7 +39,7 @@ const marksOf = eventFold<readonly Mark[]>(
   },
 );
 
-export function faultSpansOf(rig: LiveContext["rig"], now: number): readonly FaultSpan[] {
+export function faultSpansOf(rig: RealRig, now: number): readonly FaultSpan[] {
   return marksOf(rig)
     .filter(({ to }) => to > now - CHART_SECONDS)
     .map(({ label, from, to }) => ({ label, from, to: Math.min(to, now) }));

@@ -1,6 +1,6 @@
 /** Turns a live cluster's status into what the console shows. */
 import { percentile } from "../../../harness/check/stats.ts";
-import { has } from "../../../harness/rig/rig.ts";
+import { has, type RealRig } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import type { Alert, ClusterView, LinkItem, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
@@ -83,10 +83,7 @@ function poolFacts({ pool }: ClusterStatus): readonly Fact[] {
   ];
 }
 
-function roundTripFact(
-  { topology, proxy }: LiveContext["rig"],
-  links: readonly LinkReading[],
-): Fact {
+function roundTripFact({ topology, proxy }: RealRig, links: readonly LinkReading[]): Fact {
   const hasSites = hasTwoSites(topology);
   const times = links
     .filter((link) =>

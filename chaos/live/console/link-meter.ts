@@ -1,7 +1,6 @@
 /** The state of each link, with a round trip that is measured through its proxy. */
-import type { LinkName } from "../../../harness/rig/rig.ts";
+import type { LinkName, RealRig } from "../../../harness/rig/rig.ts";
 import { isCut } from "../../faults/link-cuts.ts";
-import type { LiveContext } from "../context.ts";
 
 export interface LinkReading extends LinkName {
   readonly state: "up" | "measuring" | "cut" | "end down" | "no reply";
@@ -19,10 +18,10 @@ const EVERY_US = 2_000_000;
 const PINGS = 3;
 
 export class LinkMeter {
-  readonly #rig: LiveContext["rig"];
+  readonly #rig: RealRig;
   readonly #measurements = new Map<string, Measurement>();
 
-  constructor(rig: LiveContext["rig"]) {
+  constructor(rig: RealRig) {
     this.#rig = rig;
   }
 

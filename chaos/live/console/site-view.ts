@@ -1,19 +1,15 @@
 /** Sites, with the hosts, switches and services in them. */
-
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
-import type { HostView } from "../../../harness/rig/rig.ts";
+import type { HostView, RealRig } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import type { NodeItem, Site, State } from "../../../reports/console/view.ts";
 import { STATE_GROUPS } from "../../../reports/model/host-states.ts";
-import type { LiveContext } from "../context.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { FAULT_BUTTONS, faultActions } from "./actions.ts";
 import { bad, degraded, good, neutral, outageOf } from "./states.ts";
 import { isStandalone } from "./vm-view.ts";
 
-type Rig = LiveContext["rig"];
-
-export function sitesOf(status: ClusterStatus, rig: Rig): readonly Site[] {
+export function sitesOf(status: ClusterStatus, rig: RealRig): readonly Site[] {
   const nodes = [
     ...status.hosts.map((host) => hostNode(host, status)),
     ...status.others
@@ -81,7 +77,7 @@ function componentsOf(host: string, vms: readonly VmStatus[]): readonly State[] 
 function otherNode(
   { name: id, alive }: ClusterStatus["others"][number],
   status: ClusterStatus,
-  rig: Rig,
+  rig: RealRig,
 ): NodeItem {
   const node = { id, state: outageOf(id, alive, status) ?? good("up"), vms: [], components: [] };
   if (rig.topology.switches.includes(id)) {
@@ -93,11 +89,8 @@ function otherNode(
     };
   }
   if (status.pool !== undefined) {
-    const actions = faultActions(
-      FAULT_BUTTONS.storage,
-      { on: id, name: id, isUp: alive },
-      status.faults,
-    );
+    const target = { on: id, name: id, isUp: alive };
+    const actions = faultActions(FAULT_BUTTONS.storage, target, status.faults);
     return { ...node, name: id, detail: "Holds the disks of all VMs", actions };
   }
   const name = `quorum service ${id}`;

@@ -1,19 +1,15 @@
 /** The nodes of a system without VMs: an adapter's servers, or the services of a compose file. */
-
-import type { HostView } from "../../../harness/rig/rig.ts";
+import type { HostView, RealRig } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import type { NodeItem, Site, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
 import { isServed } from "../../run/timeline/converge.ts";
-import type { LiveContext } from "../context.ts";
 import type { ClusterStatus } from "../control/control.ts";
 import { hasTwoSites } from "../distance.ts";
 import { FAULT_BUTTONS, faultActions } from "./actions.ts";
 import { bad, degraded, good, outageOf } from "./states.ts";
 
-type Rig = LiveContext["rig"];
-
-export function systemSites(status: ClusterStatus, rig: Rig): readonly Site[] {
+export function systemSites(status: ClusterStatus, rig: RealRig): readonly Site[] {
   const { topology } = rig;
   const nodes = [
     ...status.hosts.map((host) => serverNode(host, status)),
@@ -61,7 +57,7 @@ function serverNode({ host, alive, derived }: HostView, status: ClusterStatus): 
 }
 
 /** Null while every node does its part. */
-export function systemTrouble(rig: Rig): State | null {
+export function systemTrouble(rig: RealRig): State | null {
   if (!isServed(rig)) return bad("outage");
   return rig.isRedundant() ? null : degraded("degraded");
 }

@@ -32,22 +32,15 @@ export function startControlServer(
   handle: (asked: ControlRequest) => Promise<unknown>,
 ): Promise<ControlServer> {
   const options = { connectionsCheckingInterval: CHECK_EVERY_MS };
-  const server = createServer(options, (incoming, response) => {
-    if (!isTrusted(incoming, secret)) {
-      refuse(response, 403);
-      return;
-    }
-    void readText(incoming).then((text) => {
-      if (text === null) {
-        refuse(response, 413);
-        return;
-      }
-      void answerTo(text, handle).then((answer) => {
-        response.writeHead(200, { "content-type": "application/json" });
-        response.end(JSON.stringify(answer));
-      });
-    });
-  });
+  const serve = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
+    if (!isTrusted(incoming, secret)) return refuse(response, 403);
+    const text = await readText(incoming);
+    if (text === null) return refuse(response, 413);
+    const answer = await answerTo(text, handle);
+    response.writeHead(200, { "content-type": "application/json" });
+    response.end(JSON.stringify(answer));
+  };
+  const server = createServer(options, (incoming, response) => void serve(incoming, response));
   server.maxConnections = SOCKETS_MAX;
   server.headersTimeout = REQUEST_WITHIN_MS;
   server.requestTimeout = REQUEST_WITHIN_MS;

@@ -39,12 +39,8 @@ export async function openRemoteCluster(
       hint: 'Use bed "local".',
     });
   }
-  const folder = createRunFolder({
-    root: resolve(out),
-    startedAt: new Date(),
-    scenario,
-    seed,
-  }).path;
+  const root = resolve(out);
+  const folder = createRunFolder({ root, startedAt: new Date(), scenario, seed }).path;
   const mirror = new Mirror();
   const session = await startSession(topology, { env, onProgress, update: mirror.update });
   try {

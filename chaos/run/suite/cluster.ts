@@ -1,5 +1,4 @@
 /** The cluster that users' suites control. It gets the same checks as a scenario run. */
-
 import { resolve } from "node:path";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import type {
@@ -8,8 +7,13 @@ import type {
   RunEvent,
   VerdictDocument,
 } from "../../../harness/record/types.ts";
-import type { ClientAddress, HostView, Rig, SavedDisk } from "../../../harness/rig/rig.ts";
-import { saveDisks } from "../../../harness/rig/rig.ts";
+import {
+  type ClientAddress,
+  type HostView,
+  type Rig,
+  type SavedDisk,
+  saveDisks,
+} from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { duration } from "../../../harness/support/input/quantities.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";

@@ -1,8 +1,12 @@
 /** Takes a plan's steps in order, each when its time or trigger comes. */
-
 import type { Micros } from "../../../harness/record/types.ts";
-import type { Rig, SavedDisk, Workload } from "../../../harness/rig/rig.ts";
-import { has, saveStores } from "../../../harness/rig/rig.ts";
+import {
+  has,
+  type Rig,
+  type SavedDisk,
+  saveStores,
+  type Workload,
+} from "../../../harness/rig/rig.ts";
 import type { MirrorStates } from "../../../harness/rig/states.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";

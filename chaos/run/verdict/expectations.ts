@@ -1,15 +1,14 @@
 /** Checks a scenario's `expect` section against the record. */
-
 import { redundantAfter } from "../../../harness/check/recovery/stages.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
-import type {
-  CheckResult,
-  Micros,
-  Recovery,
-  RunEvent,
-  VerdictDocument,
+import {
+  type CheckResult,
+  GATE_NAMES,
+  type Micros,
+  type Recovery,
+  type RunEvent,
+  type VerdictDocument,
 } from "../../../harness/record/types.ts";
-import { GATE_NAMES } from "../../../harness/record/types.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { type Expectations, limitFor } from "../../plan/expectations-schema.ts";
 import { compareTime } from "./gates.ts";
