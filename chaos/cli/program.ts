@@ -1,19 +1,16 @@
 /** Declares commands and options. Implementations load on demand to keep `--help` fast. */
 import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
 import { escapeLines } from "../../harness/support/input/escape.ts";
-import { addClusterCommands } from "./cluster/cluster-program.ts";
-import { addFaultFlags } from "./cluster/fault-program.ts";
+import { addClusterCommands, addFaultFlags } from "./cluster/cluster-program.ts";
 import type { PlaceOptions } from "./cluster/place.ts";
-import { addAudit, addCheck, addReport, addTrace } from "./inspect/inspect-program.ts";
-import { addPlanCommands } from "./inspect/plan-program.ts";
+import { addCheckCommands, addPlanCommands, addViewCommands } from "./inspect/inspect-program.ts";
 import { addCompare, addLimits } from "./measure/measure-program.ts";
-import { addMerge, addRun, addSim, addSuite, addWorker } from "./run/run-program.ts";
+import { addMerge, addRunCommands, addSuite, addWorker } from "./run/run-program.ts";
 import { addAliases } from "./shared/aliases.ts";
 import { reportFailure } from "./shared/failure.ts";
 import { groupCommands } from "./shared/help-groups.ts";
-import { type End, EXIT_HELP, type Shell, STATUS } from "./shared/shell.ts";
-import { JSON_ONLY, OUT_FOLDER } from "./shared/values.ts";
-import { addInitCommands } from "./start/init-program.ts";
+import { EXIT_HELP, type Shell, STATUS } from "./shared/shell.ts";
+import { addStartCommands } from "./start/start-program.ts";
 
 /** Runs one command line, without the program's own name. Returns the exit status. */
 export async function runProgram(
@@ -59,19 +56,14 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
     })
     .exitOverride();
   // Settings are handed down only to commands that are made by their parent.
-  addRun(program, shell, end);
-  addSim(program, shell, end);
+  addRunCommands(program, shell, end);
   addWorker(program, shell, end);
   addMerge(program, shell, end);
   addLimits(program, shell, end);
   addCompare(program, shell, end);
-  addList(program, shell, end);
-  addInitCommands(program, shell);
-  addDoctor(program, shell, end);
-  addCheck(program, shell, end);
-  addAudit(program, shell, end);
-  addTrace(program, shell, end);
-  addReport(program, shell, end);
+  addStartCommands(program, shell, end);
+  addCheckCommands(program, shell, end);
+  addViewCommands(program, shell, end);
   addPlanCommands(program, shell, end);
   addClusterCommands(program, shell, end);
   addSuite(program, shell, end);
@@ -100,30 +92,5 @@ function addCompletion(program: Command, shell: Shell): void {
       const faults = ["list", ...describeFaults().map(({ fault }) => fault)];
       const words = { run: scenarioNames(), fault: faults, completion: ["bash", "zsh"] };
       shell.out(completionFor(name, program, words));
-    });
-}
-
-function addList(program: Command, shell: Shell, end: End): void {
-  program
-    .command("list")
-    .description("List scenarios, faults, checkers and systems.")
-    .option("--system <name|file>", "add the faults and checkers of this system or adapter")
-    .option(...JSON_ONLY)
-    .action(async (options) => {
-      const { listCommand } = await import("./start/list-command.ts");
-      end(await listCommand(options, shell));
-    });
-}
-
-function addDoctor(program: Command, shell: Shell, end: End): void {
-  program
-    .command("doctor")
-    .description("Check prerequisites and timing noise.")
-    .option("--out <dir>", "folder for run folders, which must be writable", OUT_FOLDER)
-    .option(...JSON_ONLY)
-    .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
-    .action(async (options) => {
-      const { doctorCommand } = await import("./start/doctor-command.ts");
-      end(await doctorCommand(options, shell));
     });
 }

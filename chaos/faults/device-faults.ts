@@ -1,9 +1,9 @@
-/** Faults of the device under a running host. */
+/** Faults of a host's disk that hit while the host runs. */
 import * as v from "valibot";
 import { DISK_FAILED_STATUS } from "../../harness/check/invariants.ts";
 import { type DiskFault, has } from "../../harness/rig/rig.ts";
 import { unreachable } from "../../harness/support/errors.ts";
-import { duration } from "../../harness/support/input/quantities.ts";
+import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { defineFault, type Proof } from "./fault.ts";
 import { powerCycle, powerOff, RESTART_FLAG, restartEntry, returnOf } from "./process-end.ts";
 import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
@@ -194,6 +194,58 @@ export const misdirectWrite = defineFault({
         const writes = disks.bitten(target) - before;
         return { hasBitten: writes > 0, why: `${writes} writes were misdirected` };
       },
+    };
+  },
+});
+
+const BLOCKS_MAX = 64;
+
+/**
+ * Flips bits on a disk, undetected until the blocks are read. Healing restarts the host, which then
+ * reads them.
+ */
+export const rotDisk = defineFault({
+  name: "rot-disk",
+  needs: ["disks"],
+  summary: "corrupts written blocks on a disk; healing power-cycles the host",
+  effect: {
+    local: "flips one bit per block in the disk file while the host runs",
+    sim: "the same with a simulated disk",
+  },
+  proves: "the disk's blocks changed",
+  fields: {
+    on: targetSchema,
+    /** Number of consecutive written blocks to corrupt. */
+    blocks: v.optional(wholeNumber(1, BLOCKS_MAX), 1),
+    /** The first block to corrupt, as a position among the written blocks in thousandths. */
+    place: placeEntry,
+    restart: restartEntry,
+  },
+  flags: {
+    blocks: { flag: "--blocks <n>", help: "number of blocks" },
+    place: PLACE_FLAG,
+    restart: RESTART_FLAG,
+  },
+  targets: A_HOST,
+  impairs: itsTarget,
+  vm: "one",
+  damage: "silent",
+  async inject({ on, blocks, place, restart = true }, rig) {
+    const target = resolveHost(on, rig);
+    const written = lookAt(target, rig, (disk) => writtenBlocks(disk, place));
+    const offsets = written.slice(0, blocks);
+    const read = (): readonly string[] =>
+      lookAt(target, rig, (disk) => offsets.map((at) => String(disk.read(at, 1)[0])));
+    const before = read();
+    const comeBack = returnOf(target, rig);
+    const at = await rig.rotDisk(target, offsets);
+    const rotten = read().filter((byte, index) => byte !== before[index]).length;
+    const why = `${rotten} of ${written.length} written blocks were corrupted`;
+    return {
+      target,
+      at,
+      heal: () => (restart ? powerCycle(target, rig, comeBack) : Promise.resolve()),
+      proof: () => ({ hasBitten: rotten > 0, why }),
     };
   },
 });

@@ -1,11 +1,18 @@
-/** Faults that replace the disk of a host. */
+/** Faults that replace a host's disk or a quorum service's store. */
 import * as v from "valibot";
 import type { RigWith, SavedDisk } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { type ActiveFault, defineFault, span } from "./fault.ts";
 import { killProcesses, returnOf } from "./process-end.ts";
-import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
+import {
+  A_HOST,
+  A_SERVICE,
+  itsTarget,
+  resolveHost,
+  resolveService,
+  targetSchema,
+} from "./target.ts";
 
 /** Models a replaced disk array: the host is killed and restarts on an empty disk. */
 export const blankDisk = defineFault({
@@ -95,5 +102,44 @@ export const oldDisk = defineFault({
     throw new HarnessError("BAD_SCENARIO", `there is no snapshot of the disk of ${target}`, {
       hint: "Set `image` to calm or to the number of an earlier step.",
     });
+  },
+});
+
+/** The service forgets every grant and registration since the backup, but keeps its identity. */
+export const restoreQuorum = defineFault({
+  name: "restore-quorum",
+  needs: ["hardware"],
+  summary: "kills a quorum service and restores its store from a backup; healing restarts it",
+  effect: {
+    local: "SIGKILL, then an earlier copy of the store file is put back",
+    sim: "the same with a simulated store",
+  },
+  proves: "the backup differs from the store that it replaced",
+  fields: {
+    ...oldDisk.fields,
+    on: v.optional(targetSchema, "quorum"),
+  },
+  targets: A_SERVICE,
+  impairs: itsTarget,
+  damage: "stale",
+  snapshot: "store",
+  async inject({ on }, rig, { images }) {
+    const target = resolveService(on, rig);
+    const backup = images.find(({ host }) => host === target);
+    if (backup === undefined) {
+      throw new HarnessError("BAD_SCENARIO", `there is no backup of the store of ${target}`, {
+        hint: "Set `image` to calm or to the number of an earlier step.",
+      });
+    }
+    const { at } = await killProcesses([target], rig);
+    const heal = async (): Promise<void> => void (await rig.start(target));
+    const hasBitten = await rig.hardware.restoreStore(backup).catch(async (error: unknown) => {
+      await heal();
+      throw error;
+    });
+    const why = hasBitten
+      ? `the store of ${target} lost the changes of ${Math.round((at - backup.at) / 1_000)} ms`
+      : `the store of ${target} has not changed since the backup; cause a failover first`;
+    return { target, at, heal, proof: () => ({ hasBitten, why }) };
   },
 });

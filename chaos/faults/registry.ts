@@ -5,11 +5,10 @@ import { onVm } from "../../harness/systems/vm/vm-view.ts";
 import { driftClock, jumpClock } from "./clock-faults.ts";
 import { damageDisk } from "./damage-disk.ts";
 import { delayLink } from "./delay-link.ts";
-import { breakDisk, loseFlushes, misdirectWrite } from "./device-faults.ts";
-import { blankDisk, oldDisk } from "./disk-exchange.ts";
+import { breakDisk, loseFlushes, misdirectWrite, rotDisk } from "./device-faults.ts";
+import { blankDisk, oldDisk, restoreQuorum } from "./disk-exchange.ts";
 import type { ActiveFault, Fault, FaultContext, SpecOf } from "./fault.ts";
 import { blackholeLink, flapLink, isolateHost, jamLink, refuseLink } from "./link-faults.ts";
-import { loseSite } from "./lose-site.ts";
 import { crashGuest, memoryBitflip, pauseMachine } from "./machine-faults.ts";
 import { partition } from "./partition.ts";
 import {
@@ -20,9 +19,7 @@ import {
   pauseHost,
   restartHost,
 } from "./process-faults.ts";
-import { restoreQuorum } from "./restore-quorum.ts";
-import { rotDisk } from "./rot-disk.ts";
-import { cutSitePower, isolateSite } from "./site-faults.ts";
+import { cutSitePower, isolateSite, loseSite } from "./site-faults.ts";
 import { checkVmTarget } from "./vm-target.ts";
 
 const BUILT_IN = [

@@ -2,11 +2,12 @@
 import { vmName } from "../../harness/record/by-vm.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import { type HostView, has, type RealRig, type Rig } from "../../harness/rig/rig.ts";
+import type { Capacity } from "../../harness/rig/system.ts";
 import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
 import { type ComponentHealth, HINTS } from "../../node/core/pair/contract/health.ts";
 import { alertsOf } from "./alerts/alerts.ts";
 import type { LiveContext } from "./context.ts";
-import type { ClusterStatus, HostHealth, PoolStatus, VmStatus } from "./control/control.ts";
+import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
@@ -75,7 +76,7 @@ export function runningLevelOf(rig: Rig): number | undefined {
 }
 
 /** The status of one VM on a pair, or in a pool. */
-function vmStatusOf(rig: RealRig, vm: string, level: number | null, pool?: PoolStatus): VmStatus {
+function vmStatusOf(rig: RealRig, vm: string, level: number | null, pool?: Capacity): VmStatus {
   const hosts = rig.hosts();
   // A paused host cannot report that it has lost the VM.
   const awake = hosts.filter(({ host, alive }) => alive && !rig.isPaused(host));

@@ -3,26 +3,30 @@
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
+import * as v from "valibot";
 import { HEALTH_FILE } from "../../harness/bed/compose/layout.ts";
 import { requireLinux } from "../../harness/bed/local/open.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder } from "../../harness/record/run-folder.ts";
 import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
-import { messageOf } from "../../harness/support/errors.ts";
+import { HarnessError, messageOf } from "../../harness/support/errors.ts";
 import { hasCapability, levelOf, startSystem, systemOf } from "../../harness/systems/registry.ts";
 import { lockDataFolder, storedVmCount } from "../../harness/systems/vm/real/stored-data.ts";
+import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
+import { vmNamesOf } from "../../harness/systems/vm/vms.ts";
 import { invariant } from "../../node/core/invariant.ts";
 import { faultsOf } from "../faults/custom.ts";
+import { parseOptions } from "../plan/problems.ts";
 import type { SiteOptions } from "../plan/sites.ts";
 import { type Level, selectSystem } from "../plan/system.ts";
 import { parseClusterSpec } from "../plan/topology.ts";
+import { vmEntries } from "../plan/vms.ts";
 import { describeHosts, isServed } from "../run/timeline/converge.ts";
 import { redundantWithinMs } from "../run/timeline/spans.ts";
 import { checkName, clusterFolder, refuseTaken } from "./control/cluster-file.ts";
 import { keepLogs } from "./logs.ts";
 import { patienceFor } from "./patience.ts";
 import { ClusterService } from "./service.ts";
-import { type PoolFlags, poolOptionsOf, type VmFlags, vmFieldsOf } from "./up-flags.ts";
 
 export interface UpOptions extends PoolFlags, VmFlags, SiteOptions {
   readonly name: string;
@@ -195,4 +199,60 @@ function isDegraded(rig: Rig): boolean {
 function reportHealthOnceServed(rig: Rig): void {
   if (isServed(rig)) writeFileSync(HEALTH_FILE, "");
   else setTimeout(reportHealthOnceServed, HEALTH_POLL_MS, rig).unref();
+}
+
+export interface PoolFlags {
+  readonly hosts?: string;
+  readonly hostMemory?: string;
+  readonly tolerate?: string;
+  /** `high:8,normal`: each VM's priority and, optionally, its memory in MiB. */
+  readonly poolVms?: string;
+}
+
+function poolOptionsOf(flags: PoolFlags): Readonly<Record<string, unknown>> {
+  const { hosts, hostMemory: hostMemoryMiB, tolerate, poolVms } = flags;
+  const vms = poolVms?.split(",").map((vm) => {
+    const [priority, memoryMiB] = vm.trim().split(/:(.*)/);
+    return { priority, memoryMiB };
+  });
+  const options = Object.entries({ hosts, hostMemoryMiB, tolerate, vms });
+  return Object.fromEntries(options.filter(([, value]) => value !== undefined));
+}
+
+export interface VmFlags {
+  readonly vms?: string;
+  /** `vm2,vm3`, or `all`. */
+  readonly unprotected?: string;
+  /** `b.memoryMiB=8,b.processor=arm64` */
+  readonly hardware?: string;
+}
+
+/** @throws HarnessError BAD_SCENARIO */
+export function vmFieldsOf({ vms, unprotected, hardware }: VmFlags): object {
+  return {
+    ...(unprotected === undefined ? {} : { vms: withUnprotected(vms, unprotected) }),
+    ...(hardware === undefined ? {} : { hardware: hardwareOf(hardware) }),
+  };
+}
+
+function withUnprotected(count: string | undefined, names: string): readonly object[] {
+  const vms = vmNamesOf(parseOptions(v.object(vmEntries), { vms: count }, "Write --vms 3."));
+  const chosen = (names === "all" ? vms : names.split(",")).map((vm) =>
+    indexOfVm(vm.trim(), { vms }),
+  );
+  return vms.map((_, index) => ({ protected: !chosen.includes(index) }));
+}
+
+function hardwareOf(settings: string): object {
+  const hosts: Record<string, object> = {};
+  for (const setting of settings.split(",")) {
+    const [, host, field, value] = /^([ab])\.([a-zA-Z]+)=(.+)$/.exec(setting.trim()) ?? [];
+    if (host === undefined || field === undefined) {
+      throw new HarnessError("BAD_SCENARIO", `--hardware cannot read ${JSON.stringify(setting)}`, {
+        hint: "Write b.memoryMiB=8,b.diskMiB=128,b.processor=arm64.",
+      });
+    }
+    hosts[host] = { ...hosts[host], [field]: value };
+  }
+  return hosts;
 }

@@ -1,5 +1,6 @@
 /** Schemas of steps. A scenario may give ranges; in a plan the seed has picked their values. */
 import * as v from "valibot";
+import { OPERATOR_COMMANDS } from "../../harness/record/events.ts";
 import {
   duration,
   type Quantity,
@@ -79,19 +80,7 @@ const vm = v.optional(v.string());
 const operatorEntries = {
   vm,
   /** The operator command sent to the host `on`. */
-  operator: v.picklist([
-    "resolve",
-    "force-boot",
-    "switch-over",
-    "migrate",
-    "level",
-    "drain",
-    "undrain",
-    "protect",
-    "unprotect",
-    "dr-failover",
-    "dr-failback",
-  ]),
+  operator: v.picklist(OPERATOR_COMMANDS),
   on: targetSchema,
   /** Only for `resolve`: the host whose copy is kept. */
   keep: v.optional(targetSchema),

@@ -3,7 +3,7 @@
 import type { Family } from "../../harness/rig/profiles.ts";
 import type { Topology } from "../../harness/rig/rig.ts";
 import type { PlanDraws } from "../../harness/workload/plan-draws.ts";
-import { SHAPES } from "../faults/partition-groups.ts";
+import { SHAPES } from "../faults/partition.ts";
 
 export interface RandomFault {
   readonly fault: string;

@@ -65,3 +65,18 @@ export function isEvent<Name extends EventName>(
 export function asRunEvent(event: Envelope & { readonly what: string }): RunEvent {
   return event as RunEvent;
 }
+
+/** The names of operator commands in a plan's steps and in the record. */
+export const OPERATOR_COMMANDS = [
+  "resolve",
+  "force-boot",
+  "switch-over",
+  "migrate",
+  "level",
+  "drain",
+  "undrain",
+  "protect",
+  "unprotect",
+  "dr-failover",
+  "dr-failback",
+] as const;

@@ -56,13 +56,15 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
   const { runs, skipped } = summary;
   const beds = [...new Set(runs.map(({ verdict }) => verdict.bed))].join(" and ");
   const shown = summary.command === "run" ? runs.map(({ verdict }) => verdict) : [];
+  const runsWith = (kind: Caveat["kind"]): readonly VerdictDocument[] =>
+    shown.filter((run) => hasCaveat(figuresOf(run), kind));
   const names = (kind: Caveat["kind"]): readonly string[] =>
-    runsWith(kind, shown).map(({ scenario }) => scenario);
+    runsWith(kind).map((it) => it.scenario);
   return [
     ...(shown.length > 0
       ? [`Bed ${beds}. Times are each scenario's worst; "-" is not measured.`]
       : []),
-    ...exemptionNotes(runsWith("exempt from a gate", shown)),
+    ...exemptionNotes(runsWith("exempt from a gate")),
     ...(names("overloaded machine").length > 0
       ? ["! The machine was overloaded; times may be too high."]
       : []),
@@ -98,11 +100,4 @@ function exemptionNotes(exempt: readonly VerdictDocument[]): readonly string[] {
       group.map(({ scenario }) => scenario),
     ),
   );
-}
-
-function runsWith(
-  kind: Caveat["kind"],
-  runs: readonly VerdictDocument[],
-): readonly VerdictDocument[] {
-  return runs.filter((run) => hasCaveat(figuresOf(run), kind));
 }

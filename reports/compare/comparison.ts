@@ -85,14 +85,8 @@ export function figure(value: number | null, key: Measure): string {
   return key === "writeP50Ms" && value < 100 ? value.toFixed(1) : whole(value);
 }
 
-export function titleOf({
-  fault,
-  on,
-  forMs,
-  bed,
-  rttMs,
-  writesPerSecond,
-}: SystemComparison): string {
+export function titleOf(comparison: SystemComparison): string {
+  const { fault, on, forMs, bed, rttMs, writesPerSecond } = comparison;
   const duration = forMs === undefined ? "" : ` for ${whole(forMs)} ms`;
   return `${fault} of ${on}${duration}, bed ${bed}, ${rttMs} ms round trip, ${whole(writesPerSecond)} writes/s`;
 }

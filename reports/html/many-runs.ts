@@ -1,13 +1,15 @@
 /** The overview of many runs, followed by the pages that it links to. */
+import * as Plot from "@observablehq/plot";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import type { ScenarioNote } from "../ci/summary.ts";
 import type { ReportedRun } from "../model/details.ts";
 import { figuresOf } from "../model/figures.ts";
 import { clipped, counted, formatMs, whole } from "../model/format.ts";
-import { matrixOf } from "../model/matrix.ts";
+import { groupBy, largest } from "../model/lists.ts";
+import { type Matrix, type MatrixCell, matrixOf } from "../model/matrix.ts";
 import { summaryView } from "../model/summary.ts";
-import { totalsOf, worstFirst } from "../model/totals.ts";
-import { type LinkToRun, matrixSection } from "./matrix.ts";
+import { caveatsOf, totalsOf, worstFirst } from "../model/totals.ts";
+import { decades, svg } from "./chart.ts";
 import { badge, callout, cards, header, note, searchable, section, table } from "./parts.ts";
 import { runPage } from "./run.ts";
 import { type Content, type Html, html } from "./template.ts";
@@ -94,4 +96,74 @@ function reason(run: VerdictDocument): string {
 function linkedPage(run: ReportedRun, index: number): Html {
   const body = runPage(run, { hasCharts: index < SHOWN.charts, eventsMax: EVENTS_MAX });
   return html`<article class="run" id="run-${index + 1}"><p><a href="#">← All runs</a></p>${body}</article>`;
+}
+
+/** Wraps content in a link to a run's page, if it has one. */
+export type LinkToRun = (run: VerdictDocument | undefined, content: Content) => Content;
+
+const BINS_PER_DECADE = 12;
+
+function matrixSection({ columns, rows }: Matrix, link: LinkToRun): Html {
+  const all = rows.flatMap(({ cells }) => cells.flatMap((cell) => cell?.downtimes ?? []));
+  const ticks = decades(1, Math.max(1, largest(all.filter(Number.isFinite)) ?? 1));
+  const body = rows.map(({ name, faults, cells }) => [
+    html`<strong>${name}</strong><br><span class="muted">${faults.join(", ")}</span>`,
+    ...cells.map((cell) => (cell === null ? note("not run") : distribution(cell, ticks, link))),
+  ]);
+  return section(
+    "Downtime by fault and level",
+    note("Runs passed, and a histogram of each run's longest downtime on a shared log scale."),
+    table(["Fault", ...columns], body),
+  );
+}
+
+function distribution(cell: MatrixCell, ticks: readonly number[], link: LinkToRun): Html {
+  const { verdict, passed, runs, downtimes } = cell;
+  const ended = downtimes.filter(Number.isFinite);
+  return html`<div class="distribution">
+${link(runs[0], badge(verdict, `${whole(passed)}/${whole(runs.length)}`))}
+${ended.length > 0 && histogram(ended, ticks)}<span>${figures(cell)}</span></div>
+<small class="unknown">${caveatsOf(runs).join(", ")}</small>`;
+}
+
+function figures({ downtime: { n, p50, max }, runs }: MatrixCell): Content {
+  if (n === 0) return "not measured";
+  const found = n === 1 ? formatMs(max) : html`p50 ${formatMs(p50)}<br>max ${formatMs(max)}`;
+  return [found, n < runs.length && html`<br>${whole(runs.length - n)} not measured`];
+}
+
+function histogram(downtimes: readonly number[], ticks: readonly number[]): Html {
+  const binOf = (ms: number): number => Math.floor(Math.log10(Math.max(ms, 1)) * BINS_PER_DECADE);
+  const edge = (bin: number): number => 10 ** (bin / BINS_PER_DECADE);
+  const bins = [...groupBy(downtimes, (ms) => String(binOf(ms)))].map(([bin, { length }]) => {
+    return { from: edge(Number(bin)), to: edge(Number(bin) + 1), runs: length };
+  });
+  return svg({
+    width: 230,
+    height: 36,
+    marginTop: 2,
+    marginBottom: 16,
+    marginLeft: 14,
+    marginRight: 14,
+    x: {
+      type: "log",
+      domain: [1, ticks.at(-1)],
+      ticks,
+      tickSize: 2,
+      label: null,
+      tickFormat: (ms: number) => (ms < 1_000 ? `${ms} ms` : `${ms / 1_000} s`),
+    },
+    y: { axis: null },
+    marks: [
+      Plot.ruleY([0], { stroke: "var(--line)" }),
+      // The outline keeps a single outlier visible beside a bin of thousands.
+      Plot.rectY(bins, {
+        x1: "from",
+        x2: "to",
+        y: "runs",
+        fill: "var(--blue)",
+        stroke: "var(--blue)",
+      }),
+    ],
+  });
 }

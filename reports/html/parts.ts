@@ -1,5 +1,6 @@
 /** Building blocks shared by all report pages. Their styles are in assets/page.css. */
 import type { Verdict } from "../../harness/record/types.ts";
+import type { Fact } from "../model/fact.ts";
 import { type Content, type Html, html } from "./template.ts";
 
 export function badge(verdict: Verdict, text: string = verdict.toUpperCase()): Html {
@@ -22,15 +23,8 @@ export function callout(tone: Verdict, title: string, text: Content): Html {
   return html`<p class="callout ${tone}"><strong>${title}</strong> ${text}</p>`;
 }
 
-export interface Card {
-  readonly label: string;
-  readonly value: string;
-  readonly detail?: string;
-  readonly tone?: Verdict | undefined;
-}
-
 /** A row of headline figures. */
-export function cards(figures: readonly Card[]): Html {
+export function cards(figures: readonly Fact[]): Html {
   const items = figures.map(
     ({ label, value, detail, tone }) =>
       html`<div><dt>${label}</dt><dd class="value ${tone}">${value}</dd><dd>${detail}</dd></div>`,

@@ -3,8 +3,13 @@
 import { BLOCK_KINDS } from "../../harness/record/block-map.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
-import type { Audit, VolumeMap } from "../model/audits.ts";
-import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
+import {
+  type Audit,
+  hasRecord,
+  type ReportedRun,
+  readDetails,
+  type VolumeMap,
+} from "../model/details.ts";
 import { type Fact, factText, unknown } from "../model/fact.ts";
 import { isExpectedViolation } from "../model/figures.ts";
 import { clipped, counted, seconds, whole } from "../model/format.ts";
@@ -121,13 +126,8 @@ function checkRows({ checks, notJudged = [] }: VerdictDocument): readonly Conten
   ];
 }
 
-function headline({
-  problems,
-  warnings,
-  worst,
-  worstLatency,
-  headline: figures,
-}: SummaryView): Content {
+function headline(view: SummaryView): Content {
+  const { problems, warnings, worst, worstLatency, headline: figures } = view;
   return [
     [...problems, ...warnings].map((fact) =>
       callout(fact.tone ?? "unknown", fact.label, factText(fact)),

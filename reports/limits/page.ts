@@ -1,8 +1,9 @@
 /** A sweep as a self-contained HTML page. It prints on one sheet, without its folded details. */
 import { chart } from "../html/chart.ts";
 import { page } from "../html/page.ts";
-import { type Card, cards, header, note, section, table } from "../html/parts.ts";
+import { cards, header, note, section, table } from "../html/parts.ts";
 import { type Content, type Html, html } from "../html/template.ts";
+import type { Fact } from "../model/fact.ts";
 import { describeDistance, describeFit, describeSetup } from "./answer.ts";
 import { PANEL_HEIGHT, type Palette, panel } from "./chart.ts";
 import { type ColumnGroup, columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
@@ -106,7 +107,7 @@ function tableOf(groups: readonly ColumnGroup[], points: readonly Point[]): Html
   );
 }
 
-function cardOf(curve: Curve, findings: Findings): Card {
+function cardOf(curve: Curve, findings: Findings): Fact {
   const { sweep } = findings;
   const { level, outcome, limit, range } = curve;
   const [label, detail] = [subjectOf(level, sweep), reasonOf(curve, findings)];

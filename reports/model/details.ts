@@ -2,12 +2,12 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
+import * as v from "valibot";
 import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
-import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
+import type { HistoryLine, RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { type Audit, auditsOf } from "./audits.ts";
 import { type ConflictView, conflictsOf } from "./conflicts.ts";
 import { isExpectedViolation } from "./figures.ts";
 import { type Timeline, timelineOf } from "./timeline.ts";
@@ -48,13 +48,8 @@ export function readDetails({ verdict, record }: ReportedRun): RunDetails {
   };
   const traffic = trafficOf(history());
   let conflicts: readonly ConflictView[] = [];
-  if (
-    verdict.checks.some(
-      (check) =>
-        check.name === "linearizability" &&
-        (check.verdict === "fail" || isExpectedViolation(check)),
-    )
-  ) {
+  const checks = verdict.checks.filter(({ name }) => name === "linearizability");
+  if (checks.some((check) => check.verdict === "fail" || isExpectedViolation(check))) {
     try {
       conflicts = conflictsOf([...history()], events, verdict.splitBrain !== undefined);
     } catch (error: unknown) {
@@ -85,4 +80,32 @@ function* intactLines<Line>(
 function describeDamage(error: unknown): string {
   if (error instanceof HarnessError) return error.message;
   throw error;
+}
+
+const volumeMap = v.object({
+  vm: v.string(),
+  volume: v.number(),
+  blocks: v.number(),
+  cellBlocks: v.number(),
+  rows: v.array(v.object({ firstBlock: v.number(), cells: v.string() })),
+});
+
+const audit = v.object({
+  at: v.number(),
+  name: v.string(),
+  why: v.string(),
+  leftHost: v.nullish(v.string()),
+  rightHost: v.nullish(v.string()),
+  // Version 0.1.0 recorded counts only.
+  maps: v.fallback(v.array(volumeMap), []),
+});
+
+export type VolumeMap = v.InferOutput<typeof volumeMap>;
+export type Audit = v.InferOutput<typeof audit>;
+
+function auditsOf(events: readonly RunEvent[]): readonly Audit[] {
+  return events
+    .filter(({ what }) => what === "audit")
+    .map((event) => v.safeParse(audit, event))
+    .flatMap((parsed) => (parsed.success ? parsed.output : []));
 }

@@ -1,5 +1,7 @@
 /** Selects the rows of a record that match the trace options. */
-import { type Around, windowOf } from "./around.ts";
+
+import type { Micros } from "../../harness/record/types.ts";
+import { readDuration } from "../../harness/support/input/duration.ts";
 import { type Processes, processesIn } from "./columns.ts";
 import { keeperOf, type Mistake, type TraceFilter } from "./filter.ts";
 import { countOk } from "./history-rows.ts";
@@ -70,4 +72,73 @@ export function traceOf(
     target: window?.value.id ?? null,
   };
   return { ok: true, value };
+}
+
+export interface Around {
+  /** A row number, a time, or a search word. */
+  readonly event: string;
+  /** Rows to show on each side. 0: only the event. */
+  readonly lines: number;
+}
+
+export interface Window {
+  readonly rows: readonly Row[];
+  /** The event's row number; null if a time was given or the event is filtered out. */
+  readonly id: string | null;
+}
+
+const NUMBER = /^h?\d+$/;
+
+/**
+ * @param all every row of the record, searched for the event
+ * @param kept the rows that pass the filter
+ */
+function windowOf(
+  { event, lines }: Around,
+  all: readonly Row[],
+  kept: readonly Row[],
+): { readonly ok: true; readonly value: Window } | Mistake {
+  const place = placeOf(event, all);
+  if (!place.ok) return place;
+  const { at, row } = place;
+  const index = row === null ? -1 : kept.indexOf(row);
+  // If the event is filtered out, use the position that it would have had.
+  const order = new Map(all.map((one, position) => [one, position]));
+  const target = row === null ? null : (order.get(row) ?? 0);
+  const isBefore = (one: Row): boolean =>
+    target === null ? one.at < at : (order.get(one) ?? 0) < target;
+  const before = kept.filter(isBefore).length;
+  const next = index >= 0 ? before + 1 : before;
+  const rows = kept.slice(Math.max(0, before - lines), next + lines);
+  return { ok: true, value: { rows, id: index < 0 ? null : (row?.id ?? null) } };
+}
+
+type Place = { readonly ok: true; readonly at: Micros; readonly row: Row | null } | Mistake;
+
+function placeOf(event: string, all: readonly Row[]): Place {
+  if (NUMBER.test(event)) {
+    const row = all.find(({ id }) => id === event);
+    if (row !== undefined) return { ok: true, at: row.at, row };
+    const hint = event.startsWith("h")
+      ? "Add --history to see history lines."
+      : "Use a line number from the first column, or a time such as 1500ms.";
+    return { ok: false, why: `there is no event ${event}`, hint };
+  }
+  const ms = readDuration(event);
+  if (ms !== null) return { ok: true, at: Math.round(ms * 1_000), row: null };
+  const word = event.toLowerCase();
+  const row =
+    all.find((one) => wordsOf(one).includes(word)) ??
+    all.find(({ text }) => text.toLowerCase().includes(word));
+  if (row !== undefined) return { ok: true, at: row.at, row };
+  const hint =
+    "Use a line number, a time such as 1500ms, or a word such as fault, heal, violation or alert.";
+  return { ok: false, why: `no event matches "${event}"`, hint };
+}
+
+const WORD_FIELDS = ["state", "derived", "code", "fault", "name", "op", "right", "copy", "mark"];
+
+function wordsOf({ what, mark, event }: Row): readonly (string | null)[] {
+  const fields = WORD_FIELDS.map((field) => textIn(event, field));
+  return [what, mark, ...fields].map((word) => word?.toLowerCase() ?? null);
 }

@@ -2,6 +2,7 @@
 import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";
 import { RECOVERY_SOURCE } from "../../harness/record/dr.ts";
+import { OPERATOR_COMMANDS } from "../../harness/record/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { bootIn, type Names } from "./names.ts";
 import { ms, numberIn, textIn, wordOf } from "./recorded.ts";
@@ -18,20 +19,7 @@ export interface Description {
 type Describer = (event: RunEvent, names: Names) => string | Description;
 type Describers = ReadonlyMap<string, Describer>;
 
-/** The names of operator commands in a plan's steps. */
-const COMMANDS: ReadonlySet<string> = new Set([
-  "resolve",
-  "force-boot",
-  "switch-over",
-  "migrate",
-  "level",
-  "drain",
-  "undrain",
-  "protect",
-  "unprotect",
-  "dr-failover",
-  "dr-failback",
-]);
+const COMMANDS: ReadonlySet<string> = new Set(OPERATOR_COMMANDS);
 
 /** The kind of a frequent, low-information event; null for any other event. */
 export function noiseOf(event: RunEvent): string | null {

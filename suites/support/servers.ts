@@ -4,7 +4,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import type { Test } from "tap";
-import { findServers } from "../../chaos/cli/start/doctor/servers.ts";
+import { findServers } from "../../chaos/cli/start/doctor/diagnose.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { packageRoot } from "../../harness/support/package-paths.ts";
 

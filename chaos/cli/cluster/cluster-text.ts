@@ -1,9 +1,9 @@
 /** Renders a live cluster's status and usage hints. */
-
 import type { DrStatus } from "../../../harness/record/dr.ts";
 import { isExternal } from "../../../harness/record/level.ts";
 import type { ClientAddress } from "../../../harness/rig/rig.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { clipped } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 import { type CommandPlace, commandAt } from "../../live/commands.ts";
 import type { ClusterStatus } from "../../live/control/control.ts";
@@ -15,26 +15,18 @@ const LABEL_WIDTH = 12;
 
 const redisCli = ({ address, port }: ClientAddress): string => `redis-cli -h ${address} -p ${port}`;
 
+interface Banner {
+  readonly guest?: string | undefined;
+  readonly consoleUrl?: string | null;
+  readonly runDir: string;
+  readonly place: CommandPlace;
+  readonly failureTimeoutMs?: number | undefined;
+  readonly data?: string | undefined;
+}
+
 /** The banner that is printed when the cluster is up. */
-export function renderCluster(
-  status: ClusterStatus,
-  {
-    runDir,
-    place,
-    data,
-    failureTimeoutMs,
-    consoleUrl = null,
-    guest,
-  }: {
-    readonly guest?: string | undefined;
-    readonly consoleUrl?: string | null;
-    readonly runDir: string;
-    readonly place: CommandPlace;
-    readonly failureTimeoutMs?: number | undefined;
-    readonly data?: string | undefined;
-  },
-  screen: Screen,
-): string {
+export function renderCluster(status: ClusterStatus, about: Banner, screen: Screen): string {
+  const { runDir, place, data, failureTimeoutMs, consoleUrl = null, guest } = about;
   const { name, clients, hosts, others, proxy, level } = status;
   const members = [...hosts.map(({ host }) => host), ...others.map((other) => other.name)].join(
     " ",
@@ -61,19 +53,13 @@ export function renderCluster(
   // The services of a compose file may have no primary.
   const victim =
     isExternal({ level }) && !hosts.some(({ runs }) => runs) ? hosts[0]?.host : "active";
+  const silence = `after ${failureTimeoutMs} ms of silence; --failure-timeout sets it`;
   const rows: readonly (readonly [string, string])[] = [
     ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
     ...(isExternal({ level })
       ? clients.map((it) => [`node ${it.site}`, `${it.address}:${it.port}`] as const)
       : vmRows),
-    ...(failureTimeoutMs === undefined
-      ? []
-      : [
-          [
-            "failover",
-            `after ${failureTimeoutMs} ms of silence; --failure-timeout sets it`,
-          ] as const,
-        ]),
+    ...(failureTimeoutMs === undefined ? [] : [["failover", silence] as const]),
     ["break it", command(`fault kill-host --on ${victim}`)],
     ["", command("fault list")],
     ...(isMovable ? [["move it", command(`migrate ${status.vm}`)] as const] : []),
@@ -149,8 +135,7 @@ export function statusLines(
   place: CommandPlace = {},
 ): readonly string[] {
   const paint = painter(screen);
-  const clip = (text: string): string =>
-    text.length > screen.width ? `${text.slice(0, screen.width - 1)}…` : text;
+  const clip = (text: string): string => clipped(text, screen.width);
   const { vms = [] } = status;
   const nameWidth = Math.max(...status.hosts.map(({ host }) => host.length));
   const hosts = status.hosts.map(({ host: name, alive, derived, right, runs }) => {

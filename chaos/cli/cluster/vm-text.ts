@@ -1,6 +1,8 @@
 /** The VMs of a live cluster as text: their states, their pool and their health. */
+
+import type { Capacity } from "../../../harness/rig/system.ts";
 import { type Paint, painter, type Screen } from "../../../reports/support/screen.ts";
-import type { ClusterStatus, PoolStatus, VmStatus } from "../../live/control/control.ts";
+import type { ClusterStatus, VmStatus } from "../../live/control/control.ts";
 
 export function vmState({ active, level, redundant, resyncPercent, hosts }: VmStatus): string {
   const reports = (state: string): boolean => hosts.some(({ derived }) => derived === state);
@@ -16,21 +18,12 @@ export function vmTable(vms: readonly VmStatus[], paint: Paint): readonly string
   const row = (vm: string, level: string, host: string, rest: string): string =>
     `  ${vm.padEnd(12)}${level.padEnd(7)}${host.padEnd(6)}${rest}`;
   const rows = vms.map((status) => {
-    const {
-      vm,
-      level,
-      active,
-      redundant,
-      clients: [client],
-    } = status;
+    const { vm, level, active, redundant } = status;
+    const [client] = status.clients;
     const style = redundant ? "green" : active === null ? "red" : "yellow";
     const address = client === undefined ? "" : `${client.address}:${client.port}`;
-    return row(
-      vm,
-      `${level ?? "-"}`,
-      active ?? "-",
-      paint(style, vmState(status).padEnd(18)) + address,
-    );
+    const state = paint(style, vmState(status).padEnd(18));
+    return row(vm, `${level ?? "-"}`, active ?? "-", state + address);
   });
   return [paint("dim", row("VM", "level", "host", `${"state".padEnd(18)}address`)), ...rows];
 }
@@ -47,7 +40,7 @@ export function vmSummary(vms: readonly VmStatus[]): readonly string[] {
 
 export function poolLines(
   { vms = [] }: ClusterStatus,
-  pool: PoolStatus,
+  pool: Capacity,
   paint: ReturnType<typeof painter>,
 ): readonly string[] {
   const rows = pool.vms.map(({ vm, priority, memoryMiB }, index) => {
@@ -61,10 +54,7 @@ export function poolLines(
 }
 
 /** The phrases of the one-line status. */
-export function poolSummary(
-  { vms = [], hosts }: ClusterStatus,
-  pool: PoolStatus,
-): readonly string[] {
+export function poolSummary({ vms = [], hosts }: ClusterStatus, pool: Capacity): readonly string[] {
   const outside = hosts.filter(({ derived }) => derived !== "member");
   return [
     ...vms.map(({ vm, active }) => `${vm} ${active === null ? "down" : `on ${active}`}`),
@@ -75,7 +65,7 @@ export function poolSummary(
   ];
 }
 
-function toleranceOf({ tolerates, required }: PoolStatus): string {
+function toleranceOf({ tolerates, required }: Capacity): string {
   if (tolerates < 0) return "cannot run all VMs";
   return `tolerates ${tolerates} host failure${tolerates === 1 ? "" : "s"} (${required} required)`;
 }

@@ -1,10 +1,10 @@
-/** Options and help of the commands that read stored files: check, audit, trace and report. */
+/** Options and help of the commands that read stored files and recorded runs. */
 import { type Command, Option } from "@commander-js/extra-typings";
 import { ISOLATION_LEVELS } from "../../../harness/check/transactions/anomalies.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { TRACE_LEGEND } from "../../../reports/trace/legend.ts";
 import type { End, Shell } from "../shared/shell.ts";
-import { JSON_ONLY, OUT_FOLDER, parseLines, parseTimeLimit } from "../shared/values.ts";
+import { JSON_ONLY, OUT_FOLDER, parseLines, parseTimeLimit, parseTimes } from "../shared/values.ts";
 
 const CHECK_HELP = `
 Reads Faultline's JSON and Jepsen's EDN, JSON and logs, up to 256 MiB, plain or
@@ -47,7 +47,18 @@ Examples:
 Exit status:
   0 done   3 the record is damaged   4 wrong usage`;
 
-export function addCheck(program: Command, shell: Shell, end: End): void {
+const REPORT_HELP = `
+One run gives a page with its timeline, disk map and events. Several runs give
+a table of downtime by fault and level. The file opens offline.
+
+Examples:
+  faultline report
+  faultline report .faultline/runs --output nightly.html
+
+Exit status:
+  0 written, whatever the verdicts   3 a verdict is unreadable   4 wrong usage`;
+
+export function addCheckCommands(program: Command, shell: Shell, end: End): void {
   program
     .command("check")
     .description("Check recorded histories or stored runs.")
@@ -80,9 +91,6 @@ export function addCheck(program: Command, shell: Shell, end: End): void {
       const model = options.model === "register" ? undefined : options.model;
       end(await checkCommand(paths, { ...options, model }, shell));
     });
-}
-
-export function addAudit(program: Command, shell: Shell, end: End): void {
   program
     .command("audit")
     .description("Compare the disks of two hosts block by block.")
@@ -107,7 +115,7 @@ export function addAudit(program: Command, shell: Shell, end: End): void {
     });
 }
 
-export function addTrace(program: Command, shell: Shell, end: End): void {
+export function addViewCommands(program: Command, shell: Shell, end: End): void {
   program
     .command("trace")
     .description("Show a run's events in time order.")
@@ -127,20 +135,6 @@ export function addTrace(program: Command, shell: Shell, end: End): void {
       const { traceCommand } = await import("./trace-command.ts");
       end(traceCommand(run, options, shell));
     });
-}
-
-const REPORT_HELP = `
-One run gives a page with its timeline, disk map and events. Several runs give
-a table of downtime by fault and level. The file opens offline.
-
-Examples:
-  faultline report
-  faultline report .faultline/runs --output nightly.html
-
-Exit status:
-  0 written, whatever the verdicts   3 a verdict is unreadable   4 wrong usage`;
-
-export function addReport(program: Command, shell: Shell, end: End): void {
   program
     .command("report")
     .description("Write an HTML report of stored runs.")
@@ -152,5 +146,92 @@ export function addReport(program: Command, shell: Shell, end: End): void {
       end(
         reportCommand(folders.length > 0 ? folders : [`${OUT_FOLDER}/runs/latest`], output, shell),
       );
+    });
+}
+
+const REPLAY_HELP = `
+A simulated run is repeated and compared with its record, byte for byte. With
+--until it stops early and prints the hosts' state instead of writing a record.
+A real run is repeated --runs times, comparing verdicts and failing checks.
+
+Examples:
+  faultline replay .faultline/runs/latest
+  faultline replay .faultline/runs/latest --until 120 --lines 30
+  faultline replay .faultline/runs/latest --until 1500ms
+  faultline replay ./runs/20261125T080301_743Z-level2-kill-active-7 --runs 20
+
+Exit status:
+  0 same result   1 different   2 different, but recorded by another commit
+  3 broken   4 wrong usage   130 interrupted
+  For a plan without a record, the status is that of faultline run.`;
+
+const SHRINK_HELP = `
+Removes and simplifies steps, topology and load while the same checks still
+fail. Needs the build that produced the run. Writes plan.json, plan.yaml and
+scenario.yaml to <run>/shrunk/.
+
+Of a real run it only removes steps. Each candidate gets up to --runs runs to
+fail. The result is then run --runs times, to count how often it reproduces.
+
+Examples:
+  faultline shrink .faultline/runs/latest
+  faultline shrink .faultline/runs/latest --time-limit 5m --json
+
+Exit status:
+  0 done   3 the record is damaged   4 wrong usage, or the run no longer fails
+  130 interrupted: the smallest plan so far is saved`;
+
+const OUT = ["--out <dir>", "folder for run folders, which go to <dir>/runs/", OUT_FOLDER] as const;
+
+const WORKLOAD_FILE = [
+  "--workload <file>",
+  "the workload's file of the run, if it had one",
+] as const;
+const SYSTEM_FILE = ["--system <file>", "the adapter file of the run, if it had one"] as const;
+const HOST_COMMAND = [
+  "--host-command <command>",
+  "run this instead of the built-in host (local)",
+] as const;
+const GUEST_FILE = ["--guest <file>", "the guest's file of the run, if it had one"] as const;
+
+export function addPlanCommands(program: Command, shell: Shell, end: End): void {
+  program
+    .command("replay")
+    .description("Repeat a recorded run and compare the results.")
+    .argument("<run>", "run folder or plan file")
+    .option("--until <event>", "stop at this event number or time (sim)")
+    .option("--lines <n>", "trace rows to show before --until", parseLines, 20)
+    .option("--runs <n>", "number of runs (local; default: 5)", parseTimes)
+    .option(...SYSTEM_FILE)
+    .option(...GUEST_FILE)
+    .option(...WORKLOAD_FILE)
+    .option(...HOST_COMMAND)
+    .option(...OUT)
+    .option(...JSON_ONLY)
+    .addHelpText("after", REPLAY_HELP)
+    .action(async (run, options) => {
+      const { replayCommand } = await import("./replay-command.ts");
+      end(await replayCommand(run, options, shell));
+    });
+  program
+    .command("shrink")
+    .description("Reduce a failed run to the steps that cause the failure.")
+    .argument("<run>", "folder of a run that failed")
+    .option(
+      "--time-limit <time>",
+      "stop after this time (default: 1m; real runs: 10m)",
+      parseTimeLimit,
+    )
+    .option("--runs <n>", "real runs of each candidate (default: 3)", parseTimes)
+    .option(...SYSTEM_FILE)
+    .option(...HOST_COMMAND)
+    .option(...GUEST_FILE)
+    .option(...WORKLOAD_FILE)
+    .option(...JSON_ONLY)
+    .addHelpText("after", SHRINK_HELP)
+    .action(async (run, { timeLimit, runs: times, ...rest }) => {
+      const options = { ...rest, times, seconds: timeLimit && timeLimit / 1_000 };
+      const { shrinkCommand } = await import("./shrink-command.ts");
+      end(await shrinkCommand(run, options, shell));
     });
 }

@@ -1,11 +1,11 @@
 /** `faultline replay --until`: prints the trace and the state of the hosts at that point. */
-
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
-import { type Micros, RECORD_SCHEMA } from "../../../harness/record/types.ts";
+import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { readDurationWithUnit } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { ms } from "../../../reports/trace/recorded.ts";
 import { renderTrace } from "../../../reports/trace/render.ts";
 import { traceOf } from "../../../reports/trace/trace.ts";
 import { planRunner } from "../../experiments/batch/plan-runs.ts";
@@ -14,7 +14,7 @@ import {
   matchesRecord,
   runTo,
   type StopPoint,
-} from "../../experiments/replay/snapshot.ts";
+} from "../../experiments/replay/simulate.ts";
 import type { StoredRun } from "../../experiments/replay/stored-run.ts";
 import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
@@ -112,8 +112,4 @@ function describeStored(isAsStored: boolean | null): string {
   return isAsStored
     ? "events so far are identical"
     : "events differ: run faultline replay without --until to see where";
-}
-
-function ms(us: Micros): string {
-  return (us / 1_000).toFixed(3);
 }

@@ -27,7 +27,7 @@ import {
   saveSweep,
   writeReports,
 } from "../../experiments/limits/folder.ts";
-import { withLink } from "../../experiments/limits/link.ts";
+import { withLink } from "../../experiments/limits/ping.ts";
 import { runSweep } from "../../experiments/limits/run-sweep.ts";
 import { objectivesOf, requireMeasured, settingsOf } from "../../experiments/limits/settings.ts";
 import type { WorkloadChoice } from "../../experiments/limits/workload-requests.ts";

@@ -103,49 +103,6 @@ function commandOfRuns(program: Command, name: string) {
     .option("--json", "print only JSON on stdout", false);
 }
 
-export function addRun(program: Command, shell: Shell, end: End): void {
-  commandOfRuns(program, "run")
-    .description("Run scenarios and print their verdicts.")
-    .argument("[scenarios...]", "names (see `list`), globs, files or folders")
-    .option("--all", "run every built-in scenario")
-    .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
-    .addOption(
-      new Option("--queue [url]", "run on workers (default URL: FAULTLINE_QUEUE)").conflicts([
-        "jobs",
-        "keepCluster",
-        "hostCommand",
-      ]),
-    )
-    .option("--plan <file>", "reuse the plan.json of an earlier run")
-    .option("--keep-cluster", "leave the cluster up after a failure", false)
-    .option(...BASELINE)
-    .addHelpText("after", RUN_HELP)
-    .action(async (scenarios, options) => {
-      const { runCommand } = await import("./run-command.ts");
-      end(await runCommand(scenarios, options, shell));
-    });
-}
-
-export function addSim(program: Command, shell: Shell, end: End): void {
-  commandOfRuns(program, "sim")
-    .description("Run seeds of random plans in simulated time until one fails.")
-    .argument("[scenario]", "name or file (default: swarm/everything)")
-    .addOption(
-      new Option("--queue <url>", "run on workers (default: FAULTLINE_QUEUE)").conflicts("jobs"),
-    )
-    .option("--keep-going", "continue after a seed that did not pass", false)
-    .option("--require-marks", "require every coverage point to be reached", false)
-    .addHelpText("after", SIM_HELP)
-    .action(async (scenario, options) => {
-      const { runCommand } = await import("./run-command.ts");
-      const { profile, level } = options as RunSettings & { readonly profile?: string };
-      if (profile !== undefined && scenario !== undefined)
-        throw new UsageError("give a scenario or --profile, not both", "Leave --profile out.");
-      const name = scenario ?? `swarm/${profile ?? (level === 1 ? "pool" : "everything")}`;
-      end(await runCommand([name], { ...options, command: "sim" }, shell));
-    });
-}
-
 export function addSuite(program: Command, shell: Shell, end: End): void {
   program
     .command("suite")
@@ -212,4 +169,44 @@ function parseLockTimeout(text: string): number {
   const timeout = parseDuration(text);
   if (timeout < 1_000) throw new InvalidArgumentError("Use at least 1s.");
   return timeout;
+}
+
+export function addRunCommands(program: Command, shell: Shell, end: End): void {
+  commandOfRuns(program, "run")
+    .description("Run scenarios and print their verdicts.")
+    .argument("[scenarios...]", "names (see `list`), globs, files or folders")
+    .option("--all", "run every built-in scenario")
+    .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
+    .addOption(
+      new Option("--queue [url]", "run on workers (default URL: FAULTLINE_QUEUE)").conflicts([
+        "jobs",
+        "keepCluster",
+        "hostCommand",
+      ]),
+    )
+    .option("--plan <file>", "reuse the plan.json of an earlier run")
+    .option("--keep-cluster", "leave the cluster up after a failure", false)
+    .option(...BASELINE)
+    .addHelpText("after", RUN_HELP)
+    .action(async (scenarios, options) => {
+      const { runCommand } = await import("./run-command.ts");
+      end(await runCommand(scenarios, options, shell));
+    });
+  commandOfRuns(program, "sim")
+    .description("Run seeds of random plans in simulated time until one fails.")
+    .argument("[scenario]", "name or file (default: swarm/everything)")
+    .addOption(
+      new Option("--queue <url>", "run on workers (default: FAULTLINE_QUEUE)").conflicts("jobs"),
+    )
+    .option("--keep-going", "continue after a seed that did not pass", false)
+    .option("--require-marks", "require every coverage point to be reached", false)
+    .addHelpText("after", SIM_HELP)
+    .action(async (scenario, options) => {
+      const { runCommand } = await import("./run-command.ts");
+      const { profile, level } = options as RunSettings & { readonly profile?: string };
+      if (profile !== undefined && scenario !== undefined)
+        throw new UsageError("give a scenario or --profile, not both", "Leave --profile out.");
+      const name = scenario ?? `swarm/${profile ?? (level === 1 ? "pool" : "everything")}`;
+      end(await runCommand([name], { ...options, command: "sim" }, shell));
+    });
 }

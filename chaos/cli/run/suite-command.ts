@@ -6,7 +6,7 @@ import { shortPath } from "../../../harness/support/command-line.ts";
 import { isTrouble, summarizeResults } from "../../../reports/ci/cases.ts";
 import { prepareReports, type ReportOptions } from "../../experiments/batch/reporters.ts";
 import { runTap, tapIn } from "../../experiments/batch/run-tap.ts";
-import { storedEntry } from "../../experiments/batch/stored-entry.ts";
+import { storedEntry } from "../../experiments/batch/summary-file.ts";
 import { publish } from "../shared/publish.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 

@@ -1,8 +1,8 @@
 /** Labelled rows on the terminal. */
-
 import type { Verdict } from "../../../harness/record/types.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
-import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
+import { type Screen, wrap } from "../../../reports/support/screen.ts";
+import { verdictWord } from "../../../reports/text/verdict.ts";
 
 const INDENT = "  ";
 const LABEL_WIDTH = 14;
@@ -17,11 +17,8 @@ export function row(label: string, text: string, { width }: Screen): readonly st
 
 export type Row = readonly [label: string, text: string];
 
-const COLOURS = { pass: "green", unknown: "yellow", fail: "red", broken: "red" } as const;
-
 export function headline(verdict: Verdict, subject: string, screen: Screen): string {
-  const paint = painter(screen);
-  return `${paint(COLOURS[verdict], paint("bold", verdict.toUpperCase()))}  ${escapeControls(subject)}\n`;
+  return `${verdictWord(verdict, screen)}  ${escapeControls(subject)}\n`;
 }
 
 /** The text may come from users' files, so it is escaped. */

@@ -1,4 +1,7 @@
-/** Loads every selected scenario and lists its runs, before any of them starts. */
+/**
+ * Loads every selected scenario and lists its runs, before any of them starts. Every run belongs to
+ * exactly one shard.
+ */
 import { resolve } from "node:path";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Results, ScenarioNote, Shard } from "../../../reports/ci/summary.ts";

@@ -12,8 +12,7 @@ import { openJobs } from "./jobs.ts";
 import { canBePinned, clustersFor, runTasks } from "./run-batch.ts";
 import type { RunFlags } from "./run-request.ts";
 import type { RunsAsked, ScenarioRuns } from "./scenario-runs.ts";
-import { storedEntry } from "./stored-entry.ts";
-import { hashOf } from "./summary-file.ts";
+import { hashOf, storedEntry } from "./summary-file.ts";
 import type { Place } from "./types.ts";
 
 export interface CampaignOptions extends Pick<RunFlags, "timeLimit" | "keepGoing" | "resume"> {

@@ -98,11 +98,16 @@ function refuseUnfitWorkload({ name, planFor }: Pick<ScenarioRuns, "name" | "pla
 
 /** @throws NotRunnable */
 export function refuseWithoutDevices(plan: Plan, { env }: Place): void {
+  orNotRunnable(plan.scenario, () => requireDevices(plan, env));
+}
+
+/** Turns a refusal of the harness into a reason to skip the scenario. */
+function orNotRunnable<Value>(name: string, act: () => Value, hint?: string): Value {
   try {
-    requireDevices(plan, env);
+    return act();
   } catch (error: unknown) {
     if (!(error instanceof HarnessError)) throw error;
-    throw new NotRunnable(plan.scenario, `${plan.scenario}: ${error.message}`, error.hint);
+    throw new NotRunnable(name, `${name}: ${error.message}`, hint ?? error.hint);
   }
 }
 
@@ -184,26 +189,18 @@ function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario 
   const scenario = loadScenario(nameOrPath, system, options);
   if ((system ?? options ?? guest) === undefined) return scenario;
   parseSystem({ system: system ?? scenario.system, options, guest: guest ?? scenario.guest });
-  try {
-    const isBuiltIn = scenarioNames().includes(name);
-    return onGuest(onSystem(scenario, { system, options }, isBuiltIn), guest, isBuiltIn);
-  } catch (error: unknown) {
-    if (!(error instanceof HarnessError)) throw error;
-    throw new NotRunnable(scenario.name, `${scenario.name}: ${error.message}`, error.hint);
-  }
+  const isBuiltIn = scenarioNames().includes(name);
+  return orNotRunnable(scenario.name, () =>
+    onGuest(onSystem(scenario, { system, options }, isBuiltIn), guest, isBuiltIn),
+  );
 }
 
 function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined): BedName {
   const { beds: guestBeds } = guestOf({ guest });
   const asked = bed ?? beds.find((it) => guestBeds.includes(it)) ?? beds[0];
   const chosen = asked && bedFor({ system }, asked);
-  try {
-    if (chosen !== undefined) requireGuestBed({ guest }, chosen);
-  } catch (error: unknown) {
-    if (!(error instanceof HarnessError)) throw error;
-    const hint = `Use --bed ${guestBeds.join(" or --bed ")}.`;
-    throw new NotRunnable(name, `${name}: ${error.message}`, hint);
-  }
+  const hint = `Use --bed ${guestBeds.join(" or --bed ")}.`;
+  if (chosen !== undefined) orNotRunnable(name, () => requireGuestBed({ guest }, chosen), hint);
   // A scenario that is written for child processes runs in containers too.
   const isListed = beds.some(
     (it) => bedFor({ system }, it) === chosen || (usesContainers(chosen) && usesChildProcesses(it)),

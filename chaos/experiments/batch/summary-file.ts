@@ -1,13 +1,17 @@
-/** Encodes and validates `summary.json`. */
+/** Encodes and validates `summary.json`, and reads its entries from run folders. */
+
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
 import { canonicalJson } from "../../../harness/record/json.ts";
-import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
+import { readDocument } from "../../../harness/record/reader.ts";
+import { RUN_FILES } from "../../../harness/record/run-folder.ts";
+import { RECORD_SCHEMA, type VerdictDocument } from "../../../harness/record/types.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
 import { MIB, readTextSync } from "../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import type { Regression, RunSummary, Shard } from "../../../reports/ci/summary.ts";
+import type { Regression, RunEntry, RunSummary, Shard } from "../../../reports/ci/summary.ts";
 import { plainText } from "../../../reports/support/escape.ts";
 
 export const SHARD_FILE = /^summary-\d+-of-\d+\.json$/;
@@ -99,4 +103,17 @@ function badSummary(path: string, why: string): UsageError {
     plainText(`${path} ${why}`),
     "Name the summary of an earlier run: --out last writes last/summary.json.",
   );
+}
+
+/** Reads a run that this program just recorded. Null if the run ended without a verdict. */
+export function storedEntry(record: string): RunEntry | null {
+  try {
+    const stored: unknown = readDocument(join(record, RUN_FILES.verdict));
+    const verdict = stored as VerdictDocument;
+    const { tookMs = 0 } = readDocument(join(record, RUN_FILES.environment));
+    return { title: verdict.scenario, record, tookMs: Number(tookMs), verdict };
+  } catch (error: unknown) {
+    if (error instanceof HarnessError) return null;
+    throw error;
+  }
 }

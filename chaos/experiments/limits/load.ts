@@ -104,12 +104,8 @@ export class Load {
       served: (_choice, since) => latencies.push((rig.now() - since) / 1_000),
     });
     try {
-      await untilDone(
-        rig,
-        () => bulk.isDone,
-        () => latencies.length,
-        bootMs,
-      );
+      const progress = (): number => latencies.length;
+      await untilDone(rig, () => bulk.isDone, progress, bootMs);
       return latencies;
     } finally {
       bulk.close();

@@ -1,18 +1,28 @@
 /** The experiment at one distance and level (docs/internals/limits-method.md). */
 import { median } from "simple-statistics";
-import type { Micros } from "../../../harness/record/types.ts";
+import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
+import { checkDurability } from "../../../harness/check/durability/durability.ts";
+import { operationsOf } from "../../../harness/check/operations.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
+import type {
+  CheckResult,
+  HistoryLine,
+  Micros,
+  VerdictDocument,
+} from "../../../harness/record/types.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
-import type { Measurement } from "../../../reports/limits/sweep.ts";
+import { type Measurement, UNCHECKED } from "../../../reports/limits/sweep.ts";
+import type { RunSession } from "../../run/session.ts";
 import type { Experiment } from "./experiment.ts";
-import { addFigures, checkTimedWrites } from "./figures.ts";
 import { measureOperations, measureRequests, prepareRequests } from "./latency.ts";
 import { Incomplete } from "./load.ts";
 import { MachineWatch } from "./overload.ts";
 import { loseActiveSite, losePrimarySite, untilRedundant } from "./site-loss.ts";
-import { operationsOf } from "./workload-requests.ts";
+import { offeredBy } from "./workload-requests.ts";
 
 const ROUND_TRIPS = 15;
 const IDLE_US = 200_000;
@@ -99,7 +109,7 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
 
 /** A system that is reached only through a URL has no client for writes and reads. */
 function canWrite({ session }: Experiment): boolean {
-  return operationsOf(session.plan.topology).includes("write");
+  return offeredBy(session.plan.topology).includes("write");
 }
 
 async function warmUp({ bed, load, session }: Experiment): Promise<void> {
@@ -151,4 +161,65 @@ function countFailovers({ bed }: Experiment, began: Micros): number {
     .filter(({ derived }) => !PASSING_STATES.has(derived))
     .map(({ derived }) => derived === "duplex");
   return isProtected.filter((now, index) => !now && isProtected[index - 1] === true).length;
+}
+
+/** A failure of one of these checks loses service, not data. */
+const SERVICE_CHECKS = ["recovery", "liveness", "convergence", "processes"];
+
+/** These have nothing to judge at a point without a site loss. */
+const AFTER_FAULT = ["recovery", "convergence"];
+
+/** @throws HarnessError if the harness failed, or the system bypassed the proxies */
+function addFigures(point: Measurement, run: VerdictDocument, { rig, plan }: RunSession): void {
+  const { checks, broken, recovery, lost, divergence, dr } = run;
+  if (broken !== null) throw new HarnessError("RUN_FOLDER", broken.message, { hint: broken.hint });
+  const proxied = checks.find(({ name }) => name === "proxied");
+  if (proxied !== undefined && proxied.verdict !== "pass") {
+    const hint = "Without the proxies there is no distance. See docs/guides/adapters.md.";
+    throw new HarnessError("ADAPTER_FAILED", proxied.why, { hint });
+  }
+  const isMoot = ({ name, verdict }: CheckResult): boolean =>
+    plan.steps.length === 0 && verdict === "unknown" && AFTER_FAULT.includes(name);
+  for (const check of checks) if (!isMoot(check)) addCheck(point, check);
+  if (
+    checks.some(({ name, verdict }) => name === "invariants" && verdict === "fail") &&
+    isSimulated(rig.bed)
+  )
+    point.incomplete = "the simulation stopped at the violation; writes in flight may differ";
+  const isJudged = (name: string): boolean =>
+    checks.some((check) => check.name === name && check.verdict !== "unknown");
+  // The clients of the lost site wait for its return, so only the last site's downtime counts.
+  point.downtimeMs =
+    recovery.findLast(({ fault }) => fault === recovery[0]?.fault)?.interruptionMs ?? null;
+  if (isJudged("durability")) point.lostWrites = (point.lostWrites ?? 0) + lost.acknowledged;
+  if (dr !== undefined) {
+    point.dr = { lagP95Ms: dr.lagMs.p95, rpoMs: dr.promotions[0]?.rpoMs ?? null };
+  } else if (has(rig, "disks") && isJudged("divergence")) {
+    point.divergentBlocks = divergence.knownBlocks + divergence.silentBlocks;
+  }
+}
+
+/** The writes of the latency phase are not in the run's history, and must survive too. */
+function checkTimedWrites(
+  point: Measurement,
+  history: readonly HistoryLine[],
+  { rig, plan }: RunSession,
+): void {
+  const operations = operationsOf(history);
+  if (plan.topology.dr === undefined) {
+    const { check, lost } = checkDurability(operations, rig.events());
+    addCheck(point, check);
+    if (check.verdict !== "unknown") point.lostWrites = lost.acknowledged;
+    return;
+  }
+  const { check, lost } = checkConsistentPrefix(operations, rig.events());
+  addCheck(point, check);
+  point.lostWrites = lost;
+}
+
+function addCheck(point: Measurement, { name, verdict, why }: CheckResult): void {
+  if (verdict === "pass") return;
+  if (verdict === "unknown") point.incomplete ??= `${name} ${UNCHECKED}: ${why}`;
+  else if (SERVICE_CHECKS.includes(name)) point.incomplete ??= `${name}: ${why}`;
+  else point.violations.push(`${name}: ${why}`);
 }

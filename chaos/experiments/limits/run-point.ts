@@ -19,7 +19,7 @@ import { writeDisks } from "./failed-point.ts";
 import { Load } from "./load.ts";
 import { measurePoint } from "./point.ts";
 import { type Context, startTestbed } from "./testbed.ts";
-import { operationsOf } from "./workload-requests.ts";
+import { offeredBy } from "./workload-requests.ts";
 
 export interface PointJob extends Method {
   readonly bed: BedName;
@@ -94,7 +94,7 @@ export function planOfPoint(
   const withoutDr = systemOf(topology).hasTakeover === false ? NO_SITE_LOSS : siteLoss;
   const { probePeriodMs, ...times } = dr === undefined ? withoutDr : DISASTER;
   // Without a client that writes, the URL is the probe.
-  const url = operationsOf(topology).includes("write") ? undefined : workload;
+  const url = offeredBy(topology).includes("write") ? undefined : workload;
   const { name, spec } = loadOf(url?.name ?? "probe", { bed, seed, system });
   return {
     ...plan,

@@ -24,14 +24,15 @@ import {
   flagOf,
   impairmentOf,
   LINK_FLAGS,
+  parseRequest,
+  REQUEST_EXAMPLE,
   rangeOf,
   read,
   roundTripsOf,
   SITE_FLAGS,
   type SweepFlags,
 } from "./flags.ts";
-import { parseRequest, REQUEST_EXAMPLE } from "./request.ts";
-import { operationsOf } from "./workload-requests.ts";
+import { offeredBy } from "./workload-requests.ts";
 
 export interface Settings {
   readonly system: SystemChoice;
@@ -173,7 +174,7 @@ function requireMeasurable(
     throw badFlag(`${name} has no takeover, so no downtime to measure`, example);
   const needsWrites =
     workload === undefined || kinds.some((it) => it !== "request" && it !== "downtime");
-  if (needsWrites && !operationsOf(system).includes("write"))
+  if (needsWrites && !offeredBy(system).includes("write"))
     throw badFlag(`${name} has no client for writes and reads`, example);
 }
 

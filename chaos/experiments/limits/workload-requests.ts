@@ -41,7 +41,7 @@ const PREFIX = "w";
 const TIMEOUT_MS = 10_000;
 const PING = { f: "ping", key: "request", value: null, role: "load" } as const;
 
-export function operationsOf(
+export function offeredBy(
   spec: Pick<ClusterSpec, "system" | "guest" | "options">,
 ): readonly string[] {
   return operationsOfSystem(spec) ?? operationsOfClient(guestOf(spec).client);
@@ -95,7 +95,7 @@ export function workloadSource(rig: Rig, spec: ClusterSpec, choice: WorkloadChoi
 
 function endpointOf(rig: Rig, spec: ClusterSpec): Endpoint {
   const endpoint = {
-    operations: operationsOf(spec),
+    operations: offeredBy(spec),
     pace: DRIVER_PACE,
     dial: (options) => rig.connect("a", options),
     tunnel: rig.tunnel?.bind(rig, "a"),

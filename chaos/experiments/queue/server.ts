@@ -85,14 +85,9 @@ export class QueueServer {
     const late = (): Error => new Error(`no reply in ${REPLY_WITHIN_MS / 1_000} s`);
     return within(request, REPLY_WITHIN_MS, late).catch((cause: unknown) => {
       const error: unknown = cause instanceof AggregateError ? cause.errors[0] : cause;
-      throw new HarnessError(
-        "NO_QUEUE",
-        `cannot use the queue at ${this.address}: ${messageOf(error)}`,
-        {
-          hint: "Check the server and its password. sim --resume continues a campaign.",
-          cause,
-        },
-      );
+      const message = `cannot use the queue at ${this.address}: ${messageOf(error)}`;
+      const hint = "Check the server and its password. sim --resume continues a campaign.";
+      throw new HarnessError("NO_QUEUE", message, { hint, cause });
     });
   }
 

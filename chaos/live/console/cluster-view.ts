@@ -1,10 +1,18 @@
 /** Turns a live cluster's status into what the console shows. */
 import { percentile } from "../../../harness/check/stats.ts";
+import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import { has, type RealRig } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
-import type { Alert, ClusterView, LinkItem, State } from "../../../reports/console/view.ts";
+import type {
+  Action,
+  Alert,
+  ClusterView,
+  LinkItem,
+  Site,
+  State,
+} from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
-import { counted, ms } from "../../../reports/model/format.ts";
+import { counted, ms, whole } from "../../../reports/model/format.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { MACHINE_BUSY } from "../alerts/recent.ts";
 import { type CommandPlace, withCommandsAt } from "../commands.ts";
@@ -14,11 +22,9 @@ import { distanceNow, hasTwoSites } from "../distance.ts";
 import { statusOf } from "../status.ts";
 import { command, FAULT_BUTTONS, faultActions, isActive } from "./actions.ts";
 import { logOf } from "./activity.ts";
-import { drAlerts, drFacts, recoverySites } from "./dr-view.ts";
 import type { LinkReading } from "./link-meter.ts";
-import { sitesOf } from "./site-view.ts";
+import { sitesOf, systemFacts, systemSites, systemTrouble } from "./site-view.ts";
 import { bad, degraded, good, neutral } from "./states.ts";
-import { systemFacts, systemSites, systemTrouble } from "./system-view.ts";
 import { hasDiverged, needsResolve, vmItems } from "./vm-view.ts";
 
 export function clusterView(
@@ -147,4 +153,69 @@ function faultAlert({ id, fault, target, proof }: FaultView): Alert {
     hint: proof?.why ?? "",
     actions: [{ label: "Heal", title: `Heal fault ${id}`, request: { op: "heal", id } }],
   };
+}
+
+function drFacts({ dr }: ClusterStatus): readonly Fact[] {
+  if (dr === undefined) return [];
+  const { lagMs, link, sites } = dr;
+  return [
+    {
+      label: "DR lag",
+      value: lagMs === null ? "unknown" : `${whole(lagMs)} ms`,
+      detail: `${link}; primary ${sites.primary}, recovery ${sites.recovery}`,
+      tone: isReplicating(dr) ? undefined : "unknown",
+    },
+  ];
+}
+
+function drAlerts({ dr, alerts = [] }: ClusterStatus): readonly Alert[] {
+  const isExplained = alerts.some(
+    ({ code }) => code === "dr-site-down" || code === "dr-copy-stale",
+  );
+  if (dr === undefined || isReplicating(dr) || isExplained) return [];
+  const hint = "Restore the WAN and both sites. If the active site is lost, force the move.";
+  return [{ message: "The DR copy is not current", hint, actions: [] }];
+}
+
+function recoverySites({ dr, vm, faults }: ClusterStatus): readonly Site[] {
+  if (dr === undefined) return [];
+  const role = dr.sites.recovery;
+  const losses = (["primary", "recovery"] as const).flatMap((on) => {
+    const warning = "Every host of the site is killed, and the WAN is cut.";
+    const button = { fault: "lose-site", label: `Lose ${on}`, undo: `Restore ${on}`, warning };
+    return faultActions([button], { on, name: "site", isUp: true }, faults);
+  });
+  const host = {
+    id: RECOVERY_HOST,
+    name: `host ${RECOVERY_HOST}`,
+    state: role === "down" ? bad(role) : isReplicating(dr) ? good(role) : degraded(role),
+    detail: "",
+    vms: role === "active" ? [vm] : [],
+    components: [],
+    actions: [...moves(dr), ...losses],
+  };
+  return [{ name: "Recovery site", nodes: [host], actions: [] }];
+}
+
+/** The planned and the forced promotion of whichever site is the replica. */
+function moves(dr: DrStatus): readonly Action[] {
+  const isBack = dr.sites.recovery === "active" || dr.sites.primary === "replica";
+  const [way, site, host] = isBack
+    ? ["back", "primary", "active"]
+    : ["over", "recovery", RECOVERY_HOST];
+  const operator = `dr-fail${way}`;
+  return [
+    {
+      label: `Fail ${way}`,
+      title: `Fail ${way} to the ${site} site`,
+      warning: "The VM stops, ships its last writes and boots at the other site.",
+      request: command(isReplicating(dr) ? host : null, { operator }),
+    },
+    {
+      label: `Force fail${way}`,
+      title: `Force fail${way} to the ${site} site`,
+      warning: "Acknowledged writes that have not reached that site are lost.",
+      request: command(host, { operator, force: true }),
+    },
+  ];
 }

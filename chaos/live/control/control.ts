@@ -52,13 +52,11 @@ export interface ClusterAlert {
   readonly isPast?: boolean;
 }
 
-export type PoolStatus = Capacity;
-
 export interface ClusterStatus {
   /** Present for a cluster with a recovery site. */
   readonly dr?: DrStatus;
   /** Only at Level 1. */
-  readonly pool?: PoolStatus;
+  readonly pool?: Capacity;
   readonly name: string;
   /** The protection level last requested for the VM. */
   readonly level: number;

@@ -7,7 +7,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { eachVm, onVm, vmOfView } from "../../../harness/systems/vm/vm-view.ts";
 import type { DrCommand } from "../../../node/core/dr/contract/messages.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
-import { resolvePromoted } from "../../faults/lose-site.ts";
+import { resolvePromoted } from "../../faults/site-faults.ts";
 import { resolveHost } from "../../faults/target.ts";
 import { checkVmTarget, scopeOfCommand } from "../../faults/vm-target.ts";
 import type { OperatorStep } from "../../plan/steps.ts";

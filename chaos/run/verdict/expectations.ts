@@ -50,8 +50,8 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
   const { fail, info } = input.operations;
   const { mustNotBoot = [], inResync = [], inJoin = [], mismatches } = expect;
   const instants = [
-    ...inResync.map((step) => judgeInstant(faults[step - 1], step, { events, ...RESYNC })),
-    ...inJoin.map((step) => judgeInstant(faults[step - 1], step, { events, ...JOIN })),
+    ...inResync.map((step) => judgeInstant(faults[step - 1], step, events, RESYNC)),
+    ...inJoin.map((step) => judgeInstant(faults[step - 1], step, events, JOIN)),
   ];
   const idle = mustNotBoot.map((step) => judgeIdle(faults[step - 1], step, events));
   const missed = instants.find(isDoubtful);
@@ -192,11 +192,8 @@ const JOIN = { what: "lockstep", inside: ["joining"] } as const;
 function judgeInstant(
   fault: SeenFault | undefined,
   step: number,
-  {
-    events,
-    what,
-    inside,
-  }: { readonly events: readonly RunEvent[] } & (typeof RESYNC | typeof JOIN),
+  events: readonly RunEvent[],
+  { what, inside }: typeof RESYNC | typeof JOIN,
 ): Found {
   if (fault === undefined) return { verdict: "unknown", why: `step ${step} did not run` };
   const words = eventsNamed(events, what).filter((event) => event.at <= fault.at);

@@ -1,14 +1,20 @@
 /** Computes a run's verdict: every checker of the registry, for each VM. */
+
+import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
+import { operationsOf } from "../../../harness/check/operations.ts";
 import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check/verdict.ts";
-import type { CheckResult } from "../../../harness/record/types.ts";
-import { judgeByVm } from "./by-vm.ts";
-import type { Evidence } from "./evidence.ts";
+import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
+import type { CheckResult, VmVerdict } from "../../../harness/record/types.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
+import { vmsOf } from "../../../harness/systems/vm/vms.ts";
+import type { Plan } from "../../plan/plan.ts";
+import { type Evidence, evidenceOf } from "./evidence.ts";
 import { factsOf, type Judged } from "./facts.ts";
 import { checkersFor, gatesOf } from "./registry.ts";
 import { checkSystem } from "./system.ts";
 
 export function judge(evidence: Evidence): Judged {
-  const judged = judgeByVm(evidence, judgeOneVm);
+  const judged = judgeByVm(evidence);
   return { ...judged, ...splitSkipped(judged.checks) };
 }
 
@@ -26,4 +32,114 @@ function judgeOneVm(evidence: Evidence): Judged {
     verdict: composeVerdict(checks),
     checks,
   };
+}
+
+interface Part extends Judged {
+  readonly vm: string;
+}
+
+function judgeByVm(evidence: Evidence): Judged {
+  const { plan, lines, events, isUnfinished } = evidence;
+  // The plan names the VMs: one that is missing from the record must not pass unnoticed.
+  const { vms } = systemOf(plan.topology).topology(plan.topology);
+  if (vms === undefined) return judgeOneVm({ ...evidence, plan: planOfVm(plan, vmName(0)) });
+  const parts = vms.map((vm): Part => {
+    const own = events.filter((event) => concerns(event, vm));
+    const part = evidenceOf(planOfVm(plan, vm), [...linesOfVm(lines, vm)], own, isUnfinished);
+    return { vm, ...judgeOneVm({ ...part, vm }) };
+  });
+  const checks = mergeChecks(parts);
+  const isReadable = checks.every(({ name }) => name !== "history");
+  const own = checkSystem(evidence, isReadable ? operationsOf(lines) : []);
+  return {
+    ...worstOf(parts),
+    ...totalsOf(parts),
+    ...own,
+    checks: [...checks, ...own.checks],
+    verdict: composeVerdict([...checks, ...own.checks]),
+    vms: parts.map((part) => summaryOf(part, plan)),
+  };
+}
+
+function planOfVm(plan: Plan, vm: string): Plan {
+  const { level, preferred } = vmsOf(plan.topology).find((it) => it.vm === vm) ?? plan.topology;
+  const { vms, ...expect } = plan.expect;
+  const topology = { ...plan.topology, level, preferred };
+  return { ...plan, level, topology, expect: { ...expect, ...vms?.[vm] } };
+}
+
+function mergeChecks(parts: readonly Part[]): readonly CheckResult[] {
+  const groups = new Map<string, VmCheck[]>();
+  for (const { vm, checks } of parts) {
+    for (const [index, check] of checks.entries()) {
+      // Some checks occur once for each step.
+      const nth = checks.slice(0, index).filter(({ name }) => name === check.name).length;
+      const key = `${check.name} ${nth}`;
+      groups.set(key, [...(groups.get(key) ?? []), { ...check, vm }]);
+    }
+  }
+  return [...groups.values()].map((group) => {
+    // A fault is aimed at one write, which belongs to one VM.
+    const hit = group.find(
+      ({ name, verdict, isSkipped }) =>
+        name === "unfinished-write" && verdict === "pass" && isSkipped !== true,
+    );
+    return mergeVmChecks(hit === undefined ? group : [hit]);
+  });
+}
+
+/** Figures that cannot be added come from the VM for which they are worst. */
+function worstOf(parts: readonly Part[]): Judged {
+  const highest = (score: (part: Part) => number): Part =>
+    parts.reduce((worst, part) => (score(part) > score(worst) ? part : worst));
+  const { vm: _vm, ...leastAvailable } = highest(({ availability }) => -(availability ?? -1));
+  const { calmWriteMs } = highest((part) => part.calmWriteMs?.p95 ?? 0);
+  const found = Object.entries({
+    calmWriteMs,
+    splitBrain: parts.find((part) => part.splitBrain)?.splitBrain,
+    overload: parts.find((part) => part.overload)?.overload,
+    intendedOutage: parts.find((part) => part.intendedOutage)?.intendedOutage,
+  });
+  return { ...leastAvailable, ...Object.fromEntries(found.filter(([, it]) => it !== undefined)) };
+}
+
+function totalsOf(parts: readonly Part[]): Partial<Judged> {
+  const sum = (of: (part: Part) => number): number => parts.reduce((n, part) => n + of(part), 0);
+  const named = <Item extends { readonly why: string }>(
+    of: (part: Part) => readonly Item[] | undefined,
+  ): Item[] =>
+    parts.flatMap((part) =>
+      (of(part) ?? []).map((it) => ({ ...it, why: `${part.vm}: ${it.why}` })),
+    );
+  const gates = named((part) => part.gates);
+  const unavailableByDesign = named((part) => part.unavailableByDesign);
+  const ages = parts.flatMap(({ lost }) => lost.oldestMs ?? []);
+  const ways = parts.map(({ divergence }) => divergence.way);
+  return {
+    recovery: parts.flatMap(({ vm, recovery }) => recovery.map((entry) => ({ ...entry, vm }))),
+    operations: {
+      ok: sum(({ operations }) => operations.ok),
+      fail: sum(({ operations }) => operations.fail),
+      info: sum(({ operations }) => operations.info),
+    },
+    lost: {
+      acknowledged: sum(({ lost }) => lost.acknowledged),
+      oldestMs: ages.length === 0 ? null : Math.max(...ages),
+    },
+    divergence: {
+      knownBlocks: sum(({ divergence }) => divergence.knownBlocks),
+      silentBlocks: sum(({ divergence }) => divergence.silentBlocks),
+      way: (["two", "one"] as const).find((way) => ways.includes(way)) ?? "none",
+    },
+    ...(gates.length === 0 ? {} : { gates }),
+    ...(unavailableByDesign.length === 0 ? {} : { unavailableByDesign }),
+  };
+}
+
+function summaryOf(part: Part, { topology }: Plan): VmVerdict {
+  const { vm, checks, operations, lost, divergence, availability } = part;
+  const own = vmsOf(topology).find((it) => it.vm === vm);
+  const level = systemOf(topology).level ?? (own?.startsUnprotected === false ? own.level : null);
+  const verdict = composeVerdict(checks.filter(({ name }) => name !== "unfinished-write"));
+  return { vm, level, verdict, operations, lost, divergence, availability };
 }

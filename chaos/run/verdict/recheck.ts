@@ -41,8 +41,12 @@ export function recheckRun(path: string, given: string): Recheck {
   const cut =
     truncationCheck(RUN_FILES.history, history.truncated) ??
     truncationCheck(RUN_FILES.events, events.truncated);
+  const kept = (name: string): string => textOf(stored.document?.[name] ?? "unknown");
   const document = {
-    ...headOf(plan, stored.document),
+    ...identityOf(plan),
+    proxy: kept("proxy"),
+    commit: kept("commit"),
+    replay: kept("replay"),
     ...judged,
     verdict: judged.verdict === "pass" ? (cut?.verdict ?? "pass") : judged.verdict,
     checks: cut === null ? judged.checks : [...judged.checks, cut],
@@ -78,13 +82,10 @@ function storedIn(path: string): Stored {
   const broken = document["broken"];
   if (typeof broken !== "object" || broken === null)
     return { document, broken: null, isUnfinished: checksByName(document["checks"]).has("run") };
-  const fields: Readonly<Record<string, unknown>> = { ...broken };
-  const [code, message, hint] = [fields["code"], fields["message"], fields["hint"]].map(textOf);
-  return {
-    document,
-    broken: { code: code ?? "", message: message ?? "", hint: hint ?? "" },
-    isUnfinished: true,
-  };
+  const [code = "", message = "", hint = ""] = ["code", "message", "hint"].map((name) =>
+    textOf(Reflect.get(broken, name)),
+  );
+  return { document, broken: { code, message, hint }, isUnfinished: true };
 }
 
 /** An unreadable plan is a damaged record here, not a usage error. */
@@ -98,19 +99,6 @@ export function planIn(path: string, given: string): Plan {
       cause,
     });
   }
-}
-
-function headOf(
-  plan: Plan,
-  stored: Stored["document"],
-): Pick<
-  VerdictDocument,
-  "schema" | "scenario" | "seed" | "bed" | "level" | "proxy" | "commit" | "replay"
-> {
-  const [proxy, commit, replay] = ["proxy", "commit", "replay"].map((name) =>
-    textOf(stored?.[name] ?? "unknown"),
-  );
-  return { ...identityOf(plan), proxy: proxy ?? "", commit: commit ?? "", replay: replay ?? "" };
 }
 
 /** Ignores fields added since the run was stored, and the wording of checks. */

@@ -1,6 +1,5 @@
 import t from "tap";
-import { partition } from "../../../chaos/faults/partition.ts";
-import { reachOf } from "../../../chaos/faults/partition-groups.ts";
+import { partition, reachOf } from "../../../chaos/faults/partition.ts";
 import { inject } from "../../../chaos/faults/registry.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../chaos/plan/scenario.ts";

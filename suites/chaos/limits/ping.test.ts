@@ -1,7 +1,6 @@
 /** `--ping` reads the ping of every system. The samples were written for this test. */
 import t from "tap";
-import { withLink } from "../../../chaos/experiments/limits/link.ts";
-import { parsePing } from "../../../chaos/experiments/limits/ping.ts";
+import { parsePing, withLink } from "../../../chaos/experiments/limits/ping.ts";
 
 const LINUX = `PING 192.0.2.7 (192.0.2.7) 56(84) bytes of data.
 64 bytes from 192.0.2.7: icmp_seq=1 ttl=57 time=10.0 ms

@@ -1,6 +1,6 @@
 /** Whole requests, load and workloads, in simulated time. */
 import t from "tap";
-import { parseRequest } from "../../../chaos/experiments/limits/request.ts";
+import { parseRequest } from "../../../chaos/experiments/limits/flags.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import { commandHere } from "../cli/here.ts";
 

@@ -7,13 +7,13 @@ import fc from "fast-check";
 import t from "tap";
 import { isSameReason, reasonOf } from "../../../chaos/experiments/replay/reason.ts";
 import { ddmin } from "../../../chaos/experiments/shrink/ddmin.ts";
-import { planText, scenarioText } from "../../../chaos/experiments/shrink/scenario-text.ts";
 import {
   type ShrinkState,
   type Shrunk,
   shrinkPlan,
 } from "../../../chaos/experiments/shrink/shrink-plan.ts";
 import { keepSteps } from "../../../chaos/experiments/shrink/simpler.ts";
+import { planText, scenarioText } from "../../../chaos/experiments/shrink/write-shrunk.ts";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { readDataFile } from "../../../chaos/plan/data-file.ts";
 import { completePlan, type Plan, parsePlan, planRun } from "../../../chaos/plan/plan.ts";

@@ -1,7 +1,7 @@
 /** Several VMs on a simulated pair: isolation, commands, checks and input errors. */
 
 import t from "tap";
-import { vmFieldsOf } from "../../../chaos/live/up-flags.ts";
+import { vmFieldsOf } from "../../../chaos/live/up.ts";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { bedStarter } from "../../../chaos/run/beds.ts";
 import { runScenario } from "../../../chaos/run/run.ts";

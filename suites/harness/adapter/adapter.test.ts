@@ -1,5 +1,5 @@
 import t from "tap";
-import { findServers } from "../../../chaos/cli/start/doctor/servers.ts";
+import { findServers } from "../../../chaos/cli/start/doctor/diagnose.ts";
 import { itsLinks } from "../../../chaos/faults/link-target.ts";
 import { scenarioFrom } from "../../../chaos/plan/scenario.ts";
 import { topologyOf } from "../../../harness/bed/local/address-plan.ts";

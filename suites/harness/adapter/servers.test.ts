@@ -6,7 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import t, { type Test } from "tap";
-import { findServers } from "../../../chaos/cli/start/doctor/servers.ts";
+import { findServers } from "../../../chaos/cli/start/doctor/diagnose.ts";
 import { probeLink } from "../../../harness/bed/local/link-probe.ts";
 import { type Child, spawnChild } from "../../../harness/bed/process/child.ts";
 import { causeIn, LogTail } from "../../../harness/systems/adapter/logs.ts";

@@ -1,14 +1,15 @@
 /** Checks prerequisites and timing noise. Installs nothing and removes the files it writes. */
-
 import { accessSync, constants, existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { cpus, loadavg } from "node:os";
 import { dirname } from "node:path";
+import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
 import { findOnPath, locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
+import type { StartContext } from "../../../../harness/rig/definition.ts";
 import { HarnessError, messageOf } from "../../../../harness/support/errors.ts";
 import { availableResources } from "../../../../harness/support/resources.ts";
+import { SYSTEMS } from "../../../../harness/systems/registry.ts";
 import { measureFlush, measureLoop, measureProxy, type Times } from "./measure.ts";
-import { findServers } from "./servers.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -191,4 +192,34 @@ function judged(name: string, found: string, hint: string | null): Finding {
 
 function textOf({ p50, p95, max, n }: Times): string {
   return `p50 ${p50.toFixed(2)}, p95 ${p95.toFixed(2)}, max ${max.toFixed(2)} ms (n = ${n})`;
+}
+
+interface Server {
+  readonly name: string;
+  readonly state: "ok" | "warn";
+  readonly found: string;
+  readonly hint: string | null;
+}
+
+export function findServers(env: StartContext["env"]): Promise<readonly Server[]> {
+  const systems = SYSTEMS.filter((system) => "installed" in system);
+  return Promise.all([
+    ...systems.map(({ name, installed }) =>
+      find(name, `--system ${name}`, async () => (await installed?.(env)) ?? "version unknown"),
+    ),
+    find("native guests", "--guest postgres, redis or a program", async () => {
+      requireMountTools(env);
+      return mounterHere() === "loop" ? "ext4 on a loop device" : "fuse2fs; root gets real ext4";
+    }),
+  ]);
+}
+
+async function find(name: string, user: string, look: () => Promise<string>): Promise<Server> {
+  try {
+    return { name, state: "ok", found: await look(), hint: null };
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    const found = `${error.message}; only ${user} needs it`;
+    return { name, state: "warn", found, hint: error.hint };
+  }
 }

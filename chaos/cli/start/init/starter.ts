@@ -1,18 +1,22 @@
 /** The starter files that `faultline init` adds to a project. */
 import { lstatSync, readFileSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
-import { FAULTLINE } from "../../../../harness/support/command-line.ts";
+import type { StarterTarget } from "../../../../harness/rig/definition.ts";
+import { FAULTLINE, quoted } from "../../../../harness/support/command-line.ts";
+import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { reasonOf } from "../../../../harness/support/input/text-file.ts";
 import { packageRoot } from "../../../../harness/support/package-paths.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
+import { isAdapterFile, loadSystem, systemOf } from "../../../../harness/systems/registry.ts";
 import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
+import type { Shell } from "../../shared/shell.ts";
 
 const SCENARIO_FILE = "scenarios/failover.yaml";
 const SUITE_FILE = "suites/failover.test.mjs";
 const WORKFLOW_FILE = ".github/workflows/chaos.yml";
 /** A dot-file, so that `faultline run scenarios` does not take it for a scenario. */
-export const SCHEMA_FILE = "scenarios/.schema.json";
+const SCHEMA_FILE = "scenarios/.schema.json";
 
 export interface Starter {
   readonly files: readonly StarterFile[];
@@ -51,7 +55,7 @@ export function writeStarter(project: string): Starter {
 }
 
 /** @param files texts by path */
-export function createAll(
+function createAll(
   project: string,
   files: Readonly<Record<string, string>>,
 ): readonly StarterFile[] {
@@ -70,4 +74,49 @@ function create(file: string, text: string): StarterFile["state"] {
   } catch (error: unknown) {
     throw new UsageError(`cannot write ${file}: ${reasonOf(error)}`, "Choose a writable folder.");
   }
+}
+
+/** @throws UsageError; HarnessError BAD_SCENARIO or NO_DOCKER, before anything is written */
+export async function writeStackStarter(
+  project: string,
+  system: string,
+  { cwd, env }: Pick<Shell, "cwd" | "env">,
+): Promise<Starter> {
+  if (!isAdapterFile(system) || systemOf({ system }).hasContainers !== true) {
+    const hint = "Example: --system ./docker-compose.yml. The scenarios any/* suit other systems.";
+    throw new UsageError(`init --system takes a compose file, got ${system}`, hint);
+  }
+  const loaded = systemOf({ system: await loadSystem(system, cwd, env) });
+  const paths = (loaded.files ?? []).map((path) => relative(project, path));
+  const files = paths.map((path) => (path.startsWith("../") ? path : `./${path}`)).join(",");
+  const scenarios = (loaded.starters?.() ?? []).map((node) => {
+    const path = `scenarios/restart-${node.service}.yaml`;
+    const { workload } = node;
+    const words = ["run", path, "--system", files, "--workload", workload].map(quoted);
+    const command = escapeControls(`${FAULTLINE} ${words.join(" ")}`);
+    return { path, workload, command, text: scenarioOf(node, command) };
+  });
+  const texts = Object.fromEntries(scenarios.map(({ path, text }) => [path, text]));
+  const hasHttp = scenarios.some(({ workload }) => workload.startsWith("http:"));
+  return {
+    files: createAll(project, { ...texts, [SCHEMA_FILE]: scenarioJsonSchema() }),
+    commands: scenarios.map(({ command }) => command),
+    note: hasHttp ? "Each http:// URL is a guess: make it one that replies with 200." : undefined,
+  };
+}
+
+function scenarioOf({ name }: StarterTarget, command: string): string {
+  return `# yaml-language-server: $schema=.schema.json
+# ${command}
+# Also try pause-host or isolate-host. \`faultline list\` shows the faults.
+title: ${JSON.stringify(`${name} crashes and starts again`)}
+steps:
+  - atMs: 500ms
+    fault: restart-host
+    on: ${JSON.stringify(name)}
+    forMs: 2s
+# Wait until every service is healthy again.
+converge: redundant
+deadlineMs: 1m
+`;
 }

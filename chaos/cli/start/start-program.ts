@@ -1,11 +1,21 @@
-/** The `init` and `schema` commands. */
+/** The commands `list`, `init`, `schema` and `doctor`. */
 import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
 import { quoted } from "../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
-import type { Shell } from "../shared/shell.ts";
+import type { End, Shell } from "../shared/shell.ts";
+import { JSON_ONLY, OUT_FOLDER } from "../shared/values.ts";
 
-export function addInitCommands(program: Command, shell: Shell): void {
+export function addStartCommands(program: Command, shell: Shell, end: End): void {
+  program
+    .command("list")
+    .description("List scenarios, faults, checkers and systems.")
+    .option("--system <name|file>", "add the faults and checkers of this system or adapter")
+    .option(...JSON_ONLY)
+    .action(async (options) => {
+      const { listCommand } = await import("./list-command.ts");
+      end(await listCommand(options, shell));
+    });
   program
     .command("init")
     .description("Write a starter scenario, suite and workflow.")
@@ -13,14 +23,11 @@ export function addInitCommands(program: Command, shell: Shell): void {
     .option("--system <file>", "write a scenario for each service of this compose file")
     .action(async (folder, { system }) => {
       const project = resolve(shell.cwd, folder);
+      const { writeStarter, writeStackStarter } = await import("./init/starter.ts");
       const { files, commands, note } =
         system === undefined
-          ? (await import("./init/starter.ts")).writeStarter(project)
-          : await (await import("./init/stack-starter.ts")).writeStackStarter(
-              project,
-              system,
-              shell,
-            );
+          ? writeStarter(project)
+          : await writeStackStarter(project, system, shell);
       const lines = [
         ...files.map(({ path, state }) => `${state.padEnd(8)}${path}`),
         "",
@@ -37,5 +44,15 @@ export function addInitCommands(program: Command, shell: Shell): void {
     .action(async () => {
       const { scenarioJsonSchema } = await import("../../plan/json-schema.ts");
       shell.out(scenarioJsonSchema());
+    });
+  program
+    .command("doctor")
+    .description("Check prerequisites and timing noise.")
+    .option("--out <dir>", "folder for run folders, which must be writable", OUT_FOLDER)
+    .option(...JSON_ONLY)
+    .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
+    .action(async (options) => {
+      const { doctorCommand } = await import("./doctor-command.ts");
+      end(await doctorCommand(options, shell));
     });
 }
