@@ -4,10 +4,151 @@
  * because that means its parent is gone. The reason for an exit is on stderr and in the exit status
  * (EXIT in wire/control.ts).
  */
+
+import { parseArgs } from "node:util";
+import { setFlagsFromString } from "node:v8";
+import { InvariantViolation } from "./core/invariant.ts";
+import { EARLY_JIT, flagsFor } from "./core/jit-flags.ts";
+import { serveControl } from "./io/control-server.ts";
+import { codeOf, EndProcess } from "./io/end-process.ts";
+import type { Self } from "./io/handshake-server.ts";
 import { runHost } from "./io/host-process.ts";
 import { runPoolProcess } from "./io/pool-process.ts";
+import { readProcessFile, readSecret } from "./io/process-file.ts";
 import { runQuorum } from "./io/quorum-process.ts";
-import { runProcess } from "./io/run-process.ts";
+import { createReporter, type Reporter } from "./io/reporter.ts";
+import type { RunningRole } from "./io/running-process.ts";
 import { runSwitch } from "./io/switch-process.ts";
+import type { ProcessFile } from "./ports/process-file.ts";
+import { EXIT, type ExitName } from "./wire/control.ts";
 
-runProcess({ host: runHost, quorum: runQuorum, switch: runSwitch, pool: runPoolProcess });
+/**
+ * Frames that carry a block are allocated from slabs of this size. A separate buffer for each would
+ * cost more to allocate than to fill.
+ */
+const SLAB_BYTES = 256 * 1_024;
+
+/**
+ * The first keeps compiled code, so that a takeover does not wait for the compiler. They are set
+ * once the role runs, because under any flag V8 rejects the cached bytecode of Node's own modules.
+ */
+const RUNNING_FLAGS = ["--no-flush-bytecode", ...flagsFor(process.versions.node, EARLY_JIT)];
+
+let reporter: Reporter | null = null;
+let role: RunningRole | null = null;
+
+function end(exit: ExitName, why: string): never {
+  reporter?.event("ended", { exit, why });
+  process.exit(EXIT[exit]);
+}
+
+function fatal(error: unknown): never {
+  const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
+  process.stderr.write(`${error instanceof EndProcess ? error.message : text}\n`);
+  reporter?.log.error({ error: text }, "fatal");
+  if (error instanceof EndProcess) return end(error.exit, error.message);
+  if (error instanceof InvariantViolation) {
+    reporter?.event("invariant", { rule: error.message });
+    return end("invariant", error.message);
+  }
+  return end("uncaught", codeOf(error));
+}
+
+function endAsked(why: string): never {
+  role?.farewell?.();
+  return end("asked", why);
+}
+
+function readArguments(): { readonly file: string; readonly isGuarded: boolean } {
+  try {
+    const { values } = parseArgs({
+      options: { file: { type: "string" }, guard: { type: "string", default: "stdin" } },
+    });
+    if (values.file === undefined) throw new Error("--file is missing");
+    if (values.guard !== "stdin" && values.guard !== "none") {
+      throw new Error('--guard is "none", or not given');
+    }
+    return { file: values.file, isGuarded: values.guard === "stdin" };
+  } catch (error: unknown) {
+    throw new EndProcess(
+      "badFile",
+      `usage: main.js --file <path> [--guard none]: ${codeOf(error)}`,
+    );
+  }
+}
+
+/** Exits with the parent process: when stdin ends or an output pipe closes. */
+function watchStarter(isGuarded: boolean): void {
+  const onPipeError = (): void => {
+    if (isGuarded) end("orphaned", "the output pipe closed");
+  };
+  process.stdout.on("error", onPipeError);
+  process.stderr.on("error", onPipeError);
+  if (!isGuarded) return;
+  const onGone = (): never => end("orphaned", "the guard pipe closed");
+  process.stdin.on("end", onGone).on("close", onGone).on("error", onGone).resume();
+}
+
+function selfOf(file: ProcessFile): Self {
+  const base = { cluster: file.cluster, secret: readSecret(file.secretFile) };
+  switch (file.role) {
+    case "host":
+      return { ...base, role: file.role, name: file.host, series: true };
+    case "quorum":
+      return { ...base, role: file.role, name: file.service };
+    case "switch":
+      return { ...base, role: file.role, name: file.switch, series: true };
+    case "pool":
+      return { ...base, role: "host", name: file.name };
+    default:
+      return file satisfies never;
+  }
+}
+
+function runRole(file: ProcessFile, self: Self, to: Reporter): Promise<RunningRole> {
+  const common = { self, reporter: to, fatal };
+  switch (file.role) {
+    case "host":
+      return runHost({ ...common, file });
+    case "quorum":
+      return runQuorum({ ...common, file });
+    case "switch":
+      return runSwitch({ ...common, file });
+    case "pool":
+      return runPoolProcess({ ...common, file });
+    default:
+      return file satisfies never;
+  }
+}
+
+async function start(): Promise<void> {
+  const { file: path, isGuarded } = readArguments();
+  watchStarter(isGuarded);
+  const file = readProcessFile(path);
+  const self = selfOf(file);
+  const to = createReporter(file.logFile);
+  reporter = to;
+  // Bind this first: the address acts as a lock against a second process with the same name.
+  await serveControl({
+    file,
+    self,
+    reporter: to,
+    running: () => role,
+    exit: () => end("asked", "control channel"),
+  });
+  to.event("started", {
+    role: file.role,
+    name: self.name,
+    pid: process.pid,
+    node: process.version,
+  });
+  role = await runRole(file, self, to);
+  for (const flag of RUNNING_FLAGS) setFlagsFromString(flag);
+  process.stdout.write(`ready ${JSON.stringify({ pid: process.pid })}\n`);
+}
+
+Buffer.poolSize = SLAB_BYTES;
+process.on("uncaughtException", fatal);
+process.on("SIGTERM", () => endAsked("SIGTERM"));
+process.on("SIGINT", () => endAsked("SIGINT"));
+start().catch(fatal);

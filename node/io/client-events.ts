@@ -1,10 +1,10 @@
 /** Batches the events of client sockets, so that the switch sends its host fewer packets. */
+
 import type { Position, SessionId } from "../core/machine/entry.ts";
 import type { SwitchEvent } from "../core/switch/contract.ts";
+import type { Unstamped } from "./clock.ts";
 
-type WithoutNow<Event> = Event extends unknown ? Omit<Event, "nowUs"> : never;
-/** An event before the driver has read the clock for it. */
-export type SwitchInput = WithoutNow<SwitchEvent>;
+export type SwitchInput = Unstamped<SwitchEvent>;
 
 /** Like TCP's delayed ACK. The delay only makes the VM retain delivered bytes a little longer. */
 const DRAINED_DELAY_MS = 40;

@@ -1,6 +1,6 @@
 /** A switch's TCP side: the VMs' client-facing addresses, and client sockets by session number. */
 import { randomInt } from "node:crypto";
-import { createServer, type Server, type Socket } from "node:net";
+import { createServer, type Socket } from "node:net";
 import type { VmId } from "../core/identity.ts";
 import { unreachable } from "../core/invariant.ts";
 import type { SessionId } from "../core/machine/entry.ts";
@@ -8,7 +8,7 @@ import type { SwitchEffect } from "../core/switch/contract.ts";
 import { SESSIONS_OF_SITE, type SiteNumber, sessionOf } from "../core/switch/home.ts";
 import type { Endpoint } from "../ports/process-file.ts";
 import { createClientEvents, type SwitchInput } from "./client-events.ts";
-import { codeOf, EndProcess } from "./end-process.ts";
+import { bind } from "./handshake-server.ts";
 
 export type ClientEffect = Extract<SwitchEffect, { readonly session: SessionId }>;
 
@@ -25,8 +25,6 @@ const BEGINS = SESSIONS_OF_SITE / BEGIN_STEP;
  */
 const KEEP_ALIVE_MS = 300_000;
 
-/** Large enough that a burst of clients does not wait for SYN retransmission. */
-const BACKLOG = 4_096;
 const ON_HEAP_BYTES_MAX = 64;
 
 export interface ClientSockets {
@@ -122,17 +120,4 @@ function writable(bytes: Uint8Array): Uint8Array {
   const pooled = Buffer.allocUnsafe(bytes.length);
   pooled.set(bytes);
   return pooled;
-}
-
-function bind(server: Server, { address, port }: Endpoint): Promise<void> {
-  return new Promise((resolve, reject) => {
-    server.once("error", (error) => {
-      const message = `cannot bind ${address}:${port}: ${codeOf(error)}`;
-      reject(new EndProcess("addressTaken", message, error));
-    });
-    server.listen({ host: address, port, backlog: BACKLOG }, () => {
-      server.removeAllListeners("error");
-      resolve();
-    });
-  });
 }

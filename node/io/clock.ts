@@ -9,3 +9,8 @@ export function monotonicMs(): number {
 export function monotonicUs(): number {
   return Number(process.hrtime.bigint() / 1_000n);
 }
+
+/** An event before a driver has read the clocks for it. */
+export type Unstamped<Event> = Event extends unknown
+  ? Omit<Event, "now" | "nowUs" | "wallMs">
+  : never;

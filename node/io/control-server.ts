@@ -2,9 +2,9 @@
  * The control channel (node/wire/control.ts). Streams events to every attached harness and serves
  * its requests.
  */
-import type { HardwareFaults } from "../core/faults/hardware.ts";
+
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";
-import type { Endpoint } from "../ports/process-file.ts";
+import type { ProcessFile } from "../ports/process-file.ts";
 import {
   type Check,
   count,
@@ -23,35 +23,17 @@ import { type Parsed, refuse } from "../wire/parsed.ts";
 import { type HandshakeServer, listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link } from "./link.ts";
 import type { Fields, Reporter } from "./reporter.ts";
+import type { RunningRole } from "./running-process.ts";
 
 const REQUEST_BYTES_MAX = 4_096;
 
-export interface ControlHandlers {
-  /** Calls `done` once nothing of this process is in flight. */
-  quiesce(done: (fields: Fields) => void): void;
-  /** Undoes `quiesce`. */
-  release(): void;
-  /** Returns false if this process accepts no operator commands. */
-  operate(command: OperatorCommand, vm?: string): boolean;
-  /** Flips a bit in the machine's memory. Returns false if there is no machine. */
-  flip(at: number, vm?: string): boolean;
-  /** Calls `done` once the machine's thread is paused, or with false if there is no machine. */
-  pauseMachine(done: (isPaused: boolean) => void, vm?: string): void;
-  resumeMachine(vm?: string): void;
-  /** Returns false if there is no machine. */
-  crashMachine(vm?: string): boolean;
-  setHardware(faults: HardwareFaults): void;
-  swapDisk(): void;
-  status(vm?: string): Fields;
-  /** Calls `done`, then exits cleanly. */
-  stop(done: (fields: Fields) => void): void;
-}
-
 export interface ControlOptions {
-  readonly endpoint: Endpoint;
+  readonly file: ProcessFile;
   readonly self: Self;
   readonly reporter: Reporter;
-  readonly handlers: ControlHandlers;
+  /** Null while the role starts. */
+  readonly running: () => RunningRole | null;
+  readonly exit: () => void;
 }
 
 type Op = OperatorCommand["op"];
@@ -92,16 +74,8 @@ const request = variants<ControlRequest>({
 });
 
 /** @throws EndProcess addressTaken when the address cannot be bound */
-export function serveControl({
-  endpoint,
-  self,
-  reporter,
-  handlers,
-}: ControlOptions): Promise<HandshakeServer> {
-  const answer = (link: Link, id: number, fields: Fields): void => {
-    const done: ControlDone = { kind: "done", id, fields };
-    link.send(JSON.stringify(done));
-  };
+export function serveControl(options: ControlOptions): Promise<HandshakeServer> {
+  const { file, self, reporter } = options;
   const take = (link: Link, data: Uint8Array): void => {
     const parsed = parseRequest(data);
     if (!parsed.ok) {
@@ -109,10 +83,13 @@ export function serveControl({
       link.close();
       return;
     }
-    handle(parsed.value, handlers, (fields) => answer(link, parsed.value.id, fields));
+    const { id } = parsed.value;
+    handle(parsed.value, options, (fields) =>
+      link.send(JSON.stringify({ kind: "done", id, fields } satisfies ControlDone)),
+    );
   };
   return listenWithHandshake({
-    endpoint,
+    endpoint: file.control,
     self,
     kind: "text",
     frameBytesMax: REQUEST_BYTES_MAX,
@@ -131,51 +108,57 @@ export function serveControl({
 
 function handle(
   asked: ControlRequest,
-  handlers: ControlHandlers,
+  { file, running, exit }: ControlOptions,
   answer: (fields: Fields) => void,
 ): void {
   const { kind } = asked;
+  const role = running();
+  const machine = role?.machine?.("vm" in asked ? asked.vm : undefined);
   switch (kind) {
     case "release":
-      handlers.release();
+      role?.release?.();
       answer({});
       return;
     case "operator":
-      answer({ isObeyed: handlers.operate(asked.command, asked.vm) });
+      answer({ isObeyed: role?.operate?.(asked.command, asked.vm) ?? false });
       return;
     case "flip":
-      answer({ hasFlipped: handlers.flip(asked.at, asked.vm) });
+      answer({ hasFlipped: machine?.flip(asked.at) ?? false });
       return;
     case "pause-machine":
-      handlers.pauseMachine((isPaused) => answer({ isPaused }), asked.vm);
+      if (machine === undefined) answer({ isPaused: false });
+      else machine.pause((isPaused) => answer({ isPaused }));
       return;
     case "resume-machine":
-      handlers.resumeMachine(asked.vm);
+      machine?.resume();
       answer({});
       return;
     case "crash-machine":
-      answer({ hasCrashed: handlers.crashMachine(asked.vm) });
+      answer({ hasCrashed: machine?.crash() ?? false });
       return;
     case "hardware":
-      handlers.setHardware(asked.faults);
+      role?.hardware?.set(asked.faults);
       answer({});
       return;
     case "swap-disk":
-      handlers.swapDisk();
+      role?.hardware?.swapDisk();
       answer({});
       return;
     case "quiesce":
-      handlers.quiesce(answer);
+      if (role?.quiesce === undefined) answer({});
+      else role.quiesce(answer);
       return;
     case "status":
-      answer(handlers.status(asked.vm));
+      answer({ role: file.role, pid: process.pid, ...role?.status(asked.vm) });
       return;
     case "stop":
-      handlers.stop(answer);
+      role?.farewell?.();
+      answer({});
+      // Let the reply go out first.
+      setImmediate(exit);
       return;
     default:
       kind satisfies never;
-      return;
   }
 }
 

@@ -7,8 +7,7 @@ import {
   HELLO_BYTES_MAX,
   HELLO_WITHIN_MS,
   type Hello,
-  isSameSecret,
-  parseHello,
+  parseOwnHello,
 } from "../wire/hello.ts";
 import { type Parsed, refuse } from "../wire/parsed.ts";
 import type { DialQueue, DialResult } from "./dial-queue.ts";
@@ -17,8 +16,8 @@ import { createLink, type Link, type LinkHandlers } from "./link.ts";
 
 export interface DiallerOptions {
   readonly endpoint: Endpoint;
-  /** Local address to dial from, or null for any. */
-  readonly from: string | null;
+  /** Local address to dial from. Default: any. */
+  readonly from?: string | null;
   readonly self: Self;
   /** The expected remote identity. `path` is sent in the handshake and must be echoed. */
   readonly peer: Pick<Hello, "role" | "name" | "path">;
@@ -29,7 +28,7 @@ export interface DiallerOptions {
   /** Called when the handshake completes. The dialler redials once this link has closed. */
   greeted(createOn: (handlers: LinkHandlers) => Link): void;
   /** A dial was refused, or accepted and closed before the other side's hello. */
-  refused(): void;
+  refused?(): void;
   /** The remote side failed the handshake check. `why` comes from a small fixed set. */
   foreign(why: string): void;
 }
@@ -46,13 +45,13 @@ export interface Dialler {
 const UPGRADE_AFTER_MS = 2;
 
 export function startDialler(options: DiallerOptions): Dialler {
-  const { endpoint, from, redialMs } = options;
+  const { endpoint, from = null, redialMs } = options;
   let isClosed = false;
   let timer: NodeJS.Timeout | null = null;
   let current: Socket | null = null;
 
   function refused(): void {
-    if (!isClosed) options.refused();
+    if (!isClosed) options.refused?.();
   }
 
   function begin(host: string): void {
@@ -146,11 +145,9 @@ function openSocket(carrier: Socket, { endpoint, frameBytesMax }: DiallerOptions
 
 /** Accepts only the hello of the expected peer. */
 function judge(data: Buffer, { self, peer }: DiallerOptions): Parsed<Hello> {
-  const hello = parseHello(data.toString());
+  const hello = parseOwnHello(data.toString(), self);
   if (!hello.ok) return hello;
-  const { secret, cluster, role, name, path } = hello.value;
-  if (!isSameSecret(secret, self.secret)) return refuse("wrong secret");
-  if (cluster !== self.cluster) return refuse("another cluster");
+  const { role, name, path } = hello.value;
   if (role !== peer.role || name !== peer.name || path !== peer.path)
     return refuse("somebody else");
   return hello;

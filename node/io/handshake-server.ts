@@ -4,8 +4,8 @@
  * 16 by default), 4 KiB and one second. When the slots are full, a new connection evicts the
  * oldest, so idle connections cannot lock out a peer.
  */
-import { createServer, type IncomingMessage, type Server } from "node:http";
-import type { Socket } from "node:net";
+import { createServer, type IncomingMessage } from "node:http";
+import type { Server, Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
 import type { Endpoint } from "../ports/process-file.ts";
@@ -14,8 +14,7 @@ import {
   HELLO_BYTES_MAX,
   HELLO_WITHIN_MS,
   type Hello,
-  isSameSecret,
-  parseHello,
+  parseOwnHello,
 } from "../wire/hello.ts";
 import type { Parsed } from "../wire/parsed.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
@@ -24,7 +23,7 @@ import { createLink, type Link, type LinkHandlers, type MessageKind } from "./li
 /** Default limit on one server's connections with an incomplete handshake. */
 const PENDING_MAX = 16;
 
-/** When the backlog is full, the kernel drops a SYN silently and the retry takes a second. */
+/** Room for a burst: the kernel drops a SYN beyond it silently, and the retry takes a second. */
 const BACKLOG = 4_096;
 
 /** The identity that this process presents in every handshake. */
@@ -98,7 +97,7 @@ export async function listenWithHandshake(
       handshake(ws, request.socket, options, { leave, turnAway });
     });
   });
-  await listen(http, options.endpoint);
+  await bind(http, options.endpoint);
   return {
     close() {
       http.close();
@@ -134,26 +133,20 @@ function handshake(
     socket.off("data", onData);
     ws.off("error", onError);
     ws.send(encodeHello({ ...options.self, path: hello.value.path }));
-    options.greeted(hello.value, (handlers) =>
-      createLink(
-        { socket: ws, carrier: socket, series: hello.value.series },
-        options.kind,
-        handlers,
-      ),
-    );
+    const carried = { socket: ws, carrier: socket, series: hello.value.series };
+    options.greeted(hello.value, (handlers) => createLink(carried, options.kind, handlers));
   });
 }
 
 function judge(text: string, { self, admit }: HandshakeServerOptions): Parsed<Hello> {
-  const hello = parseHello(text);
+  const hello = parseOwnHello(text, self);
   if (!hello.ok) return hello;
-  if (!isSameSecret(hello.value.secret, self.secret)) return { ok: false, why: "wrong secret" };
-  if (hello.value.cluster !== self.cluster) return { ok: false, why: "another cluster" };
   const admitted = admit(hello.value);
   return admitted.ok ? hello : admitted;
 }
 
-function listen(server: Server, { address, port }: Endpoint): Promise<void> {
+/** @throws EndProcess addressTaken */
+export function bind(server: Server, { address, port }: Endpoint): Promise<void> {
   return new Promise((resolve, reject) => {
     server.once("error", (error) => {
       const message = `cannot bind ${address}:${port}: ${codeOf(error)}`;

@@ -6,13 +6,12 @@
 import { randomBytes } from "node:crypto";
 import type { SkewedClock } from "../core/faults/skewed-clock.ts";
 import type { RandomId } from "../core/identity.ts";
-import { unreachable } from "../core/invariant.ts";
 import type { DiskEffect, HostEffect, HostEvent } from "../core/pair/contract/contract.ts";
 import type { DiskUpkeepEffect } from "../core/pair/contract/health.ts";
 import type { ToSwitch } from "../core/switch/frames.ts";
 import { monotonicMs } from "./clock.ts";
 import type { HostDisk } from "./host-disk.ts";
-import type { HostLinks } from "./host-links.ts";
+import type { HostInput, HostLinks } from "./host-links.ts";
 import { LanBatching } from "./lan-batching.ts";
 import type { MachineClient } from "./machine-client.ts";
 import type { Reporter } from "./reporter.ts";
@@ -23,10 +22,6 @@ import type { WanLinks } from "./wan-links.ts";
 const IDS_AT_ONCE = 32;
 const ID_BYTES = 16;
 
-type WithoutTime<Event> = Event extends unknown ? Omit<Event, "now" | "wallMs"> : never;
-/** An event before the driver has read the clocks for it. */
-export type HostInput = WithoutTime<HostEvent>;
-
 export interface SteppedCore {
   step(event: HostEvent): readonly HostEffect[];
 }
@@ -34,14 +29,13 @@ export interface SteppedCore {
 export interface HostDriverOptions {
   readonly core: SteppedCore;
   readonly vm: string;
-  readonly peer: string;
   readonly clock: SkewedClock;
   readonly disk: HostDisk;
   readonly links: HostLinks;
   readonly machine: MachineClient;
   readonly reporter: Reporter;
   readonly save: SaveBlocks;
-  readonly wan?: WanLinks;
+  readonly wan: WanLinks;
 }
 
 export interface HostDriver {
@@ -59,7 +53,7 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
   // A native program does its own group commit, and serves other requests during a flush.
   const lan = new LanBatching<HostInput>(
     () => options.machine.native === undefined && (!disk.isIdle || !options.machine.isIdle),
-    (effect) => send(effect, options),
+    (effect) => perform(effect, options, loop),
   );
   let queue: HostInput[] = [];
   // Events are queued until the core has started.
@@ -123,31 +117,40 @@ interface Loop {
 }
 
 function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): void {
-  const { machine, reporter, vm } = options;
+  const { links, machine, reporter, vm } = options;
   switch (effect.kind) {
-    case "send-wan":
     case "send-peer":
-    case "close-path":
-    case "send-service":
-    case "send-switch":
-      send(effect, options);
+      links.sendPeer(effect.path, effect.conn, effect.frame);
       return;
-    case "commit":
-    case "read-volumes":
-    case "read-blocks":
-    case "save-blocks":
-    case "check-disk":
-    case "probe-disk":
-    case "reload-disk":
-      sendToDisk(effect, options, loop);
+    case "send-wan":
+      options.wan.send(effect);
+      return;
+    case "close-path":
+      links.close(effect.path, effect.conn);
+      return;
+    case "send-service":
+      links.sendService(effect.service, effect.conn, effect.frame);
+      return;
+    case "send-switch":
+      links.sendSwitch(effect.switch, effect.conn, onTrueClock(effect.frame, options.clock));
       return;
     case "machine-start":
+      machine.start(effect.vmBoot, effect.blocks, effect.delay);
+      return;
     case "machine-run":
+      machine.run(effect.vmBoot, effect.entries);
+      return;
     case "machine-freeze":
+      machine.freeze(effect.vmBoot);
+      return;
     case "machine-read":
+      machine.read(effect.vmBoot);
+      return;
     case "machine-restore":
+      machine.restore(effect.vmBoot, effect.parts);
+      return;
     case "machine-stop":
-      sendToMachine(effect, machine);
+      machine.stop();
       return;
     case "need-ids":
       // The core needs the ids within its next few steps.
@@ -162,7 +165,7 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
       reporter.mark(effect.mark);
       return;
     default:
-      unreachable(effect);
+      sendToDisk(effect, options, loop);
   }
 }
 
@@ -209,11 +212,8 @@ function sendToDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop):
       );
       return;
     }
-    case "check-disk":
-    case "probe-disk":
-    case "reload-disk":
+    default:
       maintainDisk(effect, disk, loop);
-      return;
   }
 }
 
@@ -231,34 +231,6 @@ function maintainDisk(effect: DiskUpkeepEffect, disk: HostDisk, { dispatch }: Lo
   }
 }
 
-function sendToMachine(
-  effect: Extract<HostEffect, { readonly kind: `machine-${string}` }>,
-  machine: MachineClient,
-): void {
-  switch (effect.kind) {
-    case "machine-start":
-      machine.start(effect.vmBoot, effect.blocks, effect.delay);
-      return;
-    case "machine-run":
-      machine.run(effect.vmBoot, effect.entries);
-      return;
-    case "machine-freeze":
-      machine.freeze(effect.vmBoot);
-      return;
-    case "machine-read":
-      machine.read(effect.vmBoot);
-      return;
-    case "machine-restore":
-      machine.restore(effect.vmBoot, effect.parts);
-      return;
-    case "machine-stop":
-      machine.stop();
-      return;
-    default:
-      unreachable(effect);
-  }
-}
-
 const WORK: ReadonlySet<string> = new Set(["write", "wrote", "sums", "copy", "copied"]);
 
 function isWork(it: HostInput | HostEffect): boolean {
@@ -270,38 +242,6 @@ function isWork(it: HostInput | HostEffect): boolean {
 
 function endOf(token: number, code: string | null): HostInput {
   return code === null ? { kind: "disk-done", token } : { kind: "disk-failed", token, code };
-}
-
-type Sent = Extract<
-  HostEffect,
-  { readonly kind: "send-wan" | "send-peer" | "close-path" | "send-service" | "send-switch" }
->;
-
-function send(effect: Sent, { wan, links, peer, clock }: HostDriverOptions): void {
-  const { conn } = effect;
-  switch (effect.kind) {
-    case "send-peer":
-      links.sendPeer({ kind: "path", peer, id: effect.path }, conn, effect.frame);
-      return;
-    case "send-wan":
-      wan?.send(effect);
-      return;
-    case "close-path":
-      links.close({ kind: "path", peer, id: effect.path }, conn);
-      return;
-    case "send-service":
-      links.sendService({ kind: "service", id: effect.service }, conn, effect.frame);
-      return;
-    case "send-switch":
-      links.sendSwitch(
-        { kind: "switch", id: effect.switch },
-        conn,
-        onTrueClock(effect.frame, clock),
-      );
-      return;
-    default:
-      unreachable(effect);
-  }
 }
 
 /** Checkers compare intake times across hosts, so a clock fault must not distort them. */

@@ -6,23 +6,25 @@
  * affects no other VM. The VMs share the connections to quorum services and switches.
  */
 
+import type { HostEvent } from "../core/pair/contract/contract.ts";
 import type { PeerFrame } from "../core/pair/contract/frames.ts";
-import type { QuorumAnswer, QuorumFrame, QuorumRequest } from "../core/quorum/messages.ts";
-import type { FromSwitch, ToSwitch } from "../core/switch/frames.ts";
+import type { QuorumFrame, QuorumRequest } from "../core/quorum/messages.ts";
+import type { ToSwitch } from "../core/switch/frames.ts";
 import type { Endpoint, HostFile } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX, PEER_FRAME_BYTES_MAX } from "../wire/envelope.ts";
-import type { Hello } from "../wire/hello.ts";
-import { OTHER_VERSION, PROTOCOL_VERSION } from "../wire/hello.ts";
+import { type Hello, OTHER_VERSION, PROTOCOL_VERSION } from "../wire/hello.ts";
 import { type Parsed, refuse } from "../wire/parsed.ts";
 import { encodePeerFrame, parsePeerFrame } from "../wire/peer.ts";
 import { encodeQuorumRequest, parseQuorumAnswer } from "../wire/quorum.ts";
 import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
-import { createDialQueue, type DialQueue } from "./dial-queue.ts";
-import { startDialler } from "./dialler.ts";
-import { type HandshakeServer, listenWithHandshake, type Self } from "./handshake-server.ts";
+import type { Unstamped } from "./clock.ts";
+import { createDialQueue } from "./dial-queue.ts";
+import { type Dialler, type DiallerOptions, startDialler } from "./dialler.ts";
+import { listenWithHandshake } from "./handshake-server.ts";
 import { createLanSender, type LanSender } from "./lan-sender.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
+import type { RoleOptions } from "./running-process.ts";
 
 /** The target of a connection: a peer path, a quorum service or a switch. */
 export type Place =
@@ -33,85 +35,16 @@ export type Place =
 
 type PathPlace = Extract<Place, { readonly kind: "path" }>;
 
-export type ArrivedFrame =
-  | { readonly kind: "path"; readonly frame: PeerFrame }
-  | { readonly kind: "service"; readonly frame: QuorumFrame<QuorumAnswer> }
-  | { readonly kind: "switch"; readonly frame: FromSwitch };
+export type HostInput = Unstamped<HostEvent>;
+type FrameInput = Extract<HostInput, { readonly kind: `${"peer" | "service" | "switch"}-frame` }>;
 
 export interface LinkEvents {
-  up(place: Place, conn: number): void;
-  down(place: Place, conn: number): void;
-  refused(place: Place): void;
-  frame(place: Place, conn: number, arrived: ArrivedFrame): void;
+  /** A connection came up, went down or was refused. */
+  changed(place: Place, input: HostInput): void;
+  frame(input: FrameInput): void;
 }
 
-export interface HostLinks {
-  /** @throws EndProcess addressTaken when a path's address cannot be bound */
-  listen(): Promise<void>;
-  dial(): void;
-  /** Dropped unless `conn` is this place's connection. */
-  sendPeer(place: Place, conn: number, frame: PeerFrame): void;
-  sendService(place: Place, conn: number, frame: QuorumFrame<QuorumRequest>): void;
-  sendSwitch(place: Place, conn: number, frame: ToSwitch): void;
-  /** Sends buffered frames now instead of at the end of the event loop turn. */
-  flush(): void;
-  close(place: Place, conn: number): void;
-  /** Stops reading from the switches, so that client data queues there. */
-  pauseSwitches(): void;
-  resumeSwitches(): void;
-}
-
-export interface HostLinksOptions {
-  readonly file: HostFile;
-  readonly self: Self;
-  readonly reporter: Reporter;
-  readonly events: LinkEvents;
-}
-
-export function createHostLinks(options: HostLinksOptions): HostLinks {
-  const { file, self, reporter, events } = options;
-  const connections = createConnections(reporter, events);
-  return {
-    async listen() {
-      for (const endpoint of distinct(file.paths.map(({ listen }) => listen))) {
-        await listenAt(endpoint, options, connections);
-      }
-    },
-    dial() {
-      for (const { place, ...target } of dialled(file)) {
-        startDialler({
-          ...target,
-          self,
-          frameBytesMax: place.kind === "path" ? PEER_FRAME_BYTES_MAX : FRAME_BYTES_MAX,
-          redialMs: file.timing.redial,
-          greeted: (createOn) => connections.attach(place, createOn),
-          refused: () => events.refused(place),
-          foreign: (why) => reportRefusal(reporter, `answer on ${keyOf(place)}`, why),
-        });
-      }
-    },
-    sendPeer: (place, conn, frame) => {
-      connections.find(place, conn)?.link.send(encodePeerFrame(frame));
-    },
-    sendService: (place, conn, frame) => {
-      connections.find(place, conn)?.link.send(encodeQuorumRequest(frame));
-    },
-    sendSwitch: (place, conn, frame) => connections.find(place, conn)?.lan?.send(frame),
-    flush: () => connections.flush(),
-    close: (place, conn) => connections.find(place, conn)?.link.close(),
-    pauseSwitches: () => connections.setSwitches("paused"),
-    resumeSwitches: () => connections.setSwitches("reading"),
-  };
-}
-
-interface Connections {
-  /** Replaces an older connection of the same place. */
-  attach(place: Place, createOn: (handlers: LinkHandlers) => Link): void;
-  /** Null unless `conn` is this place's connection. */
-  find(place: Place, conn: number): Connection | null;
-  flush(): void;
-  setSwitches(state: "paused" | "reading"): void;
-}
+type Target = Pick<DiallerOptions, "endpoint" | "from" | "peer" | "queue">;
 
 interface Connection {
   readonly place: Place;
@@ -121,95 +54,150 @@ interface Connection {
   readonly lan: LanSender<ToSwitch> | null;
 }
 
-function createConnections(reporter: Reporter, events: LinkEvents): Connections {
-  const connections = new Map<string, Connection>();
-  const byNumber = new Map<number, Connection>();
-  let lastConn = 0;
-  let isPaused = false;
+export class HostLinks {
+  readonly #options: RoleOptions<HostFile>;
+  readonly #events: LinkEvents;
+  readonly #byPlace = new Map<string, Connection>();
+  readonly #byNumber = new Map<number, Connection>();
+  #lastConn = 0;
+  #isPaused = false;
 
-  function leave(place: Place, conn: number): void {
-    if (!byNumber.delete(conn)) return;
-    connections.delete(keyOf(place));
-    events.down(place, conn);
+  constructor(options: RoleOptions<HostFile>, events: LinkEvents) {
+    this.#options = options;
+    this.#events = events;
   }
 
-  function take(place: Place, conn: number, data: Uint8Array): void {
-    const connection = byNumber.get(conn);
+  /** @throws EndProcess addressTaken when a path's address cannot be bound */
+  async listen(): Promise<void> {
+    const { file, self, reporter } = this.#options;
+    for (const endpoint of distinct(file.paths.map(({ listen }) => listen))) {
+      const paths = file.paths.filter(({ listen }) => isSame(listen, endpoint));
+      const places = paths.flatMap((path) => placesOf(path, file.vms));
+      const placeOf = ({ name, path }: Hello): PathPlace | undefined =>
+        places.find((place) => place.peer === name && pathName(place) === path);
+      await listenWithHandshake({
+        endpoint,
+        self,
+        kind: "binary",
+        frameBytesMax: PEER_FRAME_BYTES_MAX,
+        handshakes: places.length,
+        admit: (hello) =>
+          hello.role === "host" && placeOf(hello) !== undefined
+            ? { ok: true, value: null }
+            : refuse("no path of ours"),
+        greeted: (hello, createOn) => {
+          const place = placeOf(hello);
+          if (place !== undefined) this.#attach(place, createOn);
+        },
+        refused: (why) => reportRefusal(reporter, "refused", why),
+      });
+    }
+  }
+
+  dial(): void {
+    const { file, self, reporter } = this.#options;
+    const dial = (place: Place, target: Target): Dialler =>
+      startDialler({
+        ...target,
+        self,
+        frameBytesMax: place.kind === "path" ? PEER_FRAME_BYTES_MAX : FRAME_BYTES_MAX,
+        redialMs: file.timing.redial,
+        greeted: (createOn) => this.#attach(place, createOn),
+        refused: () => {
+          if (place.kind !== "path") return;
+          this.#events.changed(place, { kind: "path-refused", path: place.id });
+        },
+        foreign: (why) => reportRefusal(reporter, `answer on ${keyOf(place)}`, why),
+      });
+    for (const path of file.paths) {
+      if (path.dial === null) continue;
+      const queue = file.vms.length === 1 ? undefined : createDialQueue(file.timing.redial);
+      for (const place of placesOf(path, file.vms)) {
+        const peer = { role: "host", name: path.peer, path: pathName(place) } as const;
+        dial(place, { endpoint: path.dial, from: path.from, peer, queue });
+      }
+    }
+    for (const { id, dial: endpoint } of file.services)
+      dial({ kind: "service", id }, { endpoint, peer: { role: "quorum", name: id, path: null } });
+    for (const { id, dial: endpoint } of file.switches)
+      dial({ kind: "switch", id }, { endpoint, peer: { role: "switch", name: id, path: null } });
+  }
+
+  /** Dropped unless `conn` is the connection of the place with this `id`. */
+  sendPeer(id: string, conn: number, frame: PeerFrame): void {
+    this.#find(id, conn)?.link.send(encodePeerFrame(frame));
+  }
+
+  sendService(id: string, conn: number, frame: QuorumFrame<QuorumRequest>): void {
+    this.#find(id, conn)?.link.send(encodeQuorumRequest(frame));
+  }
+
+  sendSwitch(id: string, conn: number, frame: ToSwitch): void {
+    this.#find(id, conn)?.lan?.send(frame);
+  }
+
+  close(id: string, conn: number): void {
+    this.#find(id, conn)?.link.close();
+  }
+
+  /** Sends buffered frames now instead of at the end of the event loop turn. */
+  flush(): void {
+    for (const { link, lan } of this.#byPlace.values()) (lan ?? link).flush();
+  }
+
+  /** While paused, nothing is read from the switches, so that client data queues there. */
+  setSwitches(state: "paused" | "reading"): void {
+    this.#isPaused = state === "paused";
+    for (const { place, link } of this.#byPlace.values()) {
+      if (place.kind !== "switch") continue;
+      if (this.#isPaused) link.pause();
+      else link.resume();
+    }
+  }
+
+  #find(id: string, conn: number): Connection | null {
+    const connection = this.#byNumber.get(conn);
+    return connection?.place.id === id ? connection : null;
+  }
+
+  /** Replaces an older connection of the same place. */
+  #attach(place: Place, createOn: (handlers: LinkHandlers) => Link): void {
+    this.#lastConn += 1;
+    const conn = this.#lastConn;
+    const link = createOn({
+      message: (data) => this.#take(conn, data),
+      closed: () => {
+        if (!this.#byNumber.delete(conn)) return;
+        this.#byPlace.delete(keyOf(place));
+        this.#events.changed(place, changeOf(place, "down", conn));
+      },
+    });
+    // A peer can detect a broken connection and redial before this host notices the break.
+    const older = this.#byPlace.get(keyOf(place));
+    const lan = place.kind === "switch" ? createLanSender(link, TO_SWITCH) : null;
+    const connection = { place, conn, link, lan };
+    this.#byPlace.set(keyOf(place), connection);
+    this.#byNumber.set(conn, connection);
+    if (older !== undefined) {
+      this.#byNumber.delete(older.conn);
+      older.link.close();
+      this.#events.changed(place, changeOf(place, "down", older.conn));
+    }
+    if (this.#isPaused && place.kind === "switch") link.pause();
+    this.#events.changed(place, changeOf(place, "up", conn));
+  }
+
+  #take(conn: number, data: Uint8Array): void {
+    const connection = this.#byNumber.get(conn);
     if (connection === undefined) return;
-    const arrived = parseArrived(place, data);
-    if (arrived.ok) {
-      for (const frame of arrived.value) events.frame(place, conn, frame);
+    const inputs = parseInputs(connection, data);
+    if (inputs.ok) {
+      for (const input of inputs.value) this.#events.frame(input);
       return;
     }
-    reporter.mark(`bad frame on ${keyOf(place)}: ${arrived.why}`);
+    this.#options.reporter.mark(`bad frame on ${keyOf(connection.place)}: ${inputs.why}`);
     connection.link.close();
   }
-
-  return {
-    attach(place, createOn) {
-      lastConn += 1;
-      const conn = lastConn;
-      const link = createOn({
-        message: (data) => take(place, conn, data),
-        closed: () => leave(place, conn),
-      });
-      // A peer can detect a broken connection and redial before this host notices the break.
-      const older = connections.get(keyOf(place));
-      const lan = place.kind === "switch" ? createLanSender(link, TO_SWITCH) : null;
-      const connection = { place, conn, link, lan };
-      connections.set(keyOf(place), connection);
-      byNumber.set(conn, connection);
-      if (older !== undefined) {
-        byNumber.delete(older.conn);
-        older.link.close();
-        events.down(place, older.conn);
-      }
-      if (isPaused && place.kind === "switch") link.pause();
-      events.up(place, conn);
-    },
-    find(place, conn) {
-      const connection = byNumber.get(conn);
-      return connection?.place.id === place.id ? connection : null;
-    },
-    flush() {
-      for (const { link, lan } of connections.values()) (lan ?? link).flush();
-    },
-    setSwitches(state) {
-      isPaused = state === "paused";
-      for (const { place, link } of connections.values()) {
-        if (place.kind !== "switch") continue;
-        if (isPaused) link.pause();
-        else link.resume();
-      }
-    },
-  };
-}
-
-function listenAt(
-  endpoint: Endpoint,
-  { file, self, reporter }: HostLinksOptions,
-  connections: Connections,
-): Promise<HandshakeServer> {
-  const paths = file.paths.filter(({ listen }) => isSame(listen, endpoint));
-  const places = paths.flatMap((path) => placesOf(path, file.vms));
-  const placeOf = ({ name, path }: Hello): PathPlace | undefined =>
-    places.find((place) => place.peer === name && pathName(place) === path);
-  return listenWithHandshake({
-    endpoint,
-    self,
-    kind: "binary",
-    frameBytesMax: PEER_FRAME_BYTES_MAX,
-    handshakes: places.length,
-    admit: (hello) =>
-      hello.role === "host" && placeOf(hello) !== undefined
-        ? { ok: true, value: null }
-        : refuse("no path of ours"),
-    greeted(hello, createOn) {
-      const place = placeOf(hello);
-      if (place !== undefined) connections.attach(place, createOn);
-    },
-    refused: (why) => reportRefusal(reporter, "refused", why),
-  });
 }
 
 /** Counts a refused handshake. The first one with an incompatible release raises an alert. */
@@ -241,63 +229,32 @@ function keyOf(place: Place): string {
     : `${place.kind} ${place.id}`;
 }
 
-function parseArrived(place: Place, data: Uint8Array): Parsed<readonly ArrivedFrame[]> {
-  const { kind } = place;
-  switch (kind) {
-    case "path":
-      return arrived(parsePeerFrame(data), (frame) => [{ kind, frame }]);
-    case "service":
-      return arrived(parseQuorumAnswer(data), (frame) => [{ kind, frame }]);
-    case "switch":
-      return arrived(FROM_SWITCH.parse(data), (frames) => frames.map((frame) => ({ kind, frame })));
-    default:
-      return kind satisfies never;
-  }
+function changeOf({ kind, id }: Place, change: "up" | "down", conn: number): HostInput {
+  if (kind === "path") return { kind: `path-${change}`, path: id, conn };
+  if (kind === "service") return { kind: `service-${change}`, service: id, conn };
+  return { kind: `switch-${change}`, switch: id, conn };
 }
 
-function arrived<Frame>(
+function parseInputs({ place, conn }: Connection, data: Uint8Array): Parsed<readonly FrameInput[]> {
+  const { kind, id } = place;
+  if (kind === "path")
+    return wrapped(parsePeerFrame(data), (frame) => [
+      { kind: "peer-frame", path: id, conn, frame },
+    ]);
+  if (kind === "service")
+    return wrapped(parseQuorumAnswer(data), (frame) => [
+      { kind: "service-frame", service: id, conn, frame },
+    ]);
+  return wrapped(FROM_SWITCH.parse(data), (frames) =>
+    frames.map((frame) => ({ kind: "switch-frame", switch: id, conn, frame })),
+  );
+}
+
+function wrapped<Frame>(
   parsed: Parsed<Frame>,
-  wrap: (frame: Frame) => readonly ArrivedFrame[],
-): Parsed<readonly ArrivedFrame[]> {
+  wrap: (frame: Frame) => readonly FrameInput[],
+): Parsed<readonly FrameInput[]> {
   return parsed.ok ? { ok: true, value: wrap(parsed.value) } : parsed;
-}
-
-interface Dialled {
-  readonly place: Place;
-  readonly endpoint: Endpoint;
-  readonly from: string | null;
-  readonly peer: Pick<Hello, "role" | "name" | "path">;
-  readonly queue?: DialQueue | undefined;
-}
-
-function dialled({ paths, services, switches, vms, timing }: HostFile): readonly Dialled[] {
-  return [
-    ...paths.flatMap((path): readonly Dialled[] => {
-      const { dial: endpoint, from } = path;
-      if (endpoint === null) return [];
-      const queue = vms.length === 1 ? undefined : createDialQueue(timing.redial);
-      return placesOf(path, vms).map((place) => {
-        const peer = { role: "host", name: path.peer, path: pathName(place) } as const;
-        return { place, endpoint, from, peer, queue };
-      });
-    }),
-    ...services.map(
-      ({ id, dial }): Dialled => ({
-        place: { kind: "service", id },
-        endpoint: dial,
-        from: null,
-        peer: { role: "quorum", name: id, path: null },
-      }),
-    ),
-    ...switches.map(
-      ({ id, dial }): Dialled => ({
-        place: { kind: "switch", id },
-        endpoint: dial,
-        from: null,
-        peer: { role: "switch", name: id, path: null },
-      }),
-    ),
-  ];
 }
 
 function isSame(left: Endpoint | null, right: Endpoint): boolean {

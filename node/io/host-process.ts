@@ -4,16 +4,14 @@ import { statfsSync, statSync } from "node:fs";
 import { totalmem } from "node:os";
 import { dirname } from "node:path";
 import { MIB, Reservations } from "../core/admission/reservations.ts";
-import { unreachable } from "../core/invariant.ts";
 import type { HostFile } from "../ports/process-file.ts";
 import { monotonicMs } from "./clock.ts";
-import type { HostInput } from "./host-driver.ts";
 import { HostHardware } from "./host-hardware.ts";
-import { type ArrivedFrame, createHostLinks, type HostLinks, type Place } from "./host-links.ts";
-import { type Hosted, type HostParts, hostVm, PARTS } from "./hosted-vm.ts";
-import { createLagMeter } from "./lag-meter.ts";
+import { HostLinks } from "./host-links.ts";
+import { type Hosted, hostVm } from "./hosted-vm.ts";
 import type { Fields } from "./reporter.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
+import { startTicker } from "./ticker.ts";
 
 /**
  * A host is quiescent once no work has started for the longer of these two periods. That is at
@@ -28,32 +26,28 @@ const QUIESCE_POLL_MS = 5;
 /**
  * Returns once the addresses are bound, the disks open, the cores started and the guests compiled.
  */
-export async function runHost(
-  options: RoleOptions<HostFile>,
-  parts: HostParts = PARTS,
-): Promise<RunningRole> {
+export async function runHost(options: RoleOptions<HostFile>): Promise<RunningRole> {
   const { file, reporter } = options;
   const hardware = new HostHardware(reporter);
   const reservations = new Reservations({});
   const hosted: Hosted[] = [];
-  const links = createHostLinks({
-    file,
-    self: options.self,
-    reporter,
-    events: {
-      up: (place, conn) => dispatchLinkEvent(hosted, place, (it) => changeOf(it, "up", conn)),
-      down: (place, conn) => dispatchLinkEvent(hosted, place, (it) => changeOf(it, "down", conn)),
-      refused: (place) => dispatchLinkEvent(hosted, place, refusalOf),
-      frame(place, conn, arrived) {
-        const vm = find(arrived.frame.vm);
-        if (vm === undefined) return reporter.mark("frame of an unknown VM");
-        if (arrived.kind === "path" && arrived.frame.body.kind === "reserve")
-          measureCapacity(file, reservations, vm.vm);
-        return vm.driver.dispatch(inputOf(place, conn, arrived));
-      },
+  const links = new HostLinks(options, {
+    changed(place, input) {
+      // A connection to the peer concerns one VM; services and switches concern all.
+      for (const { vm, peer, driver } of hosted) {
+        if (place.kind !== "path" || (place.peer === peer && (place.vm ?? vm) === vm))
+          driver.dispatch(input);
+      }
+    },
+    frame(input) {
+      const vm = find(input.frame.vm);
+      if (vm === undefined) return reporter.mark("frame of an unknown VM");
+      if (input.kind === "peer-frame" && input.frame.body.kind === "reserve")
+        measureCapacity(file, reservations, vm.vm);
+      return vm.driver.dispatch(input);
     },
   });
-  const hosting = { ...options, ...parts, hardware, links, reservations };
+  const hosting = { ...options, hardware, links, reservations };
   hosted.push(...(await Promise.all(file.vms.map((vm) => hostVm(vm, hosting)))));
   const find = (name: string | undefined): Hosted | undefined =>
     name === undefined ? hosted[0] : hosted.find(({ vm }) => vm === name);
@@ -64,16 +58,14 @@ export async function runHost(
   await links.listen();
   for (const { driver } of hosted) driver.start();
   links.dial();
-  const lag = createLagMeter(file.timing.tick);
-  setInterval(() => {
-    lag.tick(monotonicMs());
+  const takeLag = startTicker(file.timing.tick, () => {
     for (const { driver } of hosted) driver.dispatch({ kind: "tick" });
-  }, file.timing.tick);
+  });
   await loaded;
   return {
-    quiesce: (done) => quiesce({ hosted, links, file }, done),
+    quiesce: (done) => quiesce(hosted, links, file.timing.beat, done),
     release() {
-      links.resumeSwitches();
+      links.setSwitches("reading");
       for (const { machine } of hosted) machine.native?.setHeld(false);
     },
     operate(command, name) {
@@ -86,56 +78,8 @@ export async function runHost(
     farewell() {
       for (const vm of hosted) vm.farewell();
     },
-    status: (name) => ({
-      ...statusOf(find(name)),
-      lag: lag.take(),
-      marks: reporter.marks(),
-    }),
+    status: (name) => ({ ...statusOf(find(name)), lag: takeLag(), marks: reporter.marks() }),
   };
-}
-
-/** A connection to the peer concerns one VM; services and switches concern all. */
-function dispatchLinkEvent(
-  hosted: readonly Hosted[],
-  place: Place,
-  inputFor: (place: Place) => HostInput | null,
-): void {
-  const input = inputFor(place);
-  if (input === null) return;
-  for (const { vm, peer, driver } of hosted) {
-    if (place.kind !== "path" || (place.peer === peer && (place.vm ?? vm) === vm))
-      driver.dispatch(input);
-  }
-}
-
-function changeOf(place: Place, change: "up" | "down", conn: number): HostInput {
-  switch (place.kind) {
-    case "path":
-      return { kind: `path-${change}`, path: place.id, conn };
-    case "service":
-      return { kind: `service-${change}`, service: place.id, conn };
-    case "switch":
-      return { kind: `switch-${change}`, switch: place.id, conn };
-    default:
-      return unreachable(place);
-  }
-}
-
-function refusalOf(place: Place): HostInput | null {
-  return place.kind === "path" ? { kind: "path-refused", path: place.id } : null;
-}
-
-function inputOf({ id }: Place, conn: number, arrived: ArrivedFrame): HostInput {
-  switch (arrived.kind) {
-    case "path":
-      return { kind: "peer-frame", path: id, conn, frame: arrived.frame };
-    case "service":
-      return { kind: "service-frame", service: id, conn, frame: arrived.frame };
-    case "switch":
-      return { kind: "switch-frame", switch: id, conn, frame: arrived.frame };
-    default:
-      return unreachable(arrived);
-  }
 }
 
 function statusOf(hosted: Hosted | undefined): Fields {
@@ -159,17 +103,16 @@ function statusOf(hosted: Hosted | undefined): Fields {
   };
 }
 
-interface Quiescing {
-  readonly hosted: readonly Hosted[];
-  readonly links: HostLinks;
-  readonly file: HostFile;
-}
-
 /** Holds client data at the switches and lets accepted input finish on both hosts. */
-function quiesce({ hosted, links, file }: Quiescing, done: (fields: Fields) => void): void {
-  links.pauseSwitches();
+function quiesce(
+  hosted: readonly Hosted[],
+  links: HostLinks,
+  beatMs: number,
+  done: (fields: Fields) => void,
+): void {
+  links.setSwitches("paused");
   for (const { machine } of hosted) machine.native?.setHeld(true);
-  const quietMs = Math.max(QUIET_MS_MIN, QUIET_HEARTBEATS * file.timing.beat);
+  const quietMs = Math.max(QUIET_MS_MIN, QUIET_HEARTBEATS * beatMs);
   const askedAt = monotonicMs();
   const poll = setInterval(() => {
     const since = Math.max(askedAt, ...hosted.map(({ driver }) => driver.workedAt));

@@ -13,12 +13,7 @@ import { recordCleanStop, wasStoppedCleanly } from "./clean-stop.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import type { FileDevice } from "./file-device.ts";
 import { type HostDisk, openHostDisk } from "./host-disk.ts";
-import {
-  createHostDriver,
-  type HostDriver,
-  type HostDriverOptions,
-  type SteppedCore,
-} from "./host-driver.ts";
+import { createHostDriver, type HostDriver, type SteppedCore } from "./host-driver.ts";
 import type { HostHardware } from "./host-hardware.ts";
 import type { HostLinks } from "./host-links.ts";
 import {
@@ -26,7 +21,7 @@ import {
   type MachineClient,
   type MachineClientOptions,
 } from "./machine-client.ts";
-import { createNativeClient } from "./native-client.ts";
+import { NativeClient } from "./native-client.ts";
 import type { RoleOptions } from "./running-process.ts";
 import { createSaver } from "./saved-blocks.ts";
 import { WanLinks } from "./wan-links.ts";
@@ -43,19 +38,7 @@ export interface Hosted {
   farewell(): void;
 }
 
-/** The parts of a host that a benchmark can replace. */
-export interface HostParts {
-  createMachine(options: Omit<MachineClientOptions, "wasm">): MachineClient;
-  createDriver(options: HostDriverOptions): HostDriver;
-}
-
-export const PARTS: HostParts = {
-  createMachine: (options) =>
-    createMachineClient({ ...options, wasm: readGuest(options.spec.guest) }),
-  createDriver: createHostDriver,
-};
-
-interface HostingOptions extends RoleOptions<HostFile>, HostParts {
+interface HostingOptions extends RoleOptions<HostFile> {
   readonly hardware: HostHardware;
   readonly links: HostLinks;
   readonly reservations: Reservations;
@@ -79,10 +62,10 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
     restored: (vmBoot, state) => driver.dispatch({ kind: "machine-restored", vmBoot, state }),
     fatal,
   };
-  const machine =
+  const machine: MachineClient =
     vmFile.native === undefined
-      ? options.createMachine(callbacks)
-      : createNativeClient(vmFile.native, {
+      ? createMachineClient({ ...callbacks, wasm: readGuest(guest) })
+      : new NativeClient(vmFile.native, {
           ...callbacks,
           wake: () => driver.dispatch({ kind: "inject", payloads: [{ kind: "tick" }] }),
           report: (what, fields) => reporter.event(what, { vm, ...fields }),
@@ -91,12 +74,7 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
   const save = createSaver(diskFile, disk);
   const wan: WanLinks = new WanLinks(reporter, (event) => driver.dispatch(event));
   const ports = { wan, clock: options.hardware.clock, disk, links, machine, reporter, save };
-  const driver: HostDriver = options.createDriver({
-    core: observed(core, machine),
-    vm,
-    peer,
-    ...ports,
-  });
+  const driver: HostDriver = createHostDriver({ core: observed(core, machine), vm, ...ports });
   if (file.dr !== undefined) await wan.open(file.dr, options.self);
   const farewell = (): void => {
     const { torn, isClean = false } = disk.contents;

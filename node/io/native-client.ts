@@ -19,15 +19,11 @@ interface Running {
   waiting: readonly Entry[] | null;
 }
 
-export function createNativeClient(file: NativeFile, options: Options): MachineClient {
-  return new NativeClient(file, options);
-}
-
 function noSnapshots(): void {
   invariant(false, "a native program never joins lockstep");
 }
 
-class NativeClient implements MachineClient {
+export class NativeClient implements MachineClient {
   readonly loaded = Promise.resolve();
   /** A run ends within its call. */
   readonly isIdle = true;

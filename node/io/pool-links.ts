@@ -56,7 +56,6 @@ export class PoolLinks {
       if (end.dial === null) continue;
       startDialler({
         endpoint: end.dial,
-        from: null,
         self,
         peer: isSwitch(end)
           ? { role: "switch", name: end.peer, path: null }
@@ -64,7 +63,6 @@ export class PoolLinks {
         frameBytesMax: PEER_FRAME_BYTES_MAX,
         redialMs: poolTiming(file.pool.timeout).heartbeat,
         greeted: (createOn) => this.#attach(end, createOn),
-        refused: () => undefined,
         foreign: (why) => reporter.mark(`answer from ${end.peer}: ${why}`),
       });
     }

@@ -29,14 +29,8 @@ const ID_BYTES = 16;
 /** Returns once the disks are open and the addresses are bound. */
 export async function runPoolProcess(options: RoleOptions<PoolFile>): Promise<RunningRole> {
   await new PoolDriver(options).start();
-  return {
-    // There is no second copy to compare, so nothing has to be drained for an audit.
-    quiesce: (done) => done({}),
-    release: () => undefined,
-    operate: () => false,
-    farewell: () => undefined,
-    status: () => ({ marks: options.reporter.marks() }),
-  };
+  // There is no second copy to compare, so nothing has to be drained for an audit.
+  return { status: () => ({ marks: options.reporter.marks() }) };
 }
 
 class PoolDriver {

@@ -7,20 +7,16 @@ import {
 } from "../core/quorum/service.ts";
 import type { QuorumFile } from "../ports/process-file.ts";
 import { encodeQuorumAnswer, parseQuorumRequest } from "../wire/quorum.ts";
-import { monotonicMs } from "./clock.ts";
 import { acceptHosts } from "./host-acceptor.ts";
-import { createLagMeter } from "./lag-meter.ts";
 import { openQuorumStore } from "./quorum-store.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
+import { startTicker } from "./ticker.ts";
 
 const LAG_PERIOD_MS = 20;
 
 /** Returns once the store is open and the address bound. */
-export async function runQuorum({
-  file,
-  self,
-  reporter,
-}: RoleOptions<QuorumFile>): Promise<RunningRole> {
+export async function runQuorum(options: RoleOptions<QuorumFile>): Promise<RunningRole> {
+  const { file, self, reporter } = options;
   const { cluster, service, confirmAfterRestart } = file;
   const store = openQuorumStore(file.storeFile, { cluster, service });
   let { records } = store;
@@ -29,12 +25,9 @@ export async function runQuorum({
   // The store is written synchronously: a grant waits for its fsync, and nothing overtakes it.
   const queue: QuorumEvent[] = [];
   const dispatch = (event: QuorumEvent): void => {
-    queue.push(event);
-    if (queue.length > 1) return;
-    for (let next = queue[0]; next !== undefined; next = queue[0]) {
-      for (const effect of core.step(next)) perform(effect);
-      queue.shift();
-    }
+    if (queue.push(event) > 1) return;
+    for (const next of queue) for (const effect of core.step(next)) perform(effect);
+    queue.length = 0;
   };
   const perform = (effect: QuorumEffect): void => {
     switch (effect.kind) {
@@ -62,19 +55,8 @@ export async function runQuorum({
     down: (conn) => dispatch({ kind: "closed", conn }),
     frame: (conn, frame) => dispatch({ kind: "frame", conn, frame }),
   });
-  const lag = createLagMeter(LAG_PERIOD_MS);
-  setInterval(() => lag.tick(monotonicMs()), LAG_PERIOD_MS);
+  const takeLag = startTicker(LAG_PERIOD_MS);
   return {
-    quiesce: (done) => done({}),
-    release: () => undefined,
-    operate: () => false,
-    farewell: () => undefined,
-    status: () => ({
-      service,
-      instance: store.instance,
-      records,
-      lag: lag.take(),
-      marks: reporter.marks(),
-    }),
+    status: () => ({ service, instance, records, lag: takeLag(), marks: reporter.marks() }),
   };
 }

@@ -1,9 +1,9 @@
+import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 import type { ProcessFile } from "../ports/process-file.ts";
-import type { ControlHandlers } from "./control-server.ts";
 import type { Self } from "./handshake-server.ts";
 import type { HostHardware } from "./host-hardware.ts";
 import type { MachineClient } from "./machine-client.ts";
-import type { Reporter } from "./reporter.ts";
+import type { Fields, Reporter } from "./reporter.ts";
 
 /**
  * Start-up options of every role. The control channel is already bound, so no other process with
@@ -18,11 +18,17 @@ export interface RoleOptions<File extends ProcessFile> {
 }
 
 /** A running role, as the control channel sees it. */
-export interface RunningRole
-  extends Pick<ControlHandlers, "quiesce" | "release" | "operate" | "status"> {
+export interface RunningRole {
+  status(vm?: string): Fields;
+  /** Calls `done` once nothing of this process is in flight. Absent if there is nothing to drain. */
+  quiesce?(done: (fields: Fields) => void): void;
+  /** Undoes `quiesce`. */
+  release?(): void;
+  /** Returns false for an unknown VM. */
+  operate?(command: OperatorCommand, vm?: string): boolean;
   /** Fault injection targets. Only hosts have them. */
   machine?(vm?: string): Pick<MachineClient, "flip" | "crash" | "pause" | "resume"> | undefined;
   readonly hardware?: HostHardware;
   /** Emits any unreported events just before the process exits. */
-  farewell(): void;
+  farewell?(): void;
 }

@@ -1,5 +1,4 @@
 /** The `switch` role: connects the switch core to client sockets and to the hosts. */
-import { unreachable } from "../core/invariant.ts";
 import type { SwitchEffect, SwitchEvent } from "../core/switch/contract.ts";
 import type { FromSwitch } from "../core/switch/frames.ts";
 import type { SwitchState } from "../core/switch/state.ts";
@@ -8,18 +7,15 @@ import type { SwitchFile } from "../ports/process-file.ts";
 import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
 import type { SwitchInput } from "./client-events.ts";
 import { createClientSockets } from "./client-sockets.ts";
-import { monotonicMs, monotonicUs } from "./clock.ts";
+import { monotonicUs } from "./clock.ts";
 import { acceptHosts } from "./host-acceptor.ts";
-import { createLagMeter } from "./lag-meter.ts";
 import { createLanSender, type LanSender } from "./lan-sender.ts";
 import type { Fields } from "./reporter.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
+import { startTicker } from "./ticker.ts";
 import { openTrunk, type TrunkEnd } from "./trunk.ts";
 
 const TICK_MS = 20;
-
-/** By connection number. */
-type Hosts = Map<number, LanSender<FromSwitch>>;
 
 /** Returns once every address is bound. */
 export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<RunningRole> {
@@ -41,13 +37,6 @@ export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<Runni
       case "send-trunk":
         trunk?.send(effect.conn, effect.frame);
         return;
-      case "write-client":
-      case "end-client":
-      case "reset-client":
-      case "pause-client":
-      case "resume-client":
-        clients.perform(effect);
-        return;
       case "want-turn":
         return void setImmediate(dispatch, { kind: "turn" });
       case "note": {
@@ -59,40 +48,12 @@ export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<Runni
         reporter.mark(effect.mark);
         return;
       default:
-        unreachable(effect);
+        clients.perform(effect);
     }
   };
   const clients = createClientSockets(site, dispatch);
-  const hosts: Hosts = new Map();
-  await acceptLan(options, hosts, dispatch);
-  if (file.trunk !== null) trunk = await openTrunk({ file: file.trunk, self, reporter, dispatch });
-  for (const { vm, client } of file.vms) await clients.listen(vm, client);
-  const lag = createLagMeter(TICK_MS);
-  setInterval(() => {
-    lag.tick(monotonicMs());
-    dispatch({ kind: "tick" });
-  }, TICK_MS);
-  return {
-    quiesce(done) {
-      clients.stopIntake();
-      dispatch({ kind: "report" });
-      done({});
-    },
-    release: () => clients.resumeIntake(),
-    operate: () => false,
-    farewell: () => dispatch({ kind: "report" }),
-    status() {
-      const vms = statusOf(state);
-      return { switch: file.switch, vms, lag: lag.take(), marks: reporter.marks() };
-    },
-  };
-}
-
-async function acceptLan(
-  { file, self, reporter }: RoleOptions<SwitchFile>,
-  hosts: Hosts,
-  dispatch: (input: SwitchInput) => void,
-): Promise<void> {
+  /** By connection number. */
+  const hosts = new Map<number, LanSender<FromSwitch>>();
   await acceptHosts({
     endpoint: file.listen,
     self,
@@ -110,6 +71,22 @@ async function acceptLan(
       for (const frame of frames) dispatch({ kind: "host-frame", conn, frame });
     },
   });
+  if (file.trunk !== null) trunk = await openTrunk({ file: file.trunk, self, reporter, dispatch });
+  for (const { vm, client } of file.vms) await clients.listen(vm, client);
+  const takeLag = startTicker(TICK_MS, () => dispatch({ kind: "tick" }));
+  return {
+    quiesce(done) {
+      clients.stopIntake();
+      dispatch({ kind: "report" });
+      done({});
+    },
+    release: () => clients.resumeIntake(),
+    farewell: () => dispatch({ kind: "report" }),
+    status() {
+      const vms = statusOf(state);
+      return { switch: file.switch, vms, lag: takeLag(), marks: reporter.marks() };
+    },
+  };
 }
 
 /** In place: copying an event costs more than most steps. */

@@ -68,13 +68,11 @@ export async function openTrunk(options: TrunkOptions): Promise<TrunkEnd> {
   if (dial !== null) {
     startDialler({
       endpoint: dial,
-      from: null,
       self,
       peer: { role: "switch", name: peer, path: null },
       frameBytesMax: FRAME_BYTES_MAX,
       redialMs: REDIAL_MS,
       greeted: attach,
-      refused: () => undefined,
       foreign: (why) => reporter.mark(`answer on the trunk: ${why}`),
     });
   }

@@ -40,11 +40,9 @@ export class WanLinks {
     }
     startDialler({
       ...common,
-      from: null,
       peer: { role: "host", name: recoveryHost, path: PATH },
       redialMs: REDIAL_MS,
       greeted: (createOn) => this.#attach(createOn),
-      refused: () => undefined,
       foreign: mark,
     });
   }

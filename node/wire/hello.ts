@@ -85,6 +85,14 @@ export function parseHello(text: string): Parsed<Hello> {
   return { ok: true, value: series === true ? { ...known, series } : known };
 }
 
+/** As `parseHello`, but refuses a sender from another run or cluster. */
+export function parseOwnHello(text: string, self: Omit<Hello, "path">): Parsed<Hello> {
+  const parsed = parseHello(text);
+  if (!parsed.ok) return parsed;
+  if (!isSameSecret(parsed.value.secret, self.secret)) return refuse("wrong secret");
+  return parsed.value.cluster === self.cluster ? parsed : refuse("another cluster");
+}
+
 /** Constant-time comparison. */
 export function isSameSecret(left: string, right: string): boolean {
   const [one, other] = [Buffer.from(left), Buffer.from(right)];
