@@ -1,22 +1,8 @@
 import { existsSync, readFileSync } from "node:fs";
-import type { Child } from "../process/child.ts";
 
 /** Linux's table of TCP sockets. On other systems, ports are not checked. */
 const SOCKET_TABLE = "/proc/net/tcp";
 const LISTENING = "0A";
-
-/** Describes the processes and files that a run failed to clean up. */
-export function findLeftovers(of: {
-  readonly processes: readonly Pick<Child, "name" | "pid" | "exit">[];
-  readonly paths: readonly string[];
-}): readonly string[] {
-  return [
-    ...of.processes
-      .filter((child) => child.exit() === null)
-      .map(({ name, pid }) => `process ${name} (${pid})`),
-    ...of.paths.filter((path) => existsSync(path)).map((path) => `file ${path}`),
-  ];
-}
 
 /** Listeners in 127.n.0.0/16 as `address:port`; empty if the system has no socket table. */
 export function listeningIn(number: number): readonly string[] {

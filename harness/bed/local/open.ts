@@ -36,8 +36,7 @@ export async function openLocalBed(setup: LocalSetup): Promise<RealBed> {
   const { runDir, env, signal, ping, greetings, onProgress = () => undefined } = setup;
   const { dataDir = join(runDir, "disks"), supervise = (base) => base } = setup;
   requireLinux();
-  const cache = setup.cacheDir === undefined ? {} : { cacheDir: setup.cacheDir };
-  const source = await findProxy({ env, onProgress, signal, ...cache });
+  const source = await findProxy({ env, onProgress, signal, cacheDir: setup.cacheDir });
   makeFolder(runDir);
   const number = await reserveProxiedNumber(source, setup.members, setup.port, setup.number);
   const links = number.plan.links.map((link) =>

@@ -1,5 +1,5 @@
 /** A bed of real processes whose links run through a proxy. A `Platform` says where they run. */
-import { rmSync } from "node:fs";
+import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Micros } from "../../record/types.ts";
@@ -12,7 +12,6 @@ import { nameOfExit } from "../process/ready.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import type { SpawnedProxy } from "../proxy/proxy-server.ts";
 import type { AddressPlan, Members } from "./address-plan.ts";
-import { findLeftovers } from "./leftovers.ts";
 import { LocalLinks } from "./local-links.ts";
 import { ProcessTable } from "./process-table.ts";
 import { RealTime } from "./real-time.ts";
@@ -186,7 +185,10 @@ export class RealBed extends RealTime implements Bed {
     const inUse = await this.platform.supervisor.release();
     this.#removePrivate();
     process.off("exit", this.#killAll);
-    return [...failures, ...findLeftovers({ processes, paths: [this.real.privateDir] }), ...inUse];
+    const running = processes.filter((child) => child.exit() === null);
+    const files = existsSync(this.real.privateDir) ? [`file ${this.real.privateDir}`] : [];
+    const named = running.map(({ name, pid }) => `process ${name} (${pid})`);
+    return [...failures, ...named, ...files, ...inUse];
   }
 
   /** Last resort when the harness exits without a teardown. Must be synchronous. */

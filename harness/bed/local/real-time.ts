@@ -3,15 +3,21 @@ import { asRunEvent, type FieldsOf } from "../../record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../record/types.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
 import type { LinkTable } from "../proxy/link-table.ts";
-import { type RunClock, startRunClock } from "./run-clock.ts";
 
 /** Poll interval for conditions that change without an event. */
 const POLL_MS = 5;
 
+/** The run clock: the machine's monotonic clock, counted from the start of the run. */
+export interface RunClock {
+  /** This clock's zero on the machine's clock. */
+  readonly startUs: number;
+  now(): Micros;
+}
+
 export abstract class RealTime {
   abstract readonly links: LinkTable;
-  readonly clock: RunClock = startRunClock();
-  readonly log: EventLog = createEventLog();
+  readonly clock: RunClock = { startUs: machineUs(), now: () => machineUs() - this.clock.startUs };
+  readonly log = new EventLog();
   /** The teardown, once it has begun. It resolves to what could not be removed. */
   protected ending: Promise<readonly string[]> | null = null;
   #broken: Error | null = null;
@@ -88,38 +94,35 @@ export abstract class RealTime {
 }
 
 /** The events of a run, and the waits that depend on them. */
-interface EventLog {
-  readonly events: readonly RunEvent[];
-  add(event: RunEvent): void;
+class EventLog {
+  readonly events: RunEvent[] = [];
+  readonly #waiting = new Set<() => void>();
+
+  add(event: RunEvent): void {
+    this.events.push(event);
+    this.wake();
+  }
+
   /** Re-evaluates all waits after a change that is not an event. */
-  wake(): void;
+  wake(): void {
+    for (const resume of this.#waiting) resume();
+  }
+
   /** Resolves at the next event or wake, at the latest after `withinMs`. */
-  next(withinMs: number): Promise<void>;
+  next(withinMs: number): Promise<void> {
+    return new Promise((resolve) => {
+      const resume = (): void => {
+        clearTimeout(timer);
+        this.#waiting.delete(resume);
+        resolve();
+      };
+      const timer = setTimeout(resume, withinMs);
+      this.#waiting.add(resume);
+    });
+  }
 }
 
-function createEventLog(): EventLog {
-  const events: RunEvent[] = [];
-  const waiting = new Set<() => void>();
-  const wake = (): void => {
-    for (const resume of waiting) resume();
-  };
-  return {
-    events,
-    add(event) {
-      events.push(event);
-      wake();
-    },
-    wake,
-    next(withinMs) {
-      return new Promise((resolve) => {
-        const resume = (): void => {
-          clearTimeout(timer);
-          waiting.delete(resume);
-          resolve();
-        };
-        const timer = setTimeout(resume, withinMs);
-        waiting.add(resume);
-      });
-    },
-  };
+/** The monotonic clock that all processes share, in microseconds. Exact for 285 years. */
+function machineUs(): number {
+  return Number(process.hrtime.bigint() / 1_000n);
 }

@@ -95,7 +95,7 @@ export async function spawnChild(options: ChildOptions): Promise<Child> {
     expectEnd,
     kill() {
       expectEnd();
-      if (exit === null) killPid(pid);
+      if (exit === null) signalPid(pid, "SIGKILL");
     },
     signal(name) {
       if (exit === null) signalPid(pid, name);
@@ -103,14 +103,9 @@ export async function spawnChild(options: ChildOptions): Promise<Child> {
   };
 }
 
-/** Sends SIGKILL to a process and its group. Ignores a process that is already gone. */
-export function killPid(pid: number): void {
-  signalPid(pid, "SIGKILL");
-}
-
 /**
  * Signals the child's whole group: under a wrapper like `npx tsx host.ts`, the host is a
- * descendant.
+ * descendant. Ignores a process that is already gone.
  */
 function signalPid(pid: number, name: NodeJS.Signals): void {
   try {

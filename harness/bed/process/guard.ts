@@ -23,11 +23,8 @@ exec "$@" </dev/null 3<&-`;
  * (`detached`).
  * @param trash folder to remove when the parent dies, or null
  */
-export function guarded(
-  command: readonly string[],
-  trash: string | null,
-): { readonly file: string; readonly args: readonly string[] } {
-  return { file: "/bin/sh", args: ["-c", SCRIPT, trash ?? "", ...command] };
+export function guarded(command: readonly string[], trash: string | null): [string, ...string[]] {
+  return ["/bin/sh", "-c", SCRIPT, trash ?? "", ...command];
 }
 
 /**

@@ -40,11 +40,7 @@ export interface DownloadOptions {
   readonly folder: string;
   readonly onProgress: (line: string) => void;
   /** Default: those of the upstream project. */
-  readonly releases?: string;
-  /** For example `linux-x64`. Default: this machine's platform. */
-  readonly platform?: string;
-  /** Default: the release's. */
-  readonly sha256?: string;
+  readonly releases?: string | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -58,7 +54,7 @@ export async function downloadProxy(
   options: DownloadOptions,
 ): Promise<string | null> {
   const { folder, onProgress, releases = RELEASES } = options;
-  const platform = options.platform ?? `${process.platform}-${process.arch}`;
+  const platform = `${process.platform}-${process.arch}`;
   const archive = ARCHIVES[platform];
   if (archive === undefined) return `there is no release for ${platform}`;
   const url = `${releases}/v${PROXY_VERSION}/toxiproxy_${PROXY_VERSION}_${archive.name}.tar.gz`;
@@ -66,8 +62,7 @@ export async function downloadProxy(
   const arrived = await fetchBytes(url, options.signal);
   if (typeof arrived === "string") return arrived;
   const found = createHash("sha256").update(arrived).digest("hex");
-  const wanted = options.sha256 ?? archive.sha256;
-  if (found !== wanted) return `${url}: SHA-256 ${found}, expected ${wanted}`;
+  if (found !== archive.sha256) return `${url}: SHA-256 ${found}, expected ${archive.sha256}`;
   return unpack(arrived, binary, folder);
 }
 
@@ -76,8 +71,8 @@ async function fetchBytes(url: string, signal?: AbortSignal): Promise<Buffer | s
   const aborter = new AbortController();
   const stop = (): void => aborter.abort();
   signal?.addEventListener("abort", stop, { once: true });
-  const answer = setTimeout(() => aborter.abort(), ANSWER_WITHIN_MS);
-  const all = setTimeout(() => aborter.abort(), ARRIVED_WITHIN_MS);
+  const answer = setTimeout(stop, ANSWER_WITHIN_MS);
+  const all = setTimeout(stop, ARRIVED_WITHIN_MS);
   try {
     const response = await fetch(url, { signal: aborter.signal });
     clearTimeout(answer);
@@ -85,8 +80,7 @@ async function fetchBytes(url: string, signal?: AbortSignal): Promise<Buffer | s
     return Buffer.from(await response.arrayBuffer());
   } catch (error: unknown) {
     const cause = error instanceof Error && error.cause instanceof Error ? error.cause : error;
-    const why = messageOf(cause);
-    return `${aborter.signal.aborted ? "no answer in time" : why}: ${url}`;
+    return `${aborter.signal.aborted ? "no answer in time" : messageOf(cause)}: ${url}`;
   } finally {
     clearTimeout(answer);
     clearTimeout(all);

@@ -17,7 +17,7 @@ export type ProxySource =
 export interface FindProxyOptions {
   readonly env: Readonly<Record<string, string | undefined>>;
   /** Default: `$XDG_CACHE_HOME/faultline`, else `$HOME/.cache/faultline`. */
-  readonly cacheDir?: string;
+  readonly cacheDir?: string | undefined;
   /** Receives a human-readable line without a newline. Default: discarded. */
   readonly onProgress?: (line: string) => void;
   /** Where releases are downloaded from. Default: the upstream project's. */
@@ -40,35 +40,26 @@ const SERVER = "toxiproxy-server";
  * signal's reason if aborted
  */
 export async function findProxy(options: FindProxyOptions): Promise<ProxySource> {
-  const { env, signal, onProgress = () => undefined } = options;
+  const { env, signal, releases, onProgress = () => undefined } = options;
   const found = locateProxy(options);
   if (found !== null) return found;
   const places = cachePlaces(options);
-  const go = findOnPath("go", env["PATH"]);
-  const tries = [
-    ...(places === null || go === null
-      ? []
-      : [
-          () => installProxy(places.binary, { env, go, folder: places.folder, onProgress, signal }),
-        ]),
-    ...(places === null
-      ? []
-      : [() => downloadProxy(places.binary, { ...places, onProgress, signal, ...pick(options) })]),
-  ];
-  for (const attempt of tries) {
-    const why = await attempt();
-    signal?.throwIfAborted();
-    if (why === null && places !== null) {
-      return { kind: "binary", path: places.binary, version: PROXY_VERSION };
+  if (places !== null) {
+    const { binary, folder } = places;
+    const go = findOnPath("go", env["PATH"]);
+    const tries = [
+      ...(go === null ? [] : [() => installProxy(binary, { env, go, folder, onProgress, signal })]),
+      () => downloadProxy(binary, { folder, onProgress, signal, releases }),
+    ];
+    for (const attempt of tries) {
+      const why = await attempt();
+      signal?.throwIfAborted();
+      if (why === null) return { kind: "binary", path: binary, version: PROXY_VERSION };
+      onProgress(`no Toxiproxy: ${why}`);
     }
-    onProgress(`no Toxiproxy: ${why}`);
   }
   onProgress("links run through the embedded proxy");
   return embedded();
-}
-
-function pick({ releases }: FindProxyOptions): { readonly releases?: string } {
-  return releases === undefined ? {} : { releases };
 }
 
 function embedded(): ProxySource {
@@ -92,11 +83,8 @@ export function locateProxy(options: FindProxyOptions): ProxySource | null {
 }
 
 /** Null if there is no cache folder. */
-function cachePlaces({
-  env,
-  cacheDir,
-}: FindProxyOptions): { readonly folder: string; readonly binary: string } | null {
-  const cache = cacheDir ?? cacheFolder(env);
+function cachePlaces(options: FindProxyOptions): { folder: string; binary: string } | null {
+  const cache = options.cacheDir ?? cacheFolder(options.env);
   if (cache === null) return null;
   const folder = join(cache, `toxiproxy-${PROXY_VERSION}`);
   return { folder, binary: join(folder, SERVER) };

@@ -1,14 +1,12 @@
 import {
-  closeSync,
   existsSync,
   mkdirSync,
   mkdtempSync,
-  openSync,
   readFileSync,
   renameSync,
   rmSync,
   statSync,
-  writeSync,
+  writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
@@ -82,7 +80,7 @@ async function build(binary: string, options: InstallOptions): Promise<string | 
   const progress = setInterval(() => {
     onProgress(`installing Toxiproxy: ${Math.round((performance.now() - start) / 1000)} s`);
   }, PROGRESS_EVERY_MS);
-  const { file, args } = guarded([go, "install", MODULE], draft);
+  const [file, ...args] = guarded([go, "install", MODULE], draft);
   let stop = (): void => undefined;
   try {
     const building = execa(file, args, {
@@ -125,14 +123,11 @@ async function build(binary: string, options: InstallOptions): Promise<string | 
 function takeLock(lock: string): "taken" | "held" | { readonly why: string } {
   try {
     mkdirSync(dirname(lock), { recursive: true });
-    const file = openSync(lock, "wx", 0o600);
-    writeSync(file, String(process.pid));
-    closeSync(file);
+    writeFileSync(lock, String(process.pid), { flag: "wx", mode: 0o600 });
     return "taken";
   } catch (error: unknown) {
     if (!(error instanceof Error && "code" in error && error.code === "EEXIST")) {
-      const why = messageOf(error);
-      return { why: `cannot write ${lock}: ${why}` };
+      return { why: `cannot write ${lock}: ${messageOf(error)}` };
     }
     if (isAbandoned(lock)) rmSync(lock, { force: true });
     return "held";

@@ -35,51 +35,38 @@ export class ProxyHttp extends HttpClient {
   }
 
   override get<Data>(url: string): Promise<Answer<Data>> {
-    return this.#named(`GET ${url}`, async () => {
-      return parseAnswer<Data>(await this.#call("GET", url));
-    });
+    return this.#call("GET", url, parseAnswer<Data>);
   }
 
   override post<Data>(url: string, body?: unknown): Promise<Answer<Data>> {
-    return this.#named(`POST ${url}`, async () => {
-      return parseAnswer<Data>(await this.#call("POST", url, body));
-    });
+    return this.#call("POST", url, parseAnswer<Data>, body);
   }
 
   override delete(url: string): Promise<void> {
-    return this.#named(`DELETE ${url}`, async () => void (await this.#call("DELETE", url)));
+    return this.#call("DELETE", url, () => undefined);
   }
 
   override getText(url: string): Promise<string> {
-    return this.#named(`GET ${url}`, () => this.#call("GET", url));
+    return this.#call("GET", url, String);
   }
 
-  #call(method: string, url: string, body?: unknown): Promise<string> {
-    return call({ method, url, body }, this.#deadlineMs);
-  }
-
-  async #named<Value>(what: string, work: () => Promise<Value>): Promise<Value> {
+  async #call<Value>(
+    method: string,
+    url: string,
+    read: (text: string) => Value,
+    body?: unknown,
+  ): Promise<Value> {
+    const headers = { "content-type": "application/json" };
+    const init = body === undefined ? { method } : { method, headers, body: JSON.stringify(body) };
     try {
-      return await work();
+      const { status, text } = await fetchText(url, init, this.#deadlineMs);
+      if (status >= 400) throw new Error(`status ${status}: ${text.trim().slice(0, 500)}`);
+      return read(text);
     } catch (cause: unknown) {
-      throw new HarnessError("PROXY_FAILED", `${what}: ${messageOf(cause)}`, {
-        hint: this.#hint,
-        cause,
-      });
+      const message = `${method} ${url}: ${messageOf(cause)}`;
+      throw new HarnessError("PROXY_FAILED", message, { hint: this.#hint, cause });
     }
   }
-}
-
-/** @throws Error with the message from the server or the operating system */
-async function call(
-  { method, url, body }: { readonly method: string; readonly url: string; readonly body: unknown },
-  deadlineMs: number,
-): Promise<string> {
-  const headers = { "content-type": "application/json" };
-  const init = body === undefined ? { method } : { method, headers, body: JSON.stringify(body) };
-  const { status, text } = await fetchText(url, init, deadlineMs);
-  if (status >= 400) throw new Error(`status ${status}: ${text.trim().slice(0, 500)}`);
-  return text;
 }
 
 /** The type is only asserted by the client. This project validates the data where it reads it. */

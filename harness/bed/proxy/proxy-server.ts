@@ -39,8 +39,6 @@ export interface SpawnProxyOptions {
   /** Folder that a guard removes when the harness is killed; null: none. */
   readonly trash: string | null;
   readonly env: Readonly<Record<string, string | undefined>>;
-  /** Extra command-line flags for a spawned Toxiproxy. Default: none. */
-  readonly flags?: readonly string[];
 }
 
 /**
@@ -55,13 +53,9 @@ export async function spawnProxy(
   const { address, port } = options.api;
   const url = `http://${address}:${port}`;
   const program = source.kind === "embedded" ? [process.execPath, source.path] : [source.path];
-  const { file, args } = guarded(
-    [...program, "-host", address, "-port", String(port), ...(options.flags ?? [])],
-    options.trash,
-  );
   const child = await spawnChild({
     name: "toxiproxy",
-    command: [file, ...args],
+    command: guarded([...program, "-host", address, "-port", String(port)], options.trash),
     env: { ...ONE_THREAD, ...options.env },
     stderrFile: options.logFile,
     stdout: "stderr",

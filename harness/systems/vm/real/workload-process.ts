@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
-import type { RunClock } from "../../../bed/local/run-clock.ts";
+import type { RunClock } from "../../../bed/local/real-time.ts";
 import { type Child, lastLines, spawnChild } from "../../../bed/process/child.ts";
 import { within } from "../../../bed/process/deadline.ts";
 import { readLines } from "../../../bed/process/lines.ts";
