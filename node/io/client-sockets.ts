@@ -3,13 +3,14 @@ import { randomInt } from "node:crypto";
 import { createServer, type Socket } from "node:net";
 import type { VmId } from "../core/identity.ts";
 import { unreachable } from "../core/invariant.ts";
-import type { SessionId } from "../core/machine/entry.ts";
-import type { SwitchEffect } from "../core/switch/contract.ts";
+import type { Position, SessionId } from "../core/machine/entry.ts";
+import type { SwitchEffect, SwitchEvent } from "../core/switch/contract.ts";
 import { SESSIONS_OF_SITE, type SiteNumber, sessionOf } from "../core/switch/home.ts";
 import type { Endpoint } from "../ports/process-file.ts";
-import { createClientEvents, type SwitchInput } from "./client-events.ts";
+import type { Unstamped } from "./clock.ts";
 import { bind } from "./handshake-server.ts";
 
+export type SwitchInput = Unstamped<SwitchEvent>;
 export type ClientEffect = Extract<SwitchEffect, { readonly session: SessionId }>;
 
 /**
@@ -26,6 +27,9 @@ const BEGINS = SESSIONS_OF_SITE / BEGIN_STEP;
 const KEEP_ALIVE_MS = 300_000;
 
 const ON_HEAP_BYTES_MAX = 64;
+/** Like TCP's delayed ACK. The delay only makes the VM retain delivered bytes a little longer. */
+const DRAINED_DELAY_MS = 40;
+const DRAINED_BYTES_MAX = 256 * 1024;
 
 export interface ClientSockets {
   /** @throws EndProcess addressTaken when the address cannot be bound */
@@ -41,7 +45,7 @@ export function createClientSockets(
   site: SiteNumber,
   step: (input: SwitchInput) => void,
 ): ClientSockets {
-  const { dispatch, drained } = createClientEvents(step);
+  const { dispatch, drained } = batchEvents(step);
   const sockets = new Map<SessionId, Socket>();
   /** Sessions that the switch core has paused. */
   const paused = new Set<SessionId>();
@@ -110,6 +114,39 @@ export function createClientSockets(
     resumeIntake() {
       isStopped = false;
       for (const [session, socket] of sockets) if (!paused.has(session)) socket.resume();
+    },
+  };
+}
+
+/** Batches the events of client sockets, so that the switch sends its host fewer packets. */
+function batchEvents(step: (input: SwitchInput) => void) {
+  const queue: SwitchInput[] = [];
+  const positions = new Map<SessionId, Position>();
+  let unreportedBytes = 0;
+
+  function stepAll(): void {
+    for (const input of queue.splice(0)) step(input);
+  }
+
+  /** Events of one pass of the event loop are handled together, in order. */
+  function dispatch(input: SwitchInput): void {
+    if (queue.push(input) === 1) setImmediate(stepAll);
+  }
+
+  function reportDrained(): void {
+    for (const [session, upTo] of positions) dispatch({ kind: "client-drained", session, upTo });
+    positions.clear();
+    unreportedBytes = 0;
+  }
+
+  return {
+    dispatch,
+    /** A socket accepted `length` more bytes. Only each session's newest position is reported. */
+    drained(session: SessionId, upTo: Position, length: number): void {
+      if (positions.size === 0) setTimeout(reportDrained, DRAINED_DELAY_MS);
+      positions.set(session, upTo);
+      unreportedBytes += length;
+      if (unreportedBytes > DRAINED_BYTES_MAX) reportDrained();
     },
   };
 }

@@ -54,9 +54,10 @@ class CachedFile implements FileDevice {
   readonly #path: string;
   readonly #cache = createWriteCache();
   readonly #figures = { asked: 0, made: 0 };
-  readonly #early: ReturnType<typeof earlyRuns>;
+  readonly #destageSeed: number | null;
   readonly #readSector: ReadSector = (offset) => readPadded(this.#file, offset, SECTOR_SIZE);
   #file: number;
+  #writes = 0;
   #failure: string | null = null;
   #waiting: Done[] = [];
   #isFlushing = false;
@@ -65,7 +66,7 @@ class CachedFile implements FileDevice {
   constructor(path: string, destageSeed: number | null) {
     this.#path = path;
     this.#file = openFile(path);
-    this.#early = earlyRuns(destageSeed);
+    this.#destageSeed = destageSeed;
     this.size = fstatSync(this.#file).size;
   }
 
@@ -91,8 +92,14 @@ class CachedFile implements FileDevice {
     this.#isUnflushed = true;
     const isBlock = offset % BLOCK_SIZE === 0 && bytes.length === BLOCK_SIZE;
     this.#unlessFailed(() => {
-      const runs = this.#early(offset, bytes);
-      writeRuns(this.#file, offset, bytes, runs);
+      const runs = this.#earlyRuns(offset, bytes);
+      for (const { from, count } of runs) {
+        const at = from * SECTOR_SIZE;
+        const length = count * SECTOR_SIZE;
+        // A full disk or a file size limit causes a short write without an error.
+        if (writeSync(this.#file, bytes, at, length, offset + at) !== length)
+          throw new Error("SHORT_WRITE");
+      }
       // A write that only partly reached the file stays cached, and the flush repeats it whole.
       if (runs[0]?.count === bytes.length / SECTOR_SIZE) this.#cache.drop(offset, bytes.length);
       else if (isGiven && isBlock) this.#cache.borrow(offset, bytes);
@@ -118,6 +125,13 @@ class CachedFile implements FileDevice {
 
   close(): void {
     closeSync(this.#file);
+  }
+
+  /** The sectors that reach the file before a flush, as a disk cache writes back at any time. */
+  #earlyRuns(offset: number, { length }: Uint8Array): readonly SectorRun[] {
+    if (this.#destageSeed === null || (offset | length) % SECTOR_SIZE !== 0) return [];
+    this.#writes += 1;
+    return destaged(this.#destageSeed, this.#writes - 1, length / SECTOR_SIZE);
   }
 
   #unlessFailed(action: () => void): void {
@@ -163,35 +177,6 @@ function readPadded(file: number, offset: number, length: number): Uint8Array {
     filled += count;
   }
   return bytes;
-}
-
-function writeRuns(
-  file: number,
-  offset: number,
-  bytes: Uint8Array,
-  runs: readonly SectorRun[],
-): void {
-  for (const { from, count } of runs) {
-    const at = from * SECTOR_SIZE;
-    const length = count * SECTOR_SIZE;
-    // A full disk or a file size limit causes a short write without an error.
-    if (writeSync(file, bytes, at, length, offset + at) !== length) throw new Error("SHORT_WRITE");
-  }
-}
-
-/**
- * Selects the sectors of each write that reach the file before a flush, like a disk cache that
- * writes back at arbitrary times.
- */
-function earlyRuns(
-  seed: number | null,
-): (offset: number, bytes: Uint8Array) => readonly SectorRun[] {
-  let writes = 0;
-  return (offset, bytes) => {
-    if (seed === null || (offset | bytes.length) % SECTOR_SIZE !== 0) return [];
-    writes += 1;
-    return destaged(seed, writes - 1, bytes.length / SECTOR_SIZE);
-  };
 }
 
 function openFile(path: string): number {

@@ -66,16 +66,9 @@ export async function openHostDisk(
   const store = createStore(device, crc32, owner);
   const loaded = await load(device, store, owner);
   if ("error" in loaded) throw new EndProcess("diskFailed", loaded.error);
-  return createHostDisk(device, store, {
-    contents: isClean(loaded.contents.page)
-      ? { ...loaded.contents, isClean: true }
-      : loaded.contents,
-    reopen: async () =>
-      attempt(() => {
-        device.reopen();
-        return null;
-      }) ?? load(device, store, owner),
-  });
+  const { contents } = loaded;
+  const found = isClean(contents.page) ? { ...contents, isClean: true } : contents;
+  return createHostDisk(device, store, owner, found);
 }
 
 async function load(device: FileDevice, store: DiskStore, owner: DiskOwner): Promise<Loaded> {
@@ -155,7 +148,8 @@ function countForFlush(commits: readonly Waiting[]): number {
 function createHostDisk(
   device: FileDevice,
   store: DiskStore,
-  { contents, reopen }: { readonly contents: DiskContents; readonly reopen: () => Promise<Loaded> },
+  owner: DiskOwner,
+  contents: DiskContents,
 ): HostDisk {
   const commits: Waiting[] = [];
   const reads: (() => void)[] = [];
@@ -238,7 +232,8 @@ function createHostDisk(
         reading += 1;
         readOn(store.readInTurns(), done);
       }),
-    reload: (done) => exclusively(reopen, done),
+    reload: (done) =>
+      exclusively(async () => attempt(() => device.reopen()) ?? load(device, store, owner), done),
     probe: (done) => exclusively(() => probe(device, store), done),
     check: (slice) => attempt(() => store.check(slice)),
   };
@@ -253,10 +248,9 @@ function probe(device: FileDevice, store: DiskStore): Promise<string | null> {
   const failure = attempt(() => {
     device.reopen();
     store.touch();
-    return null;
   });
   return new Promise((resolve) =>
-    failure === null ? device.flush(resolve) : resolve(failure.error),
+    failure === undefined ? device.flush(resolve) : resolve(failure.error),
   );
 }
 

@@ -2,6 +2,7 @@
  * Reads the process file that a bed writes (node/ports/process-file.ts). Errors name the file and
  * the invalid field.
  */
+
 import { readFileSync } from "node:fs";
 import { isIP } from "node:net";
 import * as v from "valibot";
@@ -9,6 +10,7 @@ import { POOL_HOSTS_MAX, POOL_VMS_MAX, PRIORITIES } from "../core/pool/planner.t
 import { checkTiming } from "../core/timing.ts";
 import { BLOCKS_PER_EXTENT } from "../core/units.ts";
 import type { HostFile, ProcessFile } from "../ports/process-file.ts";
+import { randomId } from "../wire/checks.ts";
 import { VOLUMES_MAX } from "../wire/identity.ts";
 import { EXTENTS_MAX } from "../wire/peer.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
@@ -207,8 +209,6 @@ const FileSchema = v.variant("role", [
   }),
 ]);
 
-const SecretSchema = v.pipe(v.string(), v.regex(/^[0-9a-f]{32}$/));
-
 /** @throws EndProcess badFile, whose message names file and field */
 export function readProcessFile(file: string): ProcessFile {
   const parsed = v.safeParse(FileSchema, jsonOf(file));
@@ -222,9 +222,9 @@ export function readProcessFile(file: string): ProcessFile {
 
 /** @throws EndProcess badFile; the message never quotes the file */
 export function readSecret(file: string): string {
-  const parsed = v.safeParse(SecretSchema, textOf(file).trim());
-  if (!parsed.success) throw badFile(file, "must hold 32 hexadecimal digits");
-  return parsed.output;
+  const secret = textOf(file).trim();
+  if (randomId(secret) !== null) throw badFile(file, "must hold 32 hexadecimal digits");
+  return secret;
 }
 
 function checkHostFile(

@@ -120,30 +120,22 @@ function readStore(file: string, owner: StoreOwner): StoreFile | null {
   const found = crc32(JSON.stringify(content));
   if (found !== crc)
     throw fault("DAMAGED_STORE", `wrong checksum: expected ${crc}, found ${found}`);
-  for (const [what, own] of Object.entries(owner) as readonly (readonly [
-    keyof StoreOwner,
-    string,
-  ])[]) {
-    if (content[what] === own) continue;
-    throw fault("FOREIGN_STORE", `it belongs to ${what} ${content[what]}, expected ${own}`);
+  for (const what of ["cluster", "service"] as const) {
+    if (content[what] === owner[what]) continue;
+    throw fault("FOREIGN_STORE", `it belongs to ${what} ${content[what]}, expected ${owner[what]}`);
   }
   checkRecords(content, (why) => fault("DAMAGED_STORE", why));
   return { crc, ...content };
 }
 
 /** Rejects duplicates, and records from another store, which do not describe this one's grants. */
-function checkRecords(
-  { cluster, instance, records }: Omit<StoreFile, "crc">,
-  fault: (why: string) => EndProcess,
-): void {
+function checkRecords(store: Omit<StoreFile, "crc">, fault: (why: string) => EndProcess): void {
   const known = new Set<string>();
-  for (const record of records) {
+  for (const record of store.records) {
     if (known.has(record.vm)) throw fault(`two records of VM ${record.vm}`);
     known.add(record.vm);
-    for (const [what, own] of [
-      ["cluster", cluster],
-      ["instance", instance],
-    ] as const) {
+    for (const what of ["cluster", "instance"] as const) {
+      const own = store[what];
       if (record[what] === own) continue;
       throw fault(`the record of VM ${record.vm} is of ${what} ${record[what]}, expected ${own}`);
     }

@@ -4,7 +4,7 @@ import type { TrunkFile } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX } from "../wire/envelope.ts";
 import { refuse } from "../wire/parsed.ts";
 import { encodeTrunk, parseTrunk } from "../wire/trunk.ts";
-import type { SwitchInput } from "./client-events.ts";
+import type { SwitchInput } from "./client-sockets.ts";
 import { startDialler } from "./dialler.ts";
 import { listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link, LinkHandlers } from "./link.ts";

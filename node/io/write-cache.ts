@@ -16,8 +16,8 @@ interface CachedBlock {
 export interface Run {
   readonly offset: number;
   /** Total bytes in `buffers`. */
-  readonly length: number;
-  readonly buffers: readonly Uint8Array[];
+  length: number;
+  readonly buffers: Uint8Array[];
 }
 
 export type ReadSector = (offset: number) => Uint8Array;
@@ -74,12 +74,6 @@ export function createWriteCache(): WriteCache {
     block.bytes.set(piece, at % BLOCK_SIZE);
   }
 
-  function putBlock(index: number, bytes: Uint8Array): void {
-    const block = blockFor(index);
-    block.bytes.set(bytes);
-    block.sectors = WHOLE;
-  }
-
   function forget(block: CachedBlock): void {
     if (block.isBorrowed || spares.length === SPARES_MAX) return;
     spares.push(block);
@@ -91,7 +85,9 @@ export function createWriteCache(): WriteCache {
     },
     put(offset, bytes, readSector) {
       if (offset % BLOCK_SIZE === 0 && bytes.length === BLOCK_SIZE) {
-        putBlock(offset / BLOCK_SIZE, bytes);
+        const block = blockFor(offset / BLOCK_SIZE);
+        block.bytes.set(bytes);
+        block.sectors = WHOLE;
         return;
       }
       for (let done = 0; done < bytes.length; ) {
@@ -127,7 +123,7 @@ export function createWriteCache(): WriteCache {
 }
 
 function runsOf(ascending: readonly (readonly [index: number, CachedBlock])[]): readonly Run[] {
-  const runs: GrowingRun[] = [];
+  const runs: Run[] = [];
   for (const [index, block] of ascending) {
     for (let from = 0; from < SECTORS_PER_BLOCK; ) {
       const to = endOfSpan(block.sectors, from);
@@ -139,12 +135,7 @@ function runsOf(ascending: readonly (readonly [index: number, CachedBlock])[]): 
   return runs;
 }
 
-interface GrowingRun extends Run {
-  length: number;
-  readonly buffers: Uint8Array[];
-}
-
-function addSpan(runs: GrowingRun[], offset: number, bytes: Uint8Array): void {
+function addSpan(runs: Run[], offset: number, bytes: Uint8Array): void {
   const last = runs.at(-1);
   const isNext = last !== undefined && last.offset + last.length === offset;
   if (isNext && last.buffers.length < BUFFERS_MAX) {

@@ -4,18 +4,14 @@
  * blocking reads in every bed.
  */
 import { sumOfBlock } from "../core/block-sum.ts";
-import type { VolumeId } from "../core/identity.ts";
-import type { BootBlock, GuestWrite } from "../core/machine/entry.ts";
+import type { GuestWrite } from "../core/machine/entry.ts";
 import type { BlockAddress, BlockCache } from "./block-cache.ts";
 import type { Chain } from "./chain.ts";
 
-export interface BlockDevice extends Pick<BlockCache, "peek"> {
-  /** @throws GuestFault when there is no such block */
-  read(at: BlockAddress, target: Uint8Array): void;
+export interface BlockDevice {
+  readonly cache: Omit<BlockCache, "write">;
   /** @throws GuestFault when there is no such block */
   write(at: BlockAddress, data: Uint8Array, cause: number): void;
-  /** A volume's size in blocks, or 0 if it does not exist. */
-  count(volume: VolumeId): number;
   flush(): void;
   /** Flushes since the boot. */
   flushes(): number;
@@ -27,8 +23,6 @@ export interface BlockDevice extends Pick<BlockCache, "peek"> {
   registers(): BlockRegisters;
   /** Adds the flush count, and the writes after the first `pending`, to the chain. */
   sumUp(pending: number, into: Chain): void;
-  /** As `BlockCache.copy`. */
-  copy(): Iterable<BootBlock>;
   /** Feeds the device's whole state to `update`, in a deterministic order. */
   digest(update: (part: Uint8Array | string) => void): void;
 }
@@ -44,15 +38,13 @@ export function createBlockDevice(cache: BlockCache, registers: BlockRegisters):
   let { written: taken, flushes } = registers;
 
   return {
-    peek: (at) => cache.peek(at),
-    read: (at, target) => cache.read(at, target),
+    cache,
     write(at, source, cause) {
       cache.write(at, source);
       const data = source.slice();
       const number = taken + writes.length + 1;
       writes.push({ number, epoch: flushes + 1, cause, ...at, data, sum: sumOfBlock(data) });
     },
-    count: (volume) => cache.count(volume),
     flush() {
       flushes += 1;
     },
@@ -78,7 +70,6 @@ export function createBlockDevice(cache: BlockCache, registers: BlockRegisters):
         into.add(sum);
       }
     },
-    copy: () => cache.copy(),
     digest(update) {
       update(JSON.stringify({ written: taken + writes.length, flushes }));
       for (const { volume: id, lba, data } of cache.blocks()) {

@@ -52,12 +52,12 @@ export function guestImports(
 
   const faultline = {
     block_read(volume: number, lba: number, pointer: number) {
-      blocks.read({ volume, lba }, memory.range(pointer, BLOCK_SIZE));
+      blocks.cache.read({ volume, lba }, memory.range(pointer, BLOCK_SIZE));
     },
     block_write(volume: number, lba: number, pointer: number) {
       blocks.write({ volume, lba }, memory.range(pointer, BLOCK_SIZE), stamp().cause);
     },
-    block_count: (volume: number) => blocks.count(volume),
+    block_count: (volume: number) => blocks.cache.count(volume),
     flush() {
       stamp();
       blocks.flush();

@@ -180,7 +180,7 @@ function machineOf(parts: Parts): Machine {
       nextPart = partsOf({
         registers,
         nic: nic.copy(),
-        blocks: blocks.copy(),
+        blocks: blocks.cache.copy(),
         memory: memoryCopy,
       });
     },

@@ -30,12 +30,13 @@ export class SiteDevice {
     this.#devices = devices;
     this.#reboot = reboot;
     this.#copy = {
-      guestBlocks: blocks.count(GUEST_VOLUME),
-      peek: (volume, lba) => blocks.peek({ volume, lba }),
+      guestBlocks: blocks.cache.count(GUEST_VOLUME),
+      peek: (volume, lba) => blocks.cache.peek({ volume, lba }),
       write: (volume, lba, data) => blocks.write({ volume, lba }, data, devices.cause),
       flush: () => blocks.flush(),
     };
-    this.#isGuestOn = blocks.count(DR_VOLUME) === 0 || readRecord(this.#copy).role === "active";
+    this.#isGuestOn =
+      blocks.cache.count(DR_VOLUME) === 0 || readRecord(this.#copy).role === "active";
   }
 
   /**

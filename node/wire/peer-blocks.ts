@@ -141,7 +141,7 @@ const IS_MISSING = 1;
 
 export function encodeFetched(frame: PeerFrame, body: BodyOf<"fetched">): Uint8Array {
   const { volume, lba, block } = body;
-  const content = block ?? { lba, sum: ZERO_SUM, data: ZEROS };
+  const content = block ?? { lba, sum: ZERO_BLOCK_SUM, data: ZEROS };
   const bytes = Buffer.from(encodeBlocks(FRAME_TYPE.peerFetched, frame, volume, [content]));
   if (block !== null) return bytes;
   bytes[COPY.flags] = IS_MISSING;
@@ -149,7 +149,6 @@ export function encodeFetched(frame: PeerFrame, body: BodyOf<"fetched">): Uint8A
 }
 
 const ZEROS = new Uint8Array(BLOCK_SIZE);
-const ZERO_SUM = ZERO_BLOCK_SUM;
 
 export function parseFetched(frame: Buffer): Parsed<PeerFrame> {
   const parsed = parseBlocks(frame, ownBlock);

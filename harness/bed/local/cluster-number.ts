@@ -1,6 +1,9 @@
+import { randomInt } from "node:crypto";
 import { createServer, type Server } from "node:net";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { HarnessError } from "../../support/errors.ts";
+import type { ProxySource } from "../proxy/find-proxy.ts";
+import { createProxyLinks } from "../proxy/proxy-links.ts";
 import {
   type AddressPlan,
   boundEndpoints,
@@ -9,6 +12,7 @@ import {
   planAddresses,
   reservationOf,
 } from "./address-plan.ts";
+import { clusterOfProxy, proxyPrefix } from "./link-names.ts";
 
 /** After this many numbers with a busy port, the cause is assumed to be a wildcard listener. */
 const PORT_CLASHES_MAX = 8;
@@ -33,11 +37,9 @@ export interface ClusterNumber {
 export async function reserveClusterNumber(
   members: Members,
   first: number,
-  {
-    isProxyShared = false,
-    port,
-  }: { readonly isProxyShared?: boolean; readonly port?: number | undefined } = {},
+  options: { readonly isProxyShared?: boolean; readonly port?: number | undefined } = {},
 ): Promise<ClusterNumber> {
+  const { isProxyShared = false, port } = options;
   let clashes = 0;
   for (let step = 0; step < CLUSTER_NUMBER_MAX; step += 1) {
     const number = ((first - 1 + step) % CLUSTER_NUMBER_MAX) + 1;
@@ -76,14 +78,31 @@ async function withClientPorts(plan: AddressPlan, port: number | undefined): Pro
   return { ...plan, clients: new Map(clients) };
 }
 
-/** Runs the action while holding the number. Does nothing if a run holds it. */
-export async function unlessTaken(number: number, act: () => Promise<void>): Promise<void> {
-  const reservation = await bind(reservationOf(number));
-  if (reservation === null) return;
-  try {
-    await act();
-  } finally {
-    await close(reservation);
+/**
+ * Reserves a cluster number for this proxy. It first removes links that dead runs left on an
+ * external server, whose ports would block their numbers.
+ * @throws HarnessError as `reserveClusterNumber`; PROXY_FAILED if the server does not reply
+ */
+export async function reserveProxiedNumber(
+  source: ProxySource,
+  members: Members,
+  port?: number,
+  first: number = randomInt(CLUSTER_NUMBER_MAX) + 1,
+): Promise<ClusterNumber> {
+  const isProxyShared = source.kind === "url";
+  if (isProxyShared) await removeDeadProxies(source.url);
+  return reserveClusterNumber(members, first, { isProxyShared, port });
+}
+
+async function removeDeadProxies(url: string): Promise<void> {
+  const server = createProxyLinks(url);
+  const numbers = new Set((await server.names()).map(clusterOfProxy));
+  for (const number of numbers) {
+    if (number === null || number > CLUSTER_NUMBER_MAX) continue;
+    // Null if a run holds the number.
+    const reservation = await bind(reservationOf(number));
+    if (reservation !== null)
+      await server.sweep(proxyPrefix(number)).finally(() => close(reservation));
   }
 }
 

@@ -9,10 +9,9 @@ import { standStill } from "../process/stand-still.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import { findProxy, type ProxySource } from "../proxy/find-proxy.ts";
 import { spawnProxy } from "../proxy/proxy-server.ts";
-import type { ClusterNumber } from "./cluster-number.ts";
+import { type ClusterNumber, reserveProxiedNumber } from "./cluster-number.ts";
 import { listeningIn } from "./leftovers.ts";
 import type { ProbeTarget } from "./link-probe.ts";
-import { reserveProxiedNumber } from "./proxied-number.ts";
 import { type BedSetup, type Launcher, RealBed } from "./real-bed.ts";
 
 export interface LocalSetup extends BedSetup {

@@ -11,7 +11,7 @@ import type { Micros } from "../../record/types.ts";
 import type { DiskSource } from "../../rig/rig.ts";
 import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
-import { createBytes, type SparseBytes } from "./sparse-bytes.ts";
+import { SparseBytes } from "./sparse-bytes.ts";
 
 /** Bytes that have become durable. */
 export interface LandedRange {
@@ -19,27 +19,6 @@ export interface LandedRange {
   readonly bytes: Uint8Array;
   /** All bytes of the write, if this range is only some of its sectors. */
   readonly partOf?: Uint8Array;
-}
-
-export interface SimDisk extends RawDisk {
-  /** Only what a power failure now would surely leave. */
-  source(host: string): DiskSource;
-  /** Drops the cache and any recorded failure. The restarted host can use the disk again. */
-  powerOff(): void;
-  /** Replaces the contents while the power is off; null gives a blank disk. */
-  replace(by: SparseBytes | null): void;
-  /** Hot-swaps the disk for a blank one. Every call fails until `reopen` or `powerOff`. */
-  swap(): void;
-  /** A copy of what `source` shows. */
-  save(): SparseBytes;
-  /** From now on; replaces the fault before. What a stall held back ends as the new one has it. */
-  setFault(fault: DiskFault): void;
-  /** The number of calls that faults have affected, as evidence that they took effect. */
-  bitten(): number;
-  /** Silently flips a bit of the medium. */
-  rot(offset: number): void;
-  /** Writes and flushes not yet durable. */
-  isIdle(): boolean;
 }
 
 export interface DiskOptions {
@@ -71,16 +50,12 @@ const FLUSH_US = { baseMin: 100, baseMax: 500, jitter: 300 } as const;
 const SLOW = { perMille: 10, maxUs: 3_000 } as const;
 const SEEDS = 1 << 30;
 
-export function createDisk(options: DiskOptions): SimDisk {
-  return new Disk(options);
-}
-
-class Disk implements SimDisk {
+export class SimDisk implements RawDisk {
   readonly #options: DiskOptions;
   readonly #seed: number;
   readonly #baseUs: Micros;
-  readonly #visible = createBytes();
-  readonly #durable = createBytes();
+  readonly #visible = new SparseBytes();
+  readonly #durable = new SparseBytes();
   #cache: Cached[] = [];
   #waiting: Waiting[] = [];
   /** Writes so far, across restarts. */
@@ -139,6 +114,7 @@ class Disk implements SimDisk {
     if (this.#flushing === null) this.#beginFlush();
   }
 
+  /** Only what a power failure now would surely leave. */
   source(host: string): DiskSource {
     const durable = this.#durable;
     return {
@@ -149,6 +125,7 @@ class Disk implements SimDisk {
     };
   }
 
+  /** Drops the cache and any recorded failure. The restarted host can use the disk again. */
   powerOff(): void {
     this.#life += 1;
     const under = this.#flushing ?? 0;
@@ -183,17 +160,19 @@ class Disk implements SimDisk {
     this.#options.replaced?.(this.#durable.ranges());
   }
 
+  /** Replaces the contents while the power is off; null gives a blank disk. */
   replace(by: SparseBytes | null): void {
     invariant(this.isIdle(), "a disk is exchanged without power");
-    this.#durable.become(by ?? createBytes());
+    this.#durable.become(by ?? new SparseBytes());
     this.#visible.become(this.#durable);
     this.#changedUntold();
   }
 
+  /** Hot-swaps the disk for a blank one. Every call fails until `reopen` or `powerOff`. */
   swap(): void {
     this.#isUnplugged = true;
     this.#claimed = null;
-    this.#durable.become(createBytes());
+    this.#durable.become(new SparseBytes());
     this.#changedUntold();
   }
 
@@ -205,12 +184,14 @@ class Disk implements SimDisk {
     this.#visible.become(this.#durable);
   }
 
+  /** A copy of what `source` shows. */
   save(): SparseBytes {
-    const copy = createBytes();
+    const copy = new SparseBytes();
     copy.become(this.#durable);
     return copy;
   }
 
+  /** From now on; replaces the fault before. What a stall held back ends as the new one has it. */
   setFault(fault: DiskFault): void {
     this.#fault = fault;
     // When the fault ends, the faked flushes become durable.
@@ -221,10 +202,12 @@ class Disk implements SimDisk {
     held?.();
   }
 
+  /** The number of calls that faults have affected, as evidence that they took effect. */
   bitten(): number {
     return this.#bitten;
   }
 
+  /** Silently flips a bit of the medium. */
   rot(offset: number): void {
     const bit = 1 << this.#options.draws.below(8);
     const isCached = this.#cache.some(
@@ -237,6 +220,7 @@ class Disk implements SimDisk {
     this.#changedUntold();
   }
 
+  /** Writes and flushes not yet durable. */
   isIdle(): boolean {
     return this.#cache.length === 0 && this.#waiting.length === 0;
   }

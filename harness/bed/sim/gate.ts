@@ -16,11 +16,9 @@ export interface Standstill {
   /** Delivers the queued events, unless another hold remains. */
   end(as: Standing): void;
   is(as: Standing): boolean;
-  /** The host processes no events at all. */
-  isComplete(): boolean;
-  pass(act: () => void): void;
-  passTimer(act: () => void): void;
-  passClient(act: () => void): void;
+  /** Closed while the host processes no events at all. */
+  readonly all: Gate;
+  readonly clients: Gate;
   /** The process died: what waits is never done. */
   reset(): void;
 }
@@ -30,10 +28,8 @@ export function createStandstill(draws: Draws): Standstill {
   const all = createGate(draws);
   const clients = createGate(draws);
   const setGates = (): void => {
-    if (holds.has("paused") || holds.has("frozen")) all.close();
-    else all.open();
-    if (holds.has("quiesced")) clients.close();
-    else clients.open();
+    all.setClosed(holds.has("paused") || holds.has("frozen"));
+    clients.setClosed(holds.has("quiesced"));
   };
   return {
     hold(as) {
@@ -44,10 +40,8 @@ export function createStandstill(draws: Draws): Standstill {
       if (holds.delete(as)) setGates();
     },
     is: (as) => holds.has(as),
-    isComplete: () => all.isClosed(),
-    pass: (act) => all.pass(act),
-    passTimer: (act) => all.passTimer(act),
-    passClient: (act) => clients.pass(act),
+    all,
+    clients,
     reset() {
       holds.clear();
       all.reset();
@@ -62,9 +56,8 @@ interface Gate {
   /** As `pass` for a timer, which may fire before or after all queued events. */
   passTimer(act: () => void): void;
   isClosed(): boolean;
-  close(): void;
-  /** Does everything that waits. */
-  open(): void;
+  /** Opening does everything that waits. */
+  setClosed(isClosed: boolean): void;
   /** The process died: what waits is never done. */
   reset(): void;
 }
@@ -85,12 +78,10 @@ function createGate(draws: Draws): Gate {
       else act();
     },
     isClosed: () => isClosed,
-    close() {
-      isClosed = true;
-    },
-    open() {
-      if (!isClosed) return;
-      isClosed = false;
+    setClosed(closed) {
+      const isOpening = isClosed && !closed;
+      isClosed = closed;
+      if (!isOpening) return;
       const acts = draws.chance(500) ? [...timers, ...waiting] : [...waiting, ...timers];
       waiting = [];
       timers = [];

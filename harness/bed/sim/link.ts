@@ -54,16 +54,6 @@ export interface AnyLink {
   resumed(process: string): void;
 }
 
-export interface SimLink<Forward, Backward> extends AnyLink {
-  /** Ends are known after their links, since they send over them. */
-  attach(dialler: LinkEnd<Backward>, listener: LinkEnd<Forward>): void;
-  /** Dropped when that connection is gone. */
-  sendForward(conn: number, parcel: Parcel<Forward>): void;
-  sendBackward(conn: number, parcel: Parcel<Backward>): void;
-  /** Closes the connection from this end, which then gets `down`. */
-  close(side: Side, conn: number): void;
-}
-
 export type Side = "dialler" | "listener";
 
 /** `waiting` lasts until the handshake arrives. */
@@ -90,11 +80,7 @@ const CLOSE_US = { min: 50, max: 1_000 } as const;
 /** The handshake timeout. */
 const GREETING_MAX_US = 1_000_000;
 
-export function createLink<Forward, Backward>(options: LinkOptions): SimLink<Forward, Backward> {
-  return new Link<Forward, Backward>(options);
-}
-
-class Link<Forward, Backward> implements SimLink<Forward, Backward> {
+export class SimLink<Forward, Backward> implements AnyLink {
   readonly id: string;
   readonly #options: LinkOptions;
   readonly #clock: SimClock;
@@ -120,11 +106,13 @@ class Link<Forward, Backward> implements SimLink<Forward, Backward> {
     this.#baseUs = options.delayUs + options.draws.between(BASE_US.min, BASE_US.max);
   }
 
+  /** Ends are known after their links, since they send over them. */
   attach(dialler: LinkEnd<Backward>, listener: LinkEnd<Forward>): void {
     this.#dialler = dialler;
     this.#listener = listener;
   }
 
+  /** Dropped when that connection is gone. */
   sendForward(conn: number, parcel: Parcel<Forward>): void {
     const found = this.#find(conn);
     if (found?.dialler === "up") found.forward.send({ kind: "frame", parcel });
@@ -135,6 +123,7 @@ class Link<Forward, Backward> implements SimLink<Forward, Backward> {
     if (found?.listener === "up") found.backward.send({ kind: "frame", parcel });
   }
 
+  /** Closes the connection from this end, which then gets `down`. */
   close(side: Side, conn: number): void {
     const found = this.#find(conn);
     if (found === undefined || found[side] !== "up") return;

@@ -1,34 +1,15 @@
 /** A sparse, copy-on-write byte array. Unwritten ranges read as zeros. */
-export interface SparseBytes {
-  /** End of the last byte ever written. */
-  readonly size: number;
-  /** A copy. */
-  read(offset: number, length: number): Uint8Array;
-  /** Takes ownership of `bytes`. */
-  write(offset: number, bytes: Uint8Array): void;
-  /** Takes over the other's content. */
-  become(other: SparseBytes): void;
-  /** Returns the 4 KiB chunks by number. Both sides must copy a chunk before changing it. */
-  share(): ReadonlyMap<number, Uint8Array>;
-  /** The written ranges, at most 4 KiB each. */
-  ranges(): readonly { readonly offset: number; readonly bytes: Uint8Array }[];
-  /** Pieces of 4 KiB that differ. */
-  countDifferent(other: SparseBytes): number;
-}
-
 const CHUNK = 4_096;
 const ZEROS = new Uint8Array(CHUNK);
 
-export function createBytes(): SparseBytes {
-  return new Bytes();
-}
-
-class Bytes implements SparseBytes {
+export class SparseBytes {
+  /** End of the last byte ever written. */
   size = 0;
   #chunks = new Map<number, Uint8Array>();
   /** Unshared chunks, which can be changed in place. */
   readonly #own = new Set<number>();
 
+  /** A copy. */
   read(offset: number, length: number): Uint8Array {
     const result = allocate(length);
     eachPiece(offset, length, (index, from, at, count) => {
@@ -39,6 +20,7 @@ class Bytes implements SparseBytes {
     return result;
   }
 
+  /** Takes ownership of `bytes`. */
   write(offset: number, bytes: Uint8Array): void {
     this.size = Math.max(this.size, offset + bytes.length);
     const first = Math.floor(offset / CHUNK);
@@ -52,22 +34,26 @@ class Bytes implements SparseBytes {
     );
   }
 
+  /** Takes over the other's content. */
   become(other: SparseBytes): void {
     this.#chunks = new Map(other.share());
     this.#own.clear();
     this.size = other.size;
   }
 
+  /** Returns the 4 KiB chunks by number. Both sides must copy a chunk before changing it. */
   share(): ReadonlyMap<number, Uint8Array> {
     this.#own.clear();
     return this.#chunks;
   }
 
-  ranges(): ReturnType<SparseBytes["ranges"]> {
+  /** The written ranges, at most 4 KiB each. */
+  ranges(): readonly { readonly offset: number; readonly bytes: Uint8Array }[] {
     this.#own.clear();
     return [...this.#chunks].map(([index, bytes]) => ({ offset: index * CHUNK, bytes }));
   }
 
+  /** Pieces of 4 KiB that differ. */
   countDifferent(other: SparseBytes): number {
     const theirs = other.share();
     const all = new Set([...this.#chunks.keys(), ...theirs.keys()]);

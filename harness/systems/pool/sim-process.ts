@@ -16,7 +16,7 @@ import type { PoolMessage } from "../../../node/core/pool/messages.ts";
 import { Storage } from "../../../node/core/pool/storage.ts";
 import { POOL_TICK, RATE_BOUND } from "../../../node/core/pool/timing.ts";
 import type { FromSwitch, ToSwitch } from "../../../node/core/switch/frames.ts";
-import { createDisk, type SimDisk } from "../../bed/sim/disk.ts";
+import { SimDisk } from "../../bed/sim/disk.ts";
 import type { Draws } from "../../bed/sim/draws.ts";
 import { createStandstill, type Standstill } from "../../bed/sim/gate.ts";
 import { drawHostClock, type HostClock, onRunClock } from "../../bed/sim/host-clock.ts";
@@ -69,7 +69,7 @@ export class SimPoolProcess implements SimProcess {
     this.#pause = createStandstill(stream("pause"));
     for (const { vm, memoryPages } of options.config.vms) {
       if (this.name !== STORAGE) this.#addMachine(vm, memoryPages, stream(vm));
-      else this.#disks.set(vm, createDisk({ clock: world.clock, draws: stream(vm) }));
+      else this.#disks.set(vm, new SimDisk({ clock: world.clock, draws: stream(vm) }));
     }
   }
 
@@ -136,7 +136,7 @@ export class SimPoolProcess implements SimProcess {
     return {
       isAlive: () => this.#core !== null,
       isPaused: () => this.isPaused(),
-      up: (conn) => this.#pause.pass(() => up(conn)),
+      up: (conn) => this.#pause.all.pass(() => up(conn)),
       down: () => undefined,
       refused: () => undefined,
       frame: (_conn, frame) => this.#dispatch(eventOf(frame)),
@@ -211,12 +211,12 @@ export class SimPoolProcess implements SimProcess {
   #after(spanUs: number, act: () => void): void {
     const incarnation = this.#incarnation;
     this.#world.clock.after(spanUs, () => {
-      if (incarnation === this.#incarnation) this.#pause.passTimer(act);
+      if (incarnation === this.#incarnation) this.#pause.all.passTimer(act);
     });
   }
 
   #dispatch(event: PoolEvent): void {
-    this.#pause.pass(() => this.#step(event));
+    this.#pause.all.pass(() => this.#step(event));
   }
 
   #step(event: PoolEvent): void {

@@ -106,7 +106,13 @@ interface OpenVolume {
 
 export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity): DiskStore {
   const medium: Medium = { raw, crc32 };
+  const reader = { read: (offset: number, length: number) => raw.read(offset, length), crc32 };
   let disk: OpenDisk | null = null;
+  const opened = (): OpenDisk => {
+    invariant(disk !== null, "a disk is opened before it is read or written");
+    return disk;
+  };
+  const readInTurns = () => readVolumes(reader, opened().layout.volumes);
   return {
     open: () => {
       const found = findLayout(medium, identity);
@@ -117,43 +123,24 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
       const seal = isFresh ? (): void => writeSuperblock(medium, identity, layout) : null;
       return { ok: true, contents: loaded.contents, seal };
     },
-    apply: (ops) => {
-      invariant(disk !== null, "a disk is opened before it is written");
-      applyAll(medium, disk, ops);
-    },
-    readBlocks: (volume, lbas) => {
-      invariant(disk !== null, "a disk is opened before it is read");
-      const read = raw.read.bind(raw);
-      return readBlocks({ read, crc32 }, volumeOf(disk, volume).layout, lbas);
-    },
+    apply: (ops) => applyAll(medium, opened(), ops),
+    readBlocks: (volume, lbas) => readBlocks(reader, volumeOf(opened(), volume).layout, lbas),
     check: (slice) => {
-      invariant(disk !== null, "a disk is opened before it is read");
-      const { layout, pageSequence } = disk;
-      const slot = decodeSlot(
-        crc32,
-        PAGE_MAGIC,
-        raw.read(turnOf(layout.page, pageSequence), layout.pageSize),
-      );
-      const found = scrub(
-        { read: raw.read.bind(raw), crc32 },
-        volumeOf(disk, slice.volume).layout,
-        slice,
-      );
+      const { layout, pageSequence } = opened();
+      const page = raw.read(turnOf(layout.page, pageSequence), layout.pageSize);
+      const slot = decodeSlot(crc32, PAGE_MAGIC, page);
+      const found = scrub(reader, volumeOf(opened(), slice.volume).layout, slice);
       return { isPageIntact: slot?.sequence === pageSequence, ...found };
     },
     touch: () => raw.write(0, raw.read(0, SECTOR_SIZE)),
     readAll: () => {
-      invariant(disk !== null, "a disk is opened before it is read");
-      const turns = readVolumes({ read: raw.read.bind(raw), crc32 }, disk.layout.volumes);
+      const turns = readInTurns();
       for (;;) {
         const turn = turns.next();
         if (turn.done === true) return turn.value;
       }
     },
-    readInTurns: () => {
-      invariant(disk !== null, "a disk is opened before it is read");
-      return readVolumes({ read: raw.read.bind(raw), crc32 }, disk.layout.volumes);
-    },
+    readInTurns,
   };
 }
 

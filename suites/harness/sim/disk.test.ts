@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { createClock, type SimClock } from "../../../harness/bed/sim/clock.ts";
-import { createDisk, type SimDisk } from "../../../harness/bed/sim/disk.ts";
+import { SimDisk } from "../../../harness/bed/sim/disk.ts";
 import { forkDraws } from "../../../harness/bed/sim/draws.ts";
 
 const SEEDS = Array.from({ length: 60 }, (_, index) => index + 1);
@@ -13,7 +13,7 @@ const SECTOR = 512;
 
 function make(seed: number): { readonly clock: SimClock; readonly disk: SimDisk } {
   const clock = createClock(forkDraws(seed, "ties"));
-  return { clock, disk: createDisk({ clock, draws: forkDraws(seed, "disk") }) };
+  return { clock, disk: new SimDisk({ clock, draws: forkDraws(seed, "disk") }) };
 }
 
 const filled = (value: number): Uint8Array => new Uint8Array(BLOCK).fill(value);

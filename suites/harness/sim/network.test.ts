@@ -5,7 +5,7 @@
 import t from "tap";
 import { createClock, type SimClock } from "../../../harness/bed/sim/clock.ts";
 import { forkDraws } from "../../../harness/bed/sim/draws.ts";
-import { createLink, type LinkEnd, type SimLink } from "../../../harness/bed/sim/link.ts";
+import { type LinkEnd, SimLink } from "../../../harness/bed/sim/link.ts";
 
 const SEEDS = Array.from({ length: 40 }, (_, index) => index + 1);
 const REDIAL_US = 20_000;
@@ -52,7 +52,7 @@ interface Net {
 function net(seed: number): Net {
   const clock = createClock(forkDraws(seed, "ties"));
   let conns = 0;
-  const link = createLink<string, string>({
+  const link = new SimLink<string, string>({
     id: "a>b/alink0",
     dialler: "a",
     listener: "b",

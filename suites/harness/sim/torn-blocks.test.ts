@@ -5,7 +5,7 @@
 import { crc32 } from "node:zlib";
 import t from "tap";
 import { createClock } from "../../../harness/bed/sim/clock.ts";
-import { createDisk } from "../../../harness/bed/sim/disk.ts";
+import { SimDisk } from "../../../harness/bed/sim/disk.ts";
 import { forkDraws } from "../../../harness/bed/sim/draws.ts";
 import { bootHoldsAcknowledged } from "../../../harness/systems/pair/invariants/acknowledged.ts";
 import { learnTorn, peerCurrent } from "../../../harness/systems/pair/invariants/copies.ts";
@@ -53,7 +53,7 @@ function ledgerOfThree() {
 function hostWith(seed: number) {
   const clock = createClock(forkDraws(seed, "ties"));
   const draws = forkDraws(seed, "disk");
-  const disk = createDisk({ clock, draws, landed: (ranges) => void image.land(ranges) });
+  const disk = new SimDisk({ clock, draws, landed: (ranges) => void image.land(ranges) });
   const image = createDiskImage(disk.source("b"));
   const store = createStore(disk, crc32, IDENTITY);
   const persist = (...ops: readonly DiskOp[]): void => {

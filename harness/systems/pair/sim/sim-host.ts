@@ -18,7 +18,7 @@ import type {
 import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
 import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import { EXIT } from "../../../../node/wire/control.ts";
-import { createDisk, type SimDisk } from "../../../bed/sim/disk.ts";
+import { SimDisk } from "../../../bed/sim/disk.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import { createStandstill, type Standing, type Standstill } from "../../../bed/sim/gate.ts";
 import { drawHostClock, type FaultyHostClock, onRunClock } from "../../../bed/sim/host-clock.ts";
@@ -118,7 +118,7 @@ class Host implements SimHost {
     this.#ids = drawsOf(world, `${this.source}/ids`);
     this.#standstill = createStandstill(drawsOf(world, `${this.source}/still`));
     this.clock = drawHostClock((of) => drawsOf(world, `${this.source}/${of}`), config.timing);
-    this.#disk = createDisk({
+    this.#disk = new SimDisk({
       clock: world.clock,
       draws: drawsOf(world, `${this.source}/disk`),
       given: (offset, length) => watch.given(this.name, offset, length),
@@ -179,7 +179,7 @@ class Host implements SimHost {
   }
 
   isQuiet(): boolean {
-    if (!this.#isAlive || this.#standstill.isComplete()) return true;
+    if (!this.#isAlive || this.#standstill.all.isClosed()) return true;
     const hasPendingWrites = this.core()?.peek().hasPendingWrites === true;
     return !hasPendingWrites && (this.#driver?.isIdle() ?? true) && !this.#room.isBusy();
   }
@@ -227,10 +227,10 @@ class Host implements SimHost {
 
   readonly #owner: LinkOwner = {
     isAlive: () => this.core() !== null,
-    isPaused: () => this.#standstill.isComplete(),
+    isPaused: () => this.#standstill.all.isClosed(),
     deliver: (event) => {
       const isClient = event.kind === "switch-frame" && event.frame.kind === "client";
-      if (isClient) this.#standstill.passClient(() => this.#deliver(event));
+      if (isClient) this.#standstill.clients.pass(() => this.#deliver(event));
       else this.#deliver(event);
     },
   };
@@ -272,7 +272,7 @@ class Host implements SimHost {
 
   /** A paused process sees the completion only when it resumes. */
   readonly #flush: SimDisk["flush"] = (done) => {
-    this.#disk.flush((error) => this.#standstill.pass(() => done(error)));
+    this.#disk.flush((error) => this.#standstill.all.pass(() => done(error)));
   };
 
   #isIncarnation(incarnation: number): boolean {
@@ -289,13 +289,13 @@ class Host implements SimHost {
       if (this.#isIncarnation(incarnation)) next();
     };
     const due = (): void => {
-      if (this.#isIncarnation(incarnation)) this.#standstill.passTimer(fire);
+      if (this.#isIncarnation(incarnation)) this.#standstill.all.passTimer(fire);
     };
     next();
   }
 
   #deliver(event: HostInput): void {
-    if (this.#standstill.isComplete()) this.#standstill.pass(() => this.#step(event));
+    if (this.#standstill.all.isClosed()) this.#standstill.all.pass(() => this.#step(event));
     else this.#step(event);
   }
 

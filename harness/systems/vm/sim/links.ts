@@ -2,7 +2,7 @@
 import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
 import type { Timing } from "../../../../node/core/timing.ts";
 import { encodeToSwitch, parseToSwitch } from "../../../../node/wire/switch.ts";
-import { type AnyLink, createLink, type LinkEnd, type SimLink } from "../../../bed/sim/link.ts";
+import { type AnyLink, type LinkEnd, SimLink } from "../../../bed/sim/link.ts";
 import { drawsOf, millis, parcelOfBytes, sizeOfAll, type World } from "../../../bed/sim/world.ts";
 import type { ClusterSpec, LinkName, Topology } from "../../../rig/rig.ts";
 import { distanceOf } from "../../../rig/sites.ts";
@@ -39,7 +39,7 @@ export function linkMaker(
     return conns;
   };
   return ({ id, dialler, listener, ...rest }, drawnFrom = world) =>
-    createLink({
+    new SimLink({
       id,
       dialler,
       listener,

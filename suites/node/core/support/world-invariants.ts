@@ -5,7 +5,7 @@
 
 import { crc32 } from "node:zlib";
 import type { LandedRange } from "../../../../harness/bed/sim/disk.ts";
-import { createBytes } from "../../../../harness/bed/sim/sparse-bytes.ts";
+import { SparseBytes } from "../../../../harness/bed/sim/sparse-bytes.ts";
 import { createRuleWatch } from "../../../../harness/systems/pair/invariants/rule-watch.ts";
 import type { RuleName } from "../../../../harness/systems/pair/invariants/rules.ts";
 import type { Watch } from "../../../../harness/systems/pair/invariants/watch.ts";
@@ -126,7 +126,7 @@ class WorldInvariants {
 class ShadowDisk {
   readonly host: Host;
   readonly size = Number.MAX_SAFE_INTEGER;
-  #bytes = createBytes();
+  #bytes = new SparseBytes();
   #store: DiskStore | null = null;
   #written: LandedRange[] = [];
   /** What the world's disk holds unless the test has changed it. */
@@ -152,7 +152,7 @@ class ShadowDisk {
 
   /** Reformats the shadow with the contents of `disk`, and returns all of it. */
   load(disk: Disk): readonly LandedRange[] {
-    this.#bytes = createBytes();
+    this.#bytes = new SparseBytes();
     const identity = { cluster: "c", host: this.host, vm: "vm1", volumes: VOLUMES };
     this.#store = createStore(this, crc32, identity);
     const opened = this.#store.open();
