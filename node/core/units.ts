@@ -16,3 +16,19 @@ export const BLOCKS_PER_EXTENT = 64;
 export const ZERO_BLOCK_SUM = 0x82c9_cbd2;
 
 export const extentOf = (lba: Lba): number => Math.floor(lba / BLOCKS_PER_EXTENT);
+
+/**
+ * Visits the `count` bytes of a range that start at `from` in block `lba` and `at` in the range.
+ */
+export function eachBlock(
+  offset: number,
+  length: number,
+  visit: (lba: Lba, from: number, at: number, count: number) => void,
+): void {
+  for (let at = 0; at < length; ) {
+    const from = (offset + at) % BLOCK_SIZE;
+    const count = Math.min(BLOCK_SIZE - from, length - at);
+    visit(Math.floor((offset + at) / BLOCK_SIZE), from, at, count);
+    at += count;
+  }
+}

@@ -19,7 +19,7 @@ import {
 import type { ControlDone, ControlRequest } from "../wire/control.ts";
 import { hardwareFaults } from "../wire/hardware.ts";
 import { level } from "../wire/identity.ts";
-import { type Parsed, refuse } from "../wire/parsed.ts";
+import { jsonOf, type Parsed, refuse } from "../wire/parsed.ts";
 import { type HandshakeServer, listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link } from "./link.ts";
 import type { Fields, Reporter } from "./reporter.ts";
@@ -163,12 +163,8 @@ function handle(
 }
 
 function parseRequest(data: Uint8Array): Parsed<ControlRequest> {
-  let value: unknown;
-  try {
-    value = JSON.parse(Buffer.from(data).toString());
-  } catch {
-    return refuse("no JSON");
-  }
+  const value = jsonOf(Buffer.from(data).toString());
+  if (value === undefined) return refuse("no JSON");
   const wrong = request(value);
   if (wrong !== null) return refuse("wrong request");
   return { ok: true, value: value as ControlRequest };

@@ -21,15 +21,13 @@ export interface HostAcceptorOptions<Frame> {
   frame(conn: number, frame: Frame): void;
 }
 
-export interface HostAcceptor {
-  /** Dropped when that connection is gone. */
-  send(conn: number, bytes: Uint8Array): void;
-}
-
-/** @throws EndProcess addressTaken when the address cannot be bound */
+/**
+ * Returns a function that sends on a connection, unless that is gone.
+ * @throws EndProcess addressTaken when the address cannot be bound
+ */
 export async function acceptHosts<Frame>(
   options: HostAcceptorOptions<Frame>,
-): Promise<HostAcceptor> {
+): Promise<(conn: number, bytes: Uint8Array) => void> {
   const { endpoint, self, reporter } = options;
   const links = new Map<number, Link>();
   let lastConn = 0;
@@ -59,5 +57,5 @@ export async function acceptHosts<Frame>(
     },
     refused: (why) => reporter.mark(`refused: ${why}`),
   });
-  return { send: (conn, bytes) => links.get(conn)?.send(bytes) };
+  return (conn, bytes) => links.get(conn)?.send(bytes);
 }

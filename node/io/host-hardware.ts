@@ -2,11 +2,13 @@
  * A host's disks and clocks, with the faults that the harness injects into them. The faults exist
  * only inside this process: the machine's clock and other files are never touched.
  */
+
 import { truncateSync } from "node:fs";
 import { isDeepStrictEqual } from "node:util";
 import { type HardwareFaults, HEALTHY } from "../core/faults/hardware.ts";
 import { SkewedClock } from "../core/faults/skewed-clock.ts";
 import { FAULTS_VARIABLE, type HardwareReport, hardwareFaults } from "../wire/hardware.ts";
+import { jsonOf } from "../wire/parsed.ts";
 import { monotonicMs } from "./clock.ts";
 import { EndProcess } from "./end-process.ts";
 import { FaultyDevice } from "./faulty-device.ts";
@@ -84,12 +86,8 @@ function faultsAtStart(): HardwareFaults {
   // biome-ignore lint/style/noProcessEnv: faults change between starts, the process file does not
   const text = process.env[FAULTS_VARIABLE];
   if (text === undefined) return HEALTHY;
-  try {
-    const faults: unknown = JSON.parse(text);
-    if (hardwareFaults(faults) === null) return faults as HardwareFaults;
-  } catch {
-    // Reported below, like a wrong field.
-  }
+  const faults = jsonOf(text);
+  if (hardwareFaults(faults) === null) return faults as HardwareFaults;
   throw new EndProcess(
     "badFile",
     `${FAULTS_VARIABLE} is not valid; only the harness should set it`,

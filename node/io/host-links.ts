@@ -13,7 +13,7 @@ import type { ToSwitch } from "../core/switch/frames.ts";
 import type { Endpoint, HostFile } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX, PEER_FRAME_BYTES_MAX } from "../wire/envelope.ts";
 import { type Hello, OTHER_VERSION, PROTOCOL_VERSION } from "../wire/hello.ts";
-import { type Parsed, refuse } from "../wire/parsed.ts";
+import { mapParsed, type Parsed, refuse } from "../wire/parsed.ts";
 import { encodePeerFrame, parsePeerFrame } from "../wire/peer.ts";
 import { encodeQuorumRequest, parseQuorumAnswer } from "../wire/quorum.ts";
 import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
@@ -238,23 +238,16 @@ function changeOf({ kind, id }: Place, change: "up" | "down", conn: number): Hos
 function parseInputs({ place, conn }: Connection, data: Uint8Array): Parsed<readonly FrameInput[]> {
   const { kind, id } = place;
   if (kind === "path")
-    return wrapped(parsePeerFrame(data), (frame) => [
+    return mapParsed(parsePeerFrame(data), (frame) => [
       { kind: "peer-frame", path: id, conn, frame },
     ]);
   if (kind === "service")
-    return wrapped(parseQuorumAnswer(data), (frame) => [
+    return mapParsed(parseQuorumAnswer(data), (frame) => [
       { kind: "service-frame", service: id, conn, frame },
     ]);
-  return wrapped(FROM_SWITCH.parse(data), (frames) =>
+  return mapParsed(FROM_SWITCH.parse(data), (frames) =>
     frames.map((frame) => ({ kind: "switch-frame", switch: id, conn, frame })),
   );
-}
-
-function wrapped<Frame>(
-  parsed: Parsed<Frame>,
-  wrap: (frame: Frame) => readonly FrameInput[],
-): Parsed<readonly FrameInput[]> {
-  return parsed.ok ? { ok: true, value: wrap(parsed.value) } : parsed;
 }
 
 function isSame(left: Endpoint | null, right: Endpoint): boolean {

@@ -1,15 +1,15 @@
 /** One VM on a real host: its disk file, machine thread, core and driver. */
 
 import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import type { Reservations } from "../core/admission/reservations.ts";
+import type { Page } from "../core/disk/page.ts";
 import { withDisasterRecovery } from "../core/dr/host/dr-host.ts";
 import { type MachineBuild, NATIVE_ENGINE } from "../core/machine/entry.ts";
 import type { HostConfig } from "../core/pair/contract/contract.ts";
 import { createHost, type HostCore } from "../core/pair/host/host.ts";
 import { ABI_VERSION } from "../machine/abi.ts";
 import type { HostFile, VmFile } from "../ports/process-file.ts";
-import { recordCleanStop, wasStoppedCleanly } from "./clean-stop.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import type { FileDevice } from "./file-device.ts";
 import { type HostDisk, openHostDisk } from "./host-disk.ts";
@@ -25,6 +25,8 @@ import { NativeClient } from "./native-client.ts";
 import type { RoleOptions } from "./running-process.ts";
 import { createSaver } from "./saved-blocks.ts";
 import { WanLinks } from "./wan-links.ts";
+
+const STOPPED = ".stopped";
 
 export interface Hosted {
   readonly vm: string;
@@ -83,6 +85,27 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
       recordCleanStop(diskFile, core.peek().page);
   };
   return { vm, peer, core, device, disk, machine, driver, farewell };
+}
+
+/**
+ * Records a stop with no write in flight, in a file beside the disk. No block can be torn then, so
+ * the next start treats a checksum mismatch as corruption. The file names the start that it ended,
+ * and so expires with the next one.
+ */
+function recordCleanStop(diskFile: string, { startId }: Page): void {
+  try {
+    writeFileSync(diskFile + STOPPED, `${startId}\n`, { flush: true });
+  } catch {
+    // Without the record, the stop counts as a crash.
+  }
+}
+
+function wasStoppedCleanly(diskFile: string, page: Page | null): boolean {
+  try {
+    return page !== null && readFileSync(diskFile + STOPPED, "utf8") === `${page.startId}\n`;
+  } catch {
+    return false;
+  }
 }
 
 function observed(core: HostCore, { native }: MachineClient): SteppedCore {

@@ -3,7 +3,7 @@ import type { PoolEvent } from "../core/pool/contract.ts";
 import { poolTiming } from "../core/pool/timing.ts";
 import type { PoolFile, PoolLink } from "../ports/process-file.ts";
 import { PEER_FRAME_BYTES_MAX } from "../wire/envelope.ts";
-import { type Parsed, refuse } from "../wire/parsed.ts";
+import { mapParsed, type Parsed, refuse } from "../wire/parsed.ts";
 import { parsePoolMessage } from "../wire/pool.ts";
 import { parseFromSwitch } from "../wire/switch.ts";
 import { startDialler } from "./dialler.ts";
@@ -99,13 +99,12 @@ export class PoolLinks {
 
   #parse(end: PoolLink, bytes: Uint8Array): Parsed<PoolEvent> {
     const { peer } = end;
-    if (isSwitch(end)) {
-      const frame = parseFromSwitch(bytes);
-      if (!frame.ok) return frame;
-      return { ok: true, value: { kind: "switch-frame", switch: peer, frame: frame.value } };
-    }
-    const message = parsePoolMessage(bytes);
-    if (!message.ok) return message;
-    return { ok: true, value: { kind: "message", peer, message: message.value } };
+    return isSwitch(end)
+      ? mapParsed(parseFromSwitch(bytes), (frame) => ({
+          kind: "switch-frame",
+          switch: peer,
+          frame,
+        }))
+      : mapParsed(parsePoolMessage(bytes), (message) => ({ kind: "message", peer, message }));
   }
 }

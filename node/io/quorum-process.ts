@@ -32,7 +32,7 @@ export async function runQuorum(options: RoleOptions<QuorumFile>): Promise<Runni
   const perform = (effect: QuorumEffect): void => {
     switch (effect.kind) {
       case "send":
-        acceptor.send(effect.conn, encodeQuorumAnswer(effect.frame));
+        send(effect.conn, encodeQuorumAnswer(effect.frame));
         return;
       case "persist":
         store.persist(effect.records);
@@ -46,7 +46,7 @@ export async function runQuorum(options: RoleOptions<QuorumFile>): Promise<Runni
         unreachable(effect);
     }
   };
-  const acceptor = await acceptHosts({
+  const send = await acceptHosts({
     endpoint: file.listen,
     self,
     reporter,

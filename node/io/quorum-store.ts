@@ -2,6 +2,7 @@
  * A quorum service's store: checksummed JSON, replaced atomically. A grant is persisted before any
  * host learns of it.
  */
+
 import { randomBytes } from "node:crypto";
 import { closeSync, fsyncSync, openSync, readFileSync, renameSync, writeSync } from "node:fs";
 import { dirname } from "node:path";
@@ -18,6 +19,7 @@ import {
   shape,
   uint32,
 } from "../wire/checks.ts";
+import { jsonOf } from "../wire/parsed.ts";
 import { quorumRecord } from "../wire/quorum.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import { syncFolder } from "./file-device.ts";
@@ -104,12 +106,9 @@ function readStore(file: string, owner: StoreOwner): StoreFile | null {
   if (text === null) return null;
   const fault = (code: StoreFault, why: string): EndProcess =>
     new EndProcess("badFile", `store ${file}: ${code}: ${why}. ${HINTS[code]}`);
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
+  const value = jsonOf(text);
+  if (value === undefined)
     throw fault("DAMAGED_STORE", `expected JSON, found ${text.length} characters that are none`);
-  }
   const format: unknown = isRecord(value) ? value["format"] : undefined;
   if (count(format) === null && format !== FORMAT) {
     throw fault("STORE_FORMAT", `expected format ${FORMAT}, found ${Number(format)}`);

@@ -5,43 +5,10 @@ import { signaturesOf } from "./signatures.ts";
 export const ABI_VERSION = 1;
 
 /**
- * Everything that a guest may import. Any other import would be an input that is not in the log.
+ * With `ENV`, everything that a guest may import. Any other import would be an input that is not in
+ * the log.
  */
 export const IMPORTS = {
-  faultline: [
-    "block_read",
-    "block_write",
-    "block_count",
-    "flush",
-    "send",
-    "close",
-    "reset",
-    "now",
-    "wall",
-    "random",
-    "set_timer",
-    "console",
-  ],
-  env: ["memory", "abort"],
-} as const;
-
-const EXPORTS = [
-  "abi_version",
-  "input_buffer",
-  "input_capacity",
-  "boot",
-  "session_open",
-  "session_data",
-  "session_fin",
-  "session_reset",
-] as const;
-
-const OPTIONAL_EXPORTS = ["tick", "settled"] as const;
-
-type FunctionName = (typeof IMPORTS.faultline)[number] | keyof GuestExports;
-
-/** `abort` may have any type, since it never returns. */
-const TYPES: Readonly<Record<string, string>> = {
   block_read: "(i32, i32, i32)",
   block_write: "(i32, i32, i32)",
   block_count: "(i32) -> i32",
@@ -54,6 +21,12 @@ const TYPES: Readonly<Record<string, string>> = {
   random: "(i32, i32)",
   set_timer: "(i64)",
   console: "(i32, i32)",
+} as const;
+
+/** `abort` may have any type, since it never returns. */
+export const ENV = ["memory", "abort"] as const;
+
+const EXPORTS = {
   abi_version: "() -> i32",
   input_buffer: "() -> i32",
   input_capacity: "() -> i32",
@@ -62,14 +35,14 @@ const TYPES: Readonly<Record<string, string>> = {
   session_data: "(i32, i32)",
   session_fin: "(i32)",
   session_reset: "(i32)",
-  tick: "()",
-  settled: "()",
-} satisfies Record<FunctionName, string>;
+} as const;
+
+const OPTIONAL_EXPORTS = { tick: "()", settled: "()" } as const;
 
 type GuestFunction = (...values: readonly number[]) => unknown;
 export type GuestExports = Readonly<
-  Record<(typeof EXPORTS)[number], GuestFunction> &
-    Record<(typeof OPTIONAL_EXPORTS)[number], GuestFunction | null>
+  Record<keyof typeof EXPORTS, GuestFunction> &
+    Record<keyof typeof OPTIONAL_EXPORTS, GuestFunction | null>
 >;
 
 /**
@@ -93,23 +66,23 @@ export function compileGuest(wasm: Uint8Array): WebAssembly.Module {
     });
   }
   const offered = WebAssembly.Module.exports(module).filter(({ kind }) => kind === "function");
-  for (const name of EXPORTS) {
-    if (offered.some((it) => it.name === name)) continue;
-    throw new GuestRefused("GUEST_EXPORT", `the guest exports no function ${name}`, {
-      hint: "Export every function that docs/internals/guest-abi.md does not call optional.",
-    });
+  for (const name of Object.keys(EXPORTS)) {
+    if (!offered.some((it) => it.name === name)) throw noExport(name);
   }
   checkTypes(wasm);
   return module;
 }
 
 function checkTypes(wasm: Uint8Array): void {
-  const called: readonly string[] = [...EXPORTS, ...OPTIONAL_EXPORTS];
+  const types = {
+    imports: new Map(Object.entries(IMPORTS)),
+    exports: new Map(Object.entries({ ...EXPORTS, ...OPTIONAL_EXPORTS })),
+  };
   for (const { role, name, type } of signaturesOf(wasm)) {
-    const isChecked = role === "imports" ? name in TYPES : called.includes(name);
-    if (!isChecked || type === TYPES[name]) continue;
+    const wanted = types[role].get(name) ?? type;
+    if (type === wanted) continue;
     const code = role === "imports" ? "GUEST_IMPORT" : "GUEST_EXPORT";
-    throw new GuestRefused(code, `the guest ${role} ${name}${type}, not ${name}${TYPES[name]}`, {
+    throw new GuestRefused(code, `the guest ${role} ${name}${type}, not ${name}${wanted}`, {
       hint: "Declare it as docs/internals/guest-abi.md does.",
     });
   }
@@ -117,14 +90,12 @@ function checkTypes(wasm: Uint8Array): void {
 
 /** Exports of an instance whose module passed `compileGuest`. */
 export function exportsOf(instance: WebAssembly.Instance): GuestExports {
-  const required = (name: (typeof EXPORTS)[number]): GuestFunction => {
+  const required = (name: keyof typeof EXPORTS): GuestFunction => {
     const found = instance.exports[name];
     if (isGuestFunction(found)) return found;
-    throw new GuestRefused("GUEST_EXPORT", `the guest exports no function ${name}`, {
-      hint: "Export every function that docs/internals/guest-abi.md does not call optional.",
-    });
+    throw noExport(name);
   };
-  const optional = (name: (typeof OPTIONAL_EXPORTS)[number]): GuestFunction | null => {
+  const optional = (name: keyof typeof OPTIONAL_EXPORTS): GuestFunction | null => {
     const found = instance.exports[name];
     return isGuestFunction(found) ? found : null;
   };
@@ -142,6 +113,12 @@ export function exportsOf(instance: WebAssembly.Instance): GuestExports {
   };
 }
 
+function noExport(name: string): GuestRefused {
+  return new GuestRefused("GUEST_EXPORT", `the guest exports no function ${name}`, {
+    hint: "Export every function that docs/internals/guest-abi.md does not call optional.",
+  });
+}
+
 function compile(wasm: Uint8Array): WebAssembly.Module {
   try {
     return new WebAssembly.Module(wasm);
@@ -154,8 +131,8 @@ function compile(wasm: Uint8Array): WebAssembly.Module {
 }
 
 const isAllowed = (from: string, name: string): boolean =>
-  Object.entries(IMPORTS).some(
-    ([module, names]) => module === from && names.some((allowed) => allowed === name),
-  );
+  from === "env"
+    ? ENV.some((it) => it === name)
+    : from === "faultline" && Object.hasOwn(IMPORTS, name);
 
 const isGuestFunction = (value: unknown): value is GuestFunction => typeof value === "function";

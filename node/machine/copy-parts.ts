@@ -92,9 +92,7 @@ function* piecesOf({ registers, nic, blocks, memory }: MachineCopy): Generator<U
   }
 }
 
-export interface CopySource {
-  readonly registers: Registers;
-  readonly nic: NicCopy;
+export interface CopySource extends Pick<MachineCopy, "registers" | "nic"> {
   readonly blocks: readonly BootBlock[];
   /** Overwrites the whole memory. Call it only once. */
   fillMemory(memory: Uint8Array): void;

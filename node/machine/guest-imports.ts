@@ -1,7 +1,7 @@
 /** The guest's imports. Each validates its arguments, then acts on a device. */
 import type { MachineResult } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
-import type { IMPORTS } from "./abi.ts";
+import type { ENV, IMPORTS } from "./abi.ts";
 import type { BlockDevice } from "./block-device.ts";
 import type { Entropy } from "./entropy.ts";
 import { GuestFault } from "./guest-fault.ts";
@@ -32,8 +32,6 @@ export interface Devices {
 
 /** Console lines are truncated to this length. */
 const CONSOLE_BYTES_MAX = 200;
-
-type Names<Module extends keyof typeof IMPORTS> = (typeof IMPORTS)[Module][number];
 
 export function guestImports(
   devices: Devices,
@@ -85,14 +83,14 @@ export function guestImports(
       const line = memory.range(pointer, length).subarray(0, CONSOLE_BYTES_MAX);
       devices.console = Buffer.from(line).toString("latin1");
     },
-  } satisfies Record<Names<"faultline">, unknown>;
+  } satisfies Record<keyof typeof IMPORTS, unknown>;
 
   const env = {
     memory: memory.memory,
     abort(_message: number, _file: number, line: number, column: number) {
       throw new GuestFault(`abort at ${line}:${column}`);
     },
-  } satisfies Record<Names<"env">, unknown>;
+  } satisfies Record<(typeof ENV)[number], unknown>;
 
   return { faultline, env };
 }

@@ -114,11 +114,11 @@ function build(module: WebAssembly.Module, spec: MachineSpec, state: DeviceState
     console: "",
     bootLine: "",
   };
-  const guest = instantiate(module, guestImports(devices, memory), memory);
+  const guest = instantiate(module, devices, memory);
   const { isEachSummed = false } = spec;
   const site = new SiteDevice(devices, () => {
     memory.all().fill(0);
-    parts.guest = instantiate(module, guestImports(devices, memory), memory);
+    parts.guest = instantiate(module, devices, memory);
     boot(parts);
   });
   const parts = { devices, guest, site, memory, outbox, chain: createChain(chain), isEachSummed };
@@ -230,12 +230,12 @@ function pageSums(
 
 function instantiate(
   module: WebAssembly.Module,
-  imports: Readonly<Record<string, Readonly<Record<string, unknown>>>>,
+  devices: Devices,
   memory: GuestMemory,
 ): GuestExports {
   let instance: WebAssembly.Instance;
   try {
-    instance = new WebAssembly.Instance(module, imports);
+    instance = new WebAssembly.Instance(module, guestImports(devices, memory));
   } catch (cause) {
     throw new GuestRefused("GUEST_MEMORY", `the guest does not start in ${memory.pages} pages`, {
       hint: "Give the machine as many pages as the guest declares, and declare a maximum that covers them.",

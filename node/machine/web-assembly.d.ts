@@ -3,10 +3,8 @@
  * too, but would add the browser globals.
  */
 declare namespace WebAssembly {
-  interface ImportDescriptor {
+  interface ImportDescriptor extends ExportDescriptor {
     readonly module: string;
-    readonly name: string;
-    readonly kind: "function" | "table" | "memory" | "global" | "tag";
   }
   interface ExportDescriptor {
     readonly name: string;

@@ -6,7 +6,7 @@
 import type { NbdDevice } from "../block/nbd-server.ts";
 import { sumOfBlock } from "../core/block-sum.ts";
 import type { BootBlock, GuestWrite, VolumeShape } from "../core/machine/entry.ts";
-import { BLOCK_SIZE, type Lba } from "../core/units.ts";
+import { BLOCK_SIZE, eachBlock, type Lba } from "../core/units.ts";
 
 /** Cached blocks from which on a write waits for the host to take them. One mirror round. */
 const CACHE_BLOCKS = 256;
@@ -126,21 +126,5 @@ export class MirroredVolume implements NbdDevice {
     this.#slab = this.#slab.subarray(BLOCK_SIZE);
     this.#place(lba, block);
     return block;
-  }
-}
-
-/**
- * Visits the `count` bytes of a range that start at `from` in block `lba` and `at` in the range.
- */
-function eachBlock(
-  offset: number,
-  length: number,
-  visit: (lba: Lba, from: number, at: number, count: number) => void,
-): void {
-  for (let at = 0; at < length; ) {
-    const from = (offset + at) % BLOCK_SIZE;
-    const count = Math.min(BLOCK_SIZE - from, length - at);
-    visit(Math.floor((offset + at) / BLOCK_SIZE), from, at, count);
-    at += count;
   }
 }

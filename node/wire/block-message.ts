@@ -5,7 +5,7 @@
 import { BLOCK_SIZE } from "../core/units.ts";
 import { type Check, isRecord } from "./checks.ts";
 import { ENVELOPE_BYTES, openEnvelope, openFrame, seal } from "./envelope.ts";
-import { type Parsed, refuse } from "./parsed.ts";
+import { jsonOf, type Parsed, refuse } from "./parsed.ts";
 
 const JSON_AT = ENVELOPE_BYTES + 4;
 
@@ -37,7 +37,7 @@ export function parseBlockMessage<Message>(
   const { frame } = envelope.value;
   if (envelope.value.type !== type || frame.length < JSON_AT) return refuse("wrong frame type");
   const dataAt = JSON_AT + frame.readUInt32LE(ENVELOPE_BYTES);
-  const fields = jsonOrNull(frame.toString("utf8", JSON_AT, dataAt));
+  const fields = jsonOf(frame.toString("utf8", JSON_AT, dataAt));
   if (!isRecord(fields)) return refuse("no JSON object");
   const listed: readonly object[] = Array.isArray(fields["blocks"]) ? fields["blocks"] : [];
   if (frame.length !== dataAt + BLOCK_SIZE * listed.length) return refuse("wrong length");
@@ -49,12 +49,4 @@ export function parseBlockMessage<Message>(
   const message = blocks.length === 0 ? fields : { ...fields, blocks };
   const wrong = check(message);
   return wrong === null ? { ok: true, value: message as Message } : refuse(`wrong field ${wrong}`);
-}
-
-function jsonOrNull(json: string): unknown {
-  try {
-    return JSON.parse(json);
-  } catch {
-    return null;
-  }
 }

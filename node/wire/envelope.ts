@@ -6,7 +6,7 @@
 import { crc32 } from "node:zlib";
 import { invariant } from "../core/invariant.ts";
 import type { Check } from "./checks.ts";
-import { type Parsed, refuse } from "./parsed.ts";
+import { jsonOf, type Parsed, refuse } from "./parsed.ts";
 
 /** Maximum size of a payload, and of a frame's JSON. */
 export const PAYLOAD_BYTES_MAX = 65_536;
@@ -97,13 +97,8 @@ export function encodeJson(type: number, value: object): Buffer {
 
 /** Parses and validates the JSON of a frame whose envelope is valid. */
 export function parseJson<Value>(frame: Buffer, check: Check<Value>): Parsed<Value> {
-  let value: unknown;
-  try {
-    value = JSON.parse(frame.toString("utf8", ENVELOPE_BYTES));
-  } catch {
-    // Omit the parser's message, which quotes the frame.
-    return refuse("no JSON");
-  }
+  const value = jsonOf(frame.toString("utf8", ENVELOPE_BYTES));
+  if (value === undefined) return refuse("no JSON");
   const wrong = check(value);
   if (wrong !== null) return refuse(wrong === "" ? "wrong value" : `wrong field ${wrong}`);
   return { ok: true, value: value as Value };

@@ -15,7 +15,7 @@ import {
   randomId,
   shape,
 } from "./checks.ts";
-import { type Parsed, refuse } from "./parsed.ts";
+import { jsonOf, type Parsed, refuse } from "./parsed.ts";
 
 /** Incremented when frames change meaning. Both sides must have the same version. */
 export const PROTOCOL_VERSION = 2;
@@ -67,13 +67,8 @@ export function encodeHello({ cluster, role, name: own, path, secret, series }: 
  */
 export function parseHello(text: string): Parsed<Hello> {
   if (Buffer.byteLength(text) > HELLO_BYTES_MAX) return refuse("a hello above its limit");
-  let value: unknown;
-  try {
-    value = JSON.parse(text);
-  } catch {
-    // Omit the parser's message, which quotes the text.
-    return refuse("no JSON");
-  }
+  const value = jsonOf(text);
+  if (value === undefined) return refuse("no JSON");
   if (!isRecord(value)) return refuse("no hello");
   const frame = { path: null, ...value };
   if (value["hello"] !== 1) return refuse("no hello");

@@ -7,3 +7,16 @@ export const refuse = (why: string): { readonly ok: false; readonly why: string 
   ok: false,
   why,
 });
+
+/** Undefined for invalid JSON. The parser's message is dropped, since it quotes the text. */
+export function jsonOf(text: string): unknown {
+  try {
+    return JSON.parse(text);
+  } catch {
+    return undefined;
+  }
+}
+
+export function mapParsed<From, To>(parsed: Parsed<From>, map: (value: From) => To): Parsed<To> {
+  return parsed.ok ? { ok: true, value: map(parsed.value) } : parsed;
+}

@@ -14,7 +14,7 @@ import {
   parseJson,
   seal,
 } from "./envelope.ts";
-import { type Parsed, refuse } from "./parsed.ts";
+import { mapParsed, type Parsed, refuse } from "./parsed.ts";
 import {
   announcement,
   encodeFromSwitch,
@@ -60,7 +60,8 @@ export function parseTrunk(bytes: Uint8Array): Parsed<TrunkFrame> {
   const host = hostOf(frame);
   if (!host.ok) return host;
   const inner = frame.subarray(CARRIED.host + host.value.length);
-  return type === FRAME_TYPE.trunkFrom ? from(host.value, inner) : to(host.value, inner);
+  if (type === FRAME_TYPE.trunkFrom) return from(host.value, inner);
+  return mapParsed(parseFromSwitch(inner), (frame) => ({ kind: "to", host: host.value, frame }));
 }
 
 function carry(type: number, host: string, inner: Uint8Array): Uint8Array {
@@ -82,9 +83,4 @@ function from(host: string, inner: Uint8Array): Parsed<TrunkFrame> {
   const frame = parsed.value;
   if (frame.kind !== "data" && frame.kind !== "rack") return refuse(`${frame.kind} is not carried`);
   return { ok: true, value: { kind: "from", host, frame } };
-}
-
-function to(host: string, inner: Uint8Array): Parsed<TrunkFrame> {
-  const parsed = parseFromSwitch(inner);
-  return parsed.ok ? { ok: true, value: { kind: "to", host, frame: parsed.value } } : parsed;
 }

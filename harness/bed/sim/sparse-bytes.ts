@@ -1,6 +1,7 @@
 /** A sparse, copy-on-write byte array. Unwritten ranges read as zeros. */
-const CHUNK = 4_096;
-const ZEROS = new Uint8Array(CHUNK);
+import { BLOCK_SIZE, eachBlock } from "../../../node/core/units.ts";
+
+const ZEROS = new Uint8Array(BLOCK_SIZE);
 
 export class SparseBytes {
   /** End of the last byte ever written. */
@@ -12,10 +13,10 @@ export class SparseBytes {
   /** A copy. */
   read(offset: number, length: number): Uint8Array {
     const result = allocate(length);
-    eachPiece(offset, length, (index, from, at, count) => {
+    eachBlock(offset, length, (index, from, at, count) => {
       const chunk = this.#chunks.get(index);
       if (chunk === undefined) return;
-      result.set(count === CHUNK ? chunk : chunk.subarray(from, from + count), at);
+      result.set(count === BLOCK_SIZE ? chunk : chunk.subarray(from, from + count), at);
     });
     return result;
   }
@@ -23,13 +24,13 @@ export class SparseBytes {
   /** Takes ownership of `bytes`. */
   write(offset: number, bytes: Uint8Array): void {
     this.size = Math.max(this.size, offset + bytes.length);
-    const first = Math.floor(offset / CHUNK);
-    const from = offset - first * CHUNK;
-    if (from + bytes.length <= CHUNK) {
+    const first = Math.floor(offset / BLOCK_SIZE);
+    const from = offset - first * BLOCK_SIZE;
+    if (from + bytes.length <= BLOCK_SIZE) {
       this.#writePiece(first, from, bytes);
       return;
     }
-    eachPiece(offset, bytes.length, (index, start, at, count) =>
+    eachBlock(offset, bytes.length, (index, start, at, count) =>
       this.#writePiece(index, start, bytes.subarray(at, at + count)),
     );
   }
@@ -50,7 +51,7 @@ export class SparseBytes {
   /** The written ranges, at most 4 KiB each. */
   ranges(): readonly { readonly offset: number; readonly bytes: Uint8Array }[] {
     this.#own.clear();
-    return [...this.#chunks].map(([index, bytes]) => ({ offset: index * CHUNK, bytes }));
+    return [...this.#chunks].map(([index, bytes]) => ({ offset: index * BLOCK_SIZE, bytes }));
   }
 
   /** Pieces of 4 KiB that differ. */
@@ -65,7 +66,7 @@ export class SparseBytes {
   }
 
   #writePiece(index: number, from: number, piece: Uint8Array): void {
-    if (piece.length < CHUNK) {
+    if (piece.length < BLOCK_SIZE) {
       this.#ownChunk(index).set(piece, from);
       return;
     }
@@ -83,13 +84,13 @@ export class SparseBytes {
   }
 }
 
-const SLAB = 16 * CHUNK;
+const SLAB = 16 * BLOCK_SIZE;
 let slab = new ArrayBuffer(SLAB);
 let slabUsed = 0;
 
 /** Returns zeroed bytes. Small reads share a buffer, because creating one is slow. */
 function allocate(length: number): Uint8Array {
-  if (length > CHUNK) return new Uint8Array(length);
+  if (length > BLOCK_SIZE) return new Uint8Array(length);
   if (slabUsed + length > SLAB) {
     slab = new ArrayBuffer(SLAB);
     slabUsed = 0;
@@ -101,19 +102,5 @@ function allocate(length: number): Uint8Array {
 
 /** Avoids `slice`, which shares the bytes if the chunk is a Buffer. */
 function copyOf(chunk: Uint8Array | undefined): Uint8Array {
-  return chunk === undefined ? new Uint8Array(CHUNK) : new Uint8Array(chunk);
-}
-
-function eachPiece(
-  offset: number,
-  length: number,
-  visit: (chunk: number, from: number, at: number, count: number) => void,
-): void {
-  for (let at = 0; at < length; ) {
-    const index = Math.floor((offset + at) / CHUNK);
-    const from = offset + at - index * CHUNK;
-    const count = Math.min(CHUNK - from, length - at);
-    visit(index, from, at, count);
-    at += count;
-  }
+  return chunk === undefined ? new Uint8Array(BLOCK_SIZE) : new Uint8Array(chunk);
 }

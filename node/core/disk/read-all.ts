@@ -4,7 +4,7 @@ import type { BootBlock } from "../machine/entry.ts";
 import { BLOCK_SIZE, type Lba } from "../units.ts";
 import type { VolumeLayout } from "./layout.ts";
 import type { ReadBlock } from "./ops.ts";
-import type { Crc32 } from "./slots.ts";
+import type { DiskReader } from "./slots.ts";
 import { eachWritten, sumTableSize } from "./sums.ts";
 
 export interface AllBlocks {
@@ -19,10 +19,7 @@ const ENTRIES_A_TURN = 4_096;
 
 /** Reads a disk's volumes incrementally, yielding between turns. */
 export function* readVolumes(
-  {
-    read,
-    crc32,
-  }: { readonly read: (offset: number, length: number) => Uint8Array; readonly crc32: Crc32 },
+  { read, crc32 }: DiskReader,
   volumes: readonly VolumeLayout[],
 ): Generator<void, AllBlocks> {
   const blocks: BootBlock[] = [];

@@ -3,7 +3,7 @@ import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import type { VolumeLayout } from "./layout.ts";
 import type { ReadBlock } from "./ops.ts";
-import type { Crc32 } from "./slots.ts";
+import type { DiskReader } from "./slots.ts";
 import { readEntry, SUM_SIZE } from "./sums.ts";
 
 export interface VerifiedBlock extends ReadBlock {
@@ -13,11 +13,10 @@ export interface VerifiedBlock extends ReadBlock {
 
 /** Returns the blocks in the order requested. An unwritten block is valid and all zero. */
 export function readBlocks(
-  disk: { readonly read: (offset: number, length: number) => Uint8Array; readonly crc32: Crc32 },
+  { read, crc32 }: DiskReader,
   { volume, sums, data: start }: VolumeLayout,
   lbas: readonly Lba[],
 ): readonly VerifiedBlock[] {
-  const { read, crc32 } = disk;
   return runsOf(lbas).flatMap(({ first, count }) => {
     // Two reads per run, whatever its length: reads dominate a resync source's work.
     const entries = read(sums + SUM_SIZE * first, SUM_SIZE * count);

@@ -3,7 +3,7 @@ import { sumOfBlock } from "../block-sum.ts";
 import type { VolumeId } from "../identity.ts";
 import { BLOCK_SIZE, type Lba } from "../units.ts";
 import type { VolumeLayout } from "./layout.ts";
-import { type Crc32, isBlank } from "./slots.ts";
+import { type DiskReader, isBlank } from "./slots.ts";
 import { readEntry, SUM_SIZE } from "./sums.ts";
 
 export interface ScrubSlice {
@@ -27,10 +27,7 @@ const ENTRIES_MAX = 4_096;
 const SLICES = 4;
 
 export function scrub(
-  {
-    read,
-    crc32,
-  }: { readonly read: (offset: number, length: number) => Uint8Array; readonly crc32: Crc32 },
+  { read, crc32 }: DiskReader,
   layout: VolumeLayout,
   { volume, first, count }: ScrubSlice,
 ): Scrubbed {

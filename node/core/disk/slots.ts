@@ -6,6 +6,11 @@ import { SECTOR_SIZE } from "../units.ts";
 /** zlib's CRC-32. `seed` is the checksum of the preceding bytes. */
 export type Crc32 = (bytes: Uint8Array, seed?: number) => number;
 
+export interface DiskReader {
+  readonly read: (offset: number, length: number) => Uint8Array;
+  readonly crc32: Crc32;
+}
+
 export const SUPER_MAGIC = "FLSUPER1";
 export const PAGE_MAGIC = "FLPAGE01";
 const APPLIED_MAGIC = "FLAPPLY1";

@@ -6,7 +6,7 @@ import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import type { VolumeLayout } from "./layout.ts";
 import type { CorruptBlock } from "./ops.ts";
-import type { Crc32 } from "./slots.ts";
+import type { DiskReader } from "./slots.ts";
 import { eachWritten, sumTableSize } from "./sums.ts";
 
 export interface VerifiedVolume {
@@ -20,11 +20,10 @@ export interface VerifiedVolume {
 
 /** A block with an empty entry was never written, whatever its bytes are. */
 export function verifyVolume(
-  disk: { readonly read: (offset: number, length: number) => Uint8Array; readonly crc32: Crc32 },
+  { read, crc32 }: DiskReader,
   layout: VolumeLayout,
   isSuspect: (lba: Lba) => boolean,
 ): VerifiedVolume {
-  const { read, crc32 } = disk;
   const { volume, blocks } = layout;
   const table = read(layout.sums, sumTableSize(blocks));
   const sums = new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);

@@ -6,8 +6,6 @@
 import { parseArgs } from "node:util";
 import { createEmbeddedServer } from "./server.ts";
 
-const FAILED_STATUS = 1;
-
 // Toxiproxy's flags have one dash.
 const args = process.argv.slice(2).map((word) => word.replace(/^-(?=[a-z]{2})/, "--"));
 const { host, port } = parseArgs({
@@ -20,6 +18,6 @@ const { host, port } = parseArgs({
 const server = createEmbeddedServer();
 server.on("error", (error) => {
   process.stderr.write(`cannot listen at ${host}:${port}: ${error.message}\n`);
-  process.exit(FAILED_STATUS);
+  process.exit(1);
 });
 server.listen(Number(port), host);
