@@ -221,6 +221,26 @@ HOOK_URL=https://hooks.example/services/T01/Zk81hQp0\nDSN=Server=db;Password=nar
     t.equal(redact(marked.replace(/[<>]/g, "")), marked.replace(/<.*?>/g, "[secret]"));
 });
 
+await t.test("passwords are found in DSNs and in parts of a value", { skip }, async (t) => {
+  const marked = `SMTP_URI=smtp://me%x@example.org:<Ma1lPw77>@mail:25
+DB_URL=app:<Hunter2x9>@tcp(db:3306)/shop
+ORACLE_URL=jdbc:oracle:thin:scott/<Tiger99x>@db:1521/x
+CONN_URL=Server=db;Password=<two words9>;Pooling=true
+AUTH_HEADER=Bearer <eyJmadeUp.abc123>
+NEO4J_AUTH=neo4j/<Gr4phPw77>
+API_KEYS=<k1AbC99xx>,<k2DeF88yy>
+TOKEN_LIFETIME=3600
+BASE_IMAGE=redis:7.2-alpine@sha256:00`;
+  const dir = t.testdir({
+    "compose.yml": "services: { app: { image: x, env_file: app.env } }",
+    "app.env": marked.replace(/[<>]/g, ""),
+  });
+  const { redact } = await readStack("compose.yml", dir, process.env);
+  for (const [, secret] of marked.matchAll(/<(.*?)>/g))
+    t.equal(redact(`[${secret}]`), "[[secret]]", secret);
+  t.equal(redact("Bearer 3600 7.2-alpine db:3306"), "Bearer 3600 7.2-alpine db:3306");
+});
+
 await t.test("a client's URL lists hosts with one default port", async (t) => {
   t.same(parseClientUrl("postgresql://me@db1,db2:6432/shop"), {
     scheme: "postgres",

@@ -12,7 +12,8 @@ const SETTING_NAME = new RegExp(
   `(?:^|[_.-])${anyOf(`host hostname addr address domain port url uri endpoint user username name db
     database schema file path dir home sock level env mode method type driver provider algorithm
     encryption enabled? disabled? required ttl timeout expiry length size region tz timezone lang
-    locale version tag image prefix queue topic bucket`)}s?$|^(old)?pwd$`,
+    locale version tag image prefix queue topic bucket lifetime age interval min max format
+    serializer service`)}s?$|^(old)?pwd$`,
   "i",
 );
 /** Logs are full of these words, so hiding one would also reveal it. */
@@ -25,7 +26,13 @@ const ORDINARY =
   /^([A-Z]?[a-z]{1,14}|[A-Z]{1,10}|\d{1,10}[a-zA-Z]{0,3}|v?\d+(\.\d+)+(:\d+)?|[a-z.-]+:\d{1,5}|\.{0,2}(\/[a-z._-]+)+\/?)$/;
 const RANDOM = /(?=[a-z]*\d)(?=\d*[a-z])[a-z\d]{16}/i;
 const URL_PARTS = /^[a-z][\w+.:-]*:\/\/(?:(\S*)@)?[^\s/?#]*(\S*)$/i;
-const URL_PASSWORD = /:\/\/[^\s/:@]*:(?:([^\s/@]+)@(?![^\s/,]*@)|(\S+)@)/g;
+/** In a URL, `user:password@host`, Oracle's `user/password@host` and `Password=two words;`. */
+const PASSWORDS = [
+  /:\/\/[^\s/:]*:(?:([^\s/@]+)@(?![^\s/,]*@)|(\S+)@)/g,
+  /(?<![^\s=,])(?!mailto:|jdbc:)[\w.-]+:(?!\/\/)(\S+)@(?!sha256:)/g,
+  /:(?:thin|oci):\w+\/(\S+)@/g,
+  /(?<=;) *(?:password|pwd)=([^;]+)|^(?:password|pwd)=([^;]+);/gi,
+];
 /** `name=value`, `"name": "value"` and `--name value`, inside a longer value. */
 const PAIR =
   /(?<![\w.-])(?=(?:(--[\w-]+) +(?!-)|([\w.-]+)["']?(?:=|: |:(?=")) *)(?:Bearer |Basic )?(?:"([^"]*)"|'([^']*)'|([^\s"';&,]+)))/g;
@@ -106,18 +113,23 @@ function secretsIn(name: string, value: string, source: string): readonly string
   const pairs = [...value.matchAll(PAIR)].flatMap(([, flag, key = flag ?? "", ...rest]) =>
     isSecretName(key) ? rest.join("") : [],
   );
-  const passwords = [...value.matchAll(URL_PASSWORD)].map(([, plain, odd = ""]) => plain ?? odd);
+  const passwords = PASSWORDS.flatMap((pattern) =>
+    [...value.matchAll(pattern)].map(([, ...groups]) => groups.join("")),
+  );
   // A script's own `$PASSWORD` is no value.
   const inner = [...pairs, ...passwords].flatMap((it) =>
     it.startsWith("$") && source.includes(it) ? [] : [it, decoded(it)],
   );
-  if (isSecretName(name)) return [...inner, value, ...value.split("\n").map((it) => it.trim())];
+  // A log may show one part alone, such as the token of `Bearer <token>`.
+  const parts = value.split(/[\s,;:/]+/).filter((it) => it.length >= 8 && !ORDINARY.test(it));
+  const lines = value.split("\n").map((it) => it.trim());
+  if (isSecretName(name)) return [...inner, value, ...lines, ...parts];
   const isForeign = (text: string): boolean => !ORDINARY.test(text) && !source.includes(text);
   const [url, user = "", rest = ""] = URL_PARTS.exec(value) ?? [];
   if (url !== undefined) {
     const isWords = (text: string): boolean => /^[a-z]{1,14}([_.-][a-z]{1,14})*$/.test(text);
-    const parts = [user.replace(/:.*/, ""), ...rest.split(/[/?&=#;]/)];
-    return [...inner, ...parts.filter((it) => isForeign(it) && !isWords(it))];
+    const fields = [user.replace(/:.*/, ""), ...rest.split(/[/?&=#;]/)];
+    return [...inner, ...fields.filter((it) => isForeign(it) && !isWords(it))];
   }
   if (name === "") {
     const words = value.split(/[\s"'=;,()]+/).filter(isForeign);
