@@ -73,6 +73,8 @@ type Fraction = readonly [bigint, bigint];
 const SHORT_INTEGER = /^-?\d{1,15}$/;
 /** The bounds keep a damaged file from costing unbounded time and memory. */
 const DECIMAL = /^([-+]?\d{1,2000})(?:\.(\d{0,2000}))?(?:[eE]([-+]?0*\d{1,3}))?[NM]?$/;
+/** Not EDN, but Clojure reads it. */
+const HEXADECIMAL = /^0x[\da-f]{1,2000}$/i;
 const RATIO = /^([-+]?\d{1,2000})\/([1-9]\d{0,1999})$/;
 
 /** Reads a number of JSON or EDN without rounding it. Null if the text is not a number. */
@@ -96,6 +98,7 @@ export function sumOf(numbers: readonly Json[]): Json {
 }
 
 function parseFraction(text: string): Fraction | null {
+  if (HEXADECIMAL.test(text)) return [BigInt(text), 1n];
   const [, digits, decimals = "", exponent = "0"] = DECIMAL.exec(text) ?? [];
   if (digits === undefined) {
     const [, top, bottom = "1"] = RATIO.exec(text) ?? [];

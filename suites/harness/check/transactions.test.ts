@@ -250,7 +250,7 @@ await t.test("a bank keeps its total", async (t) => {
 });
 
 await t.test("EDN transactions need no :f, and JSON may hold a register", async (t) => {
-  const edn = ["[:append :x 1N]", "[:r :x [1]]"]
+  const edn = ["[:append :x 1N]", "[:r :x [0x1]]"]
     .flatMap((micro) =>
       ["invoke", "ok"].map((type) => `{:process 0 :type :${type} :value [${micro}]}`),
     )
