@@ -95,6 +95,10 @@ export function checkRecovery(
   const recovery = faults.flatMap((fault, index) => {
     const next = faults[index + 1]?.at ?? Number.POSITIVE_INFINITY;
     const span = { at: fault.at, healedAt: healedAt(fault, injections) };
+    // A fault that was healed without a loss of redundancy does not answer for the next one's.
+    const before = relevant.filter(({ at }) => at < next);
+    const isHarmless = span.healedAt < next && redundantAfter(fault, before) === 0;
+    const redundantMs = isHarmless ? 0 : redundantAfter(fault, relevant);
     return meters.map(({ probe, gaps, latencyAround }, place): Recovery => {
       const { site, waits } = probe;
       const noise = GAP_FACTOR * Math.max(baselineLongest[place] ?? period, waits.baselineLongest);
@@ -114,6 +118,7 @@ export function checkRecovery(
         period,
         lags,
         events: relevant,
+        redundantMs,
       });
       const writeLatencyMs = latencyAround(span);
       return Object.assign(entry, { writeLatencyMs }, site === null ? {} : { site });
@@ -215,14 +220,14 @@ interface Observed {
   readonly period: number;
   readonly lags: readonly Lag[];
   readonly events: readonly RunEvent[];
+  readonly redundantMs: number | null;
 }
 
 type Lag = Extract<HistoryLine, { readonly type: "lag" }>;
 
 function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   const named = { fault: fault.fault, target: fault.target };
-  const redundantMs = redundantAfter(fault, observed.events);
-  const { open, window } = observed;
+  const { open, window, redundantMs } = observed;
   const openUs = open?.to === window.until ? lengthOf(open) : 0;
   const isDown = !observed.isInPace && openUs > GAP_FACTOR * observed.baselineLongest;
   const isStalled =

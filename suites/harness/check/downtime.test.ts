@@ -50,14 +50,17 @@ function historyOf({ end, outcomeAt }: Run, calm = CALM): readonly HistoryLine[]
   return lines;
 }
 
-function measure(run: Run): RecoveryFigures {
+function measure(run: Run, others: readonly RunEvent[] = []): RecoveryFigures {
   const lines = historyOf(run);
   const events = run.faults.map((ms, index): RunEvent => {
     const [at, fault] = [ms * 1_000, { fault: `fault-${index}`, target: "a" }];
     return { at, source: "harness", what: "fault", state: "injected", ...fault, atInjectUs: at };
   });
   const options = { convergedAt: run.end * 1_000, probePeriodUs: PERIOD * 1_000 };
-  return checkRecovery({ lines, operations: operationsOf(lines), events }, options);
+  return checkRecovery(
+    { lines, operations: operationsOf(lines), events: [...events, ...others] },
+    options,
+  );
 }
 
 /** Counts, one millisecond at a time, the longest silence from `from` to `to`. */
@@ -148,6 +151,17 @@ await t.test("a harmless earlier fault is not blamed for it", async (t) => {
 await t.test("nor is it blamed if a few writes failed just before the outage", async (t) => {
   const { recovery } = measure({ ...POWER_LOSS, faults: [400, 1_025] });
   t.match(recovery, [{ interruptionMs: 34 }, { interruptionMs: 12_700 }]);
+});
+
+await t.test("a healed fault is not blamed for a later loss of redundancy", async (t) => {
+  const run: Run = { faults: [400, 1_000], end: END, outcomeAt: () => SERVED };
+  const states = [0, 1_010, 1_500].map((ms): RunEvent => {
+    return { at: ms * 1_000, source: "harness", what: "redundancy", isRedundant: ms !== 1_010 };
+  });
+  const fault = { fault: "fault-0", target: "a", atInjectUs: 400_000, state: "healed" };
+  const healed: RunEvent = { at: 600_000, source: "harness", what: "fault", ...fault };
+  t.match(measure(run, [...states, healed]).recovery, [{ redundantMs: 0 }, { redundantMs: 500 }]);
+  t.match(measure(run, states).recovery, [{ redundantMs: 1_100 }, { redundantMs: 500 }]);
 });
 
 /** From 400 ms on, the service replies in bursts 150 ms apart. It refuses writes during `down`. */
