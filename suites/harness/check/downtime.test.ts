@@ -158,7 +158,7 @@ await t.test("a healed fault is not blamed for a later loss of redundancy", asyn
   const states = [0, 1_010, 1_500].map((ms): RunEvent => {
     return { at: ms * 1_000, source: "harness", what: "redundancy", isRedundant: ms !== 1_010 };
   });
-  const fault = { fault: "fault-0", target: "a", atInjectUs: 400_000, state: "healed" };
+  const fault = { fault: "fault-0", target: "a", atInjectUs: 400_000, state: "healed" } as const;
   const healed: RunEvent = { at: 600_000, source: "harness", what: "fault", ...fault };
   t.match(measure(run, [...states, healed]).recovery, [{ redundantMs: 0 }, { redundantMs: 500 }]);
   t.match(measure(run, states).recovery, [{ redundantMs: 1_100 }, { redundantMs: 500 }]);

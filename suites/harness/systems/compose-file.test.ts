@@ -236,7 +236,7 @@ BASE_IMAGE=redis:7.2-alpine@sha256:00`;
     "app.env": marked.replace(/[<>]/g, ""),
   });
   const { redact } = await readStack("compose.yml", dir, process.env);
-  for (const [, secret] of marked.matchAll(/<(.*?)>/g))
+  for (const [, secret = ""] of marked.matchAll(/<(.*?)>/g))
     t.equal(redact(`[${secret}]`), "[[secret]]", secret);
   t.equal(redact("Bearer 3600 7.2-alpine db:3306"), "Bearer 3600 7.2-alpine db:3306");
 });
