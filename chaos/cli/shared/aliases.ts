@@ -1,7 +1,8 @@
 /** The released names of flags that have another name now. They work, but `--help` hides them. */
-import { type Command, Option } from "@commander-js/extra-typings";
+import { type Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import { PROFILES } from "../../../harness/rig/profiles.ts";
 import { duration, wholeNumber } from "../../../harness/support/input/quantities.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
 import { parseDuration, parseFlag, parseTimes } from "./values.ts";
 
 interface Alias {
@@ -46,6 +47,18 @@ export function addAliases(program: Command): void {
       if (parse !== undefined) option.argParser(parse);
       if (choices !== undefined) option.choices(choices);
       command.addOption(option);
+      if (sets !== undefined) refuseBoth(command, option, new Option(sets));
     }
+  }
+}
+
+/** Both set one value, so the earlier would be ignored. */
+function refuseBoth(command: CommandUnknownOpts, alias: Option, flag: Option): void {
+  const given = new Set<Option>();
+  for (const option of [alias, flag]) {
+    command.on(`option:${option.name()}`, () => {
+      if (given.add(option).size < 2) return;
+      throw new UsageError(`${alias.long} is another name for ${flag.long}`, "Give only one.");
+    });
   }
 }

@@ -1,9 +1,8 @@
 /** Finds the campaign that a command names. Other settings name another, so results never mix. */
 import { readFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { isAbsolute, join, resolve } from "node:path";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isModulePath } from "../../../harness/support/user-module.ts";
 import { isAdapterFile, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { workloadOf } from "../../../harness/workload/registry.ts";
@@ -24,8 +23,8 @@ const SPELLED_OUT = ["bed", "level", "guest", "workload"];
 export function openCampaign(scenario: ScenarioRuns, flags: RunFlags, { cwd }: Place): Campaign {
   const scope = scopeOf(scenario, flags);
   const { profile, level, subject, guest, workload, first, last } = scope;
-  const isPortable =
-    subject === undefined && ![guest, workload].some((it = "") => isModulePath(it));
+  const files = [guest ?? "", workload ?? ""].filter(isAbsolute);
+  const isPortable = subject === undefined && files.length === 0;
   if (flags.queue !== undefined && !isPortable) {
     throw new UsageError(
       "a queue's workers run only built-in guests and workloads, and simulate campaigns with no other setting than --level",
@@ -40,6 +39,9 @@ export function openCampaign(scenario: ScenarioRuns, flags: RunFlags, { cwd }: P
     guest === undefined ? undefined : guestOf({ guest }).name,
     workload === undefined ? undefined : workloadOf(workload).name,
     subject?.hash,
+    files.length === 0
+      ? undefined
+      : hashOf(files.map((it) => readFileSync(it, "hex"))).slice(0, 12),
     first,
     last,
   ].filter((word) => word !== undefined);

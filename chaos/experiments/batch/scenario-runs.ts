@@ -173,6 +173,10 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
   }
   refuseLevel({ name, level: 2, system: system.name }, level);
   requireGuestBed({ guest }, bed);
+  if (!(bed in system.start)) {
+    const hint = `Use --bed ${Object.keys(system.start).join(" or --bed ")}.`;
+    throw new UsageError(`${system.name} does not run in bed ${bed}`, hint);
+  }
   const draw = (seed: number): Plan => {
     if (profile !== null && !isOwn)
       return planSwarm(profile, { seed, bed, level: level === 3 ? 3 : 2 });

@@ -1,5 +1,5 @@
 /** `run` and `sim` share time limits, `--resume` and settings, and refuse what they cannot honour. */
-import { mkdtempSync, readdirSync, rmSync } from "node:fs";
+import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t from "tap";
@@ -41,6 +41,26 @@ await t.test("run stops at its time limit, and resumes with the next seed", asyn
   t.equal(second.next, second.seeds + 1);
   const other = await faultline(`${line} --resume --max-downtime 1ms`);
   t.match(other, { status: 4, err: /no campaign to resume/ }, "other settings do not inherit them");
+});
+
+await t.test("a campaign does not resume after its workload file has changed", async (t) => {
+  const source = `export default {
+    name: "own",
+    generator: () => ({ next: () => ({ f: "get" }) }),
+    invoke: (client) => client.read("key"),
+    checkers: [{ name: "own", check: () => ({ verdict: "pass", why: "" }) }],
+  };`;
+  const open = async (text: string, more = ""): Promise<Ended> => {
+    writeFileSync(join(cwd, "own.mjs"), text);
+    return faultline(`sim swarm/calm --workload ./own.mjs --runs 1 --jobs 1${more}`);
+  };
+  t.not((await open(source)).status, 4);
+  t.notMatch((await open(source, " --resume")).err, /no campaign to resume/);
+  t.match(await open(`${source} // edited`, " --resume"), { status: 4, err: /no campaign to/ });
+});
+
+await t.test("a bed that the system lacks is refused before any seed", async (t) => {
+  t.match(await faultline("sim --runs 1 --bed containers"), { status: 4, err: /not run in bed/ });
 });
 
 await t.test("an interrupted range resumes, and keeps the failures so far", async (t) => {

@@ -35,6 +35,11 @@ await t.test("a released name sets its successor's value, in that one's unit", a
   }
 });
 
+await t.test("a released name and its successor are refused together", async (t) => {
+  const both = await commandHere(".", "sim", "--time-limit", "1h", "--minutes", "1");
+  t.match(both, { status: 4, err: "--minutes is another name for --time-limit" });
+});
+
 await t.test("help shows only the successor", async (t) => {
   for (const { commands, released, sets } of ALIASES) {
     const [flag] = released.split(" ");
