@@ -1,5 +1,7 @@
 /** Invariant violations reported by the system under test or by the simulator. */
+
 import type { CheckResult, RunEvent } from "../record/types.ts";
+import { milliseconds } from "./wording.ts";
 
 /** Exit status of a process that aborted because one of its rules did not hold. */
 export const INVARIANT_STATUS = 10;
@@ -7,23 +9,16 @@ export const INVARIANT_STATUS = 10;
 /** Exit status of a process whose disk failed. */
 export const DISK_FAILED_STATUS = 11;
 
-export interface InvariantOptions {
-  /** Default `INVARIANT_STATUS`. */
-  readonly status?: number;
-}
-
-export function checkInvariants(
-  events: readonly RunEvent[],
-  options: InvariantOptions = {},
-): CheckResult {
+export function checkInvariants(events: readonly RunEvent[]): CheckResult {
   const name = "invariants";
-  const status = options.status ?? INVARIANT_STATUS;
   const violations = events.flatMap((event): readonly string[] => {
     if (event.source === "invariant" && event.what === "violation") {
-      return [`${text(event.name)} at ${ms(event.at)} ms: ${text(event.detail)}`];
+      return [`${text(event.name)} at ${milliseconds(event.at)} ms: ${text(event.detail)}`];
     }
-    if (event.what === "exit" && event.status === status) {
-      return [`${text(event.process)} aborted at ${ms(event.at)} ms with status ${status}`];
+    if (event.what === "exit" && event.status === INVARIANT_STATUS) {
+      return [
+        `${text(event.process)} aborted at ${milliseconds(event.at)} ms with status ${event.status}`,
+      ];
     }
     return [];
   });
@@ -39,8 +34,4 @@ export function checkInvariants(
 function text(value: unknown): string {
   if (value === undefined) return "?";
   return typeof value === "string" ? value : JSON.stringify(value);
-}
-
-function ms(micros: number): string {
-  return (micros / 1_000).toFixed(3);
 }

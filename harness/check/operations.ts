@@ -1,6 +1,14 @@
 import { isKeyValueResult } from "../record/parse.ts";
-import type { HistoryEvent, HistoryLine, Json, Micros, OperationName } from "../record/types.ts";
-import { HarnessError, unreachable } from "../support/errors.ts";
+import type {
+  HistoryEvent,
+  HistoryLine,
+  HistoryPhase,
+  Json,
+  Micros,
+  OperationName,
+  VerdictDocument,
+} from "../record/types.ts";
+import { HarnessError } from "../support/errors.ts";
 
 type KeyValueResult = string | null | readonly string[];
 
@@ -94,11 +102,9 @@ export function allOperationsOf(lines: readonly HistoryLine[]): readonly AnyOper
 }
 
 /** Operations that ended, by how. One without an end in the history counts as `info`. */
-export function countOperations(operations: readonly AnyOperation[]): {
-  readonly ok: number;
-  readonly fail: number;
-  readonly info: number;
-} {
+export function countOperations(
+  operations: readonly AnyOperation[],
+): VerdictDocument["operations"] {
   const counts = { ok: 0, fail: 0, info: 0 };
   for (const operation of operations) counts[operation.end.kind] += 1;
   return counts;
@@ -107,7 +113,7 @@ export function countOperations(operations: readonly AnyOperation[]): {
 /** Instant of the first line of this phase; null when the history has none. */
 export function phaseStart(
   lines: readonly HistoryLine[],
-  phase: "warm-up" | "calm" | "fault" | "final-reads" | "end",
+  phase: HistoryPhase["phase"],
 ): Micros | null {
   for (const line of lines) {
     if (line.type === "phase" && line.phase === phase) return line.at;
@@ -118,16 +124,9 @@ export function phaseStart(
 type Invoke = Extract<HistoryEvent, { type: "invoke" }>;
 
 function endOf(line: Exclude<HistoryEvent, { type: "invoke" }>): OperationEnd<Json> {
-  switch (line.type) {
-    case "ok":
-      return { kind: "ok", at: line.at, value: line.value };
-    case "fail":
-      return { kind: "fail", at: line.at, error: line.error };
-    case "info":
-      return { kind: "info", error: line.error };
-    default:
-      return unreachable(line);
-  }
+  if (line.type === "ok") return { kind: "ok", at: line.at, value: line.value };
+  if (line.type === "fail") return { kind: "fail", at: line.at, error: line.error };
+  return { kind: "info", error: line.error };
 }
 
 function malformed(op: number, why: string): HarnessError {

@@ -1,3 +1,5 @@
+import type { Latency } from "../record/types.ts";
+
 /** Nearest-rank percentile for `share` in (0, 1]: p95 of 20 is the 19th. Null if empty. */
 export function percentile(values: readonly number[], share: number): number | null {
   if (!(share > 0 && share <= 1)) throw new RangeError(`no such share: ${share}`);
@@ -17,13 +19,7 @@ export function median(values: readonly number[]): number | null {
   return low === undefined || high === undefined ? null : (low + high) / 2;
 }
 
-export interface Summary {
-  readonly n: number;
-  readonly p50: number | null;
-  readonly p95: number | null;
-  readonly p99: number | null;
-  readonly max: number | null;
-}
+export type Summary = Omit<Latency, "unanswered" | "failed">;
 
 export function summarize(values: readonly number[]): Summary {
   const sorted = new Float64Array(values).sort();

@@ -9,3 +9,7 @@ export function grouped(count: number): string {
 export function counted(count: number, one: string, many = `${one}s`): string {
   return `${grouped(count)} ${count === 1 ? one : many}`;
 }
+
+export function milliseconds(micros: number): string {
+  return (micros / 1_000).toFixed(3);
+}

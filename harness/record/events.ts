@@ -11,13 +11,6 @@ export type FieldsOf<Name extends EventName> = Readonly<EventFields[Name]> & {
   readonly vm?: string;
 };
 
-/** The values of `state`, for each event that has one. */
-export type EventStates = {
-  [Name in EventName as "state" extends keyof EventFields[Name]
-    ? Name
-    : never]: FieldsOf<Name>["state" & keyof EventFields[Name]];
-};
-
 /** An event's name with its fields, as the nodes' cores emit them. */
 export type Note = { [Name in EventName]: { readonly what: Name } & FieldsOf<Name> }[EventName];
 

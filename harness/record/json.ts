@@ -118,11 +118,7 @@ function ordered(value: unknown): unknown {
 }
 
 function compareKeys(left: string, right: string): number {
-  const byRank = rankOf(left) - rankOf(right);
+  const byRank = (RANK.get(left) ?? RANK.size) - (RANK.get(right) ?? RANK.size);
   if (byRank !== 0) return byRank;
   return left < right ? -1 : 1;
-}
-
-function rankOf(key: string): number {
-  return RANK.get(key) ?? KEY_ORDER.length;
 }

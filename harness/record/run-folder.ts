@@ -47,14 +47,9 @@ export function createRunFolder(options: {
     pointLatest(runs, chosen);
     return { path: join(runs, chosen), latest };
   } catch (cause: unknown) {
-    throw new HarnessError(
-      "RUN_FOLDER",
-      `cannot make a run folder in ${runs}: ${messageOf(cause)}`,
-      {
-        hint: "Name a writable folder with --out.",
-        cause,
-      },
-    );
+    const message = `cannot make a run folder in ${runs}: ${messageOf(cause)}`;
+    const hint = "Name a writable folder with --out.";
+    throw new HarnessError("RUN_FOLDER", message, { hint, cause });
   }
 }
 
@@ -71,19 +66,14 @@ function pointLatest(runs: string, name: string): void {
 }
 
 function makeFresh(runs: string, name: string): string {
-  for (let attempt = 1; attempt < NAME_TRIES; attempt += 1) {
+  for (let attempt = 1; ; attempt += 1) {
     const candidate = attempt === 1 ? name : `${name}-${attempt}`;
     try {
       mkdirSync(join(runs, candidate));
       return candidate;
     } catch (error: unknown) {
-      if (!isExisting(error)) throw error;
+      const isTaken = (error as NodeJS.ErrnoException).code === "EEXIST";
+      if (!isTaken || attempt === NAME_TRIES) throw error;
     }
   }
-  mkdirSync(join(runs, `${name}-${NAME_TRIES}`));
-  return `${name}-${NAME_TRIES}`;
-}
-
-function isExisting(error: unknown): boolean {
-  return error instanceof Error && "code" in error && error.code === "EEXIST";
 }

@@ -1,4 +1,4 @@
-import { closeSync, fsyncSync, openSync, renameSync, writeSync } from "node:fs";
+import { closeSync, openSync, renameSync, writeFileSync } from "node:fs";
 import { HarnessError, messageOf } from "../support/errors.ts";
 import { canonicalJson, encodeEvent, encodeHistoryLine } from "./json.ts";
 import type { HistoryLine, RunEvent } from "./types.ts";
@@ -37,13 +37,7 @@ export function openEvents(path: string): LineWriter<RunEvent> {
 export function writeDocument(path: string, document: unknown, isLasting = true): void {
   const draft = `${path}.draft`;
   guarded(path, () => {
-    const file = openSync(draft, "w");
-    try {
-      writeAll(file, `${canonicalJson(document, 2)}\n`);
-      if (isLasting) fsyncSync(file);
-    } finally {
-      closeSync(file);
-    }
+    writeFileSync(draft, `${canonicalJson(document, 2)}\n`, { flush: isLasting });
     renameSync(draft, path);
   });
 }
@@ -58,7 +52,7 @@ function openLines<Line>(path: string, encode: (line: Line) => string): LineWrit
     if (held === "") return;
     const text = held;
     held = "";
-    guarded(path, () => writeAll(file, text));
+    guarded(path, () => writeFileSync(file, Buffer.from(text)));
   };
   const timer = setInterval(() => {
     try {
@@ -87,13 +81,6 @@ function openLines<Line>(path: string, encode: (line: Line) => string): LineWrit
       }
     },
   };
-}
-
-/** A single call may write less than it was given. */
-function writeAll(file: number, text: string): void {
-  const bytes = Buffer.from(text, "utf8");
-  let done = 0;
-  while (done < bytes.length) done += writeSync(file, bytes, done);
 }
 
 function guarded<T>(path: string, act: () => T): T {

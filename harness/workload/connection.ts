@@ -32,7 +32,7 @@ const CONNECT_MAX_MS = 500;
 /** Interval between deadline checks. */
 const WATCH_EVERY_MS = 10;
 
-interface Waiting {
+export interface Waiting {
   /**
    * Null after the deadline. The entry stays, because its late reply keeps its place in the stream.
    */
@@ -180,7 +180,7 @@ function watchOver(line: Line, timeoutMs: number): void {
     const waiting = line.waiting[index];
     if (waiting === undefined || now - waiting.sentAt < timeoutMs) break;
     line.expired += 1;
-    end(waiting, "TIMEOUT");
+    lose(waiting, "TIMEOUT");
   }
   const [first] = line.waiting;
   if (first !== undefined && now - Math.max(first.sentAt, line.heardAt) > silenceMaxMs(timeoutMs)) {
@@ -198,11 +198,11 @@ function giveUp(line: Line, error: string): void {
 function loseAll(line: Line): boolean {
   line.isOpen = false;
   const lost = line.waiting.splice(0).filter(({ done }) => done !== null);
-  for (const waiting of lost) end(waiting, line.error);
+  for (const waiting of lost) lose(waiting, line.error);
   return lost.length > 0;
 }
 
-function end(waiting: Waiting, error: string): void {
+export function lose(waiting: Waiting, error: string): void {
   const { done } = waiting;
   waiting.done = null;
   done?.({ kind: "lost", error });

@@ -14,19 +14,82 @@
  *
  * Exit status: 0 if done, failed, asked to stop or the bed is gone; 3 for a bug; 4 for bad usage.
  */
+
+import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
+import * as v from "valibot";
 import { EARLY_JIT, flagsFor } from "../../node/core/jit-flags.ts";
+import { isFields } from "../record/parse.ts";
 import { RECORD_SCHEMA } from "../record/types.ts";
 import { openHistory } from "../record/writer.ts";
 import { HarnessError } from "../support/errors.ts";
-import { guestEndpoint } from "./clients/guest-endpoint.ts";
+import { guestEndpoint, KV_CLIENT } from "./clients/guest-endpoint.ts";
+import type { GuestClient } from "./contract.ts";
+import { VALUE_BYTES } from "./generator.ts";
 import { realClock } from "./real-clock.ts";
 import { createRecorder } from "./recorder.ts";
 import { loadWorkload } from "./registry.ts";
 import { type LoadOptions, RunningLoad } from "./workload.ts";
-import { readWorkloadFile, type WorkloadFile } from "./workload-file.ts";
+
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+
+const positive = v.pipe(v.number(), v.gtValue(0));
+
+const target = v.object({
+  address: v.pipe(v.string(), v.nonEmpty()),
+  port: v.pipe(count, v.minValue(1), v.maxValue(65_535)),
+});
+
+/** The JSON file with which the bed configures this process. */
+const WorkloadFileSchema = v.object({
+  schema: v.literal(1),
+  /** Loose, so that a new load setting reaches the clients without an entry here. */
+  spec: v.looseObject({
+    kind: v.picklist(["reference", "probe", "none"]),
+    clients: v.pipe(count, v.maxValue(1_000)),
+    workload: v.optional(v.string()),
+    options: v.optional(v.record(v.string(), v.union([v.string(), v.number()]))),
+    rate: v.optional(positive),
+    timeoutMs: v.optional(positive),
+    idleClients: v.optional(count),
+    thinkMs: count,
+    warmUpMs: count,
+    calmMs: count,
+    seed: v.pipe(v.number(), v.safeInteger()),
+    keys: v.optional(v.picklist(["shared", "disjoint"]), "shared"),
+    probePeriodMs: v.optional(positive),
+    valueBytes: v.optional(v.pipe(count, v.minValue(1)), VALUE_BYTES),
+  }),
+  /** One for each VM and site. */
+  targets: v.pipe(
+    v.array(v.object({ site: v.string(), vm: v.optional(v.string()), target })),
+    v.minLength(1),
+  ),
+  client: v.optional(v.custom<GuestClient>(isFields), KV_CLIENT),
+  historyFile: v.pipe(v.string(), v.minLength(1)),
+  /** The run clock's zero on the machine's monotonic clock (`process.hrtime`), in microseconds. */
+  runStartUs: count,
+  scenario: v.string(),
+  /** The scenario's seed, for the history's header; `spec.seed` seeds the clients. */
+  seed: v.pipe(v.number(), v.safeInteger()),
+});
+
+type WorkloadFile = v.InferOutput<typeof WorkloadFileSchema>;
+
+function readWorkloadFile(path: string): WorkloadFile {
+  let content: unknown;
+  try {
+    content = JSON.parse(readFileSync(path, "utf8"));
+  } catch (error: unknown) {
+    refuse(`cannot read ${path}: ${String(error)}`);
+  }
+  const parsed = v.safeParse(WorkloadFileSchema, content);
+  if (parsed.success) return parsed.output;
+  const whys = parsed.issues.map((issue) => `${v.getDotPath(issue) ?? "file"}: ${issue.message}`);
+  return refuse(`${path} is no workload file: ${whys.join("; ")}`);
+}
 
 const BUG = 3;
 const BAD_USAGE = 4;
@@ -46,8 +109,7 @@ function fileFromArguments(): WorkloadFile {
     refuse(String(error));
   }
   if (path === undefined) refuse("--file <path> is missing");
-  const file = readWorkloadFile(path);
-  return file.ok ? file.value : refuse(file.why);
+  return readWorkloadFile(path);
 }
 
 /** Stdout belongs to the bed, so what a user's workload prints goes to stderr. */

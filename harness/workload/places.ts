@@ -43,13 +43,9 @@ export function switchesOf(
   return sites.map((site) => {
     const name = switches[SITE_INDEX[site]];
     if (name !== undefined) return name;
-    throw new HarnessError(
-      "BAD_SCENARIO",
-      `there are no clients at site ${site}: it has no switch`,
-      {
-        hint: "Say `switches: two` in the topology, or leave the site out.",
-      },
-    );
+    const message = `there are no clients at site ${site}: it has no switch`;
+    const hint = "Say `switches: two` in the topology, or leave the site out.";
+    throw new HarnessError("BAD_SCENARIO", message, { hint });
   });
 }
 
@@ -98,24 +94,15 @@ export function keySpacesOf<Target>(
   keysMax: number,
 ): readonly KeySpace<Target>[] {
   const vms = [...new Set(places.map(({ vm }) => vm))];
-  const clients = Math.ceil(spec.clients / vms.length);
+  const clients = spec.kind === "reference" ? Math.ceil(spec.clients / vms.length) : 0;
   return vms.flatMap((vm) => {
     const own = places.filter((place) => place.vm === vm);
-    return keySpacesOfVm({ ...spec, clients }, own, keysMax);
-  });
-}
-
-function keySpacesOfVm<Target>(
-  spec: Load,
-  places: readonly ClientPlace<Target>[],
-  keysMax: number,
-): readonly KeySpace<Target>[] {
-  const clients = spec.kind === "reference" ? spec.clients : 0;
-  const groups = spec.keys === "disjoint" ? places.map((place) => [place]) : [places];
-  return groups.map((group): KeySpace<Target> => {
-    const [first, ...rest] = group;
-    invariant(first !== undefined, "a VM has a place");
-    const members = dealt(clients, places).filter((place) => group.includes(place));
-    return { places: [first, ...rest], members, keysMax: Math.ceil(keysMax / groups.length) };
+    const groups = spec.keys === "disjoint" ? own.map((place) => [place]) : [own];
+    return groups.map((group): KeySpace<Target> => {
+      const [first, ...rest] = group;
+      invariant(first !== undefined, "a VM has a place");
+      const members = dealt(clients, own).filter((place) => group.includes(place));
+      return { places: [first, ...rest], members, keysMax: Math.ceil(keysMax / groups.length) };
+    });
   });
 }

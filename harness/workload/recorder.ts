@@ -88,7 +88,7 @@ class RecordedSlot implements Slot {
   start(choice: Choice, session: SystemSession | null, ended: (ending: Ending) => void): void {
     invariant(this.#underWay === null, "a process has one operation under way");
     const book = this.#book;
-    this.#process ??= newProcess(book);
+    this.#process ??= ++book.processes;
     book.operations += 1;
     const op = book.operations;
     this.#underWay = { op, choice, ended };
@@ -133,11 +133,6 @@ class RecordedSlot implements Slot {
   }
 }
 
-function newProcess(book: Book): number {
-  book.processes += 1;
-  return book.processes;
-}
-
 const UPDATES = ["write", "cas", "append", "delete"];
 
 function isWrite({ f, role, workload }: Choice): boolean {
@@ -149,14 +144,9 @@ function endLine(
   { workload }: Choice,
   common: { readonly at: Micros; readonly process: number; readonly op: number },
 ): HistoryLine {
-  return ending.kind === "ok"
-    ? {
-        type: "ok",
-        ...common,
-        value: ending.value,
-        ...(workload === undefined ? {} : { workload }),
-      }
-    : { type: ending.kind, ...common, error: ending.error };
+  if (ending.kind !== "ok") return { type: ending.kind, ...common, error: ending.error };
+  const line = { type: "ok", ...common, value: ending.value } as const;
+  return workload === undefined ? line : { ...line, workload };
 }
 
 /**

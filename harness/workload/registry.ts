@@ -106,13 +106,9 @@ export function workloadOf(workload = reference.name): WorkloadDefinition {
   const found = findWorkload(workload);
   if (found !== undefined) return found;
   if (isModulePath(workload)) {
-    throw new HarnessError(
-      "BAD_SCENARIO",
-      `the workload ${workload} must be given with --workload`,
-      {
-        hint: "Faultline runs no code and calls no URL that only a scenario or plan names.",
-      },
-    );
+    const message = `the workload ${workload} must be given with --workload`;
+    const hint = "Faultline runs no code and calls no URL that only a scenario or plan names.";
+    throw new HarnessError("BAD_SCENARIO", message, { hint });
   }
   const names = WORKLOADS.map(({ name }) => name).join(", ");
   throw new HarnessError("BAD_SCENARIO", `there is no workload "${workload}": use ${names}`, {

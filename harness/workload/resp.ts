@@ -89,7 +89,7 @@ function readReply(bytes: Buffer, from: number, depth: number): Found {
   if (value === null) return bad(`${JSON.stringify(text.slice(0, 40))} instead of a number`);
   if (type === ":") return { kind: "reply", reply: { kind: "integer", value }, end };
   if (type === "$") return readBulk(bytes, end, value);
-  return readArray(bytes, end, { count: value, depth });
+  return readArray(bytes, end, value, depth);
 }
 
 function readBulk(bytes: Buffer, from: number, size: number): Found {
@@ -100,19 +100,11 @@ function readBulk(bytes: Buffer, from: number, size: number): Found {
   if (bytes[end] !== CARRIAGE_RETURN || bytes[end + 1] !== LINE_FEED) {
     return bad("a text that does not end with CR LF");
   }
-  return {
-    kind: "reply",
-    reply: { kind: "bulk", text: bytes.toString("latin1", from, end) },
-    end: end + 2,
-  };
+  const text = bytes.toString("latin1", from, end);
+  return { kind: "reply", reply: { kind: "bulk", text }, end: end + 2 };
 }
 
-function readArray(
-  bytes: Buffer,
-  from: number,
-  shape: { readonly count: number; readonly depth: number },
-): Found {
-  const { count, depth } = shape;
+function readArray(bytes: Buffer, from: number, count: number, depth: number): Found {
   if (count === -1) return { kind: "reply", reply: { kind: "array", items: null }, end: from };
   if (count < 0 || count > ITEMS_MAX) return bad(`an array of ${count} items`);
   if (depth === 0) return bad(`arrays more than ${DEPTH_MAX} deep`);

@@ -1,7 +1,9 @@
 /** Run folders for the report tests. */
+
 import { cpSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
-import { checkLinearizability } from "../../harness/check/linearizability/linearizability.ts";
+import { judgeLinearizability } from "../../harness/check/linearizability/linearizability.ts";
+import { operationsOf } from "../../harness/check/operations.ts";
 import { readEvents } from "../../harness/record/reader.ts";
 import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts";
 import { readVerdict } from "../../harness/record/verdict-file.ts";
@@ -36,7 +38,7 @@ export function storeStaleRead(folder: string, text: string): ReportedRun {
     { ...call, op: 3, at: 4_000_000, f: "read", value: null },
     { type: "ok", process: 0, op: 3, at: 4_001_000, value: text },
   ];
-  const checks = [checkLinearizability(history).check];
+  const checks = [judgeLinearizability(operationsOf(history)).check];
   const run = storeRun(folder, { verdict: "fail", checks, replay: text });
   const rows = [{ firstBlock: 64, cells: "==ls".padEnd(32, ".") }];
   const maps = [{ vm: text, volume: 0, blocks: 128, cellBlocks: 1, rows }];

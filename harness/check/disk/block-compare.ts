@@ -58,7 +58,6 @@ export interface VolumeFigures {
 
 /** One side's copy of the volume. */
 export interface CopySide {
-  readonly name: "left" | "right";
   readonly disk: DiskBytes;
   readonly vm: VmImage;
   readonly volume: VolumeImage;

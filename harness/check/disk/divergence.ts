@@ -12,7 +12,6 @@ import {
   LISTED_MAX,
   type VolumeFigures,
 } from "./block-compare.ts";
-import { metadataDamage } from "./damage.ts";
 import {
   badDisk,
   type DiskBytes,
@@ -129,11 +128,7 @@ function compareVms(left: OnDisk, right: OnDisk, perExtent: number): readonly Vo
   return left.vm.volumes.flatMap((volume) => {
     const other = others.get(volume.volume);
     if (other === undefined) return [];
-    return compareVolume(
-      { name: "left", ...left, volume },
-      { name: "right", ...right, volume: other },
-      perExtent,
-    );
+    return compareVolume({ ...left, volume }, { ...right, volume: other }, perExtent);
   });
 }
 
@@ -225,4 +220,25 @@ function describeFailure(found: Findings, options: AuditOptions): string | null 
     return `${differences} although the pair should be in sync`;
   }
   return null;
+}
+
+/**
+ * Damage to a disk's metadata. Hosts react to it by resyncing everything it covers, which would
+ * excuse any difference between the copies. An audit that finds damage therefore never passes. One
+ * sentence for each damaged structure.
+ */
+function metadataDamage(side: "left" | "right", image: DiskImage): readonly string[] {
+  if (image.kind === "blank") return [];
+  return image.vms.flatMap(damageOf).map((what) => `${side} disk: ${what}`);
+}
+
+function damageOf({ vm, page, volumes }: VmImage): readonly string[] {
+  const found = page === null ? [`both metadata pages of ${vm} are unreadable`] : [];
+  for (const { volume, intentBits, dirtyBits } of volumes) {
+    const bitmaps = { "intent log": intentBits, "dirty map": dirtyBits };
+    for (const [name, { corruptSectors }] of Object.entries(bitmaps)) {
+      if (corruptSectors > 0) found.push(`the ${name} of ${vm} volume ${volume} is corrupt`);
+    }
+  }
+  return found;
 }

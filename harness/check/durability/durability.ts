@@ -8,11 +8,6 @@ import type { Operation } from "../operations.ts";
 import { counted, grouped } from "../wording.ts";
 import { type AcknowledgedWrite, checkWrites } from "./read-back.ts";
 
-export interface DurabilityOptions {
-  /** The check is `unknown` if it covers a smaller share of acknowledged writes. Default 0.5. */
-  readonly checkedShareMin?: number;
-}
-
 export interface DurabilityFigures {
   readonly check: CheckResult;
   readonly lost: {
@@ -29,6 +24,8 @@ export interface DurabilityFigures {
   readonly lostOperations: readonly number[];
 }
 
+/** The check is `unknown` if it covers a smaller share of acknowledged writes. */
+const CHECKED_SHARE_MIN = 0.5;
 const LISTED_MAX = 100;
 const ERROR_LENGTH_MAX = 200;
 /** The harness's own errors, for reads that it never sent or cut off at its deadline. */
@@ -37,15 +34,13 @@ const ABANDONED: ReadonlySet<string> = new Set(["NOT_CONNECTED", "CLOSED"]);
 export function checkDurability(
   operations: readonly Operation[],
   events: readonly RunEvent[],
-  options: DurabilityOptions = {},
 ): DurabilityFigures {
-  return durabilityOf(checkWrites(operations), events, options);
+  return durabilityOf(checkWrites(operations), events);
 }
 
 export function durabilityOf(
   writes: readonly AcknowledgedWrite[],
   events: readonly RunEvent[],
-  options: DurabilityOptions = {},
 ): DurabilityFigures {
   const checked = writes.filter(isChecked).length;
   const lost = writes.filter((write) => write.outcome.kind === "lost");
@@ -54,9 +49,8 @@ export function durabilityOf(
   const newest = lost.reduce((last, { ackedAt }) => Math.max(last, ackedAt), 0);
   const ages = lost.map((write) => ageMs(write, instants, newest));
   const oldestMs = ages.length === 0 ? null : ages.reduce((a, b) => Math.max(a, b));
-  const share = options.checkedShareMin ?? 0.5;
   return {
-    check: summarize({ acknowledged: writes.length, checked, lost, unanswered, oldestMs, share }),
+    check: summarize({ acknowledged: writes.length, checked, lost, unanswered, oldestMs }),
     lost: { acknowledged: lost.length, oldestMs },
     acknowledged: writes.length,
     checked,
@@ -81,7 +75,6 @@ function summarize(found: {
   readonly lost: readonly AcknowledgedWrite[];
   readonly unanswered: readonly AcknowledgedWrite[];
   readonly oldestMs: number | null;
-  readonly share: number;
 }): CheckResult {
   const name = "durability";
   const coverage = `${grouped(found.checked)} of ${counted(found.acknowledged, "acknowledged write")} read back`;
@@ -97,8 +90,8 @@ function summarize(found: {
     return { name, verdict: "unknown", why: "no write was acknowledged" };
   }
   if (failures !== "") return { name, verdict: "unknown", why: `${coverage}${failures}` };
-  if (found.checked < found.share * found.acknowledged) {
-    const why = `${coverage}: fewer than ${found.share * 100} % can be checked`;
+  if (found.checked < CHECKED_SHARE_MIN * found.acknowledged) {
+    const why = `${coverage}: fewer than ${CHECKED_SHARE_MIN * 100} % can be checked`;
     return { name, verdict: "unknown", why };
   }
   const kept = `${counted(found.checked, "acknowledged write")} read back intact`;

@@ -5,14 +5,13 @@
  * exactly when each key is.
  */
 
-import type { CheckResult, HistoryLine } from "../../record/types.ts";
+import type { CheckResult } from "../../record/types.ts";
 import { unreachable } from "../../support/errors.ts";
-import { type Operation, operationsOf } from "../operations.ts";
+import type { Operation } from "../operations.ts";
 import { textOfId } from "../values.ts";
 import { counted } from "../wording.ts";
-import { listModel, registerModel } from "./models.ts";
+import { listModel, listValue, registerModel, registerValue } from "./models.ts";
 import { type Conflict, explainList, explainRegister, explainSearch } from "./reasons.ts";
-import { isPlainlyLinearizable } from "./replay.ts";
 import { search } from "./search.ts";
 import { stringModel } from "./string-model.ts";
 
@@ -53,20 +52,12 @@ type KeyAnswer =
   | { readonly kind: "violation"; readonly explain: () => Conflict }
   | { readonly kind: "undecided"; readonly reason: string };
 
-/** @throws HarnessError BAD_RECORD for a history that is malformed */
-export function checkLinearizability(
-  lines: readonly HistoryLine[],
-  options: LinearizabilityOptions = {},
-): LinearizabilityFigures {
-  return judgeLinearizability(operationsOf(lines), options);
-}
-
 export function judgeLinearizability(
   all: readonly Operation[],
   options: LinearizabilityOptions = {},
 ): LinearizabilityFigures {
   const now = options.now ?? (() => performance.now());
-  const { budgetMs = 30_000, statesMax = 1_000_000 } = options;
+  const { budgetMs = 30_000, statesMax = 1_000_000, initial, appendsToStrings = false } = options;
   const budget = { now, budgetMs, statesMax, deadline: now() + budgetMs };
   const keys = operationsByKey(all);
   const violations: Violation[] = [];
@@ -75,11 +66,7 @@ export function judgeLinearizability(
   let failed = 0;
   for (const [key, ofKey] of keys) {
     operations += ofKey.length;
-    const answer = judgeKey(
-      withInitial(ofKey, options.initial),
-      budget,
-      options.appendsToStrings ?? false,
-    );
+    const answer = judgeKey(withInitial(ofKey, initial), budget, appendsToStrings);
     if (answer.kind === "undecided") undecided.push({ key, reason: answer.reason });
     if (answer.kind !== "violation") continue;
     failed += 1;
@@ -162,12 +149,11 @@ function judgeKey(
       const looked = `${states} configurations of its ${operations.length} operations`;
       return { kind: "undecided", reason: `${spent} ran out after ${looked}` };
     }
-    case "violation": {
+    case "violation":
       return {
         kind: "violation",
         explain: () => explain(model.steps, operations) ?? explainSearch(result.blocked, states),
       };
-    }
     default:
       return unreachable(result);
   }
@@ -199,4 +185,51 @@ function summarize(figures: Omit<LinearizabilityFigures, "check">, failed: numbe
   if (operations === 0)
     return { name, verdict: "unknown", why: "the history has no operations to check" };
   return { name, verdict: "pass", why: `${looked}: every key has a valid order` };
+}
+
+/**
+ * A fast path for keys without concurrent operations, which have only one possible order. True if
+ * the operations are sequential and consistent. False means the search must decide.
+ */
+function isPlainlyLinearizable(operations: readonly Operation[]): boolean {
+  let register: string | null = null;
+  let list: string[] = [];
+  let last = Number.NEGATIVE_INFINITY;
+  for (const operation of operations) {
+    const { f, end, invokedAt, value, expected } = operation;
+    if (end.kind === "fail") continue;
+    if (end.kind === "info" || invokedAt <= last) return false;
+    last = end.at;
+    switch (f) {
+      case "write":
+        register = value;
+        break;
+      case "cas":
+        if (register !== expected) return false;
+        register = value;
+        break;
+      case "append":
+        list.push(value ?? "");
+        break;
+      case "delete":
+        register = null;
+        list = [];
+        break;
+      case "read":
+        if (registerValue(operation) !== register) return false;
+        break;
+      case "list":
+        if (!isSame(listValue(operation), list)) return false;
+        break;
+      case "ping":
+        break;
+      default:
+        return unreachable(f);
+    }
+  }
+  return true;
+}
+
+function isSame(left: readonly string[], right: readonly string[]): boolean {
+  return left.length === right.length && left.every((text, index) => text === right[index]);
 }

@@ -5,6 +5,7 @@
 
 import type { Operation } from "../operations.ts";
 import { textOfId } from "../values.ts";
+import { milliseconds } from "../wording.ts";
 import { listValue, registerValue } from "./models.ts";
 import { isRequired, type Step } from "./step.ts";
 
@@ -137,12 +138,9 @@ export function subject({ f, op, line }: Operation): string {
 
 /** Without deletes, of two lists one begins with the other. */
 function explainOrder(reads: readonly Step[]): Conflict | null {
-  let longest: Step | undefined;
+  let [longest] = reads;
+  if (longest === undefined) return null;
   for (const read of reads) {
-    if (longest === undefined) {
-      longest = read;
-      continue;
-    }
     const known = listValue(longest.operation);
     const found = listValue(read.operation);
     const shared = Math.min(known.length, found.length);
@@ -229,8 +227,4 @@ function unpadded(value: string): string {
   const name = value.slice(0, value.indexOf("|") + 1);
   const isPadded = value.length > 2 * name.length && name.padEnd(value.length, name) === value;
   return isPadded ? `${name}…` : value;
-}
-
-function milliseconds(micros: number): string {
-  return (micros / 1_000).toFixed(3);
 }

@@ -108,7 +108,7 @@ export class Timeline {
   /** Places a step, after the unobserved writes that it overwrites. Returns the new state. */
   place(index: number, state: number): number {
     const step = stepAt(this.#steps, index);
-    if (step.isReset && !step.isUnobserved) this.#placeUnobserved();
+    if (step.isReset && !step.isUnobserved) this.settle(UNSEEN);
     this.#unlink(index, step);
     return this.#model.next(state, step);
   }
@@ -184,18 +184,6 @@ export class Timeline {
       }
       this.#relinkEntry(at(this.#endOf, index));
       this.#relinkEntry(at(this.#beginOf, index));
-    }
-  }
-
-  #placeUnobserved(): void {
-    let entry = at(this.#next, 0);
-    while (at(this.#isEnd, entry) === 0) {
-      const index = at(this.#stepOf, entry);
-      const step = stepAt(this.#steps, index);
-      entry = at(this.#next, entry);
-      if (!step.isUnobserved) continue;
-      if (entry === at(this.#endOf, index)) entry = at(this.#next, entry);
-      this.#unlink(index, step);
     }
   }
 

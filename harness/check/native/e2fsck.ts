@@ -35,7 +35,7 @@ export async function fsckCopy(disk: DiskBytes, options: FsckOptions): Promise<F
     if (image.kind === "blank" || vm === undefined || volume === undefined) return skipped("blank");
     const copy = vm.page?.copy ?? "without metadata";
     if (!["in-sync", "ahead", "behind"].includes(copy)) return skipped(copy);
-    const side = { name: "left", disk, vm, volume } as const;
+    const side = { disk, vm, volume };
     if (compareVolume(side, side, image.blocksPerExtent).badBlocks.other > 0)
       return skipped("it has corrupt blocks");
     await extract(disk, volume, image.blocksPerExtent, options.scratch);

@@ -6,10 +6,10 @@
  */
 
 import { RECOVERY_HOST } from "../../record/dr.ts";
-import { eventsNamed } from "../../record/events.ts";
+import { eventsNamed, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
-import { grantedRights, type Right } from "./granted-rights.ts";
+import { milliseconds } from "../wording.ts";
 import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
 
 export interface OneRunnerOptions {
@@ -71,7 +71,7 @@ function judge(
     (event) => nameOf(event.source, "switch") !== null && event.what === "byte-conflict",
   );
   if (conflict !== undefined) {
-    const why = `two generations sent different bytes at the same stream offset: ${conflict.source} at ${ms(conflict.at)} ms`;
+    const why = `two generations sent different bytes at the same stream offset: ${conflict.source} at ${milliseconds(conflict.at)} ms`;
     return { name, verdict: "fail", why };
   }
   for (const output of outputs) {
@@ -79,8 +79,8 @@ function judge(
       const intakeAt = forbiddenIntake(right, output, events, seen.exemptUntil(right, output));
       if (intakeAt === undefined) continue;
       const why =
-        `host ${output.host} replied in generation ${output.n} to input accepted at ${ms(intakeAt)} ms, ` +
-        `after generation ${right.n} was ${right.how} for host ${right.host} at ${ms(right.at)} ms`;
+        `host ${output.host} replied in generation ${output.n} to input accepted at ${milliseconds(intakeAt)} ms, ` +
+        `after generation ${right.n} was ${right.how} for host ${right.host} at ${milliseconds(right.at)} ms`;
       return { name, verdict: "fail", why };
     }
   }
@@ -158,7 +158,7 @@ function olderBoot(outputs: readonly Output[], events: readonly RunEvent[]): Che
     for (const newer of begun.values()) {
       const late = intakes.find(({ at }) => at > newer.at);
       if (newer.host === host || newer.at <= own.at || late === undefined) continue;
-      const why = `host ${host} replied to input accepted at ${ms(late.at)} ms, after host ${newer.host} had rebooted the VM at ${ms(newer.at)} ms`;
+      const why = `host ${host} replied to input accepted at ${milliseconds(late.at)} ms, after host ${newer.host} had rebooted the VM at ${milliseconds(newer.at)} ms`;
       return { name: "one-runner", verdict: "fail", why };
     }
   }
@@ -185,7 +185,7 @@ function passedOn(outputs: readonly Output[], events: readonly RunEvent[]): Chec
     const late = intakesOf(false).find(({ saidAt }) => saidAt < until);
     // A host that got the handover late resumes the VM but accepts no input.
     if (late === undefined || intakesOf(true).length === 0) continue;
-    const why = `another host replied to input accepted at ${ms(late.at)} ms, after host ${host} had taken over the VM at ${ms(from)} ms`;
+    const why = `another host replied to input accepted at ${milliseconds(late.at)} ms, after host ${host} had taken over the VM at ${milliseconds(from)} ms`;
     return { name: "one-runner", verdict: "fail", why };
   }
   return null;
@@ -213,6 +213,74 @@ function rightsOf(events: readonly RunEvent[], periods: readonly SolePeriod[]): 
   return [...persisted, ...grantedRights(events)].sort((left, right) => left.at - right.at);
 }
 
-function ms(micros: Micros): string {
-  return (micros / 1_000).toFixed(3);
+/** A host's right to run standalone. */
+export interface Right {
+  readonly gen: string;
+  readonly n: number;
+  readonly host: string;
+  readonly at: Micros;
+  /** From here on it forbids nothing; Infinity: for ever. */
+  readonly until: Micros;
+  readonly how: "granted" | "persisted";
+}
+
+/**
+ * Computes how long a quorum grant forbids the other host to accept input. A host ignores a grant
+ * if it cancelled the claim (P10) or restarted. Once it has a session with its peer again, the peer
+ * may serve until they agree on a new generation. The grant applies again if a later claim wins it
+ * or the host uses it after all. In the order of the events.
+ */
+function grantedRights(events: readonly RunEvent[]): readonly Right[] {
+  return events.flatMap((event): readonly Right[] => {
+    if (nameOf(event.source, "quorum") === null || event.what !== "granted") return [];
+    const right = {
+      gen: textField(event, "gen"),
+      n: numberField(event, "n"),
+      host: textField(event, "holder"),
+      at: event.at,
+      until: Number.POSITIVE_INFINITY,
+      how: "granted",
+    } as const;
+    return spansOf(right, events);
+  });
+}
+
+function spansOf(right: Right, events: readonly RunEvent[]): readonly Right[] {
+  const { host, gen } = right;
+  const own = events.filter(
+    ({ source, what, process }) =>
+      source === `host ${host}` || (source === "harness" && what === "exit" && process === host),
+  );
+  const sentAt = own.findIndex((event) => isClaim(event, "sent") && event.gen === gen);
+  // A host that died while claiming may have logged nothing but its exit.
+  const diedAt = own.findLastIndex(({ what, at }) => what === "exit" && at <= right.at);
+  const afterwards = sentAt >= 0 ? own.slice(sentAt + 1) : diedAt >= 0 ? own.slice(diedAt) : [];
+  const endAt = afterwards.findIndex(
+    (event) => event.what === "exit" || (isClaim(event, "cancelled") && event.gen === gen),
+  );
+  // Receiving a grant is not using it: the disk may fail before it is persisted.
+  const usedAt = afterwards.findIndex((event) => isSolePage(event) && event.gen === gen);
+  if (endAt < 0 || (usedAt >= 0 && usedAt < endAt)) return [right];
+  const later = afterwards.slice(endAt + 1);
+  const met = later.find(({ what, state }) => what === "session" && state === "open");
+  const use = later.find(
+    (event) => (isClaim(event, "granted") || isSolePage(event)) && event.gen === gen,
+  );
+  if (met === undefined) return [right];
+  const first = { ...right, until: met.at };
+  if (use === undefined) return [first];
+  // A grant that no later claim asked for was taken all the same.
+  const isAskedAgain = later.some((event) => isClaim(event, "sent") && event.at <= use.at);
+  return isAskedAgain && use.what === "claim" ? [first, { ...right, at: use.at }] : [right];
+}
+
+function isSolePage(event: RunEvent): event is StoredEvent<"page"> & { right: "sole" } {
+  return event.what === "page" && event.right === "sole";
+}
+
+function isClaim<State extends string>(
+  event: RunEvent,
+  state: State,
+): event is StoredEvent<"claim"> & { state: State } {
+  return event.what === "claim" && event.state === state;
 }

@@ -51,9 +51,8 @@ export function findSplit(periods: readonly SolePeriod[]): Split | null {
   for (const [index, later] of periods.entries()) {
     const earlier = periods.slice(0, index).find((one) => areSplit(one, later));
     if (earlier === undefined) continue;
-    const sides = earlier.host < later.host ? [earlier, later] : [later, earlier];
-    const [left = earlier, right = later] = sides;
-    return { sides: [left, right], from: earlier.from };
+    const sides: Split["sides"] = earlier.host < later.host ? [earlier, later] : [later, earlier];
+    return { sides, from: earlier.from };
   }
   return null;
 }

@@ -3,19 +3,14 @@
  * occurred, both hosts reported it and both disks show it. It also counts the writes that only one
  * side has.
  */
+
 import type { CheckResult, RunEvent, SplitBrain } from "../../record/types.ts";
-import type { VolumeFigures } from "../disk/block-compare.ts";
+import type { AuditFigures } from "../disk/audit-event.ts";
 import { checkWrites } from "../durability/read-back.ts";
 import { overlapOf, type Split } from "./sole-periods.ts";
 import type { SplitSide } from "./split-sides.ts";
 
-export interface SplitAudit {
-  /** The owners of the left and right disk; null if unformatted. */
-  readonly hosts: readonly [string | null, string | null];
-  readonly isSplit: boolean;
-  /** Blocks by the side whose marks name them. */
-  readonly changed: VolumeFigures["changed"];
-}
+export type SplitAudit = Omit<NonNullable<AuditFigures["found"]>, "divergence">;
 
 export interface SplitBrainFigures {
   readonly check: CheckResult;

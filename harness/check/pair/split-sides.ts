@@ -5,7 +5,14 @@
  * on the other side, whose disk may already have it.
  */
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
+import { type DurabilityFigures, durabilityOf, isChecked } from "../durability/durability.ts";
+import { type AcknowledgedWrite, checkWrites } from "../durability/read-back.ts";
 import { nameOf } from "../events.ts";
+import {
+  judgeLinearizability,
+  type LinearizabilityFigures,
+  type LinearizabilityOptions,
+} from "../linearizability/linearizability.ts";
 import type { Operation } from "../operations.ts";
 import { composeVerdict } from "../verdict.ts";
 import type { SolePeriod, Split } from "./sole-periods.ts";
@@ -34,7 +41,7 @@ export function splitSides(
     const view = served.flatMap(({ operation, host }): readonly Operation[] => {
       if (isCommon(operation, split.from) || host === own.host) return [operation];
       const isForeign = host === other.host && operation.invokedAt > split.from;
-      return isForeign ? [] : doubted(operation);
+      return isForeign || !isChange(operation) ? [] : [{ ...operation, end: { kind: "info" } }];
     });
     const acknowledged = served.flatMap(({ operation, host }) => {
       const isOwn = host === own.host && operation.invokedAt > split.from;
@@ -60,7 +67,7 @@ function lineageOf(
 }
 
 /** Combines both sides into the worse verdict, with both explanations. */
-export function joinSides(
+function joinSides(
   name: string,
   sides: readonly { readonly host: string; readonly check: CheckResult }[],
 ): CheckResult {
@@ -71,11 +78,6 @@ export function joinSides(
 /** The operation completed before the split. */
 function isCommon({ end }: Operation, from: Micros): boolean {
   return end.kind === "fail" || (end.kind === "ok" && end.at <= from);
-}
-
-/** Returns the operation as indeterminate. */
-function doubted(operation: Operation): readonly Operation[] {
-  return isChange(operation) ? [{ ...operation, end: { kind: "info" } }] : [];
 }
 
 function isChange({ f }: Operation): boolean {
@@ -155,4 +157,70 @@ function siteSwitches(
     if (site === null) return switches[0];
     return switches.includes(site) ? site : switches[byOrder.indexOf(site)];
   };
+}
+
+/** One value of every key, on each side. */
+export function linearizabilityBySide(
+  sides: readonly SplitSide[],
+  options: LinearizabilityOptions = {},
+): Pick<LinearizabilityFigures, "check"> {
+  const judged = sides.map(({ host, operations }) => {
+    return { host, check: judgeLinearizability(operations, options).check };
+  });
+  return { check: joinSides("linearizability", judged) };
+}
+
+/**
+ * Writes acknowledged before the split must be on both sides, later ones on their own side unless
+ * it was discarded. Half of a side's own writes must have been read back on that side.
+ */
+export function durabilityBySide(
+  sides: readonly SplitSide[],
+  events: readonly RunEvent[],
+): DurabilityFigures {
+  const required = sides.map((side) => ({ ...side, operations: requiredOn(side) }));
+  const writes = writesBySide(required);
+  const figures = durabilityOf(writes, events);
+  const { name, verdict } = figures.check;
+  const why = `on both sides, ${figures.check.why}`;
+  if (verdict !== "pass") return { ...figures, check: { name, verdict, why } };
+  const judged = new Set(writes.filter(isChecked).map(({ operation }) => operation.op));
+  const unseen = sides.filter(({ acknowledged, isGivenUp }) => {
+    const own = acknowledged.filter(({ f }) => f !== "delete");
+    const count = own.filter(({ op }) => judged.has(op)).length;
+    return !isGivenUp && 2 * count < own.length;
+  });
+  if (unseen.length === 0) return { ...figures, check: { name, verdict, why } };
+  const hosts = unseen.map(({ host }) => host).join(" and ");
+  const doubt = `${why}; that is less than half of the writes acknowledged only by ${hosts}`;
+  return { ...figures, check: { name, verdict: "unknown", why: doubt } };
+}
+
+/** A missing answer on one side does not outweigh an answer on the other. */
+const WEIGHT = { unchecked: 0, unanswered: 1, kept: 2, lost: 3 } as const satisfies Record<
+  AcknowledgedWrite["outcome"]["kind"],
+  number
+>;
+
+/** The outcome of each acknowledged write, unordered. A shared write gets its worse outcome. */
+export function writesBySide(sides: readonly SplitSide[]): readonly AcknowledgedWrite[] {
+  const found = new Map<number, AcknowledgedWrite>();
+  for (const { operations } of sides) {
+    for (const write of checkWrites(operations)) {
+      const known = found.get(write.operation.op);
+      if (known === undefined || WEIGHT[write.outcome.kind] > WEIGHT[known.outcome.kind]) {
+        found.set(write.operation.op, write);
+      }
+    }
+  }
+  return [...found.values()];
+}
+
+/** A discarded side's own writes may be lost, but still count as further writes to their keys. */
+function requiredOn({ operations, acknowledged, isGivenUp }: SplitSide): readonly Operation[] {
+  if (!isGivenUp) return operations;
+  const givenUp = new Set(acknowledged);
+  return operations.map((operation) =>
+    givenUp.has(operation) ? { ...operation, end: { kind: "info" } } : operation,
+  );
 }

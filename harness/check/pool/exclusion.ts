@@ -74,11 +74,8 @@ export function checkFencing(events: readonly RunEvent[]): CheckResult {
     if (event.what !== "token") continue;
     if (event.state === "rejected") rejected += 1;
     if (event.state !== "wrote") continue;
-    const [vm, host, token] = [
-      textField(event, "vm"),
-      textField(event, "host"),
-      numberField(event, "token"),
-    ];
+    const [vm, host] = [textField(event, "vm"), textField(event, "host")];
+    const token = numberField(event, "token");
     const last = newest.get(vm) ?? { token, host };
     if (token < last.token || (token === last.token && host !== last.host)) {
       const why = `host ${host} wrote to ${vm} with token ${token} at ${ms(event.at)}, after host ${last.host} had written with token ${last.token}`;

@@ -17,7 +17,7 @@ interface PoolFault extends FaultInstant {
   readonly disrupts: Disruption | undefined;
 }
 
-export interface PoolShape {
+interface PoolShape {
   readonly vms: readonly string[];
   /** How many hosts may be affected before the VMs may no longer fit. */
   readonly spareHosts: number;

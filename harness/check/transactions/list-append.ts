@@ -38,44 +38,21 @@ export const listAppendChecker: Checker = {
   },
 };
 
-interface Analysis {
-  readonly anomalies: readonly Anomaly[];
-  /** False if the search for G-single ran out of time. */
-  readonly isComplete: boolean;
-  /** Some committed read returned an element. */
-  readonly hasEvidence: boolean;
-}
-
 /** @throws UnsupportedHistory */
-function analyse(
-  operations: readonly AnyOperation[],
-  isStrict: boolean,
-  budgetMs: number,
-): Analysis {
-  const deadline = performance.now() + budgetMs;
-  const found = new Examples();
-  const lists = listsOf(operations, found).flatMap(
-    (list) => versionsOf(list, { operations, found }) ?? [],
-  );
-  const dependencies = dependenciesOf(operations, lists, found);
-  const isOutOfTime = (): boolean => performance.now() >= deadline;
-  const search = { operations, found, isOutOfTime };
-  const isComplete = findCycles(dependencies, search);
-  if (isStrict && isComplete && found.list().length === 0) findRealTimeCycle(dependencies, search);
-  return {
-    anomalies: found.list(),
-    isComplete,
-    hasEvidence: lists.some(({ order }) => order.length > 0),
-  };
-}
-
 function checkIsolation(
   operations: readonly AnyOperation[],
   level: IsolationLevel,
   budgetMs: number,
 ): Finding {
   const isStrict = level === "strict-serializable";
-  const { anomalies, isComplete, hasEvidence } = analyse(operations, isStrict, budgetMs);
+  const deadline = performance.now() + budgetMs;
+  const found = new Examples();
+  const search = { operations, found, isOutOfTime: () => performance.now() >= deadline };
+  const lists = listsOf(operations, found).flatMap((list) => versionsOf(list, search) ?? []);
+  const dependencies = dependenciesOf(operations, lists, found);
+  const isComplete = findCycles(dependencies, search);
+  if (isStrict && isComplete && found.list().length === 0) findRealTimeCycle(dependencies, search);
+  const anomalies = found.list();
   const permitted: readonly AnomalyName[] = PERMITTED[level];
   const [first, ...others] = anomalies.filter(({ name }) => !permitted.includes(name));
   const names = (some: readonly Anomaly[]): string => some.map(({ name }) => name).join(", ");
@@ -88,11 +65,10 @@ function checkIsolation(
   if (!isComplete && !permitted.includes("G-single")) {
     return { verdict: "unknown", why: `the search for cycles took longer than ${budgetMs} ms` };
   }
+  const hasEvidence = lists.some(({ order }) => order.length > 0);
   if (!hasEvidence) return { verdict: "unknown", why: "no transaction read an appended element" };
-  const committed = counted(
-    operations.filter(({ end }) => end.kind === "ok").length,
-    "transaction",
-  );
+  const commits = operations.filter(({ end }) => end.kind === "ok");
+  const committed = counted(commits.length, "transaction");
   const allowed =
     anomalies.length === 0 ? "" : `; it permits the ${names(anomalies)} that they show`;
   const note = isStrict ? "" : "; real-time order is not checked (strict-serializable checks it)";

@@ -54,11 +54,8 @@ function orderOf({ key, appends }: List, read: Read, context: Context): readonly
     const append = appends.get(element);
     const writer = context.operations[append?.by ?? -1];
     if (append === undefined || writer === undefined) {
-      return report(
-        "corrupt",
-        { key, read, why: `with ${element}, which nobody appended` },
-        context,
-      );
+      const why = `with ${element}, which nobody appended`;
+      return report("corrupt", { key, read, why }, context);
     }
     if (writer.end.kind === "fail") {
       const why = `with ${element}, from the failed transaction ${nameOf(writer)}`;

@@ -1,14 +1,16 @@
 /** Starts an adapter's cluster on loopback addresses and in a temporary folder. */
+
 import { mkdtempSync, realpathSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openLocalBed, requireLinux } from "../../bed/local/open.ts";
+import { mounterHere } from "../../bed/process/mount-tools.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { Rig, SystemSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { Adapter } from "./adapter.ts";
 import { AdapterSystem } from "./adapter-rig.ts";
-import { chooseStorage, mountOf } from "./devices/choice.ts";
+import { chooseStorage } from "./devices/choice.ts";
 import { Devices } from "./devices/devices.ts";
 import { membersOfAdapter } from "./members.ts";
 import { adapterError } from "./nodes.ts";
@@ -56,7 +58,7 @@ export async function startAdapter(
     const isOnTmpfs = statfsSync(dataDir).type === TMPFS_MAGIC;
     const isSingle = bed.plan.control.size === 1;
     const facts = { name, version: version ?? null, isOnTmpfs, isSingle };
-    bed.report("system", { ...facts, ...mountOf(storage) });
+    bed.report("system", devices.isUsed ? { ...facts, mount: mounterHere() } : facts);
     context.onProgress?.(`cluster ${bed.plan.number}: starting ${name} in ${dataDir}`);
     await bed.bringUp(system);
     await system.untilRedundant(context.signal);

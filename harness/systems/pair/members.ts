@@ -1,7 +1,10 @@
 /** The nodes and links of a pair, on every bed. */
+
+import type { DrConfig } from "../../../node/core/dr/contract/messages.ts";
 import type { Members, Route } from "../../bed/local/address-plan.ts";
 import { RECOVERY_HOST } from "../../record/dr.ts";
-import type { ClusterSpec } from "../../rig/rig.ts";
+import type { ClusterSpec } from "../../rig/spec.ts";
+import type { Topology } from "../../rig/system.ts";
 import { pairsOf, route, routesBetween, switchesIn } from "../vm/routes.ts";
 import { vmNamesOf } from "../vm/vms.ts";
 
@@ -39,4 +42,16 @@ function recoveryRoutes(rttMs: number, switches: readonly string[]): readonly Ro
     ...HOSTS.map((host) => ({ ...route(host, RECOVERY_HOST, "wan"), delayMs: rttMs / 2 })),
     ...switches.map((name) => ({ ...route(RECOVERY_HOST, name, "lan"), delayMs: 0 })),
   ];
+}
+
+type Spec = Pick<ClusterSpec, "dr">;
+
+export function drConfigOf({ dr }: Spec, host: string): { readonly dr?: DrConfig } {
+  if (dr === undefined) return {};
+  return { dr: { site: host === RECOVERY_HOST ? "recovery" : "primary", rttMs: dr } };
+}
+
+/** The recovery host, if there is one. It is not among `topology.hosts`, which are the pair. */
+export function recoveryHostsOf({ others = [] }: Pick<Topology, "others">): readonly string[] {
+  return others.filter((name) => name === RECOVERY_HOST);
 }

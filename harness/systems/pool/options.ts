@@ -77,11 +77,8 @@ export function validatePool(spec: ClusterSpec): void {
   const isPerVm = spec.vms?.some((vm) => vm.level !== undefined || vm.protected === false) === true;
   if (given !== undefined || isPerVm) {
     const hint = "Leave it out. docs/guides/pool.md lists the settings of a pool.";
-    throw new HarnessError(
-      "BAD_SCENARIO",
-      `${given ?? "protection per VM"} does not apply at Level 1`,
-      { hint },
-    );
+    const message = `${given ?? "protection per VM"} does not apply at Level 1`;
+    throw new HarnessError("BAD_SCENARIO", message, { hint });
   }
   requireCapacity(spec);
 }

@@ -1,16 +1,20 @@
 /** The state of a pool, according to its hosts. Each event is read once. */
 
 import { STORAGE } from "../../../node/core/pool/contract.ts";
+import { eventFold } from "../../record/event-fold.ts";
 import { type EventOf, isEvent } from "../../record/events.ts";
 import type { Bed } from "../../rig/bed.ts";
 import type { System } from "../../rig/system.ts";
 import { vmsInTopology } from "../vm/vm-view.ts";
 
+const latestPlan = eventFold<EventOf<"pool"> | null>(
+  () => null,
+  (plan, event) => (isEvent(event, "pool") && event.at >= (plan?.at ?? event.at) ? event : plan),
+);
+
 export class PoolView {
   readonly #bed: Bed;
   readonly #system: Pick<System, "topology" | "hosts">;
-  #plan: EventOf<"pool"> | null = null;
-  #seen = 0;
 
   constructor(bed: Bed, system: Pick<System, "topology" | "hosts">) {
     this.#bed = bed;
@@ -20,7 +24,7 @@ export class PoolView {
   /** Every host is a member and every VM runs. */
   isWhole(): boolean {
     const { topology } = this.#system;
-    const planned = this.#latestPlan()?.members;
+    const planned = latestPlan(this.#bed)?.members;
     if (planned === undefined || planned.length < topology.hosts.length) return false;
     const isRunning = (vm: string): boolean => this.#system.hosts(vm).some(({ runs }) => runs);
     return this.#members() === planned.length && vmsInTopology(topology).every(isRunning);
@@ -28,7 +32,7 @@ export class PoolView {
 
   /** The planner's latest result. Negative if a VM with reserved capacity cannot run. */
   tolerates(): number {
-    return Math.min(this.#latestPlan()?.tolerates ?? -1, this.#members() - 1);
+    return Math.min(latestPlan(this.#bed)?.tolerates ?? -1, this.#members() - 1);
   }
 
   #members(): number {
@@ -37,14 +41,5 @@ export class PoolView {
     return this.#system
       .hosts()
       .filter(({ host, derived }) => derived === "member" && !bed.isPaused(host)).length;
-  }
-
-  #latestPlan(): EventOf<"pool"> | null {
-    const events = this.#bed.events();
-    for (; this.#seen < events.length; this.#seen += 1) {
-      const event = events[this.#seen];
-      if (isEvent(event, "pool") && event.at >= (this.#plan?.at ?? event.at)) this.#plan = event;
-    }
-    return this.#plan;
   }
 }

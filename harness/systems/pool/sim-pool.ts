@@ -11,7 +11,7 @@ import { parcelOf, type World } from "../../bed/sim/world.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import { type ClusterSpec, createRig, type Rig } from "../../rig/rig.ts";
 import { joinSwitch, linkMaker } from "../vm/sim/links.ts";
-import { createSimSwitch } from "../vm/sim/sim-switch.ts";
+import { SimSwitch } from "../vm/sim/sim-switch.ts";
 import { simSystemOf } from "../vm/sim/sim-system.ts";
 import { poolConfigOf, poolMembersOf } from "./options.ts";
 import { PoolView } from "./pool-view.ts";
@@ -37,7 +37,7 @@ export function startSimPool(spec: ClusterSpec, context: StartContext): Rig {
   const switches = new Map(
     topology.switches.map((name, index) => [
       name,
-      createSimSwitch(world, { name, site: index + 1, vms, ready: ready(name) }),
+      new SimSwitch(world, { name, site: index + 1, vms, ready: ready(name) }),
     ]),
   );
   const timing = { redial: poolTiming(config.timeout).heartbeat };

@@ -25,9 +25,8 @@ import { logNote } from "../../bed/sim/run-log.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { type CommitQueue, createCommitQueue } from "../vm/sim/commit-queue.ts";
-import { builtFactory } from "../vm/sim/guest.ts";
 import type { Outlet } from "../vm/sim/links.ts";
-import { createMachineRoom, type MachineRoom } from "../vm/sim/machine-room.ts";
+import { builtFactory, MachineRoom } from "../vm/sim/machine-room.ts";
 
 interface Options {
   readonly name: string;
@@ -145,7 +144,7 @@ export class SimPoolProcess implements SimProcess {
 
   #addMachine(vm: string, memoryPages: number, draws: Draws): void {
     const spec = { ...this.#options.spec, memoryPages };
-    const machine = createMachineRoom(this.#world, {
+    const machine = new MachineRoom(this.#world, {
       ...spec,
       draws,
       stalls: draws,
@@ -166,12 +165,8 @@ export class SimPoolProcess implements SimProcess {
       return;
     }
     const { volumes } = this.#options.config;
-    const store = createStore(disk, crc32, {
-      cluster: this.#world.cluster,
-      host: STORAGE,
-      vm,
-      volumes,
-    });
+    const { cluster } = this.#world;
+    const store = createStore(disk, crc32, { cluster, host: STORAGE, vm, volumes });
     const found = store.open();
     invariant(found.ok, "a power loss leaves a disk that opens");
     const incarnation = this.#incarnation;

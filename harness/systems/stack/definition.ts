@@ -5,11 +5,9 @@ import type { SystemDefinition } from "../../rig/definition.ts";
 import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
 import type { Stack } from "./file/stack.ts";
 import { findingsOf } from "./findings.ts";
-import { refuseDiskFaults } from "./setup/devices.ts";
-import { withStackFlags } from "./setup/flags.ts";
-import { OPTIONS, operationsOfStack, optionsOf } from "./setup/options.ts";
+import { OPTIONS, operationsOfStack, optionsOf, withStackFlags } from "./setup/options.ts";
 import { startersOf } from "./setup/starters.ts";
-import { topologyOf, validate, validateRun } from "./setup/topology.ts";
+import { refuseDiskFaults, topologyOf, validate, validateRun } from "./setup/topology.ts";
 
 /** Enough to check the record of a run without the compose file. */
 export function recordedStack(path: string): SystemDefinition {
@@ -46,7 +44,7 @@ export function defineStack(stack: Stack, clients: readonly string[] = []): Syst
     topology: (spec) => topologyOf(stack, spec),
     start: {
       containers: async (spec, context) =>
-        (await import("./start.ts")).startStack(stack, spec, context),
+        (await import("./system.ts")).startStack(stack, spec, context),
     },
   };
 }

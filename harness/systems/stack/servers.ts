@@ -12,7 +12,7 @@ import type { Servers } from "../external/clients.ts";
 import type { NodeClient, Observer, Protocol, Settings } from "../external/protocols/contract.ts";
 import { PROTOCOLS } from "../external/protocols/registry.ts";
 import type { RoleWatch } from "../external/watch.ts";
-import { contentOf } from "./file/sources.ts";
+import { contentOf } from "./file/secrets.ts";
 import { CLIENT_NODES, nodesNamed, type Stack, type StackNode } from "./file/stack.ts";
 import { operationsOfStack, optionsOf, type StackOptions } from "./setup/options.ts";
 import { requireNodes } from "./setup/topology.ts";

@@ -1,8 +1,11 @@
 /** A running stack: which node is the primary, whether it is healthy, and its clients. */
 
-import type { ContainerBed } from "../../bed/containers/bed.ts";
-import { notReady } from "../../bed/containers/bring-up.ts";
+import { once } from "node:events";
+import { type AddressInfo, createServer } from "node:net";
+import { ContainerBed } from "../../bed/containers/bed.ts";
+import { bringUp, notReady } from "../../bed/containers/bring-up.ts";
 import { networkOwner } from "../../bed/containers/deployment.ts";
+import { makeFolder } from "../../record/make-folder.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Address } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
@@ -20,13 +23,21 @@ import { HarnessError } from "../../support/errors.ts";
 import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
 import { ExternalClients } from "../external/clients.ts";
+import { PROTOCOLS } from "../external/protocols/registry.ts";
 import { RoleWatch } from "../external/watch.ts";
 import { CLIENT_NODES, JOB_HINT, type Stack } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
 import { StackServers } from "./servers.ts";
-import { NO_DEVICES } from "./setup/devices.ts";
 import { optionsOf } from "./setup/options.ts";
-import { NO_PRIMARY, NO_PRIMARY_HINT, requireNodes, topologyOf } from "./setup/topology.ts";
+import {
+  NO_DEVICES,
+  NO_PRIMARY,
+  NO_PRIMARY_HINT,
+  refuseDiskFaults,
+  requireNodes,
+  topologyOf,
+  validateRun,
+} from "./setup/topology.ts";
 
 const TICK_MS = 50;
 /** A primary that changes later than this after the start has been disturbed. */
@@ -185,9 +196,7 @@ export class StackSystem {
     if (hosts.includes(target)) return target;
     const primary = this.#primary();
     if (primary === null && (target === "active" || target === "standby"))
-      throw new HarnessError("BAD_SCENARIO", NO_PRIMARY, {
-        hint: NO_PRIMARY_HINT,
-      });
+      throw new HarnessError("BAD_SCENARIO", NO_PRIMARY, { hint: NO_PRIMARY_HINT });
     const { nodes, roles } = this.#watch;
     const meant = {
       standby: (it: string) => roles.of(it) === "standby" && !nodes.get(it)?.isWitness,
@@ -222,4 +231,59 @@ export class StackSystem {
       return { host, alive, derived, right: null, runs, suspended: runs && !this.#isServed() };
     });
   }
+}
+
+/**
+ * Starts a throwaway copy of a stack. Returns once the stack is healthy. If it throws, it leaves
+ * nothing behind.
+ */
+export async function startStack(
+  stack: Stack,
+  spec: SystemSpec,
+  context: StartContext,
+): Promise<Rig> {
+  const { env, runDir, signal, onProgress = () => undefined } = context;
+  if ((context.hostCommand ?? context.dataDir ?? context.port) !== undefined) {
+    const message = "a compose file does not support --host-command, --data or --port";
+    throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave them out." });
+  }
+  refuseDiskFaults(context);
+  validateRun(stack, spec, { targets: [] });
+  await PROTOCOLS.get(optionsOf(spec).client?.scheme ?? "")?.load?.();
+  const control = await freeAddress();
+  makeFolder(runDir);
+  signal?.throwIfAborted();
+  const topology = topologyOf(stack, spec);
+  const clients = Object.values(CLIENT_NODES).filter((name) => topology.sites?.[name]);
+  const { startMs, copyMB } = optionsOf(spec);
+  const nodes = { deployment: stack, topology, geography: spec, clients };
+  const bed = new ContainerBed({ ...nodes, startMs, copyMB, runDir, env, control });
+  const system = new StackSystem(bed, stack, spec, context);
+  // The teardown ends the Docker commands, and the broken bed ends the waits.
+  const interrupt = (): void => {
+    bed.breakBy(signal?.reason);
+    void system.teardown();
+  };
+  signal?.addEventListener("abort", interrupt);
+  try {
+    await system.untilReady(await bringUp(bed, onProgress));
+    await bed.links.calibrate();
+    bed.throwIfBroken();
+    return system.toRig(spec.seed);
+  } catch (error: unknown) {
+    for (const name of await system.teardown()) onProgress(`could not remove ${name}`);
+    bed.throwIfBroken();
+    throw error;
+  } finally {
+    signal?.removeEventListener("abort", interrupt);
+  }
+}
+
+/** For the control server of a live cluster. */
+async function freeAddress(): Promise<Address> {
+  const server = createServer().listen(0, "127.0.0.1");
+  await once(server, "listening");
+  const { address, port } = server.address() as AddressInfo;
+  await once(server.close(), "close");
+  return { address, port };
 }

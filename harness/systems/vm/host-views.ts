@@ -1,6 +1,10 @@
 import { concerns } from "../../record/by-vm.ts";
 import type { RunEvent } from "../../record/types.ts";
+import type { Bed } from "../../rig/bed.ts";
 import type { HostView } from "../../rig/rig.ts";
+import type { System, Topology } from "../../rig/system.ts";
+import { resolveTarget } from "../../rig/targets.ts";
+import type { Random } from "../../workload/forked-random.ts";
 
 interface LastReport {
   derived: string | null;
@@ -55,23 +59,12 @@ function createViewsOfVm(hosts: readonly string[]): HostViews {
       if (event.what === "lockstep" && event.state === "passed") state.runs = false;
       if (event.what !== "vm") return;
       if (event.state !== "announced") state.suspended = event.state === "suspended";
-      switch (event.state) {
-        case "announced":
-          state.runs = true;
-          announcements += 1;
-          state.announced = announcements;
-          break;
-        case "booting":
-        case "stopped":
-        case "trapped":
-          state.runs = false;
-          break;
-        case "ready":
-        case "suspended":
-        case "resumed":
-        case undefined:
-        // These do not change where the VM runs.
+      if (event.state === "announced") {
+        state.runs = true;
+        announcements += 1;
+        state.announced = announcements;
       }
+      if (["booting", "stopped", "trapped"].includes(event.state ?? "")) state.runs = false;
     },
     begin(host) {
       if (reports.has(`host ${host}`)) reports.set(`host ${host}`, blank());
@@ -103,4 +96,22 @@ function viewOf(
 
 function blank(): LastReport {
   return { derived: null, right: null, runs: false, suspended: false, announced: 0 };
+}
+
+/**
+ * Where the VMs run, according to the hosts' own events. `random` picks the target `random`.
+ */
+export function placementOf(
+  bed: Pick<Bed, "alive">,
+  topology: Topology,
+  views: HostViews,
+  random: Random,
+): Pick<System, "topology" | "hosts" | "resolve"> {
+  const isAlive = (host: string): boolean => bed.alive(host);
+  return {
+    topology,
+    hosts: (vm) => views.views(isAlive, vm),
+    resolve: (target, vm) =>
+      resolveTarget(target, { topology, active: views.active(isAlive, vm), random }),
+  };
 }

@@ -1,6 +1,5 @@
 /** Transfers between accounts in SQL transactions. Every read must show the same total. */
-import { bankChecker } from "../../check/transactions/bank.ts";
-import { transfersChecker } from "../../check/transactions/transfers.ts";
+import { bankChecker, transfersChecker } from "../../check/transactions/bank.ts";
 import { type Call, type Isolation, OWN_SCHEMA, type WorkloadDefinition } from "../contract.ts";
 import { randomPause } from "./register.ts";
 

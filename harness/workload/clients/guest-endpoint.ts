@@ -5,9 +5,8 @@ import { HarnessError } from "../../support/errors.ts";
 import { importFile } from "../../support/user-module.ts";
 import { createConnection } from "../connection.ts";
 import type { Address, ClientDriver, GuestClient } from "../contract.ts";
-import { DIALECTS } from "./dialects.ts";
+import { DIALECTS, respSession } from "./dialects.ts";
 import { DriverSession, verified } from "./driver-session.ts";
-import { respSession } from "./resp-session.ts";
 
 export const KV_CLIENT = { dialect: "kv" } as const satisfies GuestClient;
 

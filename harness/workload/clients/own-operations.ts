@@ -47,7 +47,7 @@ export function dialFor(owner: Owner, endpoint: Endpoint, dial: DialOptions): Sy
   }
   const session = endpoint.dial(dial);
   if (definition.invoke === undefined) return session;
-  return new InvokingSession(owner, { session, endpoint, timeoutMs: dial.timeoutMs ?? TIMEOUT_MS });
+  return new InvokingSession(owner, session, endpoint, dial.timeoutMs ?? TIMEOUT_MS);
 }
 
 /** What a call of the system's client rejects with. */
@@ -66,29 +66,27 @@ interface Progress {
   effects: number;
 }
 
-interface Underlying {
-  readonly session: SystemSession;
-  readonly endpoint: Endpoint;
-  readonly timeoutMs: number;
-}
-
 /** Runs the workload's `invoke`, which may make several calls of the system's client. */
 class InvokingSession implements SystemSession {
   readonly #owner: Owner;
-  readonly #on: Underlying;
+  readonly #session: SystemSession;
+  readonly #endpoint: Endpoint;
+  readonly #timeoutMs: number;
   readonly #pending = new Set<(ending: Ending) => void>();
 
-  constructor(owner: Owner, underlying: Underlying) {
+  constructor(owner: Owner, session: SystemSession, endpoint: Endpoint, timeoutMs: number) {
     this.#owner = owner;
-    this.#on = underlying;
+    this.#session = session;
+    this.#endpoint = endpoint;
+    this.#timeoutMs = timeoutMs;
   }
 
   get node(): string | undefined {
-    return this.#on.session.node;
+    return this.#session.node;
   }
 
   isOpen(): boolean {
-    return this.#on.session.isOpen();
+    return this.#session.isOpen();
   }
 
   invoke(_method: string, [call]: readonly unknown[], done: (ending: Ending) => void): void {
@@ -99,7 +97,7 @@ class InvokingSession implements SystemSession {
       if (this.#pending.delete(end)) done(ending);
     };
     this.#pending.add(end);
-    clock.after(this.#on.timeoutMs * 1_000, () => end({ kind: "info", error: "TIMEOUT" }));
+    clock.after(this.#timeoutMs * 1_000, () => end({ kind: "info", error: "TIMEOUT" }));
     const perform = async (): Promise<Ending> => {
       try {
         const result = await definition.invoke?.(this.#client(progress), call as Call, options);
@@ -119,12 +117,12 @@ class InvokingSession implements SystemSession {
   }
 
   close(): void {
-    this.#on.session.close();
+    this.#session.close();
     for (const end of [...this.#pending]) end({ kind: "info", error: "CLOSED" });
   }
 
   #client(progress: Progress): SystemClient {
-    const methods = this.#on.endpoint.operations.map((method) => [
+    const methods = this.#endpoint.operations.map((method) => [
       method,
       (...args: readonly unknown[]) => this.#call(method, args, progress),
     ]);
@@ -137,7 +135,7 @@ class InvokingSession implements SystemSession {
       if (progress.isOver) throw new CallFailed({ kind: "fail", error: "TIMEOUT" });
       const effect = method === "read" || method === "list" ? 0 : 1;
       progress.effects += effect;
-      this.#on.session.invoke(method, args, (ending) => {
+      this.#session.invoke(method, args, (ending) => {
         const isMismatch = method === "cas" && ending.kind === "ok" && ending.value === false;
         if (ending.kind === "fail" || isMismatch) progress.effects -= effect;
         if (ending.kind === "ok") resolve(ending.value);

@@ -1,8 +1,9 @@
 /** `--guest`: a user's module runs, and every wrong choice is refused before anything starts. */
+
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { claimForGuest } from "../../../harness/systems/vm/real/stored-guest.ts";
+import { claimForGuest } from "../../../harness/systems/vm/real/stored-data.ts";
 import { assembleGuest, type TinyGuest } from "../../node/machine/tiny-guest.ts";
 import { commandHere } from "./here.ts";
 

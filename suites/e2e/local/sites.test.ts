@@ -5,7 +5,7 @@
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
-import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
+import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
@@ -96,7 +96,7 @@ await t.test(
     const { lines } = readHistory(`${runDir}/history.ndjson`);
     const operations = operationsOf(lines);
     for (const { name, verdict, why } of [
-      checkLinearizability(lines).check,
+      judgeLinearizability(operationsOf(lines)).check,
       checkDurability(operations, rig.events()).check,
       checkOneRunner(rig.events()).check,
     ]) {

@@ -9,7 +9,7 @@ import type { Operation } from "../../../harness/check/operations.ts";
 import { checkProxied } from "../../../harness/check/proxied.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { membersOfAdapter } from "../../../harness/systems/adapter/members.ts";
-import { Roles } from "../../../harness/systems/external/roles.ts";
+import { Roles } from "../../../harness/systems/external/watch.ts";
 import { postgres } from "../../../harness/systems/postgres/postgres.ts";
 import { redisSentinel } from "../../../harness/systems/redis-sentinel.ts";
 import { loadSystem } from "../../../harness/systems/registry.ts";

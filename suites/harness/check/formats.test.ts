@@ -1,13 +1,9 @@
 /** A history gets the same verdict in every format, and never passes when it is truncated. */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
-import { checkHistory } from "../../../harness/check/history/check-history.ts";
+import { checkHistory, isObservation } from "../../../harness/check/history/check-history.ts";
 import { parseHistory } from "../../../harness/check/history/formats.ts";
-import { isObservation } from "../../../harness/check/history/hints.ts";
-import {
-  checkLinearizability,
-  judgeLinearizability,
-} from "../../../harness/check/linearizability/linearizability.ts";
+import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { type Operation, operationsOf } from "../../../harness/check/operations.ts";
 import { drawsFrom } from "./generated-history.ts";
 import { toJepsen } from "./jepsen-writer.ts";
@@ -38,7 +34,7 @@ await t.test("all formats agree, whole and truncated", (t) => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 150; seed += 1) {
     const lines = nearlyRightHistory(seed);
-    const found = checkLinearizability(lines).check.verdict;
+    const found = judgeLinearizability(operationsOf(lines)).check.verdict;
     const verdict = operationsOf(lines).some(isObservation) ? found : "unknown";
     seen.add(verdict);
     const wrong = spellings(seed).filter((text) => {

@@ -4,7 +4,8 @@
  * store.
  */
 import t from "tap";
-import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
+import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
+import { operationsOf } from "../../../harness/check/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import type { HistoryLine } from "../../../harness/record/types.ts";
 import { isLinearizable } from "./brute-force.ts";
@@ -14,7 +15,7 @@ import { storedIn, storedPath } from "./stored.ts";
 
 await t.test("stored histories get the verdict in their name", (t) => {
   for (const { path, title, expected } of storedIn("linearizability")) {
-    const { check } = checkLinearizability(readHistory(path).lines);
+    const { check } = judgeLinearizability(operationsOf(readHistory(path).lines));
     t.equal(check.verdict, expected, `${title}: ${check.why}`);
   }
   t.end();
@@ -22,8 +23,9 @@ await t.test("stored histories get the verdict in their name", (t) => {
 
 await t.test("a violation names the key and the read that shows it", (t) => {
   const whyOf = (name: string): string | undefined =>
-    checkLinearizability(readHistory(storedPath(`linearizability/${name}.ndjson`)).lines)
-      .violations[0]?.reason;
+    judgeLinearizability(
+      operationsOf(readHistory(storedPath(`linearizability/${name}.ndjson`)).lines),
+    ).violations[0]?.reason;
   t.match(whyOf("bad-stale-read"), /operation 3 .*returned "1", but .*overwritten .*operation 2/);
   t.match(whyOf("bad-phantom-read"), /returned "7", but no client wrote it/);
   t.match(whyOf("bad-lost-append"), /returned \["b"\], but it lacks .*operation 1/);
@@ -46,7 +48,7 @@ await t.test("brute force agrees on 20,000 small histories", (t) => {
       ["random", smallHistory(seed)],
       ["nearly right", nearlyRightHistory(seed)],
     ] as const) {
-      const { verdict } = checkLinearizability(lines).check;
+      const { verdict } = judgeLinearizability(operationsOf(lines)).check;
       seen[verdict] += 1;
       for (const what of ["cas", "append", "info", "delete"] as const) {
         const isThere = lines.some(
@@ -105,7 +107,7 @@ await t.test("2,000 operations on one key, 1 % of them indeterminate, never fail
 await t.test("one wrong read among 2,000 operations is found", (t) => {
   for (const seed of [1, 2, 3, 4, 5]) {
     const lines = generateHistory({ ...ONE_KEY, seed });
-    const { check } = checkLinearizability(withStaleRead(lines));
+    const { check } = judgeLinearizability(operationsOf(withStaleRead(lines)));
     t.equal(check.verdict, "fail", check.why);
   }
   t.end();
@@ -113,11 +115,11 @@ await t.test("one wrong read among 2,000 operations is found", (t) => {
 
 await t.test("a key over its budget is unknown and named", (t) => {
   const lines = readHistory(storedPath("linearizability/bad-only-the-search-sees.ndjson")).lines;
-  const { check } = checkLinearizability(lines, { statesMax: 1 });
+  const { check } = judgeLinearizability(operationsOf(lines), { statesMax: 1 });
   t.equal(check.verdict, "unknown");
   t.match(check.why, /key "x": the budget of 1 configurations for one key ran out after 1/);
   let clock = 0;
-  const late = checkLinearizability(lines, {
+  const late = judgeLinearizability(operationsOf(lines), {
     budgetMs: 5,
     now: () => {
       clock += 10;
@@ -131,14 +133,17 @@ await t.test("a key over its budget is unknown and named", (t) => {
 
 await t.test("a malformed history is refused by its operation's number", (t) => {
   const end: HistoryLine = { type: "ok", at: 5, process: 1, op: 9, value: null };
-  t.throws(() => checkLinearizability([end]), { code: "BAD_RECORD", message: /operation 9/ });
+  t.throws(() => judgeLinearizability(operationsOf([end])), {
+    code: "BAD_RECORD",
+    message: /operation 9/,
+  });
   t.end();
 });
 
 function timed(plan: HistoryPlan): { readonly verdict: string; readonly spentMs: number } {
   const lines = generateHistory(plan);
   const start = performance.now();
-  const { check } = checkLinearizability(lines);
+  const { check } = judgeLinearizability(operationsOf(lines));
   return { verdict: check.verdict, spentMs: Math.round(performance.now() - start) };
 }
 

@@ -18,9 +18,10 @@ import {
 import {
   durabilityBySide,
   linearizabilityBySide,
+  type SplitSide,
+  splitSides,
   writesBySide,
-} from "../../../harness/check/pair/split-judge.ts";
-import { type SplitSide, splitSides } from "../../../harness/check/pair/split-sides.ts";
+} from "../../../harness/check/pair/split-sides.ts";
 import { guardChecker } from "../../../harness/check/verdict.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { buildDisk, type DiskPlan } from "./disk-builder.ts";

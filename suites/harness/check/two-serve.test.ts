@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
-import type { EventStates } from "../../../harness/record/events.ts";
+import type { FieldsOf } from "../../../harness/record/events.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { splitEvents } from "./split-record.ts";
 
@@ -77,7 +77,7 @@ await t.test("a host that keeps serving after it handed the VM over fails", (t) 
 await t.test("input accepted during the peer's claim is allowed only in lockstep", (t) => {
   // The A-links drop briefly. `a` gets a grant, cancels its claim and reconnects. `b` then releases
   // the output for input that it accepted in the meantime.
-  const checked = (state: EventStates["lockstep"]) =>
+  const checked = (state: FieldsOf<"lockstep">["state"]) =>
     checkOneRunner([
       page(100, "a", "open", G5, 5),
       page(120, "b", "open", G5, 5),

@@ -5,7 +5,7 @@
 
 import t from "tap";
 import { startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
-import { createSimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
+import { SimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
 import type { ClientSocketEvents } from "../../../harness/systems/vm/sim/sim-switch.ts";
 import type { Answer } from "../../../harness/workload/connection.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
@@ -24,7 +24,7 @@ await t.test("an unsolicited reply fails the next command", async (t) => {
     };
     return { write, destroy: () => undefined };
   };
-  const connection = createSimConnection(world, { connect });
+  const connection = new SimConnection(world, { connect });
   const answers: string[] = [];
   const tell = (answer: Answer): void => {
     answers.push(answer.kind === "lost" ? answer.error : answer.reply.kind);

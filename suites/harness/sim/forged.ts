@@ -5,8 +5,8 @@ import {
   type DiskImage,
   keyOf,
 } from "../../../harness/systems/pair/invariants/disk-image.ts";
-import { createLedger, type Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
-import { createRuleWatch } from "../../../harness/systems/pair/invariants/rule-watch.ts";
+import { Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
+import { RuleWatch } from "../../../harness/systems/pair/invariants/rule-watch.ts";
 import type { HostView, PairView } from "../../../harness/systems/pair/invariants/view.ts";
 import type { Watch } from "../../../harness/systems/pair/invariants/watch.ts";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
@@ -119,7 +119,7 @@ export function pair(
 
 /** Watches all invariants of a pair that has no hosts yet, and reports violations to `found`. */
 export function watchFor(found: (name: string, detail: string) => void, mayFlip = false): Watch {
-  return createRuleWatch({
+  return new RuleWatch({
     now: () => 0,
     hosts: () => [],
     record: () => null,
@@ -159,7 +159,7 @@ export const NOTHING_DONE: MachineResult = {
 };
 
 export function ledger(): Ledger {
-  const book = createLedger();
+  const book = new Ledger();
   const result: MachineResult = {
     ...NOTHING_DONE,
     writes: [write(1, 1, X, 1), write(2, 2, Y, 2), write(3, 3, X, 3)],

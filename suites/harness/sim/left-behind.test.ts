@@ -1,6 +1,6 @@
 /** A replaced active host releases no output for log entries that its successor lacks. */
 import t from "tap";
-import { createLedger } from "../../../harness/systems/pair/invariants/ledger.ts";
+import { Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { LockstepWatch, outputRule } from "../../../harness/systems/pair/invariants/lockstep.ts";
 import type { LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import { BOOT, look, NOTHING_DONE, OUTPUT, RUNS } from "./forged.ts";
@@ -9,7 +9,7 @@ await t.test("a replaced host must not release output that its successor lacks",
   const lock = (role: "runner" | "standby", last: number): LockstepPeek => {
     return { role, isOn: true, boot: BOOT, last };
   };
-  const ledger = createLedger();
+  const ledger = new Ledger();
   const watch = new LockstepWatch(ledger);
   ledger.begin(BOOT);
   ledger.execute(BOOT, { ...NOTHING_DONE, exec: 5, outputs: [{ ...OUTPUT, cause: 5 }] });

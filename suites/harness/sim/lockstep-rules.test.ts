@@ -1,6 +1,6 @@
 /** Each lockstep invariant fails on a hand-built bad state, and holds on a similar correct one. */
 import t from "tap";
-import { createLedger } from "../../../harness/systems/pair/invariants/ledger.ts";
+import { Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { LockstepWatch, outputRule } from "../../../harness/systems/pair/invariants/lockstep.ts";
 import {
   closedLog,
@@ -47,7 +47,7 @@ await t.test("output-rule", (t) => {
 
 await t.test("later-holder", (t) => {
   const checked = (lastEntry: number, released: boolean): string | null => {
-    const ledger = createLedger();
+    const ledger = new Ledger();
     const watch = new LockstepWatch(ledger);
     const result = { ...NOTHING_DONE, exec: 5, outputs: [{ ...OUTPUT, cause: 5 }] };
     ledger.begin(BOOT);

@@ -9,7 +9,7 @@
 import t, { type Test } from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
-import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
+import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { type Operation, operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { Micros } from "../../../harness/record/types.ts";
@@ -85,7 +85,7 @@ function assertCorrect(t: Test, rig: SimPairRig, what: string): void {
   const operations = operationsOf(rig.history);
   const checks = [
     checkInvariants(events),
-    checkLinearizability(rig.history).check,
+    judgeLinearizability(operationsOf(rig.history)).check,
     checkDurability(operations, events).check,
     checkOneRunner(events).check,
   ];

@@ -2,6 +2,7 @@
  * A torn block can equal another version of itself byte for byte. The invariants must accept that,
  * and still reject a disk that really returns to that version.
  */
+
 import { crc32 } from "node:zlib";
 import t from "tap";
 import { createClock } from "../../../harness/bed/sim/clock.ts";
@@ -10,7 +11,7 @@ import { forkDraws } from "../../../harness/bed/sim/draws.ts";
 import { bootHoldsAcknowledged } from "../../../harness/systems/pair/invariants/acknowledged.ts";
 import { learnTorn, peerCurrent } from "../../../harness/systems/pair/invariants/copies.ts";
 import { createDiskImage } from "../../../harness/systems/pair/invariants/disk-image.ts";
-import { createLedger } from "../../../harness/systems/pair/invariants/ledger.ts";
+import { Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
 import type { DiskOp } from "../../../node/core/disk/ops.ts";
 import { createStore } from "../../../node/core/disk/store.ts";
@@ -37,7 +38,7 @@ const opOf = (data: Uint8Array): DiskOp => ({
 
 /** The guest wrote all three versions, and a client saw the second. */
 function ledgerOfThree() {
-  const ledger = createLedger();
+  const ledger = new Ledger();
   const writes = [SHORT, GROWN, REUSED].map((data, at) => {
     const number = at + 1;
     return { number, epoch: number, cause: 1, volume: 0, lba: X, data, sum: sumOfBlock(data) };

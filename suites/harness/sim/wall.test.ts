@@ -5,7 +5,7 @@
 
 import t from "tap";
 import { type SimParts, startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
-import { createSimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
+import { SimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 const MS = 1_000;
@@ -25,7 +25,7 @@ function watchTime({ world, cluster }: SimParts): readonly Told[] {
   const told: Told[] = [];
   const lan = cluster.switches.get("s1");
   if (lan === undefined) throw new Error("there is no switch");
-  const connection = createSimConnection(world, lan);
+  const connection = new SimConnection(world, lan);
   const ask = (): void =>
     connection.send(["TIME"], (answer) => {
       if (answer.kind === "reply" && answer.reply.kind === "array") {

@@ -1,4 +1,5 @@
 /** What is refused before a container of a user's compose file exists. */
+
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -6,7 +7,7 @@ import { join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { readStack } from "../../../harness/systems/stack/file/stack.ts";
-import { parseClientUrl } from "../../../harness/systems/stack/setup/client-url.ts";
+import { parseClientUrl } from "../../../harness/systems/stack/setup/options.ts";
 import { topologyOf } from "../../../harness/systems/stack/setup/topology.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";

@@ -5,8 +5,7 @@
 import t from "tap";
 import { postgres } from "../../../harness/systems/external/protocols/postgres.ts";
 import { redis } from "../../../harness/systems/external/protocols/redis.ts";
-import { DIALECTS } from "../../../harness/workload/clients/dialects.ts";
-import { respSession } from "../../../harness/workload/clients/resp-session.ts";
+import { DIALECTS, respSession } from "../../../harness/workload/clients/dialects.ts";
 import type { Answer, Connection } from "../../../harness/workload/connection.ts";
 
 const coded = (code: string): Error => Object.assign(new Error("error"), { code });

@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
-import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
+import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { switchesOf } from "../../../harness/workload/places.ts";
 import { at, bench, guestOf, SPEC, workloadOf } from "./bench.ts";
@@ -92,7 +92,7 @@ await t.test(
     const { check, lost } = checkDurability(operationsOf(history.lines), []);
     t.equal(check.verdict, "pass", check.why);
     t.equal(lost.acknowledged, 0);
-    t.equal(checkLinearizability(history.lines).check.verdict, "pass");
+    t.equal(judgeLinearizability(operationsOf(history.lines)).check.verdict, "pass");
     t.same(brokenRules(history.lines), []);
   },
 );

@@ -4,7 +4,7 @@
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
-import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
+import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkReplies } from "../../../harness/check/replies.ts";
 import { createConnection } from "../../../harness/workload/connection.ts";
@@ -317,7 +317,7 @@ await t.test(
       t.equal(check.verdict, isForgetful ? "fail" : "pass", check.why);
       t.equal(lost.acknowledged, isForgetful ? 1 : 0);
       t.ok(checked > 0.65 * acknowledged, `${checked} of ${acknowledged} checked`);
-      const linear = checkLinearizability(history.lines).check;
+      const linear = judgeLinearizability(operationsOf(history.lines)).check;
       t.equal(linear.verdict, isForgetful ? "fail" : "pass", linear.why);
     }
   },

@@ -10,7 +10,7 @@ import { type Draws, forkDraws } from "../../../harness/bed/sim/draws.ts";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
-import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
+import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
@@ -91,7 +91,7 @@ function judge(rig: SimPairRig): readonly CheckResult[] {
   const events = rig.events();
   return [
     checkInvariants(events),
-    checkLinearizability(rig.history).check,
+    judgeLinearizability(operationsOf(rig.history)).check,
     checkDurability(operationsOf(rig.history), events).check,
     checkOneRunner(events).check,
     auditDisks(left, right, { mustBeEqual: false }).check,

@@ -7,7 +7,7 @@ import t from "tap";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { checkInvariants } from "../../../harness/check/invariants.ts";
-import { checkLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
+import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
@@ -36,7 +36,7 @@ function check({ rig, isRedundant, wasSplit }: Tempest): readonly CheckResult[] 
   if (wasSplit) return always;
   return [
     ...always,
-    checkLinearizability(rig.history).check,
+    judgeLinearizability(operationsOf(rig.history)).check,
     checkDurability(operationsOf(rig.history), events).check,
     checkOneRunner(events).check,
   ];

@@ -1,8 +1,9 @@
 /** Decides whether a cluster's data goes on block devices, and says so in the report. */
+
 import { realpathSync } from "node:fs";
 import { tmpdir } from "node:os";
 import * as v from "valibot";
-import { mounterHere, requireMountTools } from "../../../bed/process/mount-tools.ts";
+import { requireMountTools } from "../../../bed/process/mount-tools.ts";
 import type { EventFields } from "../../../record/event-fields.ts";
 import type { DeviceNeeds } from "../../../rig/definition.ts";
 import type { SystemSpec } from "../../../rig/rig.ts";
@@ -44,11 +45,6 @@ function requireDevices(env: DeviceNeeds["env"], purpose: string): void {
   if (!`${realpathSync(tmpdir())}/`.startsWith("/dev/shm/")) return;
   const message = `missing for ${purpose}: a temporary folder outside /dev/shm`;
   throw new HarnessError("SERVER_NOT_FOUND", message, { hint: "Set TMPDIR to another folder." });
-}
-
-/** For the event `system`. */
-export function mountOf({ kind }: Storage): Pick<EventFields["system"], "mount"> {
-  return kind === "device" ? { mount: mounterHere() } : {};
 }
 
 const NOTES = {

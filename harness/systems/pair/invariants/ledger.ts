@@ -59,59 +59,9 @@ export interface ReleasedOutput {
   readonly cause: number;
 }
 
-export interface Ledger {
-  boot(id: RandomId): BootLedger | null;
-  begin(boot: VmBoot): void;
-  execute(boot: Pick<VmBoot, "id">, result: MachineResult): void;
-  /**
-   * Forks the boot under a new id when the standby takes over. It keeps the first `from.exec`
-   * entries and `ahead`, the results that only the standby may have.
-   */
-  fork(as: RandomId, from: ForkPoint, ahead: readonly MachineResult[]): void;
-  /** Records a released output. Null if it is a repeat or was never produced. */
-  release(
-    boot: Pick<VmBoot, "id">,
-    at: { readonly session: number; readonly position: number },
-  ): ReleasedOutput | null;
-  /**
-   * The newest version with this checksum; −1 if no guest wrote it. Null is an unwritten block. It
-   * reads as zeros, so a resync skips it if the guest last wrote zeros there.
-   */
-  versionOf(key: BlockKey, sum: number | null): number;
-  /**
-   * Registers torn contents as the block's newest version, even after its intent bit is cleared.
-   */
-  tear(key: BlockKey, sum: number): void;
-  /** The version that torn contents count as; −1 if they are not registered as torn. */
-  tornAs(key: BlockKey, sum: number | null): number;
-  /**
-   * All known writes with these contents, newest first. Both sides of a split may write the same.
-   */
-  versionsWith(key: BlockKey, sum: number | null): readonly GuestVersion[];
-  /** The write that made a version; undefined for version 0 and those that no guest wrote. */
-  version(key: BlockKey, index: number): GuestVersion | undefined;
-  /** The block's newest version in a boot's first `count` writes; 0 if none is known. */
-  versionAmong(key: BlockKey, boot: RandomId, count: number): number;
-  /** The block's newest acknowledged version. No boot may see an older one. */
-  required(key: BlockKey): number;
-  /** The blocks that have an acknowledged version. */
-  acknowledgedKeys(): Iterable<BlockKey>;
-  /** Forgets all acknowledgements. Called when a split brain ends and one side is discarded. */
-  resetAcknowledged(): void;
-  /** The order of the newest boot that released any output; −1 if none has. */
-  lastServingBoot(): number;
-  /** The number of records in memory. */
-  size(): number;
-  forget(keep: Retention): void;
-}
-
 export const UNKNOWN_VERSION = -1;
 /** Versions of each block that are always kept, so that a late write is still recognized. */
 const VERSIONS_KEPT = 64;
-
-export function createLedger(): Ledger {
-  return new WriteLedger();
-}
 
 /** A boot's writes and the ends of its epochs. The oldest are dropped by `forget`. */
 class Boot implements BootLedger {
@@ -213,7 +163,7 @@ interface SessionOutputs {
   released: number;
 }
 
-class WriteLedger implements Ledger {
+export class Ledger {
   readonly #boots = new Map<RandomId, Boot>();
   /** Each block's versions, oldest first. */
   readonly #versions = new Map<BlockKey, GuestVersion[]>();
@@ -230,6 +180,10 @@ class WriteLedger implements Ledger {
     if (!this.#boots.has(id)) this.#boots.set(id, new Boot(id, this.#boots.size));
   }
 
+  /**
+   * Forks the boot under a new id when the standby takes over. It keeps the first `from.exec`
+   * entries and `ahead`, the results that only the standby may have.
+   */
   fork(as: RandomId, { boot: id, exec }: ForkPoint, ahead: readonly MachineResult[]): void {
     const boot = this.#boots.get(id);
     if (boot === undefined) return;
@@ -280,7 +234,11 @@ class WriteLedger implements Ledger {
     }
   }
 
-  release({ id }: Pick<VmBoot, "id">, at: { readonly session: number; readonly position: number }) {
+  /** Records a released output. Null if it is a repeat or was never produced. */
+  release(
+    { id }: Pick<VmBoot, "id">,
+    at: { readonly session: number; readonly position: number },
+  ): ReleasedOutput | null {
     const boot = this.#boots.get(id);
     const outputs = boot?.outputs.get(at.session);
     if (boot === undefined || outputs === undefined || at.position < outputs.released) return null;
@@ -297,6 +255,10 @@ class WriteLedger implements Ledger {
     return { barrier, cause };
   }
 
+  /**
+   * The newest version with this checksum; −1 if no guest wrote it. Null is an unwritten block. It
+   * reads as zeros, so a resync skips it if the guest last wrote zeros there.
+   */
   versionOf(key: BlockKey, held: number | null): number {
     const sum = held ?? ZERO_BLOCK_SUM;
     const known = this.#versions.get(key);
@@ -309,49 +271,63 @@ class WriteLedger implements Ledger {
     return sum === ZERO_BLOCK_SUM ? 0 : UNKNOWN_VERSION;
   }
 
+  /**
+   * Registers torn contents as the block's newest version, even after its intent bit is cleared.
+   */
   tear(key: BlockKey, sum: number): void {
     const torn = this.#torn.get(key) ?? new Map<number, number>();
     if (!torn.has(sum)) torn.set(sum, this.#versions.get(key)?.at(-1)?.index ?? 0);
     this.#torn.set(key, torn);
   }
 
+  /** The version that torn contents count as; −1 if they are not registered as torn. */
   tornAs(key: BlockKey, sum: number | null): number {
     return this.#torn.get(key)?.get(sum ?? ZERO_BLOCK_SUM) ?? UNKNOWN_VERSION;
   }
 
+  /**
+   * All known writes with these contents, newest first. Both sides of a split may write the same.
+   */
   versionsWith(key: BlockKey, sum: number | null): readonly GuestVersion[] {
     return (this.#versions.get(key) ?? []).filter((version) => version.sum === sum).reverse();
   }
 
+  /** The write that made a version; undefined for version 0 and those that no guest wrote. */
   version(key: BlockKey, index: number): GuestVersion | undefined {
     return index < 1
       ? undefined
       : this.#versions.get(key)?.findLast((version) => version.index === index);
   }
 
+  /** The block's newest version in a boot's first `count` writes; 0 if none is known. */
   versionAmong(key: BlockKey, boot: RandomId, count: number): number {
     const isAmong = (version: GuestVersion): boolean =>
       version.boot === boot && version.number <= count;
     return this.#versions.get(key)?.findLast(isAmong)?.index ?? 0;
   }
 
+  /** The block's newest acknowledged version. No boot may see an older one. */
   required(key: BlockKey): number {
     return this.#required.get(key) ?? 0;
   }
 
+  /** The blocks that have an acknowledged version. */
   acknowledgedKeys(): Iterable<BlockKey> {
     return this.#required.keys();
   }
 
+  /** Forgets all acknowledgements. Called when a split brain ends and one side is discarded. */
   resetAcknowledged(): void {
     this.#required.clear();
     this.#lastServingBoot = -1;
   }
 
+  /** The order of the newest boot that released any output; −1 if none has. */
   lastServingBoot(): number {
     return this.#lastServingBoot;
   }
 
+  /** The number of records in memory. */
   size(): number {
     let size = 0;
     for (const versions of this.#versions.values()) size += versions.length;

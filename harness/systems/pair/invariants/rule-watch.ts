@@ -1,4 +1,5 @@
 /** Checks each invariant when its inputs change. The first violation ends the run. */
+
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
@@ -21,13 +22,19 @@ import {
   peerCurrent,
 } from "./copies.ts";
 import { type BlockKey, createDiskImage } from "./disk-image.ts";
-import { intakeHasRight, promiseCoversLease } from "./intake.ts";
-import { createLedger, type GuestVersion, type Ledger } from "./ledger.ts";
+import { type GuestVersion, Ledger } from "./ledger.ts";
 import { LockstepWatch, outputRule } from "./lockstep.ts";
 import { closedLog, LogWatch, silentStandby } from "./log-watch.ts";
 import { MachineChecksums } from "./machine-checksums.ts";
 import { counterMonotone, lineage, singleArbiter, staleNeverBoots } from "./pages.ts";
-import { OrphanWatch, oneGrant, oneRight, oneRunner } from "./rights.ts";
+import {
+  intakeHasRight,
+  OrphanWatch,
+  oneGrant,
+  oneRight,
+  oneRunner,
+  promiseCoversLease,
+} from "./rights.ts";
 import { type RuleName, SPLIT_RULES } from "./rules.ts";
 import { type StaleViews, sessionTruth } from "./session-truth.ts";
 import { type Finding, type PairView, peerIn, rightIn } from "./view.ts";
@@ -36,7 +43,7 @@ import {
   adoptEqualCopies,
   blocksOf,
   compareCopies,
-  createPairView,
+  LiveView,
   noteRepairs,
   type ObservedHost,
   type Watched,
@@ -70,13 +77,9 @@ const FULL_CHECK_EVERY = 1_000;
 /** How many guest writes pass before the ledger is trimmed again. */
 const FORGET_EVERY = 4_096;
 
-export function createRuleWatch(options: RuleWatchOptions): Watch {
-  return new RuleWatch(options);
-}
-
-class RuleWatch implements Watch {
+export class RuleWatch implements Watch {
   readonly #options: RuleWatchOptions;
-  readonly #ledger: Ledger = createLedger();
+  readonly #ledger = new Ledger();
   readonly #lockstep = new LockstepWatch(this.#ledger);
   readonly #log = new LogWatch();
   readonly #sums = new MachineChecksums();
@@ -379,7 +382,7 @@ class RuleWatch implements Watch {
     if (this.#view === null) {
       const { now, record, hosts } = this.#options;
       this.#watched = hosts().map(watch);
-      this.#view = createPairView(this.#watched, now, record);
+      this.#view = new LiveView(this.#watched, now, record);
     }
     return this.#view;
   }

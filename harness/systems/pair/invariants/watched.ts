@@ -38,21 +38,13 @@ export function watch(host: ObservedHost): Watched {
   return { host, name, clock, image, repairs: new Set(), wasDamaged: false, ...nothing };
 }
 
-export function createPairView(
-  hosts: readonly Watched[],
-  now: () => Micros,
-  record: PairView["record"],
-): PairView {
-  return new LiveView(now, hosts, record);
-}
-
 /** A class, because V8 is slow with many object literals that each define an accessor. */
-class LiveView implements PairView {
+export class LiveView implements PairView {
   readonly hosts: PairView["hosts"];
   readonly record: PairView["record"];
   readonly #now: () => Micros;
 
-  constructor(now: () => Micros, hosts: PairView["hosts"], record: PairView["record"]) {
+  constructor(hosts: PairView["hosts"], now: () => Micros, record: PairView["record"]) {
     this.#now = now;
     this.hosts = hosts;
     this.record = record;

@@ -1,10 +1,10 @@
 /** The random profile `dr`: up to three promotions, each among faults of the WAN and the hosts. */
+
 import type { RandomRequest } from "../../../rig/definition.ts";
 import { PROFILE_TABLE } from "../../../rig/profiles.ts";
 import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
+import type { DrawnStep } from "./episode.ts";
 import { drawFailureTimeout, drawLoad } from "./settings.ts";
-
-type Step = Readonly<Record<string, unknown>>;
 
 const WAN = { on: "dr", channels: ["wan"] } as const;
 
@@ -41,8 +41,8 @@ export function planDr({ seed, level, loadFor }: RandomRequest): object {
 }
 
 /** Faults, then a promotion, and sometimes a fault in the middle of it. */
-function drawRound(draws: PlanDraws, isFailover: boolean): readonly Step[] {
-  const after = (event: string, maxMs: number, step: Step): Step => ({
+function drawRound(draws: PlanDraws, isFailover: boolean): readonly DrawnStep[] {
+  const after = (event: string, maxMs: number, step: DrawnStep): DrawnStep => ({
     ...("fault" in step ? { intoWriteUs: null, forMs: draws.between(50, 1_500) } : {}),
     atMs: null,
     when: { after: event, plusMs: draws.between(0, maxMs) },
@@ -62,9 +62,9 @@ function drawRound(draws: PlanDraws, isFailover: boolean): readonly Step[] {
   ];
 }
 
-function drawFault(draws: PlanDraws): Step {
+function drawFault(draws: PlanDraws): DrawnStep {
   const way = draws.pick(["both", "in", "out"]);
-  return draws.pick<Step>([
+  return draws.pick<DrawnStep>([
     { fault: "refuse-link", ...WAN },
     { fault: draws.pick(["blackhole-link", "jam-link"]), ...WAN, way },
     { fault: "delay-link", ...WAN, latencyMs: 50, rateKBps: draws.between(30, 300) },

@@ -41,7 +41,9 @@ async function copyBySeeking(from: string, to: string): Promise<boolean> {
 
 /** Counts the differing 4 KiB blocks. Bytes past the end are zeros, and null is an empty file. */
 export async function countDifferent(left: string | null, right: string | null): Promise<number> {
-  const files = await Promise.all([left, right].map((path) => openOrNull(path)));
+  const files = await Promise.all(
+    [left, right].map(async (path) => (path === null ? null : open(path, "r"))),
+  );
   try {
     const sizes = await Promise.all(files.map(async (file) => (await file?.stat())?.size ?? 0));
     let count = 0;
@@ -58,10 +60,6 @@ export async function countDifferent(left: string | null, right: string | null):
   } finally {
     await Promise.all(files.map(async (file) => file?.close()));
   }
-}
-
-async function openOrNull(path: string | null): Promise<FileHandle | null> {
-  return path === null ? null : open(path, "r");
 }
 
 function blockOf(chunk: Buffer, start: number, end: number): Buffer {

@@ -17,7 +17,7 @@ import { nativeFileOf } from "../../vm/guests/native/host-file.ts";
 import { guestOf } from "../../vm/guests/registry.ts";
 import { diskFileOf, type FileBase, type FileContext, listenOf } from "../../vm/real/run-files.ts";
 import { vmsOf, volumesOf } from "../../vm/vms.ts";
-import { drConfigOf } from "../dr/dr-site.ts";
+import { drConfigOf } from "../members.ts";
 
 const SEEDS = 2 ** 30;
 

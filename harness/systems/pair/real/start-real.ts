@@ -1,15 +1,35 @@
 /** Starts a pair of real processes. It may not be duplex yet when the start resolves. */
 
+import { join } from "node:path";
+import { mounterHere, withSystemFolders } from "../../../bed/process/mount-tools.ts";
 import type { RealBedName } from "../../../bed/registry.ts";
+import { nameOf } from "../../../check/events.ts";
+import { fsckCopy } from "../../../check/native/e2fsck.ts";
+import { vmName } from "../../../record/by-vm.ts";
+import type { RunEvent } from "../../../record/types.ts";
 import type { StartContext } from "../../../rig/definition.ts";
-import type { ClusterSpec } from "../../../rig/rig.ts";
+import {
+  type ClusterSpec,
+  createRig,
+  type MachineFaults,
+  type PairRig,
+  type RealRig,
+} from "../../../rig/rig.ts";
+import { requireAlive } from "../../../rig/targets.ts";
+import { HarnessError } from "../../../support/errors.ts";
+import type { NativeProgram } from "../../vm/guests/native/contract.ts";
+import { requireInstalled, START_TIMEOUT_MS } from "../../vm/guests/native/host-file.ts";
 import { guestOf, wasmOf } from "../../vm/guests/registry.ts";
+import type { Asked } from "../../vm/real/control-client.ts";
 import type { Nodes } from "../../vm/real/nodes.ts";
+import { realSystemOf } from "../../vm/real/real-system.ts";
 import { type RealOptions, startNodes } from "../../vm/real/start-nodes.ts";
+import { vmsOf } from "../../vm/vms.ts";
+import { drStatusOf } from "../dr/dr-status.ts";
 import { pairMembersOf } from "../members.ts";
-import { withNativeGuest } from "./native-rig.ts";
+import { hasWantedRedundancy } from "../states.ts";
 import { pairFileOf } from "./process-files.ts";
-import { type RealPairRig, realRigOf } from "./real-rig.ts";
+import { REQUEST_DEADLINE_MS, realDisksOf, realHardwareOf } from "./real-hardware.ts";
 
 export type LocalOptions = RealOptions & Pick<StartContext, "hostCommand">;
 
@@ -47,4 +67,129 @@ function startPairNodes(bed: RealBedName, spec: ClusterSpec, options: RealOption
   const diskOwners = [...members.hosts, ...(members.others ?? [])];
   const deployment = { members, diskOwners, fileOf: pairFileOf, periodic: "dr-lag" } as const;
   return startNodes(bed, spec, deployment, options);
+}
+
+/** A pair that has not begun a boot by then is blocked, which its caller reports. */
+const BOOT_BEGINS_US = 10_000_000;
+/** The host's own start timeout must expire first, since it knows the reason. */
+const MARGIN_MS = 30_000;
+
+/**
+ * Starts the pair and waits until the program serves, so that no later deadline has to allow for
+ * its installation.
+ *
+ * @throws HarnessError SERVER_NOT_FOUND; GUEST_NOT_STARTED, after stopping everything
+ */
+async function withNativeGuest(
+  program: NativeProgram,
+  { env, signal, onProgress }: Pick<StartContext, "env" | "signal" | "onProgress">,
+  start: () => Promise<RealPairRig>,
+): Promise<RealPairRig> {
+  const version = await requireInstalled(program, env);
+  const rig = await start();
+  const mount = mounterHere();
+  try {
+    rig.report("guest", { name: program.name, version: version ?? null, mount });
+    onProgress?.(`starting ${program.name} ${version ?? ""}`.trim());
+    await untilServing(rig, program, signal);
+  } catch (error: unknown) {
+    await rig.teardown();
+    throw error;
+  }
+  const scratch = join(rig.real.privateDir, "fsck.img");
+  const fsck = { scratch, path: withSystemFolders(env["PATH"]), isUnjournaled: mount !== "loop" };
+  return {
+    ...rig,
+    async audit(name) {
+      if (name !== "divergence-at-end") return;
+      const disks = rig.disks();
+      try {
+        for (const [index, disk] of disks.entries())
+          rig.report("fsck", {
+            host: rig.topology.hosts[index] ?? "",
+            ...(await fsckCopy(disk, fsck)),
+          });
+      } finally {
+        for (const disk of disks) disk.close();
+      }
+    },
+  };
+}
+
+async function untilServing(
+  rig: RealPairRig,
+  { name, startTimeoutMs = START_TIMEOUT_MS }: NativeProgram,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const find = (...states: readonly string[]): RunEvent | undefined =>
+    rig.events().find((it) => it.what === "vm" && states.includes(it.state ?? ""));
+  const until = (withinUs: number, ...states: readonly string[]): Promise<boolean> =>
+    rig.waitFor(
+      () => signal?.aborted === true || find(...states) !== undefined,
+      rig.now() + withinUs,
+    );
+  if (await until(BOOT_BEGINS_US, "booting"))
+    await until(1_000 * (startTimeoutMs + MARGIN_MS), "announced", "trapped");
+  signal?.throwIfAborted();
+  const trapped = find("trapped");
+  if (trapped === undefined) return;
+  const why = String(trapped["why"]);
+  const log = join(rig.real.runDir, `${nameOf(trapped.source, "host")}.guest.log`);
+  const hint = why.endsWith(" is full")
+    ? `Raise topology.volumeBlocks, or give ${name} less data.`
+    : `Its output is in ${log}.`;
+  throw new HarnessError("GUEST_NOT_STARTED", why, { hint });
+}
+
+export type RealPairRig = PairRig & RealRig;
+
+function realRigOf(nodes: Nodes, spec: ClusterSpec, options: RealOptions): RealPairRig {
+  const { bed } = nodes;
+  const ask = (host: string, request: Asked): ReturnType<Nodes["ask"]> => {
+    bed.throwIfBroken();
+    requireAlive(bed, host);
+    return nodes.ask(host, request, REQUEST_DEADLINE_MS);
+  };
+  const pausedMachines = new Set<string>();
+  const machinesOf = (vm: string): MachineFaults => ({
+    async flip(host, at) {
+      const now = bed.now();
+      const answer = await ask(host, { kind: "flip", at, vm });
+      return answer["hasFlipped"] === true ? now : null;
+    },
+    async crash(host) {
+      const now = bed.now();
+      const answer = await ask(host, { kind: "crash-machine", vm });
+      return answer["hasCrashed"] === true ? now : null;
+    },
+    async pause(host) {
+      const now = bed.now();
+      const answer = await ask(host, { kind: "pause-machine", vm });
+      if (answer["isPaused"] === true) pausedMachines.add(`${host}/${vm}`);
+      return now;
+    },
+    async resume(host) {
+      const wasPaused = pausedMachines.delete(`${host}/${vm}`);
+      if (wasPaused && bed.alive(host)) await ask(host, { kind: "resume-machine", vm });
+    },
+    isPaused: (host) => pausedMachines.has(`${host}/${vm}`),
+  });
+  const rig: RealPairRig = createRig(bed, {
+    ...realSystemOf(nodes, { ...options, spec }),
+    ...realDisksOf(nodes),
+    real: bed.real,
+    hardware: realHardwareOf(nodes),
+    machines: machinesOf(vmName(0)),
+    machinesOf,
+    vmLevels: Object.fromEntries(vmsOf(spec).map(({ vm, level }) => [vm, level])),
+    drStatus: spec.dr === undefined ? undefined : () => drStatusOf(bed, nodes.unlogged),
+    isRedundant: (vm) => hasWantedRedundancy(rig, spec, vm),
+    async operator(host, given, vm) {
+      const at = bed.now();
+      const command = given.op === "force-boot" ? { ...given, wallMs: Date.now() } : given;
+      await ask(host, { kind: "operator", command, vm });
+      return at;
+    },
+  } satisfies Partial<RealPairRig>);
+  return rig;
 }

@@ -24,16 +24,15 @@ import type { ClusterSpec, LinkName, Topology } from "../../../rig/rig.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { noHost } from "../../../rig/targets.ts";
 import { joinSwitch, type LinkMaker, linkMaker, type Outlet } from "../../vm/sim/links.ts";
-import { createSimSwitch, type SimSwitch, type TrunkLink } from "../../vm/sim/sim-switch.ts";
+import { SimSwitch, type TrunkLink } from "../../vm/sim/sim-switch.ts";
 import { type Vm, vmNamesOf, vmsOf, volumesOf } from "../../vm/vms.ts";
-import { drConfigOf, recoveryHostsOf } from "../dr/dr-site.ts";
 import { UNWATCHED, type Watch } from "../invariants/watch.ts";
-import { HOSTS, pairMembersOf } from "../members.ts";
+import { drConfigOf, HOSTS, pairMembersOf, recoveryHostsOf } from "../members.ts";
 import type { MakeCore } from "./core.ts";
+import { joinWan } from "./host-ends.ts";
 import { groupHosts, groupLinks, type HostGroup, worldOfVm } from "./host-group.ts";
-import { createSimHost, type SimHost } from "./sim-host.ts";
-import { createSimQuorum, type SimQuorum } from "./sim-quorum.ts";
-import { joinWan } from "./sim-wan.ts";
+import { SimHost } from "./sim-host.ts";
+import { SimQuorum } from "./sim-quorum.ts";
 
 /** One VM on both hosts. */
 interface SimVm {
@@ -82,13 +81,13 @@ export function buildCluster(bed: SimBed, options: ClusterOptions): Cluster {
   const services = new Map(
     topology.services.map((name): [string, SimQuorum] => [
       name,
-      createSimQuorum(world, { name, confirmAfterRestart: spec.confirmAfterRestart, watch }),
+      new SimQuorum(world, { name, confirmAfterRestart: spec.confirmAfterRestart, watch }),
     ]),
   );
   const switches = new Map(
     topology.switches.map((name, index): [string, SimSwitch] => {
       const own = { name, site: index + 1, vms: vmNamesOf(spec), ready: () => ready(name) };
-      return [name, createSimSwitch(world, own)];
+      return [name, new SimSwitch(world, own)];
     }),
   );
   const makeLink = linkMaker(world, { spec, topology, timing });
@@ -133,10 +132,10 @@ function buildVms(
     for (const name of [...HOSTS, ...recoveryHostsOf(topology)]) {
       const isPaired = topology.hosts.includes(name);
       const config = {
-        ...configOf(world, { spec: { ...spec, ...vm }, topology, timing, name }),
+        ...configOf(world, { spec: { ...spec, ...vm }, topology, timing }, name),
         reservations: reserved.get(name),
       };
-      const host = createSimHost(world, {
+      const host = new SimHost(world, {
         config,
         factory,
         makeCore,
@@ -171,14 +170,10 @@ const MACHINE = { guest: "kv", abi: ABI_VERSION, engine: "simulated", processor:
 
 function configOf(
   world: World,
-  by: {
-    readonly spec: ClusterSpec & Vm;
-    readonly topology: Topology;
-    readonly timing: Timing;
-    readonly name: string;
-  },
+  by: Pick<Cluster, "topology" | "timing"> & { readonly spec: ClusterSpec & Vm },
+  name: string,
 ): HostConfig {
-  const { spec, topology, timing, name } = by;
+  const { spec, topology, timing } = by;
   const peer = HOSTS.find((host) => host !== name);
   invariant(peer !== undefined, "a pair has two hosts");
   const paths = topology.links

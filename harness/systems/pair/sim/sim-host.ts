@@ -35,12 +35,11 @@ import {
 import { RECOVERY_SOURCE } from "../../../record/dr.ts";
 import type { ClusterSpec, DiskSource } from "../../../rig/rig.ts";
 import type { Outlet } from "../../vm/sim/links.ts";
-import { createMachineRoom, type MachineRoom } from "../../vm/sim/machine-room.ts";
+import { MachineRoom } from "../../vm/sim/machine-room.ts";
 import type { Watch } from "../invariants/watch.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
-import { type LinkOwner, pathEnd, serviceEnd, switchEnd } from "./host-ends.ts";
-import { SimWan } from "./sim-wan.ts";
+import { type LinkOwner, pathEnd, SimWan, serviceEnd, switchEnd } from "./host-ends.ts";
 
 export interface SimHostOptions {
   readonly config: HostConfig;
@@ -54,39 +53,12 @@ export interface SimHostOptions {
   readonly exited: (status: number) => void;
 }
 
-export interface SimHost extends SimProcess {
-  readonly wan: SimWan;
-  readonly clock: FaultyHostClock;
-  /** Null while the process is down or still starting. */
-  core(): Core | null;
-  attachPath(id: string, outlet: Outlet<PeerFrame>): LinkEnd<PeerFrame>;
-  attachService(
-    id: string,
-    outlet: Outlet<QuorumFrame<QuorumRequest>>,
-  ): LinkEnd<QuorumFrame<QuorumAnswer>>;
-  attachSwitch(id: string, outlet: Outlet<ToSwitch>): LinkEnd<FromSwitch>;
-  /** Kills the host between two effects of its next step for which the condition holds. */
-  armKill(condition: () => boolean): void;
-  /** Has no effect on a dead host. */
-  hold(as: Standing): void;
-  end(as: Standing): void;
-  is(as: Standing): boolean;
-  operate(command: OperatorCommand): void;
-  /** For machine faults. */
-  machine(): Pick<MachineRoom, "flip" | "crash" | "pause" | "resume" | "isPaused">;
-  disk(): DiskSource;
-  /** For disk faults. */
-  rawDisk(): Pick<SimDisk, "setFault" | "bitten" | "rot" | "save" | "swap">;
-  /** Replaces a dead host's disk; null gives a blank one. Returns how many blocks differ. */
-  replaceDisk(by: SparseBytes | null): number;
-}
-
 const START_MAX_US = 30_000;
 const IDS_AT_ONCE = 32;
 
 const TICK_JITTER_US = 800;
 
-class Host implements SimHost {
+export class SimHost implements SimProcess {
   readonly name: string;
   readonly source: string;
   readonly clock: FaultyHostClock;
@@ -128,6 +100,7 @@ class Host implements SimHost {
     this.#room = this.#openRoom();
   }
 
+  /** Null while the process is down or still starting. */
   core(): Core | null {
     return this.#isAlive ? this.#core : null;
   }
@@ -158,10 +131,12 @@ class Host implements SimHost {
     this.#options.watch.died(this.name);
   }
 
+  /** Kills the host between two effects of its next step for which the condition holds. */
   armKill(condition: () => boolean): void {
     this.#armed = condition;
   }
 
+  /** Has no effect on a dead host. */
   hold(as: Standing): void {
     if (this.#isAlive) this.#standstill.hold(as);
   }
@@ -188,6 +163,7 @@ class Host implements SimHost {
     this.#deliver({ kind: "operator", command });
   }
 
+  /** For machine faults. */
   machine(): MachineRoom {
     return this.#room;
   }
@@ -196,10 +172,12 @@ class Host implements SimHost {
     return this.#disk.source(this.name);
   }
 
+  /** For disk faults. */
   rawDisk(): SimDisk {
     return this.#disk;
   }
 
+  /** Replaces a dead host's disk; null gives a blank one. Returns how many blocks differ. */
   replaceDisk(by: SparseBytes | null): number {
     invariant(!this.#isAlive, "the disk of a living host is not exchanged");
     const before = this.#disk.save();
@@ -362,10 +340,9 @@ class Host implements SimHost {
       case "need-ids":
         this.#areIdsWanted = true;
         return;
-      case "note": {
+      case "note":
         logNote(this.#world.log, this.source, effect.note);
         return;
-      }
       case "mark":
         this.#world.log.mark(effect.mark);
         return;
@@ -376,7 +353,7 @@ class Host implements SimHost {
 
   #openRoom(): MachineRoom {
     const { factory, machines, watch } = this.#options;
-    return createMachineRoom(this.#world, {
+    return new MachineRoom(this.#world, {
       draws: this.#draws,
       stalls: drawsOf(this.#world, `${this.source}/machine`),
       factory,
@@ -391,8 +368,4 @@ class Host implements SimHost {
   #drawIds(): readonly string[] {
     return Array.from({ length: IDS_AT_ONCE }, () => this.#ids.id());
   }
-}
-
-export function createSimHost(world: World, options: SimHostOptions): SimHost {
-  return new Host(world, options);
 }

@@ -26,14 +26,6 @@ import type { Watch } from "../invariants/watch.ts";
 
 type ServiceLink = SimLink<QuorumFrame<QuorumRequest>, QuorumFrame<QuorumAnswer>>;
 
-export interface SimQuorum extends SimProcess {
-  attach(host: string, link: ServiceLink): LinkEnd<QuorumFrame<QuorumRequest>>;
-  /** The records that survive a restart. */
-  durable(): readonly QuorumRecord[];
-  /** Replaces the store of a dead service. */
-  restore(records: readonly QuorumRecord[]): void;
-}
-
 const PERSIST_US = { min: 300, max: 2_500 } as const;
 const CODEC = { encode: encodeQuorumAnswer, parse: parseQuorumAnswer };
 
@@ -43,7 +35,7 @@ export interface SimQuorumOptions {
   readonly watch: Pick<Watch, "recorded">;
 }
 
-class Service implements SimQuorum {
+export class SimQuorum implements SimProcess {
   readonly name: string;
   readonly source: string;
   readonly #world: World;
@@ -95,10 +87,12 @@ class Service implements SimQuorum {
     return true;
   }
 
+  /** The records that survive a restart. */
   durable(): readonly QuorumRecord[] {
     return this.#durable;
   }
 
+  /** Replaces the store of a dead service. */
   restore(records: readonly QuorumRecord[]): void {
     this.#land(records);
   }
@@ -170,8 +164,4 @@ class Service implements SimQuorum {
       confirmAfterRestart: this.#options.confirmAfterRestart,
     });
   }
-}
-
-export function createSimQuorum(world: World, options: SimQuorumOptions): SimQuorum {
-  return new Service(world, options);
 }

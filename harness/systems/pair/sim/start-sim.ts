@@ -2,8 +2,8 @@ import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import { SimBed, type SimBedOptions } from "../../../bed/sim/sim-bed.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { builtFactory } from "../../vm/sim/guest.ts";
-import { createRuleWatch } from "../invariants/rule-watch.ts";
+import { builtFactory } from "../../vm/sim/machine-room.ts";
+import { RuleWatch } from "../invariants/rule-watch.ts";
 import { buildCluster, type Cluster, type ClusterOptions } from "./cluster.ts";
 import { type MakeCore, makeCore } from "./core.ts";
 import { type SimPairRig, simRigOf } from "./sim-rig.ts";
@@ -37,7 +37,7 @@ export interface SimParts {
 export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
   const bed = new SimBed({ ...options, seed: spec.seed });
   const watchOf: ClusterOptions["watchOf"] = ({ clock, log, vm }, hosts) =>
-    createRuleWatch({
+    new RuleWatch({
       now: () => clock.now(),
       hosts: () => [...hosts.values()],
       record: (service) =>

@@ -17,8 +17,6 @@ export interface StackNode extends ContainerNode {
   readonly ports: readonly number[];
   /** Services, not nodes. */
   readonly dependsOn: readonly string[];
-  /** In the file. The image may have one too. */
-  readonly hasHealthCheck: boolean;
   /** From the label `faultline.primary`: a shell command that succeeds only on the primary. */
   readonly primaryCommand: string | undefined;
 }
@@ -77,7 +75,6 @@ function nodesOf({ services }: Config): readonly StackNode[] {
     const tcp = config.ports.filter(({ protocol = "tcp" }) => protocol === "tcp");
     const exposed = config.expose.map((it) => Number(String(it).replace("/tcp", "")));
     const ports = [...tcp.map(({ target }) => target), ...exposed.filter(Number.isInteger)];
-    const { test, disable = false } = config.healthcheck ?? {};
     const isAwaited = all.some(
       (it) => it.depends_on[service]?.condition === "service_completed_successfully",
     );
@@ -92,7 +89,6 @@ function nodesOf({ services }: Config): readonly StackNode[] {
         networks: config.network_mode === undefined ? Object.keys(config.networks) : [],
         aliases: [...new Set([name, ...aliases])],
         isJob: isAwaited || "faultline.job" in config.labels,
-        hasHealthCheck: !disable && (test?.[0] ?? "NONE") !== "NONE",
         primaryCommand: config.labels["faultline.primary"],
         mayGoOutside: config.labels["faultline.outside"] === "allow",
         config,

@@ -1,9 +1,10 @@
 /** The options of a stack. See docs/guides/stacks.md. */
 import * as v from "valibot";
+import type { SystemFlags } from "../../../rig/definition.ts";
 import type { SystemSpec } from "../../../rig/rig.ts";
 import { duration, wholeNumber } from "../../../support/input/quantities.ts";
+import { UsageError } from "../../../support/usage-error.ts";
 import { PLAIN_SCHEMES, PROTOCOLS } from "../../external/protocols/registry.ts";
-import { type ClientUrl, parseClientUrl } from "./client-url.ts";
 
 const names = v.optional(v.pipe(v.string(), v.nonEmpty("must name a service")));
 
@@ -54,4 +55,81 @@ export function operationsOfStack(spec: Pick<SystemSpec, "options">): readonly s
   const scheme = optionsOf(spec).client?.scheme ?? "";
   if (Object.hasOwn(PLAIN_SCHEMES, scheme)) return ["ping"];
   return ["ping", "read", "write", ...(PROTOCOLS.get(scheme)?.operations ?? [])];
+}
+
+const SITE_OPTIONS = new Map([
+  ["a", "siteA"],
+  ["b", "siteB"],
+  ["third", "siteThird"],
+]);
+const EXAMPLE = "Example: --system ./docker-compose.yml --site a=app,cache --site b=db";
+
+/**
+ * `--site` and a URL as `--workload` are short forms of a stack's options.
+ * @throws UsageError
+ */
+export function withStackFlags<Given extends SystemFlags>(given: Given): Given {
+  const { site = [], ...flags } = given;
+  const { workload = "" } = flags;
+  const option: Record<string, string> = { ...flags.option };
+  for (const text of site) {
+    const [, word = "", services] = /^(\w+)=(.+)$/.exec(text) ?? [];
+    const name = SITE_OPTIONS.get(word);
+    if (name === undefined)
+      throw new UsageError("--site takes a, b or third, then = and services", EXAMPLE);
+    option[name] = [option[name], services].filter(Boolean).join(",");
+  }
+  const isHttp = /^https?:\/\//i.test(workload);
+  const isProtocol = !isHttp && /^[a-z0-9-]+:\/\//i.test(workload);
+  if (isProtocol && option["client"] !== undefined) {
+    const hint = "Example: --workload register --option client=etcd://etcd1";
+    throw new UsageError("give a client's URL only once", hint);
+  }
+  if (isProtocol) option["client"] = workload;
+  // A stored plan has its options already.
+  else if (isHttp && URL.canParse(workload) && flags.plan === undefined)
+    option["client"] ??= new URL(workload).origin;
+  const { workload: _url, ...others } = flags;
+  const options = Object.keys(option).length === 0 ? {} : { option };
+  return { ...(isProtocol ? others : flags), ...options } as Given;
+}
+
+export interface ClientUrl {
+  readonly scheme: string;
+  readonly user: string | undefined;
+  readonly hosts: readonly { readonly host: string; readonly port: number }[];
+  /** A database, or the name under which Sentinels monitor a primary. */
+  readonly path: string | undefined;
+}
+
+const HOST = String.raw`[\w.-]+(?::\d{1,5})?`;
+const URL_PATTERN = new RegExp(
+  String.raw`^([a-z][a-z0-9-]*)://(?:([\w.-]+)@)?(${HOST}(?:,${HOST})*)(?:/([\w.-]*))?$`,
+);
+
+/**
+ * The URL that says where and how clients connect, such as `etcd://etcd1,etcd2:2379`. The problem
+ * must not repeat the text, which may hold a password.
+ */
+export function parseClientUrl(text: string): ClientUrl | { readonly problem: string } {
+  if (/^[^/]*\/\/[^@]*:.*@/s.test(text))
+    return {
+      problem: "must hold no password: it is read from the service, PGPASSWORD or REDISCLI_AUTH",
+    };
+  const [, given = "", user, list = "", path] = URL_PATTERN.exec(text) ?? [];
+  const scheme = given === "postgresql" ? "postgres" : given;
+  const protocol = PROTOCOLS.get(scheme);
+  if (protocol === undefined && !Object.hasOwn(PLAIN_SCHEMES, scheme)) {
+    const schemes = [...PROTOCOLS.keys(), ...Object.keys(PLAIN_SCHEMES)].join(", ");
+    return { problem: `must look like etcd://service:2379, with one of ${schemes}` };
+  }
+  const pairs = list.split(",").map((it) => it.split(":"));
+  const last = pairs.at(-1)?.[1] ?? protocol?.port ?? PLAIN_SCHEMES[scheme];
+  const hosts = pairs.map(([host = "", port = last]) => ({ host, port: Number(port) }));
+  if (hosts.some(({ port }) => port < 1 || port > 65_535))
+    return { problem: "needs a port from 1 to 65535" };
+  if (protocol?.settingsOf === undefined && (user !== undefined || path))
+    return { problem: `takes no user or path with ${scheme}://` };
+  const problem = path ? protocol?.pathProblem?.(path) : undefined;
+  return problem === undefined ? { scheme, user, hosts, path: path || undefined } : { problem };
 }

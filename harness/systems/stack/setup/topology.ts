@@ -1,6 +1,6 @@
-/** The sites and links of a stack. */
+/** The sites and links of a stack, and the runs that they allow. */
 import { networkOwner } from "../../../bed/containers/deployment.ts";
-import type { PlannedRun } from "../../../rig/definition.ts";
+import type { DeviceNeeds, PlannedRun } from "../../../rig/definition.ts";
 import type { LinkName, SiteName, SystemSpec, Topology } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import {
@@ -123,4 +123,16 @@ export function validateRun(stack: Nodes, spec: SystemSpec, { targets, host }: P
     refuse(NO_PRIMARY, NO_PRIMARY_HINT);
   if (targets.includes("standby") && !hosts.includes("standby") && !hasRoles)
     refuse("no service is known to be a standby", "Name a service in the step.");
+}
+
+/** A stack has no block devices, so no disk fault can hit it. */
+export const NO_DEVICES = {
+  why: "a compose file's volumes are on the engine's own disk",
+  hint: "Use restart-host for a crash, or an adapter for a power loss.",
+};
+
+/** @throws HarnessError BAD_SCENARIO */
+export function refuseDiskFaults({ diskFaults: [fault] = [] }: DeviceNeeds): void {
+  if (fault === undefined) return;
+  refuse(`${fault} needs a block device: ${NO_DEVICES.why}`, NO_DEVICES.hint);
 }

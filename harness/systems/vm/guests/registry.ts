@@ -5,13 +5,10 @@ import { type BedName, usesServices } from "../../../record/beds.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import type { GuestDefinition } from "./guest.ts";
-import { kv } from "./kv.ts";
-import { recordedNative } from "./native/definition.ts";
-import { isNativeFile, loadNativeGuest } from "./native/module-file.ts";
+import { isNativeFile, loadNativeGuest, recordedNative } from "./native/definition.ts";
 import { postgres } from "./native/postgres.ts";
 import { redis } from "./native/redis.ts";
-import { sqlite } from "./sqlite.ts";
-import { loadWasmGuest, recordedGuest } from "./wasm-file.ts";
+import { kv, loadWasmGuest, recordedGuest, sqlite } from "./wasm.ts";
 
 export const GUESTS: readonly GuestDefinition[] = [kv, sqlite, postgres, redis];
 

@@ -12,7 +12,7 @@ import { switchesOf } from "../../../workload/places.ts";
 import { realClock } from "../../../workload/real-clock.ts";
 import { workloadOf } from "../../../workload/registry.ts";
 import { guestOf } from "../guests/registry.ts";
-import { placementOf } from "../placement.ts";
+import { placementOf } from "../host-views.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
 import { startWorkloadProcess } from "./workload-process.ts";

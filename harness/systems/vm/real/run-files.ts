@@ -9,8 +9,13 @@ import { vmName } from "../../../record/by-vm.ts";
 import { makeFolder } from "../../../record/make-folder.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
-import { refuseOtherDr, refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
-import { claimForGuest } from "./stored-guest.ts";
+import {
+  claimForGuest,
+  refuseOtherDr,
+  refuseOtherLevel,
+  requireAccess,
+  storedClusterId,
+} from "./stored-data.ts";
 
 const SECRET_BYTES = 16;
 const OWNER_ONLY = 0o600;

@@ -88,12 +88,8 @@ export async function startNodes(
 }
 
 function commandsOf(given: Partial<Commands>): Commands {
-  const own = (path: string): readonly string[] => [
-    process.execPath,
-    SMALL_HEAP,
-    FEW_THREADS,
-    builtFile(path),
-  ];
+  const node = [process.execPath, SMALL_HEAP, FEW_THREADS];
+  const own = (path: string): readonly string[] => [...node, builtFile(path)];
   return {
     host: given.host ?? own("bin/host.js"),
     quorum: given.quorum ?? own("bin/host.js"),

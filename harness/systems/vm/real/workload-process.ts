@@ -12,7 +12,7 @@ import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../../rig
 import { HarnessError } from "../../../support/errors.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
 import type { SiteTarget } from "../../../workload/places.ts";
-import { parseWith } from "./control-messages.ts";
+import { parseWith } from "./control-client.ts";
 
 /** From the spawn to the first operation. The process itself gives up earlier, with a reason. */
 const READY_DEADLINE_MS = 25_000;
@@ -51,9 +51,11 @@ export interface WorkloadOptions {
  * @throws HarnessError WORKLOAD_FAILED if it exits, sends an invalid message or times out
  */
 export async function startWorkloadProcess(options: WorkloadOptions): Promise<Workload> {
-  const { runDir, clock } = options;
+  const { spec, targets, client, runDir, clock, scenario, seed } = options;
+  const history = { historyFile: join(runDir, RUN_FILES.history), runStartUs: clock.startUs };
+  const content = { schema: 1, spec, targets, client, ...history, scenario, seed };
   const file = join(runDir, "workload.json");
-  writeFileSync(file, `${JSON.stringify(contentOf(options), null, 2)}\n`);
+  writeFileSync(file, `${JSON.stringify(content, null, 2)}\n`);
   const child = await spawnChild({
     name: WORKLOAD_PROCESS,
     command: [...options.command, "--file", file],
@@ -63,65 +65,45 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
   });
   options.onSpawn(child);
   const received = listen(child, options);
-  await within(received.ready, READY_DEADLINE_MS, () => {
-    return failed(child, `no answer of the guest within ${READY_DEADLINE_MS} ms`);
-  });
+  await within(received.ready, READY_DEADLINE_MS, () =>
+    failed(child, `no answer of the guest within ${READY_DEADLINE_MS} ms`),
+  );
   return {
     phase(name) {
       child.stdin.write(`phase ${name}\n`);
       return Promise.resolve();
     },
-    inFlightWrites: () => received.inFlightWrites(),
-    probeReplies: () => received.probeReplies(),
+    inFlightWrites: () => received.inFlightWrites,
+    probeReplies: () => received.probeReplies,
     async finish(deadline) {
       child.stdin.write(`finish ${deadline}\n`);
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
       const late = failed(child, `silent for ${FINISH_GRACE_MS} ms after its deadline`);
-      for (
-        let waitMs = spanMs, seen = 0;
-        ;
-        waitMs = FINISH_GRACE_MS, seen = received.heartbeats()
-      ) {
+      for (let waitMs = spanMs, seen = 0; ; waitMs = FINISH_GRACE_MS, seen = received.heartbeats) {
         try {
           return await within(received.done, waitMs, () => late);
         } catch (error: unknown) {
-          if (error !== late || received.heartbeats() === seen) throw error;
+          if (error !== late || received.heartbeats === seen) throw error;
         }
       }
     },
   };
 }
 
-function contentOf(options: WorkloadOptions): unknown {
-  const { spec, targets, client, runDir, clock, scenario, seed } = options;
-  const historyFile = join(runDir, RUN_FILES.history);
-  return {
-    schema: 1,
-    spec,
-    targets,
-    client,
-    historyFile,
-    runStartUs: clock.startUs,
-    scenario,
-    seed,
-  };
-}
-
 interface Received {
   readonly ready: Promise<void>;
   readonly done: Promise<void>;
-  inFlightWrites(): number;
-  probeReplies(): number;
+  inFlightWrites: number;
+  probeReplies: number;
   /** How often it has reported that it is still reading back. */
-  heartbeats(): number;
+  heartbeats: number;
 }
 
 function listen(child: Child, { onChange, onError }: WorkloadOptions): Received {
-  let inFlightWrites = 0;
-  let probeReplies = 0;
-  let heartbeats = 0;
   const ready = settleable();
   const done = settleable();
+  const counts = { inFlightWrites: 0, probeReplies: 0, heartbeats: 0 };
+  const received = { ...counts, ready: ready.promise, done: done.promise };
   const fail = (why: string): void => {
     ready.reject(failed(child, why));
     done.reject(failed(child, why));
@@ -133,9 +115,9 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions): Received 
       return;
     }
     if ("ready" in line.value) ready.resolve();
-    if ("inFlightWrites" in line.value) inFlightWrites = line.value.inFlightWrites;
-    if ("probeReplies" in line.value) probeReplies = line.value.probeReplies;
-    if ("finishing" in line.value) heartbeats += 1;
+    if ("inFlightWrites" in line.value) received.inFlightWrites = line.value.inFlightWrites;
+    if ("probeReplies" in line.value) received.probeReplies = line.value.probeReplies;
+    if ("finishing" in line.value) received.heartbeats += 1;
     if ("failed" in line.value) {
       const error = new HarnessError("WORKLOAD_FAILED", line.value.failed, line.value);
       child.expectEnd();
@@ -159,13 +141,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions): Received 
     if (stdout.closed) report();
     else stdout.once("close", report);
   });
-  return {
-    ready: ready.promise,
-    done: done.promise,
-    inFlightWrites: () => inFlightWrites,
-    probeReplies: () => probeReplies,
-    heartbeats: () => heartbeats,
-  };
+  return received;
 }
 
 function settleable(): {

@@ -35,12 +35,6 @@ const READ_BLOCKS_US = { min: 20, max: 200 } as const;
 /** The share of block reads that are slow. */
 const SLOW_READ = { perMille: 300, maxUs: 5_000 } as const;
 
-interface BlockRead {
-  readonly token: number;
-  readonly volume: VolumeId;
-  readonly lbas: readonly Lba[];
-}
-
 /** Returns a disk's read error as a value. Other errors are bugs and propagate. */
 export function attemptRead<Read>(read: () => Read): Read | { readonly failed: string } {
   try {
@@ -56,7 +50,7 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
   let waiting: { readonly token: number; readonly ops: readonly DiskOp[] }[] = [];
   const reads: (() => void)[] = [];
   /** Wait until what was given before them is in the cache. */
-  const blockReads: BlockRead[] = [];
+  const blockReads: (() => void)[] = [];
   let isFlushing = false;
 
   function goOn(): void {
@@ -82,13 +76,13 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
         );
       }
       isFlushing = false;
-      for (const due of blockReads.splice(0)) readBlocks(due);
+      for (const due of blockReads.splice(0)) due();
       goOn();
     });
   }
 
   /** The result is delayed after the read, so later writes can make it stale. */
-  function readBlocks({ token, volume, lbas }: BlockRead): void {
+  function readBlocks(token: number, volume: VolumeId, lbas: readonly Lba[]): void {
     const isSlow = draws.chance(SLOW_READ.perMille);
     const span = draws.between(READ_BLOCKS_US.min, isSlow ? SLOW_READ.maxUs : READ_BLOCKS_US.max);
     const gone = draws.below(span);
@@ -116,11 +110,8 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
       goOn();
     },
     readBlocks(token, volume, lbas) {
-      if (waiting.length > 0) {
-        blockReads.push({ token, volume, lbas });
-        return;
-      }
-      readBlocks({ token, volume, lbas });
+      if (waiting.length > 0) blockReads.push(() => readBlocks(token, volume, lbas));
+      else readBlocks(token, volume, lbas);
     },
     readAll(token) {
       reads.push(() => read(token));

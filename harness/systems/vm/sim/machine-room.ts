@@ -1,30 +1,20 @@
 /** Runs a machine in this thread, with simulated execution times. */
 
+import { readFileSync } from "node:fs";
 import { unreachable } from "../../../../node/core/invariant.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
+import { compileGuest } from "../../../../node/machine/abi.ts";
+import { factoryOf } from "../../../../node/machine/machine.ts";
 import type { Machine, MachineFactory } from "../../../../node/ports/machine.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
+import type { ClusterSpec } from "../../../rig/rig.ts";
+import { wasmOf } from "../guests/registry.ts";
+import { volumesOf } from "../vms.ts";
 import type { HostInput } from "./host-input.ts";
 
 type MachineWish = Extract<HostEffect, { readonly kind: `machine-${string}` }>;
 type MachineNews = Extract<HostInput, { readonly kind: `machine-${string}` }>;
-
-export interface MachineRoom {
-  perform(wish: MachineWish): void;
-  /** @returns false when there is no machine */
-  flip(at: number): boolean;
-  /** @returns false when there is no machine */
-  crash(): boolean;
-  /** Hangs the machine until it is resumed or replaced. */
-  pause(): void;
-  resume(): void;
-  /** False also where there is no machine. */
-  isPaused(): boolean;
-  stop(): void;
-  /** A machine has something to do. */
-  isBusy(): boolean;
-}
 
 export interface MachineRoomOptions {
   readonly draws: Draws;
@@ -52,63 +42,113 @@ const RESTORE_US: Span = { min: 2_000, max: 6_000 };
 /** Per mille: the hosts whose thread stalls, and the batches that stall on those hosts. */
 const STALLS = { hosts: 600, runs: 60 } as const;
 
-export function createMachineRoom(world: World, options: MachineRoomOptions): MachineRoom {
-  const { stalls, stallMs } = options;
-  const thread = createThread(world, options.tell);
-  const isSlow = stallMs > 0 && stalls.chance(STALLS.hosts);
-  const stallOf = ({ kind }: MachineWish): number =>
-    isSlow && kind === "machine-run" && stalls.chance(STALLS.runs)
-      ? stalls.below(millis(stallMs))
-      : 0;
-  return {
-    perform: (wish) => perform(wish, { thread, stallUs: stallOf(wish), options }),
-    flip: (at) => thread.flip(at),
-    crash: () => thread.crash(),
-    pause: () => thread.pause(),
-    resume: () => thread.resume(),
-    isPaused: () => thread.isPaused(),
-    stop: () => thread.stop(),
-    isBusy: () => thread.isBusy(),
-  };
-}
+export class MachineRoom {
+  readonly #clock: World["clock"];
+  readonly #options: MachineRoomOptions;
+  readonly #isSlow: boolean;
+  #machine: Machine | null = null;
+  /** Incremented to cancel work in progress. */
+  #turn = 0;
+  #freeAt = 0;
+  #waiting = 0;
+  /** Work that waits for the paused machine; null if it is running. */
+  #held: (() => void)[] | null = null;
 
-function perform(
-  wish: MachineWish,
-  by: {
-    readonly thread: Thread;
-    readonly stallUs: number;
-    readonly options: MachineRoomOptions;
-  },
-): void {
-  const { thread, stallUs, options } = by;
-  const { draws, factory } = options;
-  switch (wish.kind) {
-    case "machine-start": {
+  constructor({ clock }: World, options: MachineRoomOptions) {
+    this.#clock = clock;
+    this.#options = options;
+    this.#isSlow = options.stallMs > 0 && options.stalls.chance(STALLS.hosts);
+  }
+
+  perform(wish: MachineWish): void {
+    const { draws, factory, stalls, stallMs, tell } = this.#options;
+    if (wish.kind === "machine-stop") {
+      this.stop();
+    } else if (wish.kind === "machine-start") {
       const { vmBoot, blocks, delay } = wish;
-      thread.make(Math.max(drawSpan(draws, BOOT_US), millis(delay)), () => ({
-        machine: factory.start(blocks),
-        news: { kind: "machine-ready", vmBoot },
-      }));
-      return;
-    }
-    case "machine-restore": {
-      const { vmBoot, parts } = wish;
-      thread.make(drawSpan(draws, RESTORE_US), () => {
-        const { machine, state } = factory.restore(parts);
-        return { machine, news: { kind: "machine-restored", vmBoot, state } };
+      this.#replace(Math.max(drawSpan(draws, BOOT_US), millis(delay)), () => {
+        this.#machine = factory.start(blocks);
+        tell({ kind: "machine-ready", vmBoot });
       });
-      return;
+    } else if (wish.kind === "machine-restore") {
+      const { vmBoot, parts } = wish;
+      this.#replace(drawSpan(draws, RESTORE_US), () => {
+        const { machine, state } = factory.restore(parts);
+        this.#machine = machine;
+        tell({ kind: "machine-restored", vmBoot, state });
+      });
+    } else {
+      const isStalled = this.#isSlow && wish.kind === "machine-run" && stalls.chance(STALLS.runs);
+      const stallUs = isStalled ? stalls.below(millis(stallMs)) : 0;
+      this.#enqueue(stallUs + spanOf(wish, this.#options), wish);
     }
-    case "machine-run":
-    case "machine-freeze":
-    case "machine-read":
-      thread.give(stallUs + spanOf(wish, options), (machine) => carryOut(wish, machine));
-      return;
-    case "machine-stop":
-      thread.stop();
-      return;
-    default:
-      unreachable(wish);
+  }
+
+  /** @returns false when there is no machine */
+  flip(at: number): boolean {
+    this.#machine?.flip(at, 0);
+    return this.#machine !== null;
+  }
+
+  /** @returns false when there is no machine */
+  crash(): boolean {
+    this.#machine?.crash();
+    return this.#machine !== null;
+  }
+
+  /** Hangs the machine until it is resumed or replaced. */
+  pause(): void {
+    if (this.#machine !== null) this.#held ??= [];
+  }
+
+  resume(): void {
+    const due = this.#held ?? [];
+    this.#held = null;
+    for (const end of due) end();
+  }
+
+  /** False also where there is no machine. */
+  isPaused(): boolean {
+    return this.#held !== null;
+  }
+
+  stop(): void {
+    this.#turn += 1;
+    this.#held = null;
+    this.#machine = null;
+    this.#freeAt = 0;
+    this.#waiting = 0;
+  }
+
+  /** A machine has something to do. */
+  isBusy(): boolean {
+    return this.#waiting > 0;
+  }
+
+  /** Stops the machine that is there, and makes another after a span in microseconds. */
+  #replace(span: number, make: () => void): void {
+    this.stop();
+    const turn = this.#turn;
+    this.#clock.after(span, () => {
+      if (turn === this.#turn) make();
+    });
+  }
+
+  /** Gives the machine something to do, behind what it was given before. */
+  #enqueue(span: number, work: MachineWork): void {
+    const turn = this.#turn;
+    this.#waiting += 1;
+    this.#freeAt = Math.max(this.#freeAt, this.#clock.now()) + span;
+    const end = (): void => {
+      if (turn !== this.#turn || this.#machine === null) return;
+      if (this.#held !== null) {
+        this.#held.push(end);
+        return;
+      }
+      this.#waiting -= 1;
+      this.#options.tell(carryOut(work, this.#machine));
+    };
+    this.#clock.after(this.#freeAt - this.#clock.now(), end);
   }
 }
 
@@ -143,81 +183,18 @@ function carryOut(work: MachineWork, machine: Machine): MachineNews {
 
 const drawSpan = (draws: Draws, { min, max }: Span): number => draws.between(min, max);
 
-interface Thread {
-  /** Puts a machine in place of the one that is there, after a span in microseconds. */
-  make(span: number, act: () => { readonly machine: Machine; readonly news: MachineNews }): void;
-  /** Gives the machine something to do, behind what it was given before. */
-  give(span: number, act: (machine: Machine) => MachineNews): void;
-  flip(at: number): boolean;
-  crash(): boolean;
-  pause(): void;
-  resume(): void;
-  isPaused(): boolean;
-  stop(): void;
-  isBusy(): boolean;
-}
+/** By path. A module keeps its optimised code, so all runs of a process share it. */
+const compiled = new Map<string, WebAssembly.Module>();
 
-function createThread({ clock }: World, tell: (news: MachineNews) => void): Thread {
-  let machine: Machine | null = null;
-  /** Incremented to cancel work in progress. */
-  let turn = 0;
-  let freeAt = 0;
-  let waiting = 0;
-  /** Work that waits for the paused machine; null if it is running. */
-  let held: (() => void)[] | null = null;
-
-  function stop(): void {
-    turn += 1;
-    held = null;
-    machine = null;
-    freeAt = 0;
-    waiting = 0;
-  }
-
-  return {
-    make(span, act) {
-      stop();
-      const own = turn;
-      clock.after(span, () => {
-        if (own !== turn) return;
-        const made = act();
-        machine = made.machine;
-        tell(made.news);
-      });
-    },
-    give(span, act) {
-      const own = turn;
-      waiting += 1;
-      freeAt = Math.max(freeAt, clock.now()) + span;
-      const end = (): void => {
-        if (own !== turn || machine === null) return;
-        if (held !== null) {
-          held.push(end);
-          return;
-        }
-        waiting -= 1;
-        tell(act(machine));
-      };
-      clock.after(freeAt - clock.now(), end);
-    },
-    flip(at) {
-      machine?.flip(at, 0);
-      return machine !== null;
-    },
-    crash() {
-      machine?.crash();
-      return machine !== null;
-    },
-    pause() {
-      if (machine !== null) held ??= [];
-    },
-    resume() {
-      const due = held ?? [];
-      held = null;
-      for (const end of due) end();
-    },
-    isPaused: () => held !== null,
-    stop,
-    isBusy: () => waiting > 0,
-  };
+/** The guest of simulated hosts. */
+export function builtFactory(spec: ClusterSpec): MachineFactory {
+  const guest = wasmOf(spec);
+  const module = compiled.get(guest) ?? compileGuest(readFileSync(guest));
+  compiled.set(guest, module);
+  return factoryOf(module, {
+    guest,
+    memoryPages: spec.memoryPages,
+    volumes: volumesOf(spec),
+    isEachSummed: spec.release === "compared",
+  });
 }

@@ -11,19 +11,15 @@ import {
   type Answer,
   type Connection,
   type ConnectionEvents,
+  lose,
   silenceMaxMs,
+  type Waiting,
 } from "../../../workload/connection.ts";
 import { createReplyDecoder, encodeCommand, type ReplyDecoder } from "../../../workload/resp.ts";
 import type { ClientSocket, SimSwitch } from "./sim-switch.ts";
 
 const RECONNECT_US = millis(5);
 const WATCH_EVERY_US = millis(50);
-
-interface Waiting {
-  /** Null after the deadline: the answer still comes first in the stream. */
-  done: ((answer: Answer) => void) | null;
-  readonly sentAt: Micros;
-}
 
 interface Line {
   readonly socket: ClientSocket;
@@ -36,7 +32,7 @@ interface Line {
 /** A client's view of a switch. */
 type Dialled = Pick<SimSwitch, "connect">;
 
-class SimConnection implements Connection {
+export class SimConnection implements Connection {
   readonly #world: World;
   readonly #target: Dialled;
   readonly #events: ConnectionEvents;
@@ -45,7 +41,7 @@ class SimConnection implements Connection {
   /** Why the line before was dropped, where no command could end with it: the next one does. */
   #unreported: string | null = null;
 
-  constructor(world: World, target: Dialled, events: ConnectionEvents) {
+  constructor(world: World, target: Dialled, events: ConnectionEvents = {}) {
     this.#world = world;
     this.#target = target;
     this.#events = events;
@@ -110,7 +106,7 @@ class SimConnection implements Connection {
     line.waiting = [];
     if (lost.length === 0 && error.startsWith(BAD_REPLY)) this.#unreported = error;
     if (!this.#isClosed) this.#world.clock.after(RECONNECT_US, () => this.#dial());
-    for (const waiting of lost) end(waiting, error);
+    for (const waiting of lost) lose(waiting, error);
   }
 
   #take(line: Line, bytes: Uint8Array): void {
@@ -126,9 +122,7 @@ class SimConnection implements Connection {
         this.#drop(line, `${BAD_REPLY}: an answer to no command`);
         return;
       }
-      const { done } = waiting;
-      waiting.done = null;
-      done?.({ kind: "reply", reply });
+      waiting.done?.({ kind: "reply", reply });
     }
   }
 
@@ -146,21 +140,7 @@ class SimConnection implements Connection {
     }
     for (const waiting of line.waiting) {
       if (clock.now() - waiting.sentAt < millis(timeoutMs)) break;
-      end(waiting, "TIMEOUT");
+      lose(waiting, "TIMEOUT");
     }
   };
-}
-
-export function createSimConnection(
-  world: World,
-  target: Dialled,
-  events: ConnectionEvents = {},
-): Connection {
-  return new SimConnection(world, target, events);
-}
-
-function end(waiting: Waiting, error: string): void {
-  const { done } = waiting;
-  waiting.done = null;
-  done?.({ kind: "lost", error });
 }

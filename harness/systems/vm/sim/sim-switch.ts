@@ -39,13 +39,6 @@ export interface ClientSocket {
 
 export type TrunkLink = SimLink<TrunkFrame, TrunkFrame>;
 
-export interface SimSwitch extends SimProcess {
-  attach(host: string, link: SimLink<ToSwitch, FromSwitch>): LinkEnd<ToSwitch>;
-  /** @param side which end of the trunk this switch is */
-  attachTrunk(side: Side, link: TrunkLink): LinkEnd<TrunkFrame>;
-  connect(vm: VmId, events: ClientSocketEvents): ClientSocket;
-}
-
 /** Everything arrived in so short a time counts as one turn of the switch's loop. */
 const TURN_US = 20;
 const TICK_US = 20_000;
@@ -74,7 +67,7 @@ export interface SimSwitchOptions {
 
 type WithoutNow<Event> = Event extends unknown ? Omit<Event, "nowUs"> : never;
 
-class Switch implements SimSwitch {
+export class SimSwitch implements SimProcess {
   readonly name: string;
   readonly source: string;
   readonly #world: World;
@@ -143,6 +136,7 @@ class Switch implements SimSwitch {
     };
   }
 
+  /** @param side which end of the trunk this switch is */
   attachTrunk(side: Side, link: TrunkLink): LinkEnd<TrunkFrame> {
     const send = (conn: number, parcel: Parcel<TrunkFrame>): void =>
       side === "dialler" ? link.sendForward(conn, parcel) : link.sendBackward(conn, parcel);
@@ -241,10 +235,9 @@ class Switch implements SimSwitch {
       case "want-turn":
         this.#after(TURN_US, () => this.#take({ kind: "turn" }));
         return;
-      case "note": {
+      case "note":
         logNote(log, this.source, effect.note);
         return;
-      }
       case "mark":
         log.mark(effect.mark);
         return;
@@ -303,10 +296,6 @@ class Switch implements SimSwitch {
     const { site, vms = [this.#world.vm] } = this.#options;
     return createSwitch({ site, vms, startedAtUs });
   }
-}
-
-export function createSimSwitch(world: World, options: SimSwitchOptions): SimSwitch {
-  return new Switch(world, options);
 }
 
 function deliverToClient(client: Client, item: Item<Uint8Array>): void {

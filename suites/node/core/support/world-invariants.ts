@@ -6,7 +6,7 @@
 import { crc32 } from "node:zlib";
 import type { LandedRange } from "../../../../harness/bed/sim/disk.ts";
 import { SparseBytes } from "../../../../harness/bed/sim/sparse-bytes.ts";
-import { createRuleWatch } from "../../../../harness/systems/pair/invariants/rule-watch.ts";
+import { RuleWatch } from "../../../../harness/systems/pair/invariants/rule-watch.ts";
 import type { RuleName } from "../../../../harness/systems/pair/invariants/rules.ts";
 import type { Watch } from "../../../../harness/systems/pair/invariants/watch.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
@@ -63,7 +63,7 @@ class WorldInvariants {
       read: (at: number) => (at === now() ? world.now : at / 1_000),
       when: (instant: number) => 1_000 * instant,
     };
-    this.watch = createRuleWatch({
+    this.watch = new RuleWatch({
       now,
       hosts: () =>
         HOSTS.map((name) => ({
