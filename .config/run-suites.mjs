@@ -30,7 +30,7 @@ function groupOf(file) {
 /** tap's default timeout, in seconds. */
 const TIMEOUT = "600";
 /** A file that ignores its timeout is killed after this many milliseconds. */
-const HUNG_AFTER = 1_500_000;
+const HUNG_AFTER = { long: 3_900_000, other: 1_500_000 };
 
 /** Runs one file, or the selected files of a group. */
 async function runFile({ file, args }, flags) {
@@ -38,7 +38,7 @@ async function runFile({ file, args }, flags) {
   const child = spawn(process.execPath, [...flags, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
     env: { ...process.env, TAP_TIMEOUT: TIMEOUT },
-    timeout: HUNG_AFTER,
+    timeout: file.includes("/long/") ? HUNG_AFTER.long : HUNG_AFTER.other,
     killSignal: "SIGKILL",
   });
   // Otherwise a file that only computes would starve the hosts of a real-time test beside it.

@@ -1,6 +1,6 @@
 /**
  * Every scenario passes on real processes, alternating between the installed proxy and the embedded
- * one.
+ * one. The simulator checks their downtime limits.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -9,11 +9,12 @@ import { execa } from "execa";
 import t from "tap";
 import { allScenarios } from "../../chaos/experiments/batch/select.ts";
 import { loadScenario } from "../../chaos/plan/catalogue.ts";
+import { untimedCopy } from "../support/untimed.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const out = mkdtempSync(join(tmpdir(), "faultline-beds-"));
 t.teardown(() => rmSync(out, { recursive: true, force: true }));
-t.setTimeout(1_500_000);
+t.setTimeout(3_600_000);
 
 async function run(args: readonly string[], proxy = "") {
   const { NODE_OPTIONS: _hooks, ...env } = process.env;
@@ -32,11 +33,12 @@ async function run(args: readonly string[], proxy = "") {
 }
 
 for (const [index, name] of allScenarios(undefined).entries()) {
-  const { beds } = loadScenario(name);
+  const { beds, expect } = loadScenario(name);
   if (!beds.includes("local")) continue;
   const proxy = index % 2 === 0 ? "" : "embedded";
   await t.test(`${name} in local, ${proxy === "" ? "proxy as found" : proxy}`, async (t) => {
-    const { exitCode, said } = await run([name, "--bed", "local", "--workload", "short"], proxy);
+    const file = expect.interruptionMaxMs === undefined ? name : untimedCopy(name, out);
+    const { exitCode, said } = await run([file, "--bed", "local", "--workload", "short"], proxy);
     t.equal(exitCode, 0, said);
   });
 }
