@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
-import { defineFault, type Proof, span } from "./fault.ts";
+import { type ActiveFault, defineFault, type Proof, span } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import { killForGood, killProcesses, returnOf } from "./process-end.ts";
 import {
@@ -78,11 +78,7 @@ export const killQuorum = defineFault({
   },
   targets: A_SERVICE,
   impairs: itsTarget,
-  async inject({ on }, rig) {
-    const target = resolveService(on, rig);
-    const { at, proof } = await killProcesses([target], rig);
-    return { target, at, heal: async () => void (await rig.start(target)), proof };
-  },
+  inject: async ({ on }, rig) => killUntilHealed(resolveService(on, rig), rig),
 });
 
 export const killStorage = defineFault({
@@ -98,11 +94,7 @@ export const killStorage = defineFault({
   },
   targets: { on: ({ on }, places) => places.resolve(on) },
   impairs: itsTarget,
-  async inject({ on }, rig) {
-    const target = rig.resolve(on);
-    const { at, proof } = await killProcesses([target], rig);
-    return { target, at, heal: async () => void (await rig.start(target)), proof };
-  },
+  inject: async ({ on }, rig) => killUntilHealed(rig.resolve(on), rig),
 });
 
 /**
@@ -186,6 +178,11 @@ export const pauseHost = defineFault({
     return { target, at, heal, proof: () => proofOf(target, hasStood, rig) };
   },
 });
+
+async function killUntilHealed(target: string, rig: Rig): Promise<ActiveFault> {
+  const { at, proof } = await killProcesses([target], rig);
+  return { target, at, heal: async () => void (await rig.start(target)), proof };
+}
 
 const pausesOf = createOverlaps<object>();
 

@@ -55,7 +55,6 @@ const BUILT_IN = [
 ] as const;
 
 export type BuiltInFault = (typeof BUILT_IN)[number];
-export type FaultKind = BuiltInFault["name"];
 
 /** A built-in fault's name and fields. The timeline, not the fault, acts on `forMs`. */
 export type FaultSpec<Of extends BuiltInFault = BuiltInFault> = Of extends unknown

@@ -52,6 +52,11 @@ export function faultsOf(events: readonly RunEvent[]): readonly FaultInstant[] {
     .sort((left, right) => left.at - right.at);
 }
 
+/** A host has announced that it runs the VM. */
+export function isAnnouncement({ source, what, state }: RunEvent): boolean {
+  return nameOf(source, "host") !== null && what === "vm" && state === "announced";
+}
+
 /** When the fault was healed; infinity if it never was. */
 export function healedAt({ fault, target, at }: FaultInstant, events: readonly RunEvent[]): Micros {
   const healed = events.find(

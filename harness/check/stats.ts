@@ -31,3 +31,14 @@ export function summarize(values: readonly number[]): Summary {
     max: atRank(sorted, 1),
   };
 }
+
+/** Binary search: the index of the first item for which `isBefore` is false. */
+export function partitionPoint<It>(sorted: readonly It[], isBefore: (item: It) => boolean): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if (isBefore(sorted[middle] as It)) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}

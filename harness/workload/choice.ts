@@ -105,3 +105,7 @@ export function choiceOf(call: Call, by: string | readonly string[]): Choice {
 export function toJson(value: unknown): Json {
   return JSON.parse((JSON.stringify(value) as string | undefined) ?? "null") as Json;
 }
+
+export function readBack(f: "read" | "list", key: string): KeyValueChoice {
+  return { f, key, value: null, role: "readback" };
+}

@@ -13,6 +13,7 @@
 import { invariant, unreachable } from "../../node/core/invariant.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
 import type { KeyValueChoice as Choice, Outcome } from "./choice.ts";
+import { readBack } from "./choice.ts";
 import { forkRandom, type Random } from "./forked-random.ts";
 
 export interface ReferenceLoadOptions {
@@ -319,8 +320,4 @@ function pick(from: readonly string[], client: Client): string {
 
 function load(f: Choice["f"], key: string, value: string | null): Choice {
   return { f, key, value, role: "load" };
-}
-
-function readBack(f: "read" | "list", key: string): Choice {
-  return { f, key, value: null, role: "readback" };
 }

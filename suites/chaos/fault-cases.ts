@@ -1,5 +1,5 @@
 /** What each fault does to a bed in memory, as the bed tells it. */
-import type { FaultKind, FaultSpec } from "../../chaos/faults/registry.ts";
+import type { BuiltInFault, FaultSpec } from "../../chaos/faults/registry.ts";
 import type { Wrongs } from "./fake-parts.ts";
 
 export interface FaultCase {
@@ -41,7 +41,7 @@ export const HARDWARE_FAULTS = [
  */
 export const CASES: {
   readonly [Kind in Exclude<
-    FaultKind,
+    BuiltInFault["name"],
     (typeof TOPOLOGY_FAULTS | typeof HARDWARE_FAULTS)[number]
   >]: FaultCase;
 } = {

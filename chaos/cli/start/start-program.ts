@@ -52,7 +52,7 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
     .option(...JSON_ONLY)
     .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
     .action(async (options) => {
-      const { doctorCommand } = await import("./doctor-command.ts");
+      const { doctorCommand } = await import("./doctor/diagnose.ts");
       end(await doctorCommand(options, shell));
     });
 }

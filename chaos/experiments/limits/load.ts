@@ -2,7 +2,7 @@
 import type { HistoryLine, Micros } from "../../../harness/record/types.ts";
 import type { Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { Bulk } from "../../../harness/workload/bulk.ts";
-import type { Choice } from "../../../harness/workload/choice.ts";
+import { type Choice, readBack } from "../../../harness/workload/choice.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
 import type { Seat } from "../../../harness/workload/loops.ts";
 import { createRecorder, type Recorder } from "../../../harness/workload/recorder.ts";
@@ -61,7 +61,7 @@ export class Load {
 
   readonly read: Request = {
     isRecorded: false,
-    choose: (index) => readOf(`o${index % OVERWRITTEN_KEYS}`),
+    choose: (index) => readBack("read", `o${index % OVERWRITTEN_KEYS}`),
   };
 
   seatOf({ isRecorded, isReadBack = false }: Request, site: SiteName): Seat {
@@ -76,7 +76,7 @@ export class Load {
     const request: Request = {
       isRecorded: true,
       isReadBack: true,
-      choose: (index) => readOf(`k${index}`),
+      choose: (index) => readBack("read", `k${index}`),
     };
     await this.run(request, { site, inFlight: 32, count: this.#keys });
   }
@@ -129,8 +129,4 @@ export async function untilDone(
 
 function writeOf(key: string): Choice {
   return { f: "write", key, value: key.padEnd(VALUE_BYTES, "."), role: "load" };
-}
-
-function readOf(key: string): Choice {
-  return { f: "read", key, value: null, role: "readback" };
 }

@@ -1,5 +1,6 @@
 /** The triggers that a step can wait for, evaluated on the hosts' events. */
 
+import { isAnnouncement } from "../../../harness/check/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
@@ -74,8 +75,4 @@ function watchEvents(rig: Rig, matches: (event: RunEvent) => boolean): () => boo
     }
     return isSeen;
   };
-}
-
-function isAnnouncement(event: RunEvent): boolean {
-  return event.source.startsWith("host ") && event.what === "vm" && event.state === "announced";
 }

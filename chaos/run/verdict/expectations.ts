@@ -1,4 +1,5 @@
 /** Checks a scenario's `expect` section against the record. */
+import { isAnnouncement } from "../../../harness/check/events.ts";
 import { redundantAfter } from "../../../harness/check/recovery/stages.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import {
@@ -109,10 +110,6 @@ function bootsIn(events: readonly RunEvent[], since: Micros): number {
     new Set(events.filter((it) => isAnnouncement(it) && isMeant(it.at)).map(({ boot }) => boot));
   const before = boots((at) => at < since);
   return [...boots((at) => at >= since)].filter((boot) => !before.has(boot)).length;
-}
-
-function isAnnouncement({ source, what, state }: RunEvent): boolean {
-  return source.startsWith("host ") && what === "vm" && state === "announced";
 }
 
 function aloneIn(events: readonly RunEvent[]): number {

@@ -12,6 +12,7 @@ import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
+import { clipped } from "../../../reports/model/format.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
@@ -119,7 +120,8 @@ function differencesOf(stored: unknown, fresh: unknown, path = ""): readonly str
     );
   }
   const [before, after] = [canonicalJson(stored ?? null), canonicalJson(fresh ?? null)];
-  return before === after ? [] : [`${path}: stored ${shortened(before)}, now ${shortened(after)}`];
+  if (before === after) return [];
+  return [`${path}: stored ${clipped(before, 120)}, now ${clipped(after, 120)}`];
 }
 
 function differentChecks(stored: unknown, judged: unknown, skipped: unknown): readonly string[] {
@@ -154,8 +156,4 @@ function checksByName(checks: unknown): ReadonlyMap<string, string> {
 
 function textOf(value: unknown): string {
   return typeof value === "string" ? value : canonicalJson(value ?? null);
-}
-
-function shortened(text: string): string {
-  return text.length <= 120 ? text : `${text.slice(0, 119)}…`;
 }

@@ -1,7 +1,8 @@
 /** Opens the bed `local`: child processes and Toxiproxy on loopback addresses. */
-import { mkdirSync } from "node:fs";
+
 import { join } from "node:path";
-import { HarnessError, messageOf } from "../../support/errors.ts";
+import { makeFolder } from "../../record/make-folder.ts";
+import { HarnessError } from "../../support/errors.ts";
 import { spawnChild } from "../process/child.ts";
 import { pause } from "../process/deadline.ts";
 import { isStopped } from "../process/is-stopped.ts";
@@ -94,17 +95,6 @@ async function startLinks(bed: RealBed, source: ProxySource, setup: LocalSetup):
   bed.useProxy(proxy);
   bed.proxy = await proxy.ready();
   await proxy.links.create(bed.links.planned());
-}
-
-function makeFolder(runDir: string): void {
-  try {
-    mkdirSync(runDir, { recursive: true });
-  } catch (cause: unknown) {
-    throw new HarnessError("RUN_FOLDER", `cannot make ${runDir}: ${messageOf(cause)}`, {
-      hint: "Name a writable folder with --out.",
-      cause,
-    });
-  }
 }
 
 const RELEASE_MS = 3_000;

@@ -153,6 +153,6 @@ function bodyOf(link: ProxyLink, enabled: boolean) {
   return { name, listen: textOf(listen), upstream: textOf(upstream), enabled };
 }
 
-function textOf({ address, port }: Endpoint): string {
+export function textOf({ address, port }: Endpoint): string {
   return `${address}:${port}`;
 }

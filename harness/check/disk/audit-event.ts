@@ -65,8 +65,8 @@ export function auditOf(event: RunEvent): AuditFigures {
   };
 }
 
-function hostOf(image: DiskImage): string | null {
-  return image.kind === "formatted" ? image.host : null;
+export function hostOf(image: DiskImage | null): string | null {
+  return image?.kind === "formatted" ? image.host : null;
 }
 
 function nameIn(value: unknown): string | null {

@@ -2,10 +2,12 @@
  * Audits two disk files. This is stricter than the audit inside a run: the harness knows which
  * disks it wiped or powered off, but nothing is known about the past of a file.
  */
+
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import type { Verdict } from "../../record/types.ts";
 import { HarnessError } from "../../support/errors.ts";
+import { hostOf } from "./audit-event.ts";
 import { isNeverWritten } from "./block-compare.ts";
 import { type DiskFile, type DiskImage, NO_BYTES, openDiskFile, readDisk } from "./disk-image.ts";
 import { auditImages, type DivergenceFigures, type ReadDisk } from "./divergence.ts";
@@ -63,8 +65,8 @@ function findDisk(side: FoundDisk["side"], path: string, cwd: string): FoundDisk
 }
 
 function compare(left: FoundDisk, right: FoundDisk): Omit<FileAudit, "disks" | "broken"> {
-  const host = hostOf(left);
-  const isSameHost = host !== null && host === hostOf(right);
+  const host = hostOf(left.image);
+  const isSameHost = host !== null && host === hostOf(right.image);
   const figures = auditImages(contentOf(left), contentOf(right), { isSplitExpected: isSameHost });
   const doubts = [
     ...(isSameHost ? [`both disks belong to host ${host}, so they are not a mirrored pair`] : []),
@@ -105,10 +107,6 @@ function doubtsAbout(found: FoundDisk, { bad, compared }: DivergenceFigures): st
   const torn = bad.find((it) => it.side === side && it.isTorn);
   if (torn !== undefined) doubts.push(`block ${torn.lba} is either torn or corrupt`);
   return doubts.map((doubt) => `${side} disk: ${doubt}`);
-}
-
-function hostOf({ image }: FoundDisk): string | null {
-  return image?.kind === "formatted" ? image.host : null;
 }
 
 /** An unreadable disk counts as blank, so that corruption on the other disk is still found. */

@@ -5,6 +5,7 @@
  */
 
 import type { Operation } from "../operations.ts";
+import { partitionPoint } from "../stats.ts";
 import { type Model, registerValue, together } from "./models.ts";
 import { createPending } from "./pending.ts";
 import { ANY, isRequired, NOWHERE, type Step, UNSEEN } from "./step.ts";
@@ -77,12 +78,7 @@ class Strings {
   }
 
   stateOf(text: string): number {
-    let [low, high] = [0, this.#observed.length];
-    while (low < high) {
-      const middle = (low + high) >>> 1;
-      if ((this.#observed[middle] ?? "") < text) low = middle + 1;
-      else high = middle;
-    }
+    const low = partitionPoint(this.#observed, (whole) => whole < text);
     return this.#observed[low]?.startsWith(text) === true ? this.#idOf(text) : UNSEEN;
   }
 

@@ -1,4 +1,5 @@
 import type { Micros } from "../../record/types.ts";
+import { partitionPoint } from "../stats.ts";
 
 export interface Sample {
   readonly at: Micros;
@@ -16,7 +17,7 @@ export function leastAround(samples: readonly Sample[], span: Micros): (at: Micr
   const mirrored = ordered.map(({ at, took }) => ({ at: -at, took })).reverse();
   const behind = leastBefore(mirrored, span).reverse();
   return (at) => {
-    const next = firstFrom(ordered, at);
+    const next = partitionPoint(ordered, (sample) => sample.at < at);
     const isNear = (index: number): boolean =>
       Math.abs((ordered[index]?.at ?? Number.POSITIVE_INFINITY) - at) <= span;
     const last = isNear(next - 1) ? (before[next - 1] ?? 0) : 0;
@@ -34,15 +35,4 @@ function leastBefore(ordered: readonly Sample[], span: Micros): Micros[] {
     while ((candidates[0] ?? sample).at < sample.at - span) candidates.shift();
     return (candidates[0] ?? sample).took;
   });
-}
-
-/** Index of the first sample that is not before `at`. */
-function firstFrom(ordered: readonly Sample[], at: Micros): number {
-  let [low, high] = [0, ordered.length];
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if ((ordered[middle]?.at ?? at) < at) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

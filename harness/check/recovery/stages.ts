@@ -1,7 +1,7 @@
 /** Derives the stages of a failover and the time to redundancy from the hosts' events. */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent, Stages } from "../../record/types.ts";
-import { type FaultInstant, nameOf } from "../events.ts";
+import { type FaultInstant, isAnnouncement, nameOf } from "../events.ts";
 import type { Gap } from "./gaps.ts";
 
 export const NO_STAGES: Stages = {
@@ -162,12 +162,6 @@ function survivorOf(gap: Gap, window: readonly RunEvent[]): string | null {
 
 function isSuspicion(event: RunEvent): boolean {
   return event.what === "suspect" || (event.what === "claim" && event.state === "sent");
-}
-
-function isAnnouncement(event: RunEvent): boolean {
-  return (
-    nameOf(event.source, "host") !== null && event.what === "vm" && event.state === "announced"
-  );
 }
 
 type Boundaries = readonly [Micros | null, Micros | null, Micros | null];

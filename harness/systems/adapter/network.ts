@@ -4,11 +4,13 @@
  * up which node owns each incoming connection and forwards it to that node's proxy. The lookup is
  * immediate for a node that connects from its own address; otherwise it asks the kernel.
  */
+
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import type { RealBed } from "../../bed/local/real-bed.ts";
 import type { Child } from "../../bed/process/child.ts";
+import { textOf } from "../../bed/proxy/proxy-links.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { AdapterNode } from "./adapter.ts";
 import { type NodeSocket, SocketTable } from "./sockets.ts";
@@ -134,8 +136,4 @@ export class NodeNetwork {
     this.#relayed.add(socket);
     socket.on("error", () => socket.destroy()).on("close", () => this.#relayed.delete(socket));
   }
-}
-
-function textOf({ address, port }: Endpoint): string {
-  return `${address}:${port}`;
 }

@@ -1,14 +1,18 @@
 /** Checks prerequisites and timing noise. Installs nothing and removes the files it writes. */
+
 import { accessSync, constants, existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { cpus, loadavg } from "node:os";
-import { dirname } from "node:path";
+import { dirname, resolve } from "node:path";
 import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
 import { findOnPath, locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
 import type { StartContext } from "../../../../harness/rig/definition.ts";
 import { HarnessError, messageOf } from "../../../../harness/support/errors.ts";
+import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { availableResources } from "../../../../harness/support/resources.ts";
 import { SYSTEMS } from "../../../../harness/systems/registry.ts";
+import { painter, wrap } from "../../../../reports/support/screen.ts";
+import { type Shell, STATUS } from "../../shared/shell.ts";
 import { measureFlush, measureLoop, measureProxy, type Times } from "./measure.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -222,4 +226,32 @@ async function find(name: string, user: string, look: () => Promise<string>): Pr
     const found = `${error.message}; only ${user} needs it`;
     return { name, state: "warn", found, hint: error.hint };
   }
+}
+
+/** @returns the exit status: 0 when nothing is missing, else 3 */
+export async function doctorCommand(
+  options: { readonly json: boolean; readonly out: string },
+  shell: Shell,
+): Promise<number> {
+  const findings = await diagnose(resolve(shell.cwd, options.out), shell.env);
+  const isReady = findings.every(({ state }) => state !== "missing");
+  if (options.json) shell.out(`${JSON.stringify({ schema: 1, isReady, findings }, null, 2)}\n`);
+  else shell.out(render(findings, isReady, shell));
+  return isReady ? STATUS.done : STATUS.crashed;
+}
+
+function render(findings: readonly Finding[], isReady: boolean, { outScreen }: Shell): string {
+  const paint = painter(outScreen);
+  const colours = { ok: "green", warn: "yellow", missing: "red" } as const;
+  const margin = " ".repeat(26);
+  const lines = findings.flatMap(({ name, state, found, hint }) => {
+    const texts = [found, ...(hint === null ? [] : [hint])];
+    const [first = "", ...rest] = texts.flatMap((text) =>
+      wrap(escapeControls(text), outScreen.width - margin.length),
+    );
+    const head = `  ${paint(colours[state], state.padEnd(8))}${name.padEnd(16)}`;
+    return [head + first, ...rest.map((line) => margin + line)];
+  });
+  const last = isReady ? "Ready to run." : "Not ready: fix the items marked missing.";
+  return `${[...lines, "", last].join("\n")}\n`;
 }

@@ -9,7 +9,7 @@
  */
 
 import { announceIfDue } from "../../vm/sessions.ts";
-import { goStandaloneIfDue } from "../authority/claims.ts";
+import { goStandaloneIfDue, mayStayArmed } from "../authority/claims.ts";
 import { sendMapsIfDue } from "../authority/split-brain.ts";
 import {
   armIfDue,
@@ -19,6 +19,7 @@ import {
   resumeHeldCede,
 } from "../authority/steps.ts";
 import { suspectIfDue } from "../authority/suspect.ts";
+import type { DerivedState } from "../contract/contract.ts";
 import { bootIfDue, startMachineIfDue } from "../guest/boot.ts";
 import { endMoveIfCut, handOverIfDue, leaveIfDue, yieldTurnIfDue } from "../guest/handover.ts";
 import { leaveSilentLanIfDue } from "../guest/lan.ts";
@@ -33,15 +34,15 @@ import { giveUpSilentPaths } from "../handshake/path-events.ts";
 import { joinIfDue, reportLevelChangeIfDue, sendLevelIfDue } from "../lockstep/join.ts";
 import { executeIfDue } from "../lockstep/standby.ts";
 import { pairIfDue, resumeHeldPair } from "../resync/pairing.ts";
-import { copyIfDue, mergeIfDue } from "../resync/source.ts";
+import { copyIfDue, isResyncBackingOff, mergeIfDue } from "../resync/source.ts";
 import { sendChecksumsIfDue, sendCopiedIfDue, stepDownIfDue } from "../resync/target.ts";
 import { resolveTornIfDue } from "../resync/torn.ts";
 import { endBackOffIfDue } from "../session/close.ts";
 import { heartbeatIfDue } from "../session/heartbeats.ts";
 import { leaveSlowPathIfDue } from "../session/slow-path.ts";
+import { isAtLevel, isHalted, isUnprotected, note, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { startRoundIfDue } from "../storage/writer.ts";
-import { noteDerived } from "./derived-state.ts";
 import { changeProtectionIfDue, persistLevelIfDue } from "./protect.ts";
 
 export function reconcile(host: HostState): void {
@@ -122,4 +123,44 @@ function runVm(host: HostState): void {
   startRoundIfDue(host);
   pump(host);
   if (host.vm.kind === "running") announceIfDue(host, host.vm);
+}
+
+/** Reports the host's state in one word, for operators. */
+function noteDerived(host: HostState): void {
+  const derived = derive(host);
+  const { level } = host.protection;
+  if (derived === host.derived && level === host.reportedLevel) return;
+  host.reportedLevel = level;
+  host.derived = derived;
+  note(host, { what: "state", derived, level });
+}
+
+function derive(host: HostState): DerivedState {
+  const { session, pageNext, vm } = host;
+  const right = rightOf(host);
+  if (!host.isStarted) return "starting";
+  if (isHalted(host)) return "stopped";
+  if (pageNext.hold?.kind === "split-brain" || pageNext.hold?.kind === "discard")
+    return "split-brain";
+  if (isUnprotected(host) || host.protection.isPeerUnprotected) return "unprotected";
+  if (session.kind === "open") {
+    const { verdict, peerRight } = session;
+    if (verdict.kind === "split-brain") return "split-brain";
+    if (verdict.kind === "par" && verdict.equalise === null) {
+      // Armed without a quorum service, only one host could go standalone.
+      const isArmed = pageNext.arbiter !== null || mayStayArmed(host.config);
+      if (isPreElected(right) || isPreElected(peerRight) || !isArmed) return "pre-elected";
+      if (right === "open" && peerRight === "open") return isAtLevel(host) ? "duplex" : "joining";
+    }
+    if (verdict.kind === "redirect") return "redirect";
+    if (verdict.kind === "resync" && !isResyncBackingOff(host, session))
+      return verdict.source === host.config.host ? "resync-source" : "resync-target";
+  }
+  if (pageNext.copy === "behind" || pageNext.copy === "inconsistent") return "resync-target";
+  if (right === "sole") return "simplex";
+  return vm.kind === "running" ? "suspended" : "blocked";
+}
+
+function isPreElected(right: string): boolean {
+  return right === "elected" || right === "ceded";
 }
