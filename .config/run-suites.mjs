@@ -21,10 +21,12 @@ const GROUPS = [
   ["chaos", "failover", "compat", "reports", "tools/bench", "tools/campaign"],
 ];
 
+const pathOf = (file) => file.replace("dist/suites/", "");
+const isQuick = (file) => tierOf(pathOf(file)) === "quick";
+
 function groupOf(file) {
-  const path = file.replace("dist/suites/", "");
-  if (REAL_TIME.test(file) || tierOf(path) !== "quick") return undefined;
-  return GROUPS.find((folders) => folders.some((folder) => path.startsWith(`${folder}/`)));
+  if (REAL_TIME.test(file) || !isQuick(file)) return undefined;
+  return GROUPS.find((folders) => folders.some((folder) => pathOf(file).startsWith(`${folder}/`)));
 }
 
 /** tap's default timeout, in seconds. */
@@ -33,7 +35,7 @@ const TIMEOUT = "600";
 const HUNG_AFTER = { long: 3_900_000, other: 1_500_000 };
 
 /** Runs one file, or the selected files of a group. */
-async function runFile({ file, args }, flags) {
+async function runFile({ file, args }, flags, isYielding) {
   const start = performance.now();
   const child = spawn(process.execPath, [...flags, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -42,7 +44,7 @@ async function runFile({ file, args }, flags) {
     killSignal: "SIGKILL",
   });
   // Otherwise a file that only computes would starve the hosts of a real-time test beside it.
-  if (!REAL_TIME.test(file)) setPriority(child.pid, constants.priority.PRIORITY_LOW);
+  if (isYielding && !REAL_TIME.test(file)) setPriority(child.pid, constants.priority.PRIORITY_LOW);
   const ended = new Promise((resolve) => {
     child.on("error", () => resolve(false));
     child.on("close", (status) => resolve(status === 0));
@@ -69,9 +71,12 @@ export async function runSuites(files, report, flags) {
     realTime: alone.filter(({ file }) => REAL_TIME.test(file)),
     others: [...groups, ...alone.filter(({ file }) => !REAL_TIME.test(file))],
   };
+  // The quick real-time tests tolerate load. At a low priority, the other quick files would hardly
+  // run on a busy machine.
+  const isYielding = waiting.realTime.some(({ file }) => !isQuick(file));
   const inTurn = async (next) => {
     for (let job = next(); job !== undefined; job = next()) {
-      const { file, lines, isGood, isEmpty, took } = await runFile(job, flags);
+      const { file, lines, isGood, isEmpty, took } = await runFile(job, flags, isYielding);
       const remark = isEmpty ? "SKIP no tests found" : `time=${took}ms`;
       const point = `${isGood ? "" : "not "}ok - ${file} # ${remark}`;
       const body = lines.map((line) => `    ${line}\n`).join("");
