@@ -60,7 +60,7 @@ await t.test("commands reach one of several VMs", { ...OPTIONS }, async (t) => {
   await button(page, "Set Level 2 for vm2").click();
   t.ok(await shows(page, "vm2", "vm2redundantLevel 2"));
   t.equal(await shows(page, "vm1", "on host"), before);
-  t.equal(await page.getByLabel("Measured VM and site").inputValue(), "vm2 from site b");
+  t.equal(await page.getByLabel("Where latency is measured").inputValue(), "vm2 from site b");
 });
 
 await t.test("a split brain is resolved from its alert", { ...OPTIONS }, async (t) => {
