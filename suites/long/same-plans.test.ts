@@ -12,6 +12,7 @@ import * as v from "valibot";
 import { loadScenario } from "../../chaos/plan/catalogue.ts";
 import type { BedName } from "../../chaos/plan/choices.ts";
 import { planRun } from "../../chaos/plan/plan.ts";
+import { untimedCopy } from "../support/untimed.ts";
 
 const SCENARIOS = [
   ...["level2/kill-active", "level2/kill-standby", "level2/hang-active", "level2/hang-standby"],
@@ -41,7 +42,8 @@ const VERDICT = v.object({
 
 async function run(name: string, seed: number, bed: BedName) {
   const { NODE_OPTIONS: _hooks, ...env } = process.env;
-  const args = ["run", name, "--seed", String(seed), "--bed", bed, "--workload", "short"];
+  const file = untimedCopy(name, out);
+  const args = ["run", file, "--seed", String(seed), "--bed", bed, "--workload", "short"];
   const { stdout, stderr } = await execa(process.execPath, [BIN, ...args, "--json", "--out", out], {
     ...{ env, extendEnv: false, reject: false, stdin: "ignore", timeout: 120_000 },
   });
