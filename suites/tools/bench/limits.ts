@@ -27,15 +27,16 @@ interface Swept {
 export async function limits(bench: Bench): Promise<readonly Row[]> {
   const sim = await sweep("sim");
   const local: Swept[] = [];
-  for (const nth of [1, 2, 3]) {
-    bench.say(`limits: local sweep ${nth} of 3`);
+  const n = bench.count(1, 3);
+  for (let nth = 1; nth <= n; nth += 1) {
+    bench.say(`limits: local sweep ${nth} of ${n}`);
     local.push(await sweep("local"));
   }
   const slopes = (curves: readonly Curve[]): number[] => curves.map(({ fit }) => fit?.slope ?? NaN);
   const curves = local.flatMap((it) => it.curves);
   const rows = [
     within("Slope of write p50 against round trip, `sim`", slopes(sim.curves), 0.95, 1.05),
-    within("The same in `local`, 3 sweeps × 2 levels", slopes(curves), 0.85, 1.15),
+    within(`The same in \`local\`, n = ${n} for each level`, slopes(curves), 0.85, 1.15),
   ];
   for (const level of [2, 3] as const) {
     const own = curves.filter((curve) => curve.level === level);
@@ -48,7 +49,7 @@ export async function limits(bench: Bench): Promise<readonly Row[]> {
       `${median(near.map((point) => read(point) ?? NaN)).toFixed(1)} ms`;
     rows.push(
       fact(
-        `Level ${level} at 150 miles, median of 3 sweeps`,
+        `Level ${level} at 150 miles, median of n = ${n}`,
         `measured round trip ${ms((it) => it.rttMs)}; write p50 ${ms((it) => it.writeMs.p50)}, p99 ${ms((it) => it.writeMs.p99)}; read p50 ${ms((it) => it.readMs.p50)}; downtime ${ms((it) => it.downtimeMs)}`,
       ),
       fact(
@@ -56,7 +57,7 @@ export async function limits(bench: Bench): Promise<readonly Row[]> {
         own.map(({ limit }) => limit?.miles.toFixed(0) ?? "none").join(", "),
       ),
       within(`Level ${level}: offset over one redis-benchmark client's p50`, ratios, 0, 1.5),
-      within(`Level ${level}: spread of 3 limits for \`${OBJECTIVE}\`, ms`, [spread], 0, 1),
+      within(`Level ${level}: spread of the limits for \`${OBJECTIVE}\`, ms`, [spread], 0, 1),
     );
   }
   const [seconds, peaks] = [local.map((it) => it.seconds), [sim, ...local].map((it) => it.peakMB)];

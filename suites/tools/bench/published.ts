@@ -21,7 +21,6 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   native: { rows: /slope|pgbench|against/ },
   "native-kills": { rows: /kills of the active/ },
   "native-size": { rows: /^(Host memory|downtime)|lost writes/ },
-  "false-alarms": { rows: /^Random plans/ },
   simulator: { rows: /^random plans/ },
   checker: { rows: /^check / },
   stacks: { rows: /added|^Memory/ },

@@ -36,7 +36,7 @@ await t.test("a section from uncommitted code is not written", (t) => {
 });
 
 await t.test("every published group has figures, on a page without targets", (t) => {
-  for (const name of Object.keys(PUBLISHED)) t.doesNotThrow(() => readSection(name), name);
+  for (const name of Object.keys(PUBLISHED)) t.not(readSection(name), "", name);
   const folder = "docs/internals/measurements";
   for (const page of readdirSync(folder)) {
     t.notMatch(readFileSync(`${folder}/${page}`, "utf8"), /-dirty|\| Target \|/, page);
