@@ -89,7 +89,7 @@ export function planOfPoint(
 ): Plan {
   const { seed, level, system, dr } = topology;
   const { impairment, workload } = method;
-  const plan = planOf({ name: "limits", bed, seed, level });
+  const plan = planOf({ name: "limits", seed, level });
   const siteLoss = (impairment?.rateKBps ?? 0) > 0 ? SITE_LOSS_ON_THIN_LINK : SITE_LOSS;
   const withoutDr = systemOf(topology).hasTakeover === false ? NO_SITE_LOSS : siteLoss;
   const { probePeriodMs, ...times } = dr === undefined ? withoutDr : DISASTER;
@@ -98,6 +98,7 @@ export function planOfPoint(
   const { name, spec } = loadOf(url?.name ?? "probe", { bed, seed, system });
   return {
     ...plan,
+    bed,
     topology,
     workload: {
       name,
