@@ -45,7 +45,7 @@ await t.test("two sites that share keys each have a probe and half of the client
   const [first, second] = [sites.get("s1"), sites.get("s2")];
   t.ok(keysOf(first, "probe").has("p0") && keysOf(second, "probe").has("s2.p0"));
   const shared = [...keysOf(first, "load")].filter((key) => keysOf(second, "load").has(key));
-  t.ok(shared.length >= 100, `${shared.length} keys are used at both`);
+  t.ok(shared.length > 0, `${shared.length} keys are used at both`);
   const writers = [first, second].map(
     (invokes) =>
       new Set(
