@@ -142,7 +142,7 @@ function batchEvents(step: (input: SwitchInput) => void) {
   return {
     dispatch,
     /** A socket accepted `length` more bytes. Only each session's newest position is reported. */
-    drained(session: SessionId, upTo: Position, length: number): void {
+    drained: (session: SessionId, upTo: Position, length: number): void => {
       if (positions.size === 0) setTimeout(reportDrained, DRAINED_DELAY_MS);
       positions.set(session, upTo);
       unreportedBytes += length;

@@ -118,6 +118,7 @@ interface Loop {
 
 function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): void {
   const { links, machine, reporter, vm } = options;
+  // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the default is typed
   switch (effect.kind) {
     case "send-peer":
       links.sendPeer(effect.path, effect.conn, effect.frame);
@@ -171,6 +172,7 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
 
 function sendToDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop): void {
   const { disk, links } = options;
+  // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the default is typed
   switch (effect.kind) {
     case "commit": {
       const { token, ops } = effect;

@@ -29,6 +29,7 @@ export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<Runni
     for (const effect of stepSwitch(state, stamped(input))) perform(effect);
   };
   const perform = (effect: SwitchEffect): void => {
+    // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the default is typed
     switch (effect.kind) {
       case "send-host":
         hosts.get(effect.conn)?.send(effect.frame);

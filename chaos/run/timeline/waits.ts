@@ -27,8 +27,8 @@ export function createCondition(when: When, context: WaitContext): () => boolean
   const saw = (matches: (event: RunEvent) => boolean): (() => boolean) =>
     watchEvents(rig, (event) => event.at >= since && matches(event));
   const step = when.step ?? stepBefore;
-  // The other states are the system's own, so any name may reach the default.
-  switch (when.after as string) {
+  // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the system has the others
+  switch (when.after) {
     case "calm":
       return () => true;
     case "injected":

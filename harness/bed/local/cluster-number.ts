@@ -101,8 +101,12 @@ async function removeDeadProxies(url: string): Promise<void> {
     if (number === null || number > CLUSTER_NUMBER_MAX) continue;
     // Null if a run holds the number.
     const reservation = await bind(reservationOf(number));
-    if (reservation !== null)
-      await server.sweep(proxyPrefix(number)).finally(() => close(reservation));
+    if (reservation === null) continue;
+    try {
+      await server.sweep(proxyPrefix(number));
+    } finally {
+      await close(reservation);
+    }
   }
 }
 

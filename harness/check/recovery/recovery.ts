@@ -158,7 +158,8 @@ function probesOf(
   lines: readonly HistoryLine[],
   probing: readonly Operation[],
 ): readonly SiteProbe[] {
-  const sites = [...new Set(probing.map(({ site }) => site))].sort();
+  const sites = [...new Set(probing.map(({ site }) => site))];
+  sites.sort((left, right) => ((left ?? "") < (right ?? "") ? -1 : 1));
   const record = { baseline: baselineOf(lines), givenUp: givenUpAt(lines) };
   return (sites.length === 0 ? [null] : sites).map((site) => {
     const sent = probing.filter((operation) => operation.site === site);
