@@ -3,6 +3,7 @@
  * meanwhile share the next. A flush writes only its newest metadata page, so the two page slots are
  * never at risk together.
  */
+
 import { crc32 } from "node:zlib";
 import { layoutOf, type VmLayout } from "../core/disk/layout.ts";
 import type { DiskContents, DiskOp } from "../core/disk/ops.ts";
@@ -14,6 +15,7 @@ import { type BadBlock, createStore, type DiskCheck, type DiskStore } from "../c
 import type { HostId, VmId, VolumeId } from "../core/identity.ts";
 import type { BootBlock, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, type Lba } from "../core/units.ts";
+import { attempt } from "../ports/disk.ts";
 import { EndProcess } from "./end-process.ts";
 import type { FileDevice } from "./file-device.ts";
 
@@ -252,13 +254,4 @@ function probe(device: FileDevice, store: DiskStore): Promise<string | null> {
   return new Promise((resolve) =>
     failure === undefined ? device.flush(resolve) : resolve(failure.error),
   );
-}
-
-function attempt<Read>(read: () => Read): Read | { readonly error: string } {
-  try {
-    return read();
-  } catch (error: unknown) {
-    if (error instanceof Error && "code" in error) return { error: String(error.code) };
-    throw error;
-  }
 }

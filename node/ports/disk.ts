@@ -40,3 +40,13 @@ export interface RawDisk {
 }
 
 export type DiskFault = InjectedFault;
+
+/** Returns a disk's error code as a value. Other errors are bugs and propagate. */
+export function attempt<Read>(read: () => Read): Read | { readonly error: string } {
+  try {
+    return read();
+  } catch (error: unknown) {
+    if (error instanceof Error && "code" in error) return { error: String(error.code) };
+    throw error;
+  }
+}

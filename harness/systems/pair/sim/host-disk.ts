@@ -1,12 +1,10 @@
 /** The disk driver of one incarnation of a simulated host. */
+
 import type { DiskContents } from "../../../../node/core/disk/ops.ts";
 import type { DiskEffect } from "../../../../node/core/pair/contract/contract.ts";
+import { attempt } from "../../../../node/ports/disk.ts";
 import type { World } from "../../../bed/sim/world.ts";
-import {
-  attemptRead,
-  type CommitQueueOptions,
-  createCommitQueue,
-} from "../../vm/sim/commit-queue.ts";
+import { type CommitQueueOptions, createCommitQueue } from "../../vm/sim/commit-queue.ts";
 
 type Failed = (code: string, why: string) => void;
 
@@ -36,12 +34,12 @@ export function createHostDisk(world: World, options: Options): HostDisk {
   const probed = (error: string | null): void => deliver({ kind: "disk-probed", error });
   const probe = (): void => {
     options.reopen();
-    const failure = attemptRead(() => {
+    const failure = attempt(() => {
       store.touch();
       return null;
     });
     if (failure === null) disk.flush(probed);
-    else probed(failure.failed);
+    else probed(failure.error);
   };
   const reload = (): void =>
     load(options, (contents) => deliver({ kind: "start", disk: contents, ids: [] }), probed);
@@ -62,8 +60,7 @@ export function createHostDisk(world: World, options: Options): HostDisk {
           return later(SAVE_US, () => deliver({ kind: "blocks-saved", token: effect.token, file }));
         }
         case "check-disk": {
-          const found = attemptRead(() => store.check(effect.slice));
-          const result = "failed" in found ? { error: found.failed } : found;
+          const result = attempt(() => store.check(effect.slice));
           return later(CHECK_US, () => deliver({ kind: "disk-checked", result }));
         }
         case "probe-disk":
@@ -85,8 +82,8 @@ function load(
 ): void {
   const flush = (then: () => void): void =>
     disk.flush((error) => (error === null ? then() : failed(error, "the first flush failed")));
-  const opened = attemptRead(() => store.open());
-  if ("failed" in opened) failed(opened.failed, "it cannot be read");
+  const opened = attempt(() => store.open());
+  if ("error" in opened) failed(opened.error, "it cannot be read");
   else if (opened.ok) {
     const { contents, seal } = opened;
     flush(() => {

@@ -2,10 +2,12 @@
  * Group commit for a host's disk. Commits that arrive during a flush share the next one. Only their
  * newest page is written, so both page slots are never at risk together.
  */
+
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import type { DiskStore } from "../../../../node/core/disk/store.ts";
 import type { VolumeId } from "../../../../node/core/identity.ts";
 import type { Lba } from "../../../../node/core/units.ts";
+import { attempt } from "../../../../node/ports/disk.ts";
 import type { SimDisk } from "../../../bed/sim/disk.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import type { World } from "../../../bed/sim/world.ts";
@@ -34,16 +36,6 @@ const READ_US = { min: 800, max: 3_000 } as const;
 const READ_BLOCKS_US = { min: 20, max: 200 } as const;
 /** The share of block reads that are slow. */
 const SLOW_READ = { perMille: 300, maxUs: 5_000 } as const;
-
-/** Returns a disk's read error as a value. Other errors are bugs and propagate. */
-export function attemptRead<Read>(read: () => Read): Read | { readonly failed: string } {
-  try {
-    return read();
-  } catch (error: unknown) {
-    if (error instanceof Error && "code" in error) return { failed: String(error.code) };
-    throw error;
-  }
-}
 
 export function createCommitQueue({ clock }: World, options: CommitQueueOptions): CommitQueue {
   const { disk, store, draws, isAlive, tell } = options;
@@ -88,10 +80,10 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
     const gone = draws.below(span);
     clock.after(gone, () => {
       if (!isAlive()) return;
-      const blocks = attemptRead(() => store.readBlocks(volume, lbas));
+      const blocks = attempt(() => store.readBlocks(volume, lbas));
       clock.after(span - gone, () => {
         if (!isAlive()) return;
-        tell("failed" in blocks ? failedAt(token, blocks) : { kind: "blocks-read", token, blocks });
+        tell("error" in blocks ? failedAt(token, blocks) : { kind: "blocks-read", token, blocks });
       });
     });
   }
@@ -99,8 +91,8 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
   function read(token: number): void {
     clock.after(draws.between(READ_US.min, READ_US.max), () => {
       if (!isAlive()) return;
-      const all = attemptRead(() => store.readAll());
-      tell("failed" in all ? failedAt(token, all) : { kind: "volumes-read", token, ...all });
+      const all = attempt(() => store.readAll());
+      tell("error" in all ? failedAt(token, all) : { kind: "volumes-read", token, ...all });
     });
   }
 
@@ -125,6 +117,6 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
   };
 }
 
-function failedAt(token: number, { failed }: { readonly failed: string }): HostInput {
-  return { kind: "disk-failed", token, code: failed };
+function failedAt(token: number, { error }: { readonly error: string }): HostInput {
+  return { kind: "disk-failed", token, code: error };
 }
