@@ -187,6 +187,8 @@ export class ExternalClients {
     });
     this.load = load;
     await load.start().catch((error: unknown) => {
+      // A mistake in the client is the cause, and the missing reply only its effect.
+      this.#bed.throwIfBroken();
       if (error instanceof Error) error.message = redact(error.message);
       throw error;
     });
