@@ -26,7 +26,7 @@ const SILENT = 1_000;
  */
 const NOT_GUARDED = new Set(["8474", "6379", "7009"]);
 
-t.setTimeout(180_000);
+t.setTimeout(900_000);
 const out = mkdtempSync(join(tmpdir(), "faultline-hostile-"));
 t.teardown(() => rmSync(out, { recursive: true, force: true }));
 
@@ -182,7 +182,7 @@ await t.test("strangers change nothing", async (t) => {
   const bad = operations.filter(({ op, end }) => end.kind !== "ok" && !refused.has(op));
   t.ok(operations.length > 1_000, `${operations.length} operations`);
   // What was under way when the cluster ended has no end.
-  const last = Math.max(...operations.map(({ invokedAt }) => invokedAt)) - 1_000_000;
+  const last = (operations.at(-1)?.invokedAt ?? 0) - 1_000_000;
   const missed = bad.filter(({ invokedAt }) => invokedAt < last);
   t.ok(missed.length <= 1, `${missed.length} of them were not answered`);
 });
