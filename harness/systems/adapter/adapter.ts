@@ -1,9 +1,9 @@
 /** The public adapter API: how to run a system that is not ours. See docs/guides/adapters.md. */
 
 import type { Extensions } from "../../rig/custom-fault.ts";
-import type { NodeClient, Role, ServedBy } from "../external/protocols/contract.ts";
+import type { Digest, NodeClient, Role, ServedBy } from "../external/protocols/contract.ts";
 
-export type { NodeClient, Role, ServedBy };
+export type { Digest, NodeClient, Role, ServedBy };
 
 export type AdapterOptions = Readonly<Record<string, string | number>>;
 
@@ -36,7 +36,10 @@ export interface Adapter extends Extensions {
    * Default: the greeting is whatever the server sends within 100 ms.
    */
   readonly greetingEnd?: string;
-  /** `any`: every node accepts reads and writes, so clients use all of them. Default `primary`. */
+  /**
+   * `any`: every node accepts reads and writes, so clients use all of them. Default `primary`.
+   * In a system without one primary, `role` also returns `peer`.
+   */
   readonly servedBy?: ServedBy | ((options: AdapterOptions) => ServedBy);
   /** `connect` uses the address that it is given, so clients can be far away, slow or cut off. */
   readonly clientProxies?: boolean;
@@ -106,7 +109,10 @@ export interface AdapterNode {
   readonly dir: string;
   /** The IP address to listen on, and for clients. Other nodes must not connect to it. */
   readonly address: string;
-  /** An IP address that leads every other node here through that node's own proxy. */
+  /**
+   * An IP address that leads every other node here through that node's own proxy. Peers also see
+   * this node's connections come from it.
+   */
   readonly advertised: string;
   /** The IP address of this node's proxy to `peer`. It saves the relay behind `advertised`. */
   linkTo(peer: string, port?: number): string;

@@ -5,8 +5,14 @@ import type { Address, Client } from "../../../workload/contract.ts";
 /** Slower than the pair's probe: many clients need one connection for each write in flight. */
 export const PROBE_PERIOD_MS = 10;
 
-/** `standby`: ready to take over, or to vote. `waiting`: running, but neither of the other two. */
-export type Role = "primary" | "standby" | "waiting";
+/**
+ * - `primary`: the one node that leads.
+ * - `standby`: ready to take over, or to vote.
+ * - `peer`: accepts reads and writes in a system that has no primary, or several, such as Galera.
+ *   Clients then use every node, whatever `servedBy` says, and `active` is the probe's node.
+ * - `waiting`: running, but none of these.
+ */
+export type Role = "primary" | "standby" | "peer" | "waiting";
 
 export type ServedBy = "primary" | "any";
 
@@ -20,6 +26,22 @@ export interface NodeClient extends Client {
   primary?(): Promise<string | null>;
   /** The strongest read, for the final read-back. Default: `read`. */
   readBack?(key: string): Promise<string | null>;
+  /**
+   * What `read` would return for each key, but from this node's own copy, however stale. It must
+   * never ask another node. Called with up to 256 keys on every data node, after the load has
+   * stopped, and again until the copies agree.
+   */
+  readCopy?(keys: readonly string[]): Promise<readonly (string | null)[]>;
+  /** Summarises this node's own copy. Called like `readCopy`, with or without it. */
+  digest?(): Promise<Digest>;
+}
+
+/** Nodes at the same position must have the same hash. A node at a lower one is behind. */
+export interface Digest {
+  /** How much of the replicated log the node has applied, such as a Raft index. */
+  readonly position: number;
+  /** Any short text that depends only on the data, such as `revision 2640, hash 9f3c`. */
+  readonly hash: string;
 }
 
 /** One client for a compose file, a native guest and an adapter. See docs/guides/extending.md. */
