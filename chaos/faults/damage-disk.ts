@@ -1,7 +1,7 @@
 import * as v from "valibot";
 import { BLOCK_BYTES, readBytes } from "../../harness/check/disk/disk-image.ts";
 import type { DiskSource, RigWith } from "../../harness/rig/rig.ts";
-import { defineFault, type Proof, type SpecOf } from "./fault.ts";
+import { defineFault, type Proof, type SpecOf, span } from "./fault.ts";
 import { cutPower } from "./process-faults.ts";
 import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
 import {
@@ -64,7 +64,9 @@ const fields = {
   how: v.optional(v.picklist(DAMAGES), "flip"),
   part: v.optional(v.picklist(DISK_PARTS), "data"),
   place: placeEntry,
-  ...cutPower.fields,
+  first: cutPower.fields.first,
+  forMs: span,
+  secondAfterMs: span,
 };
 
 /** Damages one copy while no host runs, so that neither host has seen the other's copy intact. */
@@ -84,13 +86,13 @@ export const damageDisk = defineFault({
     part: { flag: "--part <name>", help: DISK_PARTS.join(", ") },
     place: PLACE_FLAG,
   },
-  targets: { ...A_HOST, ...cutPower.targets },
+  targets: { ...A_HOST, first: ({ first }, places) => resolveHost(first, places) },
   impairs: itsTarget,
   vm: "one",
   damage: "stale",
   async inject(spec, rig, context) {
     const host = resolveHost(spec.on, rig);
-    const outage = await cutPower.inject(spec, rig, context);
+    const outage = await cutPower.inject({ ...spec, on: "all" }, rig, context);
     let damage: Proof;
     try {
       damage = await damageUnlessLast(host, spec, rig);

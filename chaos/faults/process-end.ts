@@ -8,7 +8,7 @@ import type { Proof } from "./fault.ts";
 export interface KilledProcesses {
   /** Run clock immediately before the first kill. */
   readonly at: Micros;
-  /** Checks that each process was running and exited by SIGKILL. */
+  /** Checks that some process was running, and that each of those exited by SIGKILL. */
   readonly proof: () => Proof;
 }
 
@@ -34,6 +34,14 @@ export function returnOf(host: string, rig: Rig): () => Promise<void> {
   };
 }
 
+/** As `returnOf`, for several hosts in order. */
+export function returnOfAll(hosts: readonly string[], rig: Rig): () => Promise<void> {
+  const returns = hosts.map((host) => returnOf(host, rig));
+  return async () => {
+    for (const comeBack of returns) await comeBack();
+  };
+}
+
 /** Kills all targets at the same instant. */
 export async function killProcesses(
   targets: readonly string[],
@@ -55,14 +63,15 @@ export async function killProcesses(
         return proofOf(target, end);
       });
       return {
-        hasBitten: looks.length > 0 && looks.every(({ hasBitten }) => hasBitten),
+        hasBitten:
+          alive.size > 0 && looks.filter(({ hasBitten }) => hasBitten).length === alive.size,
         why: looks.map(({ why }) => why).join(", "),
       };
     },
   };
 }
 
-function endsOf(target: string, rig: Rig) {
+export function endsOf(target: string, rig: Rig) {
   return rig.exits().filter(({ process }) => process === target);
 }
 

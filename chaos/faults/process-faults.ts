@@ -1,16 +1,21 @@
 /** Faults that kill or freeze processes. */
 import * as v from "valibot";
 import type { Rig } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { duration } from "../../harness/support/input/quantities.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
 import { type ActiveFault, defineFault, type Proof, span } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
-import { killForGood, killProcesses, returnOf } from "./process-end.ts";
+import { endsOf, killForGood, killProcesses, returnOfAll } from "./process-end.ts";
 import {
   A_SERVICE,
   ANY_HOST,
   itsTarget,
+  PROCESSES,
   resolveAnyHost,
   resolveHost,
+  resolveHosts,
+  resolveProcesses,
   resolveService,
   targetSchema,
 } from "./target.ts";
@@ -39,10 +44,10 @@ export const killHost = defineFault({
   },
 });
 
-/** Power loss of one host, which then restarts on its existing disk. */
+/** A crash of one host, or of several at the same instant. They restart on their existing disks. */
 export const restartHost = defineFault({
   name: "restart-host",
-  summary: "kills a host, which loses unflushed data; healing restarts it",
+  summary: "kills a host, several or `all` at the same instant; healing restarts them",
   effect: {
     local: "as `kill-host`, then a new process starts on the same disk",
     sim: "the same",
@@ -53,14 +58,60 @@ export const restartHost = defineFault({
     /** How long the host stays down. */
     forMs: span,
   },
-  targets: ANY_HOST,
+  targets: PROCESSES,
   impairs: itsTarget,
   disrupts: "stops",
   async inject({ on }, rig) {
-    const target = resolveAnyHost(on, rig);
-    const heal = returnOf(target, rig);
-    const { at, proof } = await killProcesses([target], rig);
-    return { target, at, heal, proof };
+    const targets = resolveProcesses(on, rig);
+    const heal = returnOfAll(targets, rig);
+    const { at, proof } = await killProcesses(targets, rig);
+    return { target: targets.join(", "), at, heal, proof };
+  },
+});
+
+/** An orderly stop, as in a deployment. No other step or heal runs until the hosts have ended. */
+export const stopHost = defineFault({
+  name: "stop-host",
+  needs: ["signals"],
+  summary: "stops a server, several or `all` with SIGTERM; healing restarts them",
+  effect: {
+    local: "SIGTERM to the main process, then SIGKILL if it outlasts the grace period",
+    sim: "not available",
+  },
+  proves: "the process was running and ended. The result says whether it had to be killed",
+  fields: {
+    ...restartHost.fields,
+    /** The default is Docker's. */
+    graceMs: v.optional(duration({ min: 1, max: 600_000 }), 10_000),
+  },
+  flags: { graceMs: { flag: "--grace <time>", help: "time until SIGKILL", parse: "duration" } },
+  targets: PROCESSES,
+  impairs: itsTarget,
+  disrupts: "stops",
+  async inject({ on, graceMs }, rig) {
+    const targets = resolveProcesses(on, rig);
+    const heal = returnOfAll(targets, rig);
+    const running = targets.filter((name) => rig.alive(name));
+    const before = running.map((name) => endsOf(name, rig).length);
+    const endOf = (name: string) => endsOf(name, rig)[before[running.indexOf(name)] ?? 0];
+    const left = (): readonly string[] => running.filter((name) => endOf(name) === undefined);
+    const at = await rig.terminate(...running);
+    await rig.waitFor(() => left().length === 0, at + graceMs * 1_000);
+    const late = left();
+    if (late.length > 0) await rig.kill(...late);
+    const outcomeOf = (name: string): string => {
+      if (!running.includes(name)) return `${name} was dead before its stop`;
+      const end = endOf(name);
+      if (end === undefined) return `${name} is alive after its kill`;
+      if (late.includes(name))
+        return `${name} still ran ${graceMs} ms after SIGTERM and was killed`;
+      return `${name} stopped on SIGTERM${end.status === null ? "" : ` with status ${end.status}`}`;
+    };
+    const proof = (): Proof => ({
+      hasBitten: running.length > 0 && left().length === 0,
+      why: targets.map(outcomeOf).join(", "),
+    });
+    return { target: targets.join(", "), at, heal, proof };
   },
 });
 
@@ -98,19 +149,21 @@ export const killStorage = defineFault({
 });
 
 /**
- * Cluster-wide power loss: all hosts die at once and lose their disk caches. One restarts first,
- * then the others.
+ * Power loss: the hosts die at once and lose their disk caches. One restarts first, then the
+ * others.
  */
 export const cutPower = defineFault({
   name: "cut-power",
   usesDevice: true,
-  summary: "cuts power to all hosts at once, then restarts one of them before the others",
+  summary: "cuts power to all hosts at once, or to those named; one restarts before the others",
   effect: {
     local: "SIGKILL of each host. A server's block device drops its unflushed writes",
     sim: "both hosts stop at the same instant, as in `kill-host`",
   },
   proves: "each process was running and ended by SIGKILL",
   fields: {
+    /** Default: `all`. */
+    on: v.optional(targetSchema),
     /** The host that restarts first. A role is resolved at the time of the power loss. */
     first: v.optional(targetSchema, "random"),
     /** From the power loss to the first restart. */
@@ -126,24 +179,29 @@ export const cutPower = defineFault({
       parse: "duration",
     },
   },
-  targets: { first: ({ first }, places) => resolveHost(first, places) },
+  targets: {
+    first: ({ first }, places) => resolveHost(first, places),
+    on: ({ on = "all" }, places) => resolveHosts(on, places),
+  },
   // Each host must serve again once it restarts, which may be before the heal.
   impairs: () => [],
-  async inject({ first: word, forMs, secondAfterMs }, rig) {
-    const first = resolveHost(word, rig);
-    const { hosts } = rig.topology;
-    const returns = new Map(hosts.map((host) => [host, returnOf(host, rig)]));
-    const startAll = async (names: readonly string[]): Promise<void> => {
-      for (const host of names) await returns.get(host)?.();
-    };
-    const { at, proof } = await killProcesses(hosts, rig, rig.cutPower);
+  async inject({ on = "all", first: word, forMs, secondAfterMs }, rig) {
+    const hosts = resolveHosts(on, rig);
+    const named = resolveHost(word, rig);
+    const first = word === "random" && !hosts.includes(named) ? (hosts[0] ?? named) : named;
+    if (!hosts.includes(first)) {
+      const message = `${first} cannot restart first: the power is cut only to ${hosts.join(", ")}`;
+      throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave `first` out." });
+    }
     const others = hosts.filter((host) => host !== first);
+    const [startFirst, heal] = [returnOfAll([first], rig), returnOfAll([first, ...others], rig)];
+    const { at, proof } = await killProcesses(hosts, rig, rig.cutPower);
     return {
-      target: `${hosts.join(" and ")}, ${first} first`,
+      target: others.length === 0 ? first : `${hosts.join(" and ")}, ${first} first`,
       at,
-      parts: [{ afterMs: forMs, heal: () => startAll([first]) }],
+      parts: [{ afterMs: forMs, heal: startFirst }],
       healAfterMs: forMs + secondAfterMs,
-      heal: () => startAll([first, ...others]),
+      heal,
       proof,
     };
   },

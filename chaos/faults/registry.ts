@@ -1,5 +1,11 @@
 /** Every built-in fault. Schemas, flags, checks and the reference are derived from this list. */
-import { CAPABILITIES, has, type PairRig, type Rig } from "../../harness/rig/rig.ts";
+import {
+  CAPABILITIES,
+  type Capability,
+  has,
+  type Rig,
+  type RigWith,
+} from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { onVm } from "../../harness/systems/vm/vm-view.ts";
 import { driftClock, jumpClock } from "./clock-faults.ts";
@@ -18,6 +24,7 @@ import {
   killStorage,
   pauseHost,
   restartHost,
+  stopHost,
 } from "./process-faults.ts";
 import { cutSitePower, isolateSite, loseSite } from "./site-faults.ts";
 import { checkVmTarget } from "./vm-target.ts";
@@ -25,6 +32,7 @@ import { checkVmTarget } from "./vm-target.ts";
 const BUILT_IN = [
   killHost,
   restartHost,
+  stopHost,
   pauseHost,
   pauseMachine,
   cutPower,
@@ -57,7 +65,15 @@ const BUILT_IN = [
 export type BuiltInFault = (typeof BUILT_IN)[number];
 
 /** A built-in fault's name and fields. The timeline, not the fault, acts on `forMs`. */
-export type FaultSpec<Of extends BuiltInFault = BuiltInFault> = Of extends unknown
+export type FaultSpec<Of extends BuiltInFault = BuiltInFault> = Spreadable<SpecsOf<Of>>;
+
+/**
+ * Adds `cut-power` without its optional `on`. If every member of the union had that field, the
+ * compiler would reject `{ ...step, how: "slow" }`, taking `on` for a missing discriminant.
+ */
+export type Spreadable<Specs> = Specs | Omit<Extract<Specs, { readonly fault: "cut-power" }>, "on">;
+
+type SpecsOf<Of extends BuiltInFault> = Of extends unknown
   ? { readonly fault: Of["name"]; readonly forMs?: number | null | undefined } & Omit<
       SpecOf<Of["fields"]>,
       "forMs"
@@ -116,7 +132,8 @@ export async function inject(
     throw new HarnessError("BAD_SCENARIO", message, { hint: rig.withoutDevices.hint });
   }
   const missing = fault.needs?.find((need) => !has(rig, need));
-  if (missing === undefined) return fault.inject(spec, onVm(rig, spec.vm) as PairRig, context);
+  if (missing === undefined)
+    return fault.inject(spec, onVm(rig, spec.vm) as RigWith<Capability>, context);
   const message = `this system does not support ${spec.fault}, which needs ${CAPABILITIES[missing]}`;
   throw new HarnessError("BAD_SCENARIO", message, { hint: "Use a process or link fault." });
 }

@@ -28,6 +28,26 @@ export function resolveAnyHost(on: string, rig: Places): string {
   return rig.topology.others?.includes(on) === true ? on : resolveHost(on, rig);
 }
 
+/**
+ * Resolves `all`, or hosts and roles separated by commas.
+ * @param all what `all` stands for
+ */
+export function resolveHosts(on: string, rig: Places, all = rig.topology.hosts): readonly string[] {
+  if (on === "all" && !all.includes(on)) return all;
+  return [...new Set(namesIn(on).map((word) => resolveHost(word, rig)))];
+}
+
+/** As `resolveHosts`, for faults that end processes. `all` includes the quorum services. */
+export function resolveProcesses(on: string, rig: Places): readonly string[] {
+  const { hosts, services, others = [] } = rig.topology;
+  return others.includes(on) ? [on] : resolveHosts(on, rig, [...services, ...hosts]);
+}
+
+/** The processes in a target such as `a, b`. */
+export function namesIn(target: string): readonly string[] {
+  return target.split(",").map((name) => name.trim());
+}
+
 interface Aimed {
   readonly on: string;
 }
@@ -37,9 +57,13 @@ export const A_HOST = { on: ({ on }: Aimed, places: Places) => resolveHost(on, p
 export const ANY_HOST = { on: ({ on }: Aimed, places: Places) => resolveAnyHost(on, places) };
 export const A_SERVICE = { on: ({ on }: Aimed, places: Places) => resolveService(on, places) };
 
-/** The `impairs` of a fault that affects only the process it hits. */
+/** The `targets` of a fault that can hit several at once. */
+export const HOSTS = { on: ({ on }: Aimed, places: Places) => resolveHosts(on, places) };
+export const PROCESSES = { on: ({ on }: Aimed, places: Places) => resolveProcesses(on, places) };
+
+/** The `impairs` of a fault that affects only the processes it hits. */
 export function itsTarget({ on }: Aimed): readonly string[] {
-  return [on];
+  return namesIn(on);
 }
 
 function resolveAmong(

@@ -9,7 +9,13 @@ import {
 } from "../../harness/support/input/quantities.ts";
 import { customStepEntries } from "../faults/custom.ts";
 import { span } from "../faults/fault.ts";
-import { type AnyFault, type BuiltInFault, FAULTS, faultOf } from "../faults/registry.ts";
+import {
+  type AnyFault,
+  type BuiltInFault,
+  FAULTS,
+  faultOf,
+  type Spreadable,
+} from "../faults/registry.ts";
 import { targetSchema } from "../faults/target.ts";
 
 /** Levels at which a VM is protected. */
@@ -175,7 +181,7 @@ export const handFaultSchema = handFaultSchemaOf(FAULTS);
 /** An operator command sent manually to a host of a running cluster. */
 export const handOperatorSchema = v.strictObject(operatorEntries);
 /** A fault and its fields (docs/reference/faults.md), without `atMs` and `when`. */
-export type HandFault = v.InferInput<typeof handFaultSchema>;
+export type HandFault = Spreadable<v.InferInput<typeof handFaultSchema>>;
 /** An operator command and its fields (docs/reference/scenarios.md), without `atMs` and `when`. */
 export type HandOperator = v.InferInput<typeof handOperatorSchema>;
 

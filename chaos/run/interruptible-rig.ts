@@ -46,6 +46,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
 const REFUSED = [
   "kill",
   "cutPower",
+  "terminate",
   "start",
   "pause",
   "cut",

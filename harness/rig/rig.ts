@@ -84,6 +84,7 @@ export const CAPABILITIES = {
   drives: "a disk in each host",
   machines: "access to the VM's memory and thread",
   hardware: "access to the hosts' clocks and the quorum stores",
+  signals: "a server or container that SIGTERM stops",
 } as const;
 export type Capability = keyof typeof CAPABILITIES;
 
@@ -92,10 +93,11 @@ export type RigWith<Needs extends Capability> = Rig &
   ("disks" extends Needs ? Disks : unknown) &
   ("drives" extends Needs ? Drives : unknown) &
   ("hardware" extends Needs ? { readonly hardware: Hardware } : unknown) &
+  ("signals" extends Needs ? Required<Pick<System, "terminate">> : unknown) &
   ("pair" extends Needs ? PairOperator : unknown) &
   ("machines" extends Needs ? { readonly machines: MachineFaults } : unknown);
 
-export type PairRig = RigWith<Capability>;
+export type PairRig = RigWith<Exclude<Capability, "signals">>;
 
 /** The member by which a rig provides each capability. */
 const MEMBERS = {
@@ -105,6 +107,7 @@ const MEMBERS = {
   drives: "brokenDisks",
   machines: "machines",
   hardware: "hardware",
+  signals: "terminate",
 } as const;
 
 export function has<Need extends Capability>(rig: Rig, need: Need): rig is RigWith<Need> {

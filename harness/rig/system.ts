@@ -44,6 +44,11 @@ export interface System {
    * As `kill`, but unflushed writes are lost too. Absent where `kill` does that, or nothing can.
    */
   readonly cutPower?: (...processes: readonly string[]) => Promise<Micros>;
+  /**
+   * The capability `signals`: sends SIGTERM to each running node's main process, and marks its exit
+   * as expected. Does not wait for the exit.
+   */
+  readonly terminate?: (...processes: readonly string[]) => Promise<Micros>;
   /** Present where nodes keep data in the machine's own page cache, which no fault can drop. */
   readonly withoutDevices?: MissingDevices;
   /** Absent for a system that no adapter runs. Throws for an unknown name. */

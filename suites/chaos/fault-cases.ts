@@ -36,13 +36,16 @@ export const HARDWARE_FAULTS = [
   "damage-disk",
 ] as const;
 
+/** Only for servers: server-faults.test.ts covers these. */
+export const SERVER_FAULTS = ["stop-host"] as const;
+
 /**
  * One case for each kind of fault: the calls that it makes to the bed, and when it has no effect.
  */
 export const CASES: {
   readonly [Kind in Exclude<
     BuiltInFault["name"],
-    (typeof TOPOLOGY_FAULTS | typeof HARDWARE_FAULTS)[number]
+    (typeof TOPOLOGY_FAULTS | typeof HARDWARE_FAULTS | typeof SERVER_FAULTS)[number]
   >]: FaultCase;
 } = {
   "kill-host": {

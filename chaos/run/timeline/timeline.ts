@@ -150,7 +150,7 @@ class Timeline {
   }
 
   #withTargets(step: PlanStep): PlanStep {
-    const on = "on" in step ? { on: this.#resolve(step.on) } : {};
+    const on = "on" in step && step.on !== undefined ? { on: this.#resolve(step.on) } : {};
     const keep =
       isFaultStep(step) || step.keep === undefined ? {} : { keep: this.#resolve(step.keep) };
     return { ...step, ...on, ...keep } as PlanStep;

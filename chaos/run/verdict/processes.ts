@@ -3,13 +3,15 @@ import { INVARIANT_STATUS } from "../../../harness/check/invariants.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
 import type { ProcessExit } from "../../../harness/rig/rig.ts";
 import { faultOf } from "../../faults/registry.ts";
+import { namesIn } from "../../faults/target.ts";
 import { nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 
 /** Such as the exit of a host that starts on a disk which a fault has broken. */
 function isDueToFault({ status, process }: ProcessExit, { injected }: Evidence): boolean {
   return injected.some(
-    ({ step, target }) => target === process && faultOf(nameOfStep(step))?.exitStatus === status,
+    ({ step, target }) =>
+      namesIn(target).includes(process) && faultOf(nameOfStep(step))?.exitStatus === status,
   );
 }
 

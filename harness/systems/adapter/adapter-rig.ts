@@ -31,6 +31,7 @@ import { causeIn, LogTail } from "./logs.ts";
 import { clientsAt, membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { NodeNetwork } from "./network.ts";
 import { adapterError, createNodes, inFolder } from "./nodes.ts";
+import { terminate } from "./process-tree.ts";
 import { pathOf } from "./programs.ts";
 import { roundTripsOf } from "./round-trips.ts";
 import { clientPortOf, failoverMsOfAdapter, servedByOf, startMsOf } from "./settings.ts";
@@ -97,6 +98,7 @@ export class AdapterSystem implements Launcher {
       clients: () => this.#clients(),
       roundTrips: (link: string, count: number) => this.#roundTrips(link, count),
       teardown: () => this.teardown(),
+      terminate: (...names: readonly string[]) => terminate(names, this.#bed),
       ...this.#settings.devices.membersOf(this.#bed),
     });
   }

@@ -67,7 +67,7 @@ export function recordedSystem(path: string): SystemDefinition {
     name: parse(path).name,
     summary: path,
     level: 0,
-    capabilities: ["drives"],
+    capabilities: ["drives", "signals"],
     settings: ["switches", "linkDelayMs", "quorumRtt"],
     options: {},
     probePeriodMs: PROBE_PERIOD_MS,

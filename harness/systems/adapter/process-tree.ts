@@ -3,9 +3,11 @@
  * one, puts each backend in a session of its own.
  */
 import { readdirSync, readFileSync } from "node:fs";
+import type { RealBed } from "../../bed/local/real-bed.ts";
 import { type Child, spawnChild } from "../../bed/process/child.ts";
 import { standStill } from "../../bed/process/stand-still.ts";
 import type { Supervisor } from "../../bed/process/supervisor.ts";
+import type { Micros } from "../../record/types.ts";
 
 /**
  * Kills all processes of the node `$0` at EOF, that is, once the harness or the node's first
@@ -83,9 +85,21 @@ export function treeSupervisor(base: Supervisor): Supervisor {
   };
 }
 
+/** As Docker and Kubernetes do, signals only the first process, which must stop the others. */
+export function terminate(names: readonly string[], bed: RealBed): Promise<Micros> {
+  const at = bed.now();
+  for (const child of names.map((name) => bed.processes.child(name))) {
+    child.expectEnd();
+    if (child.exit() === null) send(child.pid, "SIGTERM");
+  }
+  return Promise.resolve(at);
+}
+
+function send(pid: number, name: NodeJS.Signals): void {
+  unlessGone(() => [process.kill(pid, name)]);
+}
+
 function asTree(child: Child): Child {
-  const send = (pid: number, name: NodeJS.Signals): void =>
-    void unlessGone(() => [process.kill(pid, name)]);
   const signal = (name: NodeJS.Signals): readonly number[] =>
     child.exit() === null ? treeOf(child.pid, (pid) => send(pid, name)) : [];
   return {

@@ -14,7 +14,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import type { Wrongs } from "../fake-parts.ts";
 import { createFakeRig, type FakeRig } from "../fake-rig.ts";
-import { both, CASES, HARDWARE_FAULTS, TOPOLOGY_FAULTS } from "../fault-cases.ts";
+import { both, CASES, HARDWARE_FAULTS, SERVER_FAULTS, TOPOLOGY_FAULTS } from "../fault-cases.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-faults-"));
 t.teardown(() => rmSync(root, { recursive: true, force: true }));
@@ -42,8 +42,8 @@ async function strike(spec: FaultSpec, rig: PairRig, context = IMAGES): Promise<
 await t.test("every fault is looked at here", (t) => {
   t.same(
     describeFaults().map(({ fault }) => fault),
-    [...Object.keys(CASES), ...TOPOLOGY_FAULTS, ...HARDWARE_FAULTS].sort((left, right) =>
-      left < right ? -1 : 1,
+    [...Object.keys(CASES), ...TOPOLOGY_FAULTS, ...HARDWARE_FAULTS, ...SERVER_FAULTS].sort(
+      (left, right) => (left < right ? -1 : 1),
     ),
   );
   t.end();
