@@ -13,6 +13,10 @@ export interface LiveContext {
   readonly levels: Map<string, number>;
   /** Fibre length over straight-line distance. */
   readonly routeFactor: number;
+  /** The unit in which the user gave the distance. */
+  readonly unit: "mi" | "km";
+  /** What the VMs run. Undefined: the default guest. */
+  readonly guest: string | undefined;
   /** With its token. Null without a web console. */
   readonly consoleUrl: string | null;
   /** Runs `act` after all earlier ones. Calls that change the rig must not overlap. */

@@ -15,11 +15,11 @@ export function hasTwoSites(topology: Topology): boolean {
 }
 
 /** Null unless the cluster has two sites. */
-export function distanceNow({ rig, routeFactor }: LiveContext): Distance | null {
+export function distanceNow({ rig, routeFactor, unit }: LiveContext): Distance | null {
   if (!hasTwoSites(rig.topology)) return null;
   const geography = rig.real.geography();
   const assumedRttMs = has(rig, "vm") ? assumedDistance(geography).peer : null;
-  return { rttMs: 2 * geography.linkDelayMs, routeFactor, assumedRttMs };
+  return { rttMs: 2 * geography.linkDelayMs, routeFactor, assumedRttMs, unit };
 }
 
 export const distance = defineRequest(
@@ -28,7 +28,7 @@ export const distance = defineRequest(
 );
 
 async function move(context: LiveContext, miles: number): Promise<void> {
-  const { rig, routeFactor } = context;
+  const { rig, routeFactor, unit } = context;
   const before = distanceNow(context);
   const rttMs = Number(rttOfMiles(miles, routeFactor).toFixed(3));
   const moved = {
@@ -41,6 +41,6 @@ async function move(context: LiveContext, miles: number): Promise<void> {
     const hint = "Start the cluster with --distance.";
     throw new HarnessError("BAD_SCENARIO", refusal, { hint });
   }
-  rig.report("distance", { miles, rttMs });
+  rig.report("distance", { miles, rttMs, unit });
   await rig.real.move(moved);
 }

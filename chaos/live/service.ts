@@ -31,6 +31,8 @@ export interface ServiceOptions {
   readonly level: number;
   readonly planRestart?: LiveContext["planRestart"];
   readonly routeFactor?: number;
+  readonly unit?: LiveContext["unit"];
+  readonly guest?: string | undefined;
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly Injection[];
   /** The faults that can be injected. Default: the built-in ones. */
@@ -49,6 +51,8 @@ export class ClusterService implements LiveContext {
   readonly level: number;
   readonly levels: Map<string, number>;
   readonly routeFactor: number;
+  readonly unit: LiveContext["unit"];
+  readonly guest: string | undefined;
   readonly planRestart: LiveContext["planRestart"];
   consoleUrl: string | null = null;
   readonly #folder: string;
@@ -76,6 +80,8 @@ export class ClusterService implements LiveContext {
     this.level = options.level;
     this.levels = new Map(Object.entries(rig.vmLevels ?? {}));
     this.routeFactor = options.routeFactor ?? ROUTE_FACTOR.default;
+    this.unit = options.unit ?? "mi";
+    this.guest = options.guest;
     this.planRestart = options.planRestart;
     this.#folder = options.folder;
     this.faults = new HandFaults(

@@ -2,9 +2,11 @@
 import { vmName } from "../../harness/record/by-vm.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import { type HostView, has, type RealRig, type Rig } from "../../harness/rig/rig.ts";
+import { siteOf } from "../../harness/rig/sites.ts";
 import type { Capacity } from "../../harness/rig/system.ts";
 import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
 import { type ComponentHealth, HINTS } from "../../node/core/pair/contract/health.ts";
+import { stateName } from "../../reports/trace/columns.ts";
 import { alertsOf } from "./alerts/alerts.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
@@ -13,6 +15,13 @@ import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
 export function statusOf(context: LiveContext): ClusterStatus {
   const status = withRecoverySite(clusterStatusOf(context), context);
   return { ...status, alerts: alertsOf(status, context.rig) };
+}
+
+/** The state of a process that does not run; null if it does. */
+export function outageOf(name: string, alive: boolean, status: ClusterStatus): string | null {
+  if (status.unpowered?.includes(name) === true) return "powered off";
+  if (!alive) return stateName("dead");
+  return status.paused?.includes(name) === true ? stateName("paused") : null;
 }
 
 function withRecoverySite(status: ClusterStatus, context: LiveContext): ClusterStatus {
@@ -34,6 +43,11 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
   const { topology } = rig;
   const others = [...topology.services, ...topology.switches, ...(topology.others ?? [])];
   const pool = rig.capacity?.();
+  const paused = [...topology.hosts, ...others].filter((process) => rig.isPaused(process));
+  const darkSites = faults
+    .list()
+    .filter(({ fault, state }) => fault === "cut-site-power" && state === "active")
+    .map(({ target }) => siteOf(target, topology));
   return {
     ...(pool === undefined ? {} : { pool }),
     name,
@@ -45,7 +59,8 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     proxy: rig.proxy,
     now: rig.now(),
     hosts: rig.hosts(),
-    paused: [...topology.hosts, ...others].filter((process) => rig.isPaused(process)),
+    paused,
+    unpowered: paused.filter((process) => darkSites.includes(siteOf(process, topology))),
     others: others.map((process) => ({ name: process, alive: rig.alive(process) })),
     clients: rig.clients(),
     faults: faults.list(),

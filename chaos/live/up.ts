@@ -15,6 +15,7 @@ import { lockDataFolder, storedVmCount } from "../../harness/systems/vm/real/sto
 import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
 import { vmNamesOf } from "../../harness/systems/vm/vms.ts";
 import { invariant } from "../../node/core/invariant.ts";
+import { plainHosts } from "../../reports/trace/columns.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { parseOptions } from "../plan/problems.ts";
 import type { SiteOptions } from "../plan/sites.ts";
@@ -170,7 +171,7 @@ async function runCluster(
       rig.now() + 1_000 * redundantWithinMs(spec),
     );
     const hint = options.level === 1 && controller ? POOL_HINT : STATUS_HINT;
-    if (!isUp) onProgress(`not redundant: ${describeHosts(rig)}. ${hint}`);
+    if (!isUp) onProgress(`not redundant: ${plainHosts(describeHosts(rig))}. ${hint}`);
     if (signal.aborted) return null;
     const service = await ClusterService.open(rig, {
       name,
@@ -179,6 +180,8 @@ async function runCluster(
       planRestart: controller || !hasCapability(spec, "vm") ? undefined : planRestart,
       known: faultsOf(spec),
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
+      unit: /k/i.test(String(options.distance)) ? "km" : "mi",
+      guest: spec.guest,
       onError,
     });
     if (controller) reportHealthOnceServed(rig);

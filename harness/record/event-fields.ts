@@ -41,7 +41,7 @@ interface HarnessEvents {
   "handed-over": None;
   /** The result of a checker that an adapter or a suite added. */
   check: { name: string; verdict: "pass" | "fail" | "unknown"; why: string };
-  distance: { miles: number; rttMs: number };
+  distance: { miles: number; rttMs: number; unit?: "mi" | "km" };
   teardown: None;
   "stray-output": { process: string; text: string };
   threw: { process: string; why: string; stack: readonly string[] };

@@ -54,6 +54,8 @@ export interface Site {
 
 export interface VmItem extends Item {
   readonly addresses: readonly string[];
+  /** A shell command that connects to it. */
+  readonly connect: string | null;
   readonly resyncPercent: number | null;
 }
 
@@ -71,13 +73,13 @@ export interface Alert {
 export interface Distance {
   readonly rttMs: number;
   readonly routeFactor: number;
+  readonly unit: "mi" | "km";
   /** The round trip that the hosts' timeouts were sized for. Null: the system has its own. */
   readonly assumedRttMs: number | null;
 }
 
 export interface LogLine {
   readonly at: number;
-  readonly who: string;
   readonly text: string;
   readonly isNotable: boolean;
 }
@@ -93,7 +95,8 @@ export interface ClusterView {
   readonly healAll: Action;
   /** Null unless the cluster has two sites. */
   readonly distance: Distance | null;
-  readonly log: readonly LogLine[];
+  /** The latest events, newest first: as plain sentences, and with protocol detail. */
+  readonly log: { readonly story: readonly LogLine[]; readonly detail: readonly LogLine[] };
 }
 
 export type LatencyPoint = Pick<Interval, "to" | "writeP50Ms" | "writeMaxMs">;

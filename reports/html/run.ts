@@ -17,6 +17,7 @@ import type { RecoveryView } from "../model/recovery.ts";
 import { type Stage, UNEXPLAINED } from "../model/stages.ts";
 import { type SummaryView, summaryView } from "../model/summary.ts";
 import { mostImportant, type Timeline } from "../model/timeline.ts";
+import type { Row } from "../trace/rows.ts";
 import { conflictSection } from "./conflicts.ts";
 import {
   badge,
@@ -167,20 +168,31 @@ function factList(facts: readonly Fact[]): Html {
   return html`<dl class="facts">${items}</dl>`;
 }
 
-function eventLog({ log }: Timeline, limit: number): Content {
+function eventLog({ story, log }: Timeline, limit: number): Content {
   if (log.length === 0) return null;
-  const rows = mostImportant(log, limit).map(({ at, event, mark, text }) => [
-    seconds(at).toFixed(3),
-    html`<span class="nowrap">${event?.source}</span>`,
-    html`<span class="event ${mark && EVENT_TONES[mark]}">${clipped(text, EVENT_LENGTH_MAX)}</span>`,
+  const sentences = mostImportant(story, limit).map((row) => [timeOf(row), eventText(row)]);
+  const rows = mostImportant(log, limit).map((row) => [
+    timeOf(row),
+    html`<span class="nowrap">${row.event?.source}</span>`,
+    eventText(row),
   ]);
-  return section(
-    "Events",
+  const all = [
     searchable("Search events", table(["Time (s)", "Source", "Event"], rows, "unlabelled")),
     log.length > limit &&
       note(html`Showing ${whole(limit)} of ${whole(log.length)} events; problems and faults have priority.
 <code>faultline trace</code> prints them all.`),
+  ];
+  return section(
+    "Events",
+    html`<div class="story">${table(["Time (s)", "What happened"], sentences, "unlabelled")}</div>`,
+    html`<details><summary>Protocol detail and server logs</summary>${all}</details>`,
   );
+}
+
+const timeOf = ({ at }: Row): string => seconds(at).toFixed(3);
+
+function eventText({ mark, text }: Row): Html {
+  return html`<span class="event ${mark && EVENT_TONES[mark]}">${clipped(text, EVENT_LENGTH_MAX)}</span>`;
 }
 
 /** Draws a cycle of transactions, each of which must precede the next. */

@@ -1,7 +1,7 @@
 /** Host states, latency and throughput on one time axis, with faults shaded. */
 import * as Plot from "@observablehq/plot";
 import { clipped, ms, whole } from "../model/format.ts";
-import { DOWN, STATE_GROUPS } from "../model/host-states.ts";
+import { stateView } from "../model/host-states.ts";
 import { groupBy } from "../model/lists.ts";
 import type { FaultSpan, HostSpan, Span, Timeline } from "../model/timeline.ts";
 import type { Interval, Traffic } from "../model/traffic.ts";
@@ -12,6 +12,7 @@ import { type Content, type Html, html } from "./template.ts";
 const RUNS_VM = { label: "runs the VM", colour: "linear-gradient(transparent 65%, var(--text) 0)" };
 const AUDIT = { label: "paused for the disk audit", colour: "var(--line)" };
 
+const FAULT_COLOUR = "var(--red)";
 const LEADER = { label: "leader change", colour: "var(--purple)" };
 const NODE_COLOURS = ["blue", "teal", "amber", "purple", "green", "grey", "red", "text", "muted"];
 /** Log lines within this share of the run get one mark. */
@@ -64,7 +65,7 @@ function overTime(
       Plot.rect(faults, {
         x1: "from",
         x2: "to",
-        fill: DOWN.colour,
+        fill: FAULT_COLOUR,
         fillOpacity: 0.1,
         title: (fault: FaultSpan) => during(fault.label, fault),
       }),
@@ -74,7 +75,7 @@ function overTime(
         fill: AUDIT.colour,
         title: () => AUDIT.label,
       }),
-      Plot.ruleX(faults, { x: "from", stroke: DOWN.colour, strokeDasharray: "3 3" }),
+      Plot.ruleX(faults, { x: "from", stroke: FAULT_COLOUR, strokeDasharray: "3 3" }),
       options.marks,
       Plot.ruleX(leaders, { x: "at", stroke: LEADER.colour, strokeWidth: 2, title: "text" }),
     ],
@@ -102,16 +103,17 @@ function hostLanes(timeline: Timeline): Html {
         Plot.barX(states, {
           ...bar,
           insetBottom: 6,
-          fill: ({ state }: HostSpan) => STATE_GROUPS[state].colour,
-          title: (span: HostSpan) => during(`host ${span.host} ${span.state}`, span),
+          fill: ({ state }: HostSpan) => stateView(state).colour,
+          title: (span: HostSpan) =>
+            during(`host ${span.host} ${stateView(span.state).label}`, span),
         }),
         Plot.ruleY(states, { ...bar, filter: "runsVm", dy: 12, strokeWidth: 3 }),
         Plot.text(
-          states.filter(({ state, from, to }) => fits(STATE_GROUPS[state].label, from, to)),
+          states.filter(({ state, from, to }) => fits(stateView(state).label, from, to)),
           {
             x: "from",
             y: "host",
-            text: ({ state }: HostSpan) => STATE_GROUPS[state].label,
+            text: ({ state }: HostSpan) => stateView(state).label,
             textAnchor: "start",
             dx: 5,
             dy: -3,
@@ -122,13 +124,14 @@ function hostLanes(timeline: Timeline): Html {
           faults.filter(({ label, from }, index) =>
             fits(label, from, faults[index + 1]?.from ?? end),
           ),
-          { x: "from", text: "label", frameAnchor: "top-left", dy: -14, fill: DOWN.colour },
+          { x: "from", text: "label", frameAnchor: "top-left", dy: -14, fill: FAULT_COLOUR },
         ),
       ],
     });
   });
+  const views = states.map(({ state }) => stateView(state));
   return html`${legend([
-    ...new Set(states.map(({ state }) => STATE_GROUPS[state])),
+    ...new Map(views.map((view) => [view.label, view])).values(),
     ...(states.some(({ runsVm }) => runsVm) ? [RUNS_VM] : []),
     { label: "fault active", colour: "color-mix(in srgb, var(--red) 20%, transparent)" },
     ...(timeline.leaders.length > 0 ? [LEADER] : []),

@@ -1,34 +1,17 @@
-/** The colour and legend entry of each host state, in reports and in the web console. */
-import type { HostState } from "../trace/columns.ts";
+/** The colour and name of each host state, in reports, in `status` and in the web console. */
+import { type HostState, isState, stateName } from "../trace/columns.ts";
 
-const REDUNDANT = { label: "redundant", colour: "var(--green)" };
-const STANDALONE = { label: "standalone", colour: "var(--amber)" };
-const SYNCING = { label: "syncing", colour: "var(--blue)" };
-const WAITING = { label: "starting or waiting", colour: "var(--grey)" };
-const DIVERGED = { label: "diverged", colour: "var(--purple)" };
-export const DOWN = { label: "down or hung", colour: "var(--red)" };
-
-export const STATE_GROUPS: Readonly<Record<HostState, typeof DOWN>> = {
-  duplex: REDUNDANT,
-  "pre-elected": REDUNDANT,
-  simplex: STANDALONE,
-  unprotected: STANDALONE,
-  redirect: { label: "using the peer's disk", colour: "var(--teal)" },
-  joining: SYNCING,
-  "resync-source": SYNCING,
-  "resync-target": SYNCING,
-  primary: { label: "primary", colour: "var(--blue)" },
-  standby: { ...REDUNDANT, label: "standby" },
-  waiting: WAITING,
-  unheard: WAITING,
-  starting: WAITING,
-  blocked: WAITING,
-  suspended: WAITING,
-  unknown: WAITING,
-  stopped: DIVERGED,
-  "split-brain": DIVERGED,
-  member: { label: "pool member", colour: "var(--green)" },
-  fenced: { label: "fenced", colour: "var(--amber)" },
-  paused: DOWN,
-  dead: DOWN,
+const COLOURS: Readonly<Record<string, readonly HostState[]>> = {
+  green: ["duplex", "pre-elected", "standby", "member"],
+  amber: ["simplex", "unprotected", "fenced"],
+  teal: ["redirect"],
+  blue: ["joining", "resync-source", "resync-target", "primary"],
+  purple: ["stopped", "split-brain"],
+  red: ["paused", "dead"],
 };
+
+/** A state that only an outside system reports keeps its own name. */
+export function stateView(state: string): { readonly label: string; readonly colour: string } {
+  const found = Object.entries(COLOURS).find(([, all]) => isState(state) && all.includes(state));
+  return { label: stateName(state), colour: `var(--${found?.[0] ?? "grey"})` };
+}

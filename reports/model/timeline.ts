@@ -3,6 +3,7 @@ import type { RunEvent } from "../../harness/record/types.ts";
 import { type HostState, processesIn } from "../trace/columns.ts";
 import { wordOf } from "../trace/recorded.ts";
 import { type Row, rowsOf } from "../trace/rows.ts";
+import { createStory } from "../trace/story.ts";
 import { seconds } from "./format.ts";
 
 export interface Span {
@@ -39,6 +40,8 @@ export interface Timeline {
   /** The output of an adapter's nodes, by the time at which it was read. */
   readonly serverLogs: readonly Moment[];
   readonly log: readonly Row[];
+  /** The rows of `log` from the first fault on, as plain sentences. */
+  readonly story: readonly Row[];
 }
 
 /** A host in one of these states may still hold the VM, but does not run it. */
@@ -65,7 +68,18 @@ export function timelineOf(events: readonly RunEvent[]): Timeline {
       .filter(({ what }) => what === "log")
       .map(({ at, who, text }) => ({ at: seconds(at), host: who, text })),
     log: rows.filter(({ noise }) => noise === null || noise === "log"),
+    story: storyOf(shown),
   };
+}
+
+function storyOf(rows: readonly Row[]): readonly Row[] {
+  const tell = createStory();
+  const told = rows.flatMap((row) => {
+    const text = row.event === null ? null : tell(row.event, row);
+    return text === null ? [] : { ...row, text };
+  });
+  const fault = told.findIndex(({ mark }) => mark === "fault" || mark === "command");
+  return told.slice(Math.max(0, fault));
 }
 
 /** At most `limit` rows in their original order. It keeps problems first, and logs last. */

@@ -8,35 +8,46 @@ import type { RunEvent } from "../../harness/record/types.ts";
 import { textIn } from "./recorded.ts";
 
 /**
- * The letter and meaning of each state. A capital letter means that the host has announced the VM
- * and not withdrawn it.
+ * The letter and name of each state. Every page and command uses this name. A capital letter means
+ * that the host has announced the VM and not withdrawn it.
  */
 export const HOST_STATES = {
   unheard: { letter: ".", meaning: "no report yet" },
   starting: { letter: "o", meaning: "starting" },
-  joining: { letter: "j", meaning: "joining (protected, not in lockstep yet)" },
-  duplex: { letter: "d", meaning: "duplex (protected)" },
-  "pre-elected": { letter: "e", meaning: "pre-elected (protected)" },
-  simplex: { letter: "s", meaning: "simplex (standalone)" },
+  joining: { letter: "j", meaning: "joining lockstep" },
+  duplex: { letter: "d", meaning: "redundant" },
+  "pre-elected": { letter: "e", meaning: "redundant (pre-elected)" },
+  simplex: { letter: "s", meaning: "standalone" },
   unprotected: { letter: "u", meaning: "unprotected" },
-  "resync-source": { letter: "f", meaning: "resync source (from)" },
-  "resync-target": { letter: "t", meaning: "resync target (to)" },
-  redirect: { letter: "r", meaning: "redirect (peer's disk)" },
-  blocked: { letter: "w", meaning: "waits (blocked, suspended)" },
-  suspended: { letter: "w", meaning: "waits (blocked, suspended)" },
-  stopped: { letter: "h", meaning: "halted (the machines differ)" },
-  "split-brain": { letter: "y", meaning: "split brain" },
+  "resync-source": { letter: "f", meaning: "resync source" },
+  "resync-target": { letter: "t", meaning: "resync target" },
+  redirect: { letter: "r", meaning: "using the peer's disk" },
+  blocked: { letter: "w", meaning: "waiting" },
+  suspended: { letter: "w", meaning: "waiting" },
+  stopped: { letter: "h", meaning: "halted (the VMs differ)" },
+  "split-brain": { letter: "y", meaning: "in split brain" },
   primary: { letter: "p", meaning: "primary" },
-  standby: { letter: "b", meaning: "standby (backup)" },
-  waiting: { letter: "w", meaning: "waits (blocked, suspended)" },
-  member: { letter: "m", meaning: "member of the pool" },
-  fenced: { letter: "n", meaning: "fenced (not a member)" },
-  paused: { letter: "z", meaning: "paused" },
-  dead: { letter: "x", meaning: "dead" },
-  unknown: { letter: "?", meaning: "unknown state" },
+  standby: { letter: "b", meaning: "standby" },
+  waiting: { letter: "w", meaning: "waiting" },
+  member: { letter: "m", meaning: "in the pool" },
+  fenced: { letter: "n", meaning: "fenced" },
+  paused: { letter: "z", meaning: "frozen" },
+  dead: { letter: "x", meaning: "down" },
+  unknown: { letter: "?", meaning: "unknown" },
 } as const satisfies Record<string, { readonly letter: string; readonly meaning: string }>;
 
 export type HostState = keyof typeof HOST_STATES;
+
+export function stateName(state: string): string {
+  return isState(state) ? HOST_STATES[state].meaning : state;
+}
+
+/** Rewrites the `hosts` text of an event, which keeps the protocol's spelling, with these names. */
+export function plainHosts(hosts: string): string {
+  return hosts
+    .replaceAll(/, right \w+/g, "")
+    .replaceAll(/(?<=(?:^|[;:] )[\w-]+ )[a-z-]+(?=[,;]|$)/g, stateName);
+}
 
 export interface HostCell {
   readonly state: HostState;

@@ -21,6 +21,6 @@ ${hostLegend(ALL)
   .map((text) => `             ${text}`)
   .join("\n")}
   q1 s1    the host that holds the quorum service's grant; the host that the
-           switch sends clients to; - none, . no report yet, x dead
+           switch sends clients to; - none, . no report yet, x down
   mark     > fault or command, < heal, ! problem, | fault active
   event    source and description; gen 4-294e is generation 4, id 294e…`;

@@ -199,7 +199,7 @@ function pointerLegend({
     ...(services.length === 0 ? [] : [[services.join(" "), "grant holder"] as const]),
     ...(switches.length === 0 ? [] : [[switches.join(" "), "host that gets the clients"] as const]),
   ];
-  const signs = "; - none, . no report yet, x dead";
+  const signs = "; - none, . no report yet, x down";
   return texts.map(([label, text], index) => [
     label,
     index === texts.length - 1 ? text + signs : text,

@@ -3,7 +3,9 @@ import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";
 import { RECOVERY_SOURCE } from "../../harness/record/dr.ts";
 import { OPERATOR_COMMANDS } from "../../harness/record/events.ts";
+import { KM_PER_MILE } from "../../harness/record/fibre.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
+import { plainHosts, stateName } from "./columns.ts";
 import { bootIn, type Names } from "./names.ts";
 import { ms, numberIn, textIn, wordOf } from "./recorded.ts";
 
@@ -20,17 +22,18 @@ type Describer = (event: RunEvent, names: Names) => string | Description;
 type Describers = ReadonlyMap<string, Describer>;
 
 const COMMANDS: ReadonlySet<string> = new Set(OPERATOR_COMMANDS);
+const NOISE: ReadonlySet<string> = new Set([
+  "outputs",
+  "mark",
+  "log",
+  "dr-lag",
+  "health",
+  "guest-io",
+]);
 
 /** The kind of a frequent, low-information event; null for any other event. */
 export function noiseOf(event: RunEvent): string | null {
-  if (
-    event.what === "outputs" ||
-    event.what === "mark" ||
-    event.what === "log" ||
-    event.what === "dr-lag" ||
-    event.what === "health"
-  )
-    return event.what;
+  if (NOISE.has(event.what)) return event.what;
   const isRepeated = event.what === "announce" && event.state === "accepted";
   return isRepeated && event.why === "again" ? "repeated announce" : null;
 }
@@ -100,7 +103,7 @@ const HOST: Describers = new Map<string, Describer>([
   [
     "state",
     ({ derived }) => {
-      const text = `state ${wordOf(derived)}`;
+      const text = `state ${stateName(wordOf(derived))}`;
       return derived === "split-brain" || derived === "stopped" ? trouble(text) : text;
     },
   ],
@@ -250,6 +253,12 @@ function describeFault(event: RunEvent): Description {
   return { text: `FAULT${step} ${what}`, mark: "fault" };
 }
 
+/** In the unit that the user chose. */
+export function distanceIn(event: RunEvent): string {
+  const miles = numberIn(event, "miles") ?? 0;
+  return event["unit"] === "km" ? `${Math.round(miles * KM_PER_MILE)} km` : `${miles} mi`;
+}
+
 function describeExit(event: RunEvent): Description {
   const how =
     textIn(event, "signal") === null
@@ -281,14 +290,19 @@ const HARNESS: Describers = new Map<string, Describer>([
   ["no-baseline", (it) => trouble(`NO BASELINE${because(it)}`)],
   ["re-elected", (it) => `${wordOf(it["host"])} is primary again`],
   ["redundancy", (it) => (it["isRedundant"] === true ? "redundant" : "redundancy lost")],
-  ["converged", (it) => `converged (${wordOf(it["converge"])}): ${wordOf(it["hosts"])}`],
+  [
+    "converged",
+    (it) => `converged (${wordOf(it["converge"])}): ${plainHosts(wordOf(it["hosts"]))}`,
+  ],
   [
     "not-converged",
-    (it) => trouble(`NOT CONVERGED (${wordOf(it["converge"])}): ${wordOf(it["hosts"])}`),
+    (it) =>
+      trouble(`NOT CONVERGED (${wordOf(it["converge"])}): ${plainHosts(wordOf(it["hosts"]))}`),
   ],
   [
     "not-redundant",
-    (it) => trouble(`NOT REDUNDANT when the first fault was due: ${wordOf(it["hosts"])}`),
+    (it) =>
+      trouble(`NOT REDUNDANT when the first fault was due: ${plainHosts(wordOf(it["hosts"]))}`),
   ],
   [
     "not-reached",
@@ -305,7 +319,7 @@ const HARNESS: Describers = new Map<string, Describer>([
     },
   ],
   ["handed-over", () => "interactive from here on: later events are not checked"],
-  ["distance", (it) => ({ text: `sites moved ${wordOf(it["miles"])} mi apart`, mark: "command" })],
+  ["distance", (it) => ({ text: `sites moved ${distanceIn(it)} apart`, mark: "command" })],
   ["teardown", () => "teardown started"],
   [
     "threw",

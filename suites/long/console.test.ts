@@ -67,8 +67,8 @@ await t.test("a split brain is resolved from its alert", { ...OPTIONS }, async (
   const { page } = await openConsole(t, `${PATIENT} --quorum none --peer-loss continue`);
   await confirm(page, "Isolate site b");
   await shows(page, "host b", "Runsvm1");
-  await shows(page, "host a", /simplex.*Runsvm1/);
-  t.ok(await becomes(page, "diverged"), "two running copies are not shown as one");
+  await shows(page, "host a", /standalone.*Runsvm1/);
+  t.ok(await becomes(page, "split brain"), "two running copies are not shown as one");
   await button(page, "Reconnect site b").click();
   await confirm(page, "Keep b's copy of vm1");
   t.ok(await shows(page, "vm1", /vm1redundant.*on host b/));

@@ -61,10 +61,13 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
     .allTextContents())
     t.ok(legend.includes(word) || word.includes(" of "), `the legend explains "${word}"`);
 
-  await page.getByRole("searchbox").fill("SIMPLEX 3.57");
-  await region("Events").locator("tbody tr:visible").click();
-  const found = await region("Events").locator("tbody tr:visible").allInnerTexts();
-  t.match(found.join("\n"), /^3\.571\s+host a\s+.*simplex.*$/);
+  const story = await region("Events").locator("tbody tr:visible").allInnerTexts();
+  t.match(story[0], "Fault: b is killed");
+  t.notMatch(story.join("\n"), /page |gen \d|D11/, "protocol detail is folded away");
+  await page.getByText("Protocol detail").click();
+  await page.getByRole("searchbox").fill("STANDALONE 3.57");
+  const found = await region("Events").locator("details tbody tr:visible").allInnerTexts();
+  t.match(found.join("\n"), /^3\.571\s+host a\s+.*standalone.*$/);
   await page.getByRole("button", { name: "Copy" }).click();
   await page.getByRole("button", { name: "Copied" }).waitFor();
   t.equal(await page.evaluate("navigator.clipboard.readText()"), MARKUP);

@@ -28,7 +28,7 @@ await t.test("renders a record of version 0.1.0", async (t) => {
   for (const text of [
     ">219.4 ms<",
     "arbitrate 191.4 ms",
-    "host b dead",
+    "host b down",
     "has no block map",
     "npx --no-install faultline run",
   ])
@@ -82,7 +82,7 @@ await t.test("names damaged files and shows the rest", async (t) => {
     "a/events.ndjson:",
     "truncated at line 62",
     "b/history.ndjson is missing",
-    "host b dead",
+    "host b down",
   ])
     t.ok(page.includes(text), text);
   t.match(await commandHere(cwd, "report", "c"), { status: 3, out: /^$/ });

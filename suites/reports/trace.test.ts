@@ -47,9 +47,9 @@ const GOLDEN = `FAIL  level2/kill-active  seed 7, bed sim, level 2
 
 line       ms    +ms  a b q1 s1       event
    1   10.000         . o .  .     b  page open/in-sync, gen 3-3072
-   2   10.100         . d .  .     b  state duplex
+   2   10.100         . d .  .     b  state redundant
    5   11.000         . D .  .     b  VM announced: runs, boot 1-5701
-   3   12.000         d D .  .     a  state duplex
+   3   12.000         d D .  .     a  state redundant
    4   13.000         d D -  .     q1 registers gen 3-3072: asked by b, held by…
    6   14.000         d D -  b     s1 follows b by lan, gen 3-3072: first, boot…
   h2  950.000         d D -  b        clients: phase calm
@@ -58,21 +58,21 @@ line       ms    +ms  a b q1 s1       event
   10 1000.000   +0.0  d D -  b   >    FAULT 1 kill-host of b
    9 1003.000   +3.0  d x -  b   |    b ended by SIGKILL, as planned
   11 1005.000   +5.0  d x -  b   | a  session closed (D11): alink0 closed
-  12 1005.000   +5.0  w x -  b   | a  state blocked
+  12 1005.000   +5.0  w x -  b   | a  state waiting
   13 1010.000  +10.0  w x -  b   | a  suspects its peer: every path is silent
  h13 1100.000 +100.0  w x -  b   !    load write k8: info, ECONNRESET after 105…
   14 1150.000 +150.0  w x -  b   | a  claim sent: gen 4-294e after gen 3-3072
   15 1152.500 +152.5  w x a  b   | q1 grants gen 4-294e to a after gen 3-3072
   16 1160.000 +160.0  w x a  b   | a  page sole/ahead, gen 4-294e: granted
-  17 1160.000 +160.0  s x a  b   | a  state simplex
+  17 1160.000 +160.0  s x a  b   | a  state standalone
   18 1170.125 +170.1  S x a  b   | a  VM announced: runs, boot 2-17dc
   19 1171.000 +171.0  S x a  a   | s1 follows a by lan, gen 4-294e: higher gene…
  h16 1180.000 +180.0  S x a  a   |    probe: ok again after 190.000 ms
  h17 1185.000 +185.0  S x a  a   !    load write k10: no result recorded, clien…
   20 1500.000 +500.0  S o a  a   |    b restarted (incarnation 2)
   21 1501.000 +501.0  S o a  a   | b  page open/in-sync, gen 3-3072: started
-  22 1600.000 +600.0  S t a  a   | b  state resync-target
-  23 1601.000 +601.0  F t a  a   | a  state resync-source
+  22 1600.000 +600.0  S t a  a   | b  state resync target
+  23 1601.000 +601.0  F t a  a   | a  state resync source
   24 2000.000   +0.0  F t a  a   >    FAULT 2 blackhole-link of a>b/alink0
   25 2300.000 +300.0  F t a  a   ! b  ALERT bad-block: 0/70 does not match its …
   26 2310.000 +310.0  F t a  a   !    VIOLATION no-silent-divergence: block 0/7…
@@ -80,11 +80,11 @@ line       ms    +ms  a b q1 s1       event
   28 2500.000   +0.0  F t a  a   <    HEALED 2 blackhole-link of a>b/alink0
   29 3000.000 +500.0  F t a  a   !    audit divergence fail: 9 written blocks c…
 
-  hosts         . no report yet, o starting, d duplex (protected), s simplex
-                (standalone), f resync source (from), t resync target (to), w
-                waits (blocked, suspended), x dead; capital letter: has the VM
+  hosts         . no report yet, o starting, d redundant, s standalone, f resync
+                source, t resync target, w waiting, x down; capital letter: has
+                the VM
   q1            grant holder
-  s1            host that gets the clients; - none, . no report yet, x dead
+  s1            host that gets the clients; - none, . no report yet, x down
   marks         > fault or command, < heal, ! problem, | fault active
   shown         33 events; hidden: 2 outputs, 1 lag (--all shows them); 5
                 successful operations

@@ -1,19 +1,20 @@
 /** Renders a live cluster's status and usage hints. */
 import type { DrStatus } from "../../../harness/record/dr.ts";
 import { isExternal } from "../../../harness/record/level.ts";
-import type { ClientAddress } from "../../../harness/rig/rig.ts";
+import type { HostView } from "../../../harness/rig/rig.ts";
+import { clientCommandOf } from "../../../harness/systems/vm/guests/guest.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { clipped } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
+import { stateName } from "../../../reports/trace/columns.ts";
 import { type CommandPlace, commandAt } from "../../live/commands.ts";
 import type { ClusterStatus } from "../../live/control/control.ts";
+import { outageOf } from "../../live/status.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { alertLines } from "./alert-text.ts";
 import { healthLines, poolLines, poolSummary, vmSummary, vmTable } from "./vm-text.ts";
 
 const LABEL_WIDTH = 12;
-
-const redisCli = ({ address, port }: ClientAddress): string => `redis-cli -h ${address} -p ${port}`;
 
 interface Banner {
   readonly guest?: string | undefined;
@@ -38,8 +39,8 @@ export function renderCluster(status: ClusterStatus, about: Banner, screen: Scre
     const label = vms.length === 1 ? "the VM" : "the VMs";
     return [index === 0 ? label : "", `${vm} at ${sites.join(", ")}`] as const;
   });
-  const { clientCommand = redisCli, unsupported = {} } = guestOf({ guest });
-  const use = first === undefined ? null : clientCommand(first);
+  const { unsupported = {} } = guestOf({ guest });
+  const use = first === undefined ? null : clientCommandOf(guestOf({ guest }), first);
   const isMovable = level >= 2 && !("migrate" in unsupported);
   const vmRows = [
     ...addresses,
@@ -102,12 +103,14 @@ export function statusPrinter(
   };
 }
 
-/** One line: `a duplex, right open; b duplex, right open, runs the VM`. */
+/** One line: `a redundant; b redundant, runs the VM`. */
 export function renderHosts(status: ClusterStatus): string {
   const { hosts, others, faults, vms = [] } = status;
-  const dead = others.filter(({ alive }) => !alive).map(({ name }) => `${name} dead`);
+  const dead = others.filter(({ alive }) => !alive).map(({ name }) => `${name} down`);
   const active = faults.filter(({ state }) => state === "active");
   const broken = active.map(({ fault, target }) => `${fault} of ${target}`);
+  const hostText = (host: HostView): string =>
+    `${host.host} ${stateOf(host, status)}${runsVm(host, status) ? ", runs the VM" : ""}`;
   const states =
     vms.length > 1
       ? [...vmSummary(vms), ...hosts.filter(({ alive }) => !alive).map(hostText)]
@@ -138,28 +141,19 @@ export function statusLines(
   const clip = (text: string): string => clipped(text, screen.width);
   const { vms = [] } = status;
   const nameWidth = Math.max(...status.hosts.map(({ host }) => host.length));
-  const hosts = status.hosts.map(({ host: name, alive, derived, right, runs }) => {
-    const host = name.padEnd(nameWidth);
-    if (status.paused?.includes(name) === true)
-      return `  host ${host}      ${paint("red", "paused")}`;
-    if (alive && vms.length > 1 && status.pool === undefined)
-      return `  host ${host}      ${paint("green", "alive")}`;
-    const state = alive ? (derived ?? "starting") : "dead";
-    const style = ["duplex", "member", "primary", "standby", "healthy"].includes(state)
-      ? "green"
-      : alive
-        ? "yellow"
-        : "red";
-    if (status.pool !== undefined || isExternal(status))
-      return `  host ${host}      ${paint(style, state)}`;
-    const text = `${paint(style, state.padEnd(15))}${(right ?? "").padEnd(9)}${runs ? "runs the VM" : ""}`;
-    return `  host ${host}      ${text}`.trimEnd();
+  const hosts = status.hosts.map((view) => {
+    const { host, alive, derived } = view;
+    const head = `  host ${host.padEnd(nameWidth)}      `;
+    const outage = outageOf(host, alive, status);
+    if (outage !== null) return head + paint("red", outage);
+    if (vms.length > 1 && status.pool === undefined) return head + paint("green", "up");
+    const isGood = ["duplex", "member", "primary", "standby", "healthy"].includes(derived ?? "");
+    const state = paint(isGood ? "green" : "yellow", stateOf(view, status));
+    return head + state + (runsVm(view, status) ? ", runs the VM" : "");
   });
   const others = status.others.map(({ name, alive }) => {
-    if (status.paused?.includes(name) === true)
-      return `  ${name.padEnd(12)}${paint("red", "paused")}`;
-    const state = alive ? paint("green", "alive") : paint("red", "dead");
-    return `  ${name.padEnd(12)}${state}`;
+    const outage = outageOf(name, alive, status);
+    return `  ${name.padEnd(12)}${outage === null ? paint("green", "up") : paint("red", outage)}`;
   });
   const time = `${(status.now / 1_000_000).toFixed(0)} s`;
   const head = clip(
@@ -191,14 +185,13 @@ function whatRuns({ vm, level, vms = [] }: ClusterStatus): string {
   return vms[0]?.level === null ? `${vm} unprotected` : `${vm} at level ${level}`;
 }
 
-function hostText({ host, alive, derived, right, runs }: ClusterStatus["hosts"][number]): string {
-  if (!alive) return `${host} dead`;
-  const of = [
-    derived ?? "starting",
-    ...(right === null ? [] : [`right ${right}`]),
-    ...(runs && derived !== "primary" ? ["runs the VM"] : []),
-  ];
-  return `${host} ${of.join(", ")}`;
+function stateOf({ host, alive, derived }: HostView, status: ClusterStatus): string {
+  return outageOf(host, alive, status) ?? stateName(derived ?? "starting");
+}
+
+function runsVm({ host, alive, runs }: HostView, status: ClusterStatus): boolean {
+  const hasOneVm = status.pool === undefined && !isExternal(status);
+  return hasOneVm && runs && outageOf(host, alive, status) === null;
 }
 
 /** The rows that a recovery site adds to `faultline status`. */

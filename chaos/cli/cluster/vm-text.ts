@@ -2,6 +2,7 @@
 
 import type { Capacity } from "../../../harness/rig/system.ts";
 import { type Paint, painter, type Screen } from "../../../reports/support/screen.ts";
+import { stateName } from "../../../reports/trace/columns.ts";
 import type { ClusterStatus, VmStatus } from "../../live/control/control.ts";
 
 export function vmState({ active, level, redundant, resyncPercent, hosts }: VmStatus): string {
@@ -10,7 +11,7 @@ export function vmState({ active, level, redundant, resyncPercent, hosts }: VmSt
   if (active === null) return "not serving";
   if (level === null) return "unprotected";
   if (redundant) return "redundant";
-  if (resyncPercent !== null) return `copying, ${resyncPercent} %`;
+  if (resyncPercent !== null) return `resync ${resyncPercent} %`;
   return reports("joining") ? "joining lockstep" : "not redundant";
 }
 
@@ -59,7 +60,8 @@ export function poolSummary({ vms = [], hosts }: ClusterStatus, pool: Capacity):
   return [
     ...vms.map(({ vm, active }) => `${vm} ${active === null ? "down" : `on ${active}`}`),
     ...outside.map(
-      ({ host, alive, derived }) => `${host} ${alive ? (derived ?? "starting") : "dead"}`,
+      ({ host, alive, derived }) =>
+        `${host} ${stateName(alive ? (derived ?? "starting") : "dead")}`,
     ),
     toleranceOf(pool),
   ];

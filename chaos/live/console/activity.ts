@@ -2,30 +2,39 @@
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
-import { CHART_SECONDS, type LogLine } from "../../../reports/console/view.ts";
+import { CHART_SECONDS, type ClusterView, type LogLine } from "../../../reports/console/view.ts";
 import { seconds } from "../../../reports/model/format.ts";
 import type { FaultSpan } from "../../../reports/model/timeline.ts";
 import { namesIn } from "../../../reports/trace/names.ts";
 import { wordOf } from "../../../reports/trace/recorded.ts";
-import { describeEvent, noiseOf } from "../../../reports/trace/words.ts";
+import { createStory } from "../../../reports/trace/story.ts";
+import { describeEvent, distanceIn, noiseOf } from "../../../reports/trace/words.ts";
 
 const LOG_LINES = 60;
-/** Protocol details, which `faultline trace` shows. */
-const UNLISTED: ReadonlySet<string> = new Set(["page", "way", "proof", "announce", "dr-lag"]);
 
 type Mark = FaultSpan & { readonly step?: unknown };
 
-export const logOf = eventFold<readonly LogLine[]>(
-  () => [],
-  (lines, event) => {
-    const isProgress = event.what === "resync" && event.state === "progress";
-    if (noiseOf(event) !== null || UNLISTED.has(event.what) || isProgress) return lines;
-    const { text, mark } = describeEvent(event, namesIn([event]));
-    const vm = typeof event.vm === "string" ? `${event.vm}: ` : "";
-    const line = { at: seconds(event.at), who: event.source, isNotable: mark !== null };
-    return [{ ...line, text: vm + text }, ...lines.slice(0, LOG_LINES - 1)];
+const logsOf = eventFold(
+  () => ({ tell: createStory(), story: [] as LogLine[], detail: [] as LogLine[] }),
+  (logs, event) => {
+    if (noiseOf(event) !== null || event.state === "progress") return logs;
+    const described = describeEvent(event, namesIn([event]));
+    const add = (lines: readonly LogLine[], text: string): LogLine[] => [
+      { at: seconds(event.at), text, isNotable: described.mark !== null },
+      ...lines.slice(0, LOG_LINES - 1),
+    ];
+    const sentence = logs.tell(event, described);
+    const vm = typeof event.vm === "string" ? `, ${event.vm}` : "";
+    logs.detail = add(logs.detail, `${event.source}${vm}: ${described.text}`);
+    if (sentence !== null) logs.story = add(logs.story, sentence);
+    return logs;
   },
 );
+
+export function logOf(rig: RealRig): ClusterView["log"] {
+  const { story, detail } = logsOf(rig);
+  return { story, detail };
+}
 
 const marksOf = eventFold<readonly Mark[]>(
   () => [],
@@ -48,7 +57,7 @@ export function faultSpansOf(rig: RealRig, now: number): readonly FaultSpan[] {
 function markOf(event: RunEvent, at: number): Mark | null {
   const instant = (label: string): Mark => ({ label, from: at, to: at });
   if (event.what === "operator" && event.state === "accepted") return instant(wordOf(event.op));
-  if (event.what === "distance") return instant(`move to ${wordOf(event.miles)} mi`);
+  if (event.what === "distance") return instant(`move to ${distanceIn(event)}`);
   if (event.what === "exit" && event.expected === false) {
     return instant(`exit of ${wordOf(event.process)}`);
   }

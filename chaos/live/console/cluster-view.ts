@@ -3,6 +3,7 @@ import { percentile } from "../../../harness/check/stats.ts";
 import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import { has, type RealRig } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
+import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type {
   Action,
   Alert,
@@ -51,7 +52,11 @@ export function clusterView(
       ...(hasVms ? [redundancyFact(status)] : systemFacts(status)),
     ],
     sites: hasVms ? [...sitesOf(status, rig), ...recoverySites(status)] : systemSites(status, rig),
-    vms: vmItems(status, context.planRestart !== undefined && status.dr === undefined),
+    vms: vmItems(
+      status,
+      context.planRestart !== undefined && status.dr === undefined,
+      guestOf(context),
+    ),
     links,
     alerts,
     healAll: { label: "Heal all", title: "Heal all faults", request },
@@ -61,7 +66,7 @@ export function clusterView(
 }
 
 function overallState({ vms = [], alerts = [] }: ClusterStatus, hasProblem: boolean): State {
-  if (vms.some(hasDiverged)) return bad("diverged");
+  if (vms.some(hasDiverged)) return bad("split brain");
   if (vms.some(({ active }) => active === null)) return bad("outage");
   const isExposed = vms.some(({ level, redundant }) => level !== null && !redundant);
   if (isExposed || hasProblem) return degraded("degraded");

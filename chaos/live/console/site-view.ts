@@ -4,12 +4,12 @@ import type { HostView, RealRig } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import type { NodeItem, Site, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";
-import { STATE_GROUPS } from "../../../reports/model/host-states.ts";
+import { stateView } from "../../../reports/model/host-states.ts";
 import { isServed } from "../../run/timeline/converge.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { hasTwoSites } from "../distance.ts";
 import { FAULT_BUTTONS, faultActions } from "./actions.ts";
-import { bad, degraded, good, neutral, outageOf } from "./states.ts";
+import { bad, degraded, good, outageBadge } from "./states.ts";
 import { isStandalone } from "./vm-view.ts";
 
 export function sitesOf(status: ClusterStatus, rig: RealRig): readonly Site[] {
@@ -41,16 +41,18 @@ function hostNode({ host, alive }: HostView, status: ClusterStatus): NodeItem {
         active === host || hosts.some((it) => it.host === host && isStandalone(it)),
     )
     .map(({ vm }) => vm);
+  const outage = outageBadge(host, alive, status);
+  const isUp = alive && status.unpowered?.includes(host) !== true;
   const views = vms.flatMap(({ hosts }) => hosts.filter((view) => view.host === host));
   const buttons = [...FAULT_BUTTONS.host, ...(pool === undefined ? FAULT_BUTTONS.disk : [])];
   return {
     id: host,
     name,
-    state: outageOf(host, alive, status) ?? hostState(views),
+    state: outage ?? hostState(views),
     detail: "",
-    vms: running,
+    vms: outage === null ? running : [],
     components: componentsOf(host, vms),
-    actions: faultActions(buttons, { on: host, name, isUp: alive }, faults),
+    actions: faultActions(buttons, { on: host, name, isUp }, faults),
   };
 }
 
@@ -60,9 +62,7 @@ function hostState(views: readonly HostView[]): State {
   const settled = ["duplex", "unprotected"];
   const label =
     states.find((it) => !settled.includes(it)) ?? settled.find((it) => states.includes(it));
-  if (label === undefined) return good("up");
-  const groups: Readonly<Partial<Record<string, State>>> = STATE_GROUPS;
-  return { ...(groups[label] ?? neutral(label)), label };
+  return label === undefined ? good("up") : stateView(label);
 }
 
 /** Each component in the worst state that any VM reports for it. Colour is never the only sign. */
@@ -82,7 +82,7 @@ function otherNode(
   status: ClusterStatus,
   rig: RealRig,
 ): NodeItem {
-  const node = { id, state: outageOf(id, alive, status) ?? good("up"), vms: [], components: [] };
+  const node = { id, state: outageBadge(id, alive, status) ?? good("up"), vms: [], components: [] };
   if (rig.topology.switches.includes(id)) {
     return {
       ...node,
@@ -98,7 +98,7 @@ function otherNode(
   }
   const name = `quorum service ${id}`;
   const actions = faultActions(FAULT_BUTTONS.quorum, { on: id, name, isUp: alive }, status.faults);
-  return { ...node, name, detail: "Decides which host may continue alone", actions };
+  return { ...node, name, detail: "Decides which host may continue", actions };
 }
 
 export function systemSites(status: ClusterStatus, rig: RealRig): readonly Site[] {
@@ -108,7 +108,7 @@ export function systemSites(status: ClusterStatus, rig: RealRig): readonly Site[
     ...status.others.map(({ name, alive }): NodeItem => {
       const target = { on: name, name, isUp: alive };
       return {
-        ...bareNode(name, outageOf(name, alive, status) ?? good("up")),
+        ...bareNode(name, outageBadge(name, alive, status) ?? good("up")),
         detail: "Witness",
         actions: faultActions(FAULT_BUTTONS.witness, target, status.faults),
       };
@@ -138,7 +138,7 @@ function serverNode({ host, alive, derived }: HostView, status: ClusterStatus): 
     .filter(({ site }) => site === host)
     .map(({ address, port }) => `${address}:${port}`);
   return {
-    ...bareNode(host, outageOf(host, alive, status) ?? state),
+    ...bareNode(host, outageBadge(host, alive, status) ?? state),
     detail: addresses.join(", ") || "No published port",
     actions: faultActions(
       FAULT_BUTTONS.server,

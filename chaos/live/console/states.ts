@@ -2,6 +2,7 @@
 
 import type { State } from "../../../reports/console/view.ts";
 import type { ClusterStatus } from "../control/control.ts";
+import { outageOf } from "../status.ts";
 
 export const good = (label: string): State => ({ label, colour: "var(--green)" });
 export const degraded = (label: string): State => ({ label, colour: "var(--amber)" });
@@ -10,11 +11,7 @@ export const busy = (label: string): State => ({ label, colour: "var(--blue)" })
 export const neutral = (label: string): State => ({ label, colour: "var(--grey)" });
 
 /** Null for a process that runs. */
-export function outageOf(
-  name: string,
-  alive: boolean,
-  { paused = [] }: ClusterStatus,
-): State | null {
-  if (!alive) return bad("down");
-  return paused.includes(name) ? bad("paused") : null;
+export function outageBadge(name: string, alive: boolean, status: ClusterStatus): State | null {
+  const outage = outageOf(name, alive, status);
+  return outage === null ? null : bad(outage);
 }

@@ -1,5 +1,6 @@
 /** A VM's row in the console. */
 
+import { clientCommandOf, type GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";
 import type { Action, State, VmItem } from "../../../reports/console/view.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
 import { command } from "./actions.ts";
@@ -15,7 +16,13 @@ const LEVELS: Readonly<Record<number, string>> = {
 export function vmItems(
   { vms = [], pool, dr }: ClusterStatus,
   canRestart: boolean,
+  guest: GuestDefinition,
 ): readonly VmItem[] {
+  const { unsupported = {} } = guest;
+  const isSupported = ({ label }: Action): boolean =>
+    !(label === "Migrate"
+      ? "migrate" in unsupported
+      : /Level [13]/.test(label) && "level" in unsupported);
   return vms.map((status) => {
     const { vm, level, active, resyncPercent, clients } = status;
     const priority = pool?.vms.find((it) => it.vm === vm)?.priority;
@@ -24,19 +31,19 @@ export function vmItems(
       ...(priority === undefined ? [] : [`${priority} priority`]),
       ...(active === null ? [] : [`on host ${active}`]),
     ];
+    // A container's service name means nothing where the browser runs.
+    const local = clients.filter(({ address }) => address.startsWith("127."));
     return {
       name: vm,
       state: stateOf(status),
       detail: detail.join(", "),
-      // A container's service name means nothing where the browser runs.
-      addresses: clients
-        .filter(({ address }) => address.startsWith("127."))
-        .map(({ address, port }) => `${address}:${port}`),
+      addresses: local.map(({ address, port }) => `${address}:${port}`),
+      connect: local[0] === undefined ? null : clientCommandOf(guest, local[0]),
       resyncPercent,
       actions: [
         ...(canRestart && vms.length === 1 && level !== null ? [restartAction(status)] : []),
         ...(pool === undefined && dr?.active?.site !== "recovery" ? pairActions(status) : []),
-      ],
+      ].filter(isSupported),
     };
   });
 }
@@ -57,7 +64,7 @@ export function isStandalone({ derived, runs }: VmStatus["hosts"][number]): bool
 
 function stateOf(status: VmStatus): State {
   const { active, level, redundant, resyncPercent } = status;
-  if (hasDiverged(status)) return bad("diverged");
+  if (hasDiverged(status)) return bad("split brain");
   if (active === null) return bad("not serving");
   if (resyncPercent !== null) return busy(`resync ${resyncPercent} %`);
   if (level === null) return neutral("unprotected");

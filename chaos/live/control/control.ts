@@ -68,6 +68,8 @@ export interface ClusterStatus {
   readonly hosts: readonly HostView[];
   /** Processes that are stopped, or whose container is paused. */
   readonly paused?: readonly string[];
+  /** Those of `paused` that stand for a machine without power. */
+  readonly unpowered?: readonly string[];
   readonly others: readonly { readonly name: string; readonly alive: boolean }[];
   readonly clients: readonly {
     readonly site: string;

@@ -1,7 +1,7 @@
 /** A map of the processes and their links, and the distance slider. */
 import type { ComponentChild } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import { milesOfRtt, rttOfMiles } from "../../../harness/record/fibre.ts";
+import { KM_PER_MILE, milesOfRtt, rttOfMiles } from "../../../harness/record/fibre.ts";
 import { ms, whole } from "../../model/format.ts";
 import type { ClusterView, Distance, LinkItem, NodeItem } from "../view.ts";
 import { Perform } from "./actions.tsx";
@@ -10,7 +10,9 @@ import { Panel } from "./parts.tsx";
 type Placed = NodeItem & { readonly x: number; readonly y: number };
 
 const MAP = { width: 340, height: 150, radiusX: 145, radiusY: 60 };
-const MILES = { max: 2_000, step: 10 };
+const MILES_MAX = 2_000;
+/** In the chosen unit. */
+const STEP = 5;
 /** How long the slider stays where it was dropped. If the request is refused, it then returns. */
 const DRAFT_MS = 1_500;
 
@@ -67,7 +69,7 @@ function Edge(props: { from: Placed; to: Placed; links: readonly LinkItem[] }): 
   );
 }
 
-function Slider({ rttMs, routeFactor, assumedRttMs }: Distance): ComponentChild {
+function Slider({ rttMs, routeFactor, assumedRttMs, unit }: Distance): ComponentChild {
   const perform = useContext(Perform);
   const [draft, setDraft] = useState<{ miles: number; isSent: boolean } | null>(null);
   useEffect(() => {
@@ -75,10 +77,11 @@ function Slider({ rttMs, routeFactor, assumedRttMs }: Distance): ComponentChild 
     return () => clearTimeout(timer);
   }, [draft]);
   const shown = draft?.miles ?? milesOfRtt(rttMs, routeFactor);
-  const text = `${whole(shown)} mi · ${ms(rttOfMiles(shown, routeFactor))} round trip`;
+  const perMile = unit === "km" ? KM_PER_MILE : 1;
+  const text = `${whole(shown * perMile)} ${unit} · ${ms(rttOfMiles(shown, routeFactor))} round trip`;
   const apply = (miles: number): void => {
     setDraft({ miles, isSent: true });
-    const title = `Move the sites ${whole(miles)} mi apart`;
+    const title = `Move the sites ${whole(miles * perMile)} ${unit} apart`;
     perform?.({ label: title, title, request: { op: "distance", miles } });
   };
   return (
@@ -90,13 +93,15 @@ function Slider({ rttMs, routeFactor, assumedRttMs }: Distance): ComponentChild 
       <input
         id="distance"
         type="range"
-        max={Math.max(MILES.max, milesOfRtt(assumedRttMs ?? 0, routeFactor))}
-        step={MILES.step}
-        value={shown}
+        max={Math.max(MILES_MAX, milesOfRtt(assumedRttMs ?? 0, routeFactor)) * perMile}
+        step={STEP}
+        value={shown * perMile}
         aria-valuetext={text}
         disabled={perform === null}
-        onInput={(event) => setDraft({ miles: event.currentTarget.valueAsNumber, isSent: false })}
-        onChange={(event) => apply(event.currentTarget.valueAsNumber)}
+        onInput={(event) =>
+          setDraft({ miles: event.currentTarget.valueAsNumber / perMile, isSent: false })
+        }
+        onChange={(event) => apply(event.currentTarget.valueAsNumber / perMile)}
       />
       <div class="detail">
         {assumedRttMs === null

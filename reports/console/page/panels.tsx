@@ -1,5 +1,6 @@
 /** The panels that are plain lists: figures, alerts, sites, VMs, links and events. */
 import type { ComponentChild, ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
 import type { Fact } from "../../model/fact.ts";
 import { instant } from "../../model/format.ts";
 import type { ClusterView, Item, NodeItem, Site } from "../view.ts";
@@ -89,6 +90,7 @@ export function Vms({ vms }: ClusterView): ComponentChild {
       <ul class="list ruled vms">
         {vms.map((vm) => (
           <Entry key={vm.name} item={{ ...vm, detail: `${vm.detail}\n${vm.addresses.join(", ")}` }}>
+            {vm.connect !== null && <code class="detail">{vm.connect}</code>}
             {vm.resyncPercent !== null && (
               <progress aria-label={`Resync of ${vm.name}`} max={100} value={vm.resyncPercent} />
             )}
@@ -112,13 +114,19 @@ export function Links({ links }: ClusterView): ComponentChild {
 }
 
 export function Log({ log }: ClusterView): ComponentChild {
+  const [isDetailed, setDetailed] = useState(false);
+  const tools = (
+    <label class="muted">
+      <input type="checkbox" checked={isDetailed} onChange={() => setDetailed(!isDetailed)} />{" "}
+      Protocol detail
+    </label>
+  );
   return (
-    <Panel title="Events" tools={<span class="muted">newest first</span>}>
+    <Panel title="Events, newest first" tools={tools}>
       <ol class="list ruled filling log">
-        {log.map(({ at, who, text, isNotable }) => (
+        {(isDetailed ? log.detail : log.story).map(({ at, text, isNotable }) => (
           <li key={`${at} ${text}`}>
             <span class="muted">{instant(at * 1_000)}</span>
-            <span>{who}</span>
             {isNotable ? <strong>{text}</strong> : <span>{text}</span>}
           </li>
         ))}

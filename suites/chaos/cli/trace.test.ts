@@ -192,6 +192,6 @@ await t.test("an invalid record is refused with code, location and hint", async 
   });
   t.match(await faultline("trace", "whole", "--lines", "-1"), { status: 4, err: /whole number/ });
   t.match(await faultline("trace", "nowhere"), { status: 4, err: /nowhere does not exist/ });
-  t.match(await faultline("trace", "--help"), { status: 0, out: /\n {13}y split brain\n/ });
+  t.match(await faultline("trace", "--help"), { status: 0, out: /\n {13}y in split brain\n/ });
   t.end();
 });

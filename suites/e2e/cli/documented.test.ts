@@ -100,15 +100,17 @@ async function keep(t: Test, up: string) {
   return { ended: running };
 }
 
+const BOTH_REDUNDANT = /a +redundant(, runs the VM)?\n.*b +redundant(,|\n)/;
+
 /**
  * Each block of the page that starts a cluster, in their order. `says`: what `status` comes to.
  * `audited`: it says so before the disks are compared.
  */
 const SESSIONS = [
-  { up: "up --data", says: /duplex/, audited: null },
-  { up: "up --level 3", says: /duplex[\s\S]*duplex/, audited: null },
-  { up: "--mismatch stop", says: /stopped[\s\S]*stopped/, audited: null },
-  { up: "--peer-loss continue", says: /split-brain/, audited: /duplex[\s\S]*duplex/ },
+  { up: "up --data", says: /a +redundant/, audited: null },
+  { up: "up --level 3", says: BOTH_REDUNDANT, audited: null },
+  { up: "--mismatch stop", says: /halted[\s\S]*halted/, audited: null },
+  { up: "--peer-loss continue", says: /in split brain/, audited: BOTH_REDUNDANT },
 ] as const;
 
 await t.test("every block that starts a cluster is known here", (t) => {

@@ -39,3 +39,10 @@ export interface GuestDefinition {
   /** The guest's own checkers. They run on every record. */
   check?(record: SystemRecord): readonly CheckResult[];
 }
+
+/** Null if Faultline knows no client program for this guest. */
+export function clientCommandOf({ clientCommand }: GuestDefinition, vm: Endpoint): string | null {
+  return clientCommand === undefined
+    ? `redis-cli -h ${vm.address} -p ${vm.port}`
+    : clientCommand(vm);
+}

@@ -1,0 +1,129 @@
+/**
+ * Tells what happened around a fault in plain sentences, for the report and the console. An event
+ * without a sentence is protocol detail, which `words.ts` describes.
+ */
+import { nameOf } from "../../harness/check/events.ts";
+import type { RunEvent } from "../../harness/record/types.ts";
+import { plainHosts, stateName } from "./columns.ts";
+import { textIn, wordOf } from "./recorded.ts";
+import { type Description, isCommand, noiseOf } from "./words.ts";
+
+type Phrases = Readonly<Record<string, string>>;
+/** @param who the reporting process, such as `Host a` */
+type Teller = (event: RunEvent, who: string) => string | undefined;
+
+/** Each completes a sentence that starts with the fault's target. */
+const FAULTS: Phrases = {
+  "kill-host": "is killed",
+  "kill-quorum": "is killed",
+  "restart-host": "is killed, and will be started again",
+  "pause-host": "is frozen",
+  "isolate-host": "is cut off from the others",
+  "isolate-site": "is cut off, with its whole site",
+  "cut-site-power": "loses power, with its whole site",
+  "cut-power": "loses power",
+  "break-disk": "gets a faulty disk",
+  "blackhole-link": "starts to drop traffic",
+  "delay-link": "is delayed",
+};
+
+const CLAIMS: Phrases = {
+  sent: "asks the quorum service for permission to continue standalone",
+  granted: "gets permission to continue standalone",
+  refused: "is refused permission to continue",
+};
+
+const VM: Phrases = {
+  booting: "boots the VM",
+  announced: "serves the VM",
+  suspended: "suspends the VM",
+  resumed: "resumes the VM",
+  stopped: "stops the VM",
+};
+
+const RESYNC: Phrases = { started: "starts to resync its peer", done: "has resynced its peer" };
+
+const LOCKSTEP: Phrases = {
+  on: "runs the VM in lockstep with its peer",
+  off: "leaves lockstep",
+  took: "takes the VM over without a reboot",
+};
+
+/** States that last a few milliseconds, or that another sentence already tells. */
+const PASSING = ["starting", "pre-elected", "resync-source", "resync-target"];
+
+function phraseOf(phrases: Phrases, key: unknown): string | undefined {
+  return Object.hasOwn(phrases, wordOf(key)) ? phrases[wordOf(key)] : undefined;
+}
+
+function byState(phrases: Phrases): Teller {
+  return ({ state }, who) => {
+    const phrase = phraseOf(phrases, state);
+    return phrase && `${who} ${phrase}`;
+  };
+}
+
+function tellFault(event: RunEvent): string | undefined {
+  const [fault, target] = [wordOf(event["fault"]), wordOf(event["target"])];
+  const isHealed = event["state"] === "healed";
+  if (isCommand(event)) return isHealed ? undefined : `The command ${fault} is sent to ${target}`;
+  if (isHealed) return `Healed: ${fault} of ${target}`;
+  const phrase = phraseOf(FAULTS, fault);
+  return `Fault: ${phrase === undefined ? `${fault} of ${target}` : `${target} ${phrase} (${fault})`}`;
+}
+
+const TELLERS: Readonly<Partial<Record<string, Teller>>> = {
+  fault: tellFault,
+  started: (it) => (it.source === "harness" ? `${wordOf(it["process"])} starts again` : undefined),
+  promoted: (it) => `Clients now use ${wordOf(it["host"])} as the primary`,
+  "re-elected": (it) => `${wordOf(it["host"])} is the primary again`,
+  redundancy: (it) => `The system is ${it["isRedundant"] === true ? "" : "no longer "}redundant`,
+  converged: () => "The system has recovered, and the measurement ends",
+  "not-converged": (it) => `The system did not recover in time: ${plainHosts(wordOf(it["hosts"]))}`,
+  audit: (it) => `The copies are compared: ${wordOf(it["why"])}`,
+  suspect: (it, who) => `${who} loses contact with its peer: ${wordOf(it["why"])}`,
+  claim: byState(CLAIMS),
+  vm: byState(VM),
+  resync: byState(RESYNC),
+  lockstep: byState(LOCKSTEP),
+  "guest-mounted": (_, who) => `${who} has mounted the guest's disk, and starts the application`,
+  state: ({ derived }, who) =>
+    PASSING.includes(wordOf(derived)) ? undefined : `${who} is now ${stateName(wordOf(derived))}`,
+  operator: (it, who) =>
+    it["state"] === "done" ? `${who} has completed ${wordOf(it["op"])}` : undefined,
+  reattached: (_, who) => `${who} uses its disk again`,
+  repaired: (it, who) => `${who} repairs block ${wordOf(it["lba"])} from its peer`,
+  alert: (it, who) => `${who} raises the alert ${wordOf(it["code"])}: ${wordOf(it["detail"])}`,
+  "dr-role": (it) => `The ${wordOf(it["site"])} site is now ${wordOf(it["role"])}`,
+  announce: (it, who) =>
+    it["state"] === "accepted" ? `${who} sends clients to host ${wordOf(it["host"])}` : undefined,
+  unfollowed: (_, who) => `${who} has no host to send clients to`,
+};
+
+/** Events that report a state, which may be the same as before. */
+const SUBJECTS: Phrases = { announce: "route", unfollowed: "route", state: "state" };
+
+/**
+ * Returns a function from each event, in order, to its sentence, or to null for protocol detail.
+ * A problem or a command always gets a sentence.
+ */
+export function createStory(): (event: RunEvent, described: Description) => string | null {
+  const last = new Map<string, string>();
+  return (event, { text, mark }) => {
+    if (noiseOf(event) !== null) return null;
+    const { source, what } = event;
+    const isProcess = source !== "harness" && source !== "invariant";
+    const who = nameOf(source, "quorum") === null ? source : source.replace(" ", " service ");
+    const teller = Object.hasOwn(TELLERS, what) ? TELLERS[what] : undefined;
+    const told = teller?.(event, who.charAt(0).toUpperCase() + who.slice(1));
+    if (told === undefined) return mark === null ? null : `${isProcess ? `${who}: ` : ""}${text}.`;
+    const vm = textIn(event, "vm");
+    const subject = phraseOf(SUBJECTS, what);
+    if (subject !== undefined) {
+      const key = `${source} ${vm} ${subject}`;
+      if (last.get(key) === told) return null;
+      last.set(key, told);
+    }
+    return `${told}${vm === null ? "" : ` (${vm})`}.`;
+  };
+}
