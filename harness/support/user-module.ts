@@ -2,10 +2,15 @@
  * Imports and validates users' modules: adapters, workloads and guests. Pass only paths that the
  * user typed. Scenarios, plans and queue jobs are data, and must never cause code to run.
  */
-import { existsSync } from "node:fs";
+import { spawnSync } from "node:child_process";
+import { statSync } from "node:fs";
 import { pathToFileURL } from "node:url";
 import * as v from "valibot";
 import { HarnessError } from "./errors.ts";
+import { MIB } from "./input/text-file.ts";
+
+/** Ample for a bundle with its libraries. Parsing a far larger file would exhaust the heap. */
+const MODULE_MIB_MAX = 32;
 
 export interface ModuleKind {
   /** Names the kind in messages, such as `adapter`. */
@@ -34,14 +39,29 @@ export function isModulePath(name: string): boolean {
  * @throws HarnessError BAD_SCENARIO naming the file and each missing or wrong member
  */
 export async function importUserModule<Value>(path: string, kind: ModuleKind): Promise<Value> {
-  if (!existsSync(path)) throw brokenModule(path, kind, `there is no such ${kind.noun} file`);
+  const size = statSync(path, { throwIfNoEntry: false })?.size;
+  if (size === undefined) throw brokenModule(path, kind, `there is no such ${kind.noun} file`);
+  if (size > MODULE_MIB_MAX * MIB)
+    throw brokenModule(path, kind, `is larger than the limit of ${MODULE_MIB_MAX} MiB`);
   const { default: value } = await importFile(path).catch((cause: unknown) => {
-    throw brokenModule(path, kind, `cannot be imported: ${String(cause)}`, cause);
+    const place = path + lineOf(cause, path);
+    throw brokenModule(place, kind, `cannot be imported: ${String(cause)}`, cause);
   });
   if (value === undefined) throw brokenModule(path, kind, "has no default export");
   const { issues } = v.safeParse(kind.schema, value);
   if (issues === undefined) return value as Value;
   throw brokenModule(path, kind, problemsOf(issues, `the ${kind.noun}`));
+}
+
+/** `:12`, or empty. Node gives no position for a syntax error in a module, but its checker does. */
+function lineOf(cause: unknown, path: string): string {
+  if (!(cause instanceof Error)) return "";
+  const checked =
+    cause instanceof SyntaxError
+      ? spawnSync(process.execPath, ["--check", path], { encoding: "utf8", timeout: 10_000 }).stderr
+      : "";
+  const text = `${checked}${cause.stack}`.replaceAll(pathToFileURL(path).href, path);
+  return /^:\d+/.exec(text.split(path)[1] ?? "")?.[0] ?? "";
 }
 
 export function brokenModule(

@@ -73,6 +73,6 @@ export function requireMountTools(env: Env, purpose = "a native guest"): void {
   if (status === 0) return;
   throw missing(
     `mount and PID namespaces (${stderr.trim().split("\n")[0]})`,
-    "Run as root or allow unprivileged user namespaces. A container must be privileged.",
+    "Run as root, or allow unprivileged user namespaces: on Ubuntu 24.04, sysctl kernel.apparmor_restrict_unprivileged_userns=0. A container must be privileged.",
   );
 }

@@ -55,6 +55,16 @@ export function wholeNumber(min = 0, max: number = Number.MAX_SAFE_INTEGER): Qua
   });
 }
 
+/** Reads `100`, `2kB` or `2 KiB`. */
+export function byteCount(min: number, max: number): Quantity {
+  const read = (text: string): number | null => {
+    const [, digits, kilo, binary] = /^(\d+(?:\.\d+)?) ?(?:([kK])(i)?)?B?$/.exec(text) ?? [];
+    return Number(digits) * (kilo === undefined ? 1 : binary === undefined ? 1_000 : 1_024);
+  };
+  const expected = `a whole number of bytes from ${min} to ${max}, such as 100 or 2kB`;
+  return quantity({ read, min, max, whole: true, expected });
+}
+
 export const percentage = quantity({
   read: (text) => (/^\d+(\.\d+)? ?%?$/.test(text) ? Number.parseFloat(text) : null),
   min: 0,
