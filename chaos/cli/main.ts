@@ -1,6 +1,6 @@
 /** The entry point, and the only reader of arguments, environment, terminal and signals. */
 import { readFileSync } from "node:fs";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { watchLauncher } from "../../harness/bed/process/launcher.ts";
 import { packageRoot } from "../../harness/support/package-paths.ts";
 import type { Screen } from "../../reports/support/screen.ts";
@@ -20,7 +20,15 @@ function screenOf(stream: NodeJS.WriteStream): Screen {
     width: Math.min(WIDTH.widest, Math.max(WIDTH.narrowest, columns)),
     colour: isTty && noColour === "" && term !== "dumb",
     isTty,
+    ...(isOnPath() ? { program: "faultline" } : {}),
   };
+}
+
+/** npm and npx add a folder to PATH that the user's shell does not have. */
+function isOnPath(): boolean {
+  const { PATH: path = "", npm_command: npm } = process.env;
+  const folders = npm === undefined ? path.split(delimiter) : [];
+  return folders.some((folder) => join(folder, "faultline") === process.argv[1]);
 }
 
 /** Drops output to a closed pipe, so that the run still finishes. */

@@ -8,6 +8,12 @@ export interface Fact {
   readonly detail?: string;
   /** Set if the reader should take notice. */
   readonly tone?: Verdict | undefined;
+  /** The terminal shows it only with `--verbose`. */
+  readonly isMinor?: true;
+}
+
+export function minor(facts: readonly Fact[]): readonly Fact[] {
+  return facts.map((fact) => ({ ...fact, isMinor: true }));
 }
 
 export function unknown(label: string, why: string): Fact {

@@ -1,6 +1,6 @@
 /** What one fault cost the clients of one site, in words. */
 import type { Latency, Recovery } from "../../harness/record/types.ts";
-import { type Fact, optional, unknown } from "./fact.ts";
+import { type Fact, minor, optional, unknown } from "./fact.ts";
 import { counted, instant, ms, whole } from "./format.ts";
 import { type Stage, stagesOf } from "./stages.ts";
 
@@ -26,7 +26,7 @@ export function recoveryView(entry: Recovery): RecoveryView {
       ...optional("stages", stages.map(({ text }) => text).join(" + ")),
       { label: "redundancy", value: redundancy(entry) },
       ...optional("other stalls", otherStalls(entry)),
-      ...latencies(entry),
+      ...minor(latencies(entry)),
     ],
   };
 }

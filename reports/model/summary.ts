@@ -3,7 +3,7 @@ import { worstVerdict } from "../../harness/check/verdict.ts";
 import { isExternal } from "../../harness/record/level.ts";
 import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
-import { type Fact, optional, unknown } from "./fact.ts";
+import { type Fact, minor, optional, unknown } from "./fact.ts";
 import { figuresOf, isExpectedViolation } from "./figures.ts";
 import { counted, instant, labelOfKey, ms, whole } from "./format.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
@@ -60,22 +60,23 @@ export function summaryView(document: VerdictDocument): SummaryView {
       ...drWarnings(document),
     ],
     details: [
-      ...systemFigures(document),
       ...drFacts(document),
-      ...(document.splitBrain === null ? [{ label: "split brain", value: "none" }] : []),
-      ...writeLatency(document),
-      {
-        label: "operations",
-        value: `${whole(ok)} ok, ${whole(fail)} failed, ${whole(info)} indeterminate`,
-      },
-      passedChecks(document),
+      ...minor([
+        ...systemFigures(document),
+        ...(document.splitBrain === null ? [{ label: "split brain", value: "none" }] : []),
+        ...writeLatency(document),
+        {
+          label: "operations",
+          value: `${whole(ok)} ok, ${whole(fail)} failed, ${whole(info)} indeterminate`,
+        },
+        passedChecks(document),
+      ]),
       ...(document.notJudged ?? []).map(({ name, why }) => ({
         label: "not judged",
         value: name,
         detail: why,
       })),
-      { label: "proxy", value: proxy },
-      { label: "commit", value: commit },
+      ...minor([...optional("proxy", proxy), ...optional("commit", commit)]),
     ],
   };
 }
@@ -111,6 +112,9 @@ function expectedViolations({ checks }: VerdictDocument): readonly Fact[] {
     .map(({ name, why }) => ({ label: "finding", value: `${name} ${why}`, tone: "unknown" }));
 }
 
+/** A check that did not pass gives its reason once, among the problems. */
+const SEE_ABOVE = "see above";
+
 /** A count of zero means nothing unless its check ran and reached a result. */
 function ifChecked(
   label: string,
@@ -118,8 +122,10 @@ function ifChecked(
   describe: (check: CheckResult) => Pick<Fact, "value" | "detail">,
 ): Fact {
   if (check === undefined) return unknown(label, "not checked");
-  if (check.verdict === "unknown") return unknown(label, check.why);
-  return { label, ...describe(check), tone: check.verdict === "fail" ? "fail" : undefined };
+  if (check.verdict === "unknown") return unknown(label, SEE_ABOVE);
+  const { value, detail = "" } = describe(check);
+  if (check.verdict === "pass") return { label, value, detail };
+  return { label, value, detail: detail === check.why ? SEE_ABOVE : detail, tone: "fail" };
 }
 
 function lostWrites({ checks, lost }: VerdictDocument): Fact {
@@ -153,13 +159,14 @@ function divergence({ checks, divergence: found }: VerdictDocument): Fact {
 function availability({ availability: share, availabilityOverMs = null }: VerdictDocument): Fact {
   const label = "availability";
   if (share === null) return unknown(label, "not measured");
-  const window = availabilityOverMs === null ? "" : `in the ${ms(availabilityOverMs)} `;
+  const window =
+    availabilityOverMs === null ? "" : `the ${(availabilityOverMs / 1_000).toFixed(1)} s `;
   // Rounding must not turn a failed write into 100 %.
   const percent = share < 1 ? Math.min(share * 100, 99.99) : 100;
   return {
     label,
     value: `${percent.toFixed(2)} %`,
-    detail: `probe writes answered within 2 s, ${window}after the first fault`,
+    detail: `probe writes answered within 2 s, counting only ${window}after the first fault; this is not uptime`,
   };
 }
 

@@ -6,6 +6,8 @@ export interface Screen {
   readonly width: number;
   readonly colour: boolean;
   readonly isTty: boolean;
+  /** How the user starts Faultline, if that is shorter than through npx. */
+  readonly program?: string;
 }
 
 export type Paint = (style: "green" | "red" | "yellow" | "bold" | "dim", text: string) => string;

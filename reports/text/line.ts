@@ -1,5 +1,6 @@
 /** The result of one run on a terminal. */
 import type { VerdictDocument } from "../../harness/record/types.ts";
+import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
 import { type Fact, factText } from "../model/fact.ts";
 import { type SummaryView, summaryView } from "../model/summary.ts";
 import { plainLines, plainText } from "../support/escape.ts";
@@ -8,22 +9,48 @@ import { COLOURS, verdictWord } from "./verdict.ts";
 
 const INDENT = "  ";
 const LABEL_WIDTH = 15;
+const FAULTS_IN_BRIEF = 2;
+const TROUBLESHOOTING = "see docs/guides/troubleshooting.md";
 
 type Lines = readonly string[];
 
+/** Asks for the short form, which fits on one screen. */
+export interface Brief {
+  /** The run folder, as the user would type it. */
+  readonly folder: string;
+}
+
 /** No line is wider than the screen unless it holds one long word or a quoted command. */
-export function renderVerdict(document: VerdictDocument, screen: Screen): string {
+export function renderVerdict(document: VerdictDocument, screen: Screen, brief?: Brief): string {
   const view = summaryView(document);
+  const shown = (facts: readonly Fact[]): Lines =>
+    rows(brief === undefined ? facts : facts.filter(({ isMinor }) => !isMinor), screen);
+  const { recoveries, worst } = view;
+  const isCut = brief !== undefined && recoveries.length > FAULTS_IN_BRIEF && worst !== null;
+  const among = isCut ? `, the worst of ${recoveries.length}` : "";
+  // The problems already state each gate that failed.
+  const gates = view.gates.filter(({ tone }) => brief === undefined || tone !== "fail");
   return paragraphs([
     ...reason(document, view, screen),
-    rows(view.warnings, screen),
-    ...view.recoveries.map(({ fault, facts }) =>
-      rows([{ label: "fault", value: fault }, ...facts], screen),
+    shown(view.warnings),
+    ...(isCut ? [worst] : recoveries).map(({ fault, facts }) =>
+      shown([{ label: "fault", value: fault + among }, ...facts]),
     ),
-    rows(view.vms, screen),
-    rows(view.gates, screen),
-    [...rows([...view.headline, ...view.details], screen), ...replayRow(view.replay, screen)],
+    shown(view.vms),
+    shown([...gates, ...view.headline, ...view.details]),
+    [
+      ...(brief === undefined ? [] : nextRow(document, brief, screen)),
+      ...commandRow("replay", view.replay, screen),
+    ],
   ]);
+}
+
+/** After a failure, the command that shows what led to it. */
+function nextRow({ verdict }: VerdictDocument, { folder }: Brief, screen: Screen): Lines {
+  if (verdict === "fail")
+    return commandRow("next", `${FAULTLINE} report ${quoted(folder)}`, screen);
+  const value = verdict === "pass" ? "--verbose shows every check and figure" : TROUBLESHOOTING;
+  return rows([{ label: verdict === "pass" ? "more" : "next", value }], screen);
 }
 
 /** The verdict and the checks that did not pass, without figures. */
@@ -40,13 +67,22 @@ function reason(
   return [[`${word}  ${plainText(`${scenario}  ${view.setting}`)}`], rows(view.problems, screen)];
 }
 
-/** Continues lines with a backslash, so that they paste as one command. */
-function replayRow(command: string, screen: Screen): Lines {
+/** One line if it can be. Otherwise lines end with a backslash, so that they paste as one command. */
+function commandRow(label: string, stored: string, screen: Screen): Lines {
+  const command = plainText(stored.replace(FAULTLINE, screen.program ?? FAULTLINE));
+  const margin = 2 * INDENT.length;
+  const beside = rows([{ label, value: command }], screen);
+  if (beside.length === 1) return beside;
   const end = " \\";
   // A backslash does not continue a line inside single quotes.
-  const width = command.includes("'") ? Number.POSITIVE_INFINITY : screen.width - end.length;
-  const lines = rows([{ label: "replay", value: command }], { ...screen, width });
-  return lines.map((line, index) => (index < lines.length - 1 ? line + end : line));
+  const isWhole = command.includes("'") || command.length + margin <= screen.width;
+  const lines = isWhole ? [command] : wrap(command, screen.width - margin - end.length);
+  return [
+    INDENT + painter(screen)("dim", label),
+    ...lines.map(
+      (line, index) => " ".repeat(margin) + line + (index < lines.length - 1 ? end : ""),
+    ),
+  ];
 }
 
 function rows(facts: readonly Fact[], screen: Screen): Lines {

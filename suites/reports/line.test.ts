@@ -74,10 +74,29 @@ await t.test("a pass shows every figure with its unit and n", (t) => {
   ]) {
     t.ok(flat.includes(part), part);
   }
-  const [, command = ""] = /^ {2}replay +(npx[\s\S]*)\n$/m.exec(renderVerdict(PASS, PLAIN)) ?? [];
+  const [, command = ""] = /^ {2}replay\s+(npx[\s\S]*)\n$/m.exec(renderVerdict(PASS, PLAIN)) ?? [];
   t.match(command, /\n/, "it takes two lines here");
   const words = execFileSync("sh", ["-c", `npx() { echo npx "$@"; }; ${command}`]).toString();
   t.equal(words, `${PASS.replay}\n`, "pasted as it stands it is one command");
+  t.end();
+});
+
+await t.test("the short form fits a screen, and states a failure once", (t) => {
+  const why = "3 of 6400 acknowledged writes are lost";
+  const failed: VerdictDocument = {
+    ...PASS,
+    verdict: "fail",
+    checks: [{ name: "durability", verdict: "fail", why }],
+    lost: { acknowledged: 3, oldestMs: null },
+    recovery: Array.from({ length: 40 }, () => PASS.recovery).flat(),
+    replay: "npx --no-install faultline run level2/kill-active --seed 7 --bed sim",
+  };
+  const text = renderVerdict(failed, { ...PLAIN, program: "faultline" }, { folder: "my runs" });
+  t.ok(text.split("\n").length <= 24, text);
+  t.equal(text.split(why).length, 2);
+  t.match(text, "kill-host of a, the worst of 40");
+  t.match(text, /next +faultline report 'my runs'\n {2}replay +faultline run .* sim\n$/);
+  t.notMatch(text, PASS.commit);
   t.end();
 });
 

@@ -1,5 +1,5 @@
 /** `faultline run`, and `sim`, which is a preset of it. */
-import { join, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
@@ -33,6 +33,12 @@ interface OwnOutput {
   readonly folder: string;
 }
 
+interface Typed {
+  readonly json: boolean;
+  readonly verbose?: boolean | undefined;
+  readonly runs?: number | undefined;
+}
+
 /** Milliseconds between a campaign's progress lines, on a terminal and in a log. */
 const PROGRESS_EVERY = { tty: 2_000, log: 30_000 } as const;
 
@@ -42,7 +48,7 @@ const PROGRESS_EVERY = { tty: 2_000, log: 30_000 } as const;
  */
 export async function runCommand(
   patterns: readonly string[],
-  typed: RunFlags & { readonly json: boolean; readonly runs?: number | undefined },
+  { verbose, ...typed }: RunFlags & Typed,
   shell: Shell,
 ): Promise<number> {
   const options = { ...typed, ...seedsOf(typed), queue: queueOf(typed, shell) };
@@ -62,7 +68,8 @@ export async function runCommand(
   const { summary, files, campaign } = results;
   let text: string | undefined;
   if (campaign === undefined) {
-    if (request.isSingle) text = singleOutput(ownOutput(results, out, shell), summary, json, shell);
+    if (request.isSingle)
+      text = singleOutput(ownOutput(results, { out, verbose }, shell), summary, json, shell);
   } else if (!json) text = `${renderCampaign(campaign, shell.outScreen)}\n`;
   // The JSON of a shard is its summary, which `merge` can read.
   else if (options.shard === undefined) text = `${canonicalJson(campaign, 2)}\n`;
@@ -117,12 +124,13 @@ function onWorkers(
 
 function ownOutput(
   { only, summary }: RunResults,
-  out: string,
+  { out, verbose = false }: { readonly out: string; readonly verbose: boolean | undefined },
   { cwd, outScreen }: Shell,
 ): OwnOutput {
   if (only !== null) {
     const { verdict, record } = only;
-    return { document: verdict, text: renderVerdict(verdict, outScreen), folder: record };
+    const brief = verbose ? undefined : { folder: shortPath(join(dirname(record), "latest"), cwd) };
+    return { document: verdict, text: renderVerdict(verdict, outScreen, brief), folder: record };
   }
   const document = summarizeBatch(summary.runs);
   const folder = join(resolve(cwd, out), "runs");

@@ -100,6 +100,7 @@ function commandOfRuns(program: Command, name: string) {
     .option(...SHARD)
     .option(...REPORTER)
     .option("--out <dir>", "output folder", OUT_FOLDER)
+    .option("--verbose", "print every check and figure of a single run")
     .option("--json", "print only JSON on stdout", false);
 }
 

@@ -70,7 +70,7 @@ await t.test("real hosts survive the kill of the active one, by one command", as
   const { exitCode, stdout, stderr } = await start(args);
   t.equal(exitCode, 0, `status; ${lastWords(stdout)}`);
   t.match(stdout, /^PASS /);
-  t.match(stdout, /proxy +toxiproxy /);
+  t.match(stdout, /--verbose shows/);
   const verdict = readDocument(join(latest(), "verdict.json"));
   t.match(verdict, { verdict: "pass", lost: { acknowledged: 0 }, divergence: { silentBlocks: 0 } });
   for (const name of ["a.log", "b.log", "q1.log", "s1.log", "toxiproxy.log"]) {

@@ -156,15 +156,15 @@ function works(part: string, cluster: Cluster): boolean {
   return !cluster.down.has(part) && faultOn(part, cluster) === undefined;
 }
 
+export const NO_CLIENTS = "could not reach its clients";
+
 function obstacleOf(host: string, peer: string, cluster: Cluster): string | null {
   const hasClients = cluster.clientSites.some((site) =>
     works(`${host}>${SWITCH_AT[site]}/lan`, cluster),
   );
   const defect = defectOf(host, cluster);
   if (defect !== null && defect !== SLOW) return defect;
-  return (
-    missingRightOf(host, peer, cluster) ?? (hasClients ? defect : "could not reach its clients")
-  );
+  return missingRightOf(host, peer, cluster) ?? (hasClients ? defect : NO_CLIENTS);
 }
 
 function defectOf(host: string, cluster: Cluster): string | null {

@@ -9,7 +9,7 @@ import type { CheckResult, Micros, Outage } from "../../../record/types.ts";
 import type { VmRecord } from "../../../rig/definition.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { bootMsOf } from "../../vm/guests/registry.ts";
-import { DOWN, HALTED, type Period, SLOW, wasServed } from "./able-hosts.ts";
+import { DOWN, HALTED, NO_CLIENTS, type Period, SLOW, wasServed } from "./able-hosts.ts";
 
 type Span = Pick<Period, "from" | "to">;
 
@@ -118,5 +118,8 @@ function causeOf({ obstacles, faults }: Period): string | null {
   }
   if (reasons.includes(null) || reasons.includes(SLOW) || faults.length === 0) return null;
   const each = [...obstacles].map(([host, reason]) => `host ${host} ${reason}`);
-  return `${each.join(" and ")}; serving would risk split brain or data loss`;
+  const because = each.some((text) => text.endsWith(NO_CLIENTS))
+    ? "clients fail with their site or its LAN, and clients.sites chooses where they are"
+    : "serving would risk split brain or data loss";
+  return `${each.join(" and ")}; ${because}`;
 }
