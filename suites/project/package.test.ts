@@ -100,6 +100,25 @@ await t.test("the suite of the documentation passes with plain tap, and by comma
   t.match(ours.stdout, /Records:\n {2}PASS +\.faultline\/runs\/\S+mine-host-loss-\d+\n {2}PASS/);
 });
 
+await t.test(
+  "a TypeScript suite runs in a CommonJS project, also beside TypeScript 7",
+  async (t) => {
+    const cwd = join(project, "commonjs");
+    mkdirSync(cwd);
+    writeFileSync(join(cwd, "package.json"), "{}");
+    const suite = codeIn(readFileSync("docs/guides/suites.md", "utf8"), "js");
+    writeFileSync(
+      join(cwd, "a.test.ts"),
+      suite.replace("const cluster", "const _: 1 = 1, cluster"),
+    );
+    const run = () =>
+      execa("npx", ["--no-install", "faultline", "suite", "a.test.ts"], { ...options, cwd });
+    t.match((await run()).stdout, /Records:\n {2}PASS/);
+    t.equal((await npm("install", "--no-audit", "--no-fund", "typescript@7.1.2")).exitCode, 0);
+    t.match((await run()).stdout, /Records:\n {2}PASS/);
+  },
+);
+
 await t.test("its types are there", async (t) => {
   writeFileSync(
     join(project, "typed.mts"),

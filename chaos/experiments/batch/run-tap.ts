@@ -38,7 +38,7 @@ export async function runTap(
   const args = [tap, "--disable-coverage", output, ...files];
   const result = await execa(process.execPath, args, {
     cwd: place.cwd,
-    env: { ...env, [OUT_VARIABLE]: out },
+    env: { ...env, ...loaderFor(files, place.cwd), [OUT_VARIABLE]: out },
     extendEnv: false,
     stdio: ["inherit", isRaw ? ["inherit", "pipe"] : "inherit", "inherit"],
     reject: false,
@@ -52,6 +52,27 @@ export async function runTap(
     .filter((name) => !before.has(name))
     .map((name) => join(runs, name));
   return { exitCode: result.exitCode, tests, fresh };
+}
+
+/**
+ * tap's own loader crashes beside TypeScript 7. In a CommonJS project it also compiles a `.ts` file
+ * to CommonJS, which cannot use `await` at the top level.
+ */
+function loaderFor(files: readonly string[], cwd: string): { readonly NODE_OPTIONS?: string } {
+  const field = (name: string, key: string): string => {
+    try {
+      const read = createRequire(join(cwd, "package.json"));
+      return String((read(name) as Record<string, unknown>)[key]);
+    } catch {
+      return "";
+    }
+  };
+  const isCommonJs = field("./package.json", "type") !== "module";
+  const isNative = Number.parseInt(field("typescript/package.json", "version"), 10) >= 7;
+  if (!isNative && !(isCommonJs && files.some((file) => file.endsWith(".ts")))) return {};
+  const hooks = JSON.stringify(new URL("./tap-loader.js", import.meta.url).href);
+  const code = `import { register } from "node:module"; register(${hooks});`;
+  return { NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(code)}` };
 }
 
 /** @throws UsageError if tap is not installed */
