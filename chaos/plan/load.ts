@@ -1,9 +1,11 @@
 /** The `load` settings of a plan, and whether its system, guest and bed can run its workload. */
+import { getHeapStatistics } from "node:v8";
 import * as v from "valibot";
 import { type BedName, isSimulated, usesContainers } from "../../harness/record/beds.ts";
 import type { ClusterSpec, WorkloadSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
+import { MIB } from "../../harness/support/input/text-file.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { hasCapability, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
@@ -86,7 +88,19 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
   };
   const loaded = { ...plan, workload };
   requireFittingWorkload(loaded);
+  requireRoomForHistory(name, workload.spec);
   return loaded;
+}
+
+/** The history is checked in memory, and holds each value as written, as read and as text. */
+function requireRoomForHistory(name: string, spec: WorkloadSpec): void {
+  const { rate = 0, valueBytes = 0, warmUpMs, calmMs } = spec;
+  const seconds = (2 * (warmUpMs + calmMs)) / 1_000;
+  const mib = Math.round((3 * rate * valueBytes * seconds) / MIB);
+  const heapMib = Math.round(getHeapStatistics().heap_size_limit / MIB);
+  if (mib <= heapMib) return;
+  const hint = "Lower --rate or --value-bytes, or set NODE_OPTIONS=--max-old-space-size=<MiB>.";
+  throw new UnfitWorkload(name, `needs about ${mib} MiB of memory; the heap has ${heapMib}`, hint);
 }
 
 function parseWorkloadOptions(name: string, given: WorkloadOptions = {}): WorkloadOptions {

@@ -175,7 +175,7 @@ await t.test("headline figures do not hide a failure", async (t) => {
   const checks = [...RELEASED.verdict.checks.filter(({ name }) => name !== failed.name), failed];
   t.match(summaryView({ ...RELEASED.verdict, checks, availability: 0.999_999 }).headline, [
     { value: "0" },
-    { value: "audit failed", detail: failed.why, tone: "fail" },
+    { value: "audit failed", detail: "see above", tone: "fail" },
     { value: "99.99 %" },
   ]);
 });

@@ -38,6 +38,7 @@ const UNPACKED_WITHIN_MS = 20_000;
 export interface DownloadOptions {
   /** Folder of this release in the cache; made if missing. */
   readonly folder: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
   readonly onProgress: (line: string) => void;
   /** Default: those of the upstream project. */
   readonly releases?: string | undefined;
@@ -53,13 +54,14 @@ export async function downloadProxy(
   binary: string,
   options: DownloadOptions,
 ): Promise<string | null> {
-  const { folder, onProgress, releases = RELEASES } = options;
+  const { env, folder, onProgress, releases = RELEASES } = options;
   const platform = `${process.platform}-${process.arch}`;
   const archive = ARCHIVES[platform];
   if (archive === undefined) return `there is no release for ${platform}`;
   const url = `${releases}/v${PROXY_VERSION}/toxiproxy_${PROXY_VERSION}_${archive.name}.tar.gz`;
   onProgress(`looking for the release of Toxiproxy ${PROXY_VERSION} at ${new URL(url).host}`);
-  const arrived = await fetchBytes(url, options.signal);
+  const hasProxy = Boolean(env["HTTPS_PROXY"] || env["https_proxy"]);
+  const arrived = await (hasProxy ? curlBytes(url, options) : fetchBytes(url, options.signal));
   if (typeof arrived === "string") return arrived;
   const found = createHash("sha256").update(arrived).digest("hex");
   if (found !== archive.sha256) return `${url}: SHA-256 ${found}, expected ${archive.sha256}`;
@@ -86,6 +88,25 @@ async function fetchBytes(url: string, signal?: AbortSignal): Promise<Buffer | s
     clearTimeout(all);
     signal?.removeEventListener("abort", stop);
   }
+}
+
+/** Node's `fetch` ignores HTTPS_PROXY. curl honours it, with NO_PROXY and the system's certificates. */
+async function curlBytes(url: string, { env, signal }: DownloadOptions): Promise<Buffer | string> {
+  const { failed, stdout, stderr, shortMessage } = await execa("curl", ["-fsSL", url], {
+    env,
+    extendEnv: false,
+    encoding: "buffer",
+    stripFinalNewline: false,
+    reject: false,
+    timeout: ARRIVED_WITHIN_MS,
+    ...(signal && { cancelSignal: signal }),
+  });
+  if (!failed) return Buffer.from(stdout);
+  return `through HTTPS_PROXY: ${
+    Buffer.from(stderr ?? "")
+      .toString()
+      .trim() || shortMessage
+  }`;
 }
 
 async function unpack(archive: Buffer, binary: string, folder: string): Promise<string | null> {

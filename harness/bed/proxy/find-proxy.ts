@@ -49,7 +49,7 @@ export async function findProxy(options: FindProxyOptions): Promise<ProxySource>
     const go = findOnPath("go", env["PATH"]);
     const tries = [
       ...(go === null ? [] : [() => installProxy(binary, { env, go, folder, onProgress, signal })]),
-      () => downloadProxy(binary, { folder, onProgress, signal, releases }),
+      () => downloadProxy(binary, { env, folder, onProgress, signal, releases }),
     ];
     for (const attempt of tries) {
       const why = await attempt();

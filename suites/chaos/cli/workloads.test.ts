@@ -103,7 +103,7 @@ await t.test("what cannot be honoured gets exit 4, and nothing starts", async (t
     ["./unchecked.mjs", /checkers is missing/],
     ["./checker.mjs", /checkers\.0\.check is missing/],
     ["./taken.mjs", /already a checker named durability/],
-    ["./syntax.ts", /syntax\.ts: cannot be imported/],
+    ["./syntax.ts", /syntax\.ts:\d+: cannot be imported/],
     ["./absent.mjs", /no such workload file/],
     ["./own.mjs", /opens real connections/],
     ["http://127.0.0.1:9/", /opens real connections/],
@@ -113,6 +113,7 @@ await t.test("what cannot be honoured gets exit 4, and nothing starts", async (t
     ["list --workload-option a=b", /a: unknown field/],
     ["probe --value-bytes 200", /writes no values/],
     ["list --rate 0", /from 1 to 10000/],
+    ["reference --rate 10000 --value-bytes 32768", /needs about \d+ MiB of memory/],
     ["lst", /no workload "lst"/],
   ] as const) {
     const { status, err } = await commandHere(dir, ...RUN, "--workload", ...flags.split(" "));

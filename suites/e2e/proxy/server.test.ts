@@ -1,7 +1,11 @@
 /** The proxy server is found, installed and started, and its errors are reported. */
+import { once } from "node:events";
 import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
 import { join } from "node:path";
 import t from "tap";
+import { downloadProxy } from "../../../harness/bed/proxy/download-proxy.ts";
 import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import { createProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
 import { eventually } from "../local/echo.ts";
@@ -50,6 +54,21 @@ await t.test(
     t.same(found, { kind: "binary", path: onPath, version: null });
   },
 );
+
+await t.test("the download goes through HTTPS_PROXY", async (t) => {
+  const asked: string[] = [];
+  const proxy = createServer().on("connect", ({ url = "" }, socket) => {
+    asked.push(url);
+    socket.end("HTTP/1.1 403 Forbidden\r\n\r\n");
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  t.teardown(() => proxy.close());
+  const { port } = proxy.address() as AddressInfo;
+  const env = { PATH: process.env["PATH"], HTTPS_PROXY: `http://127.0.0.1:${port}` };
+  const options = { env, folder: t.testdir(), onProgress() {}, releases: "https://127.0.0.1:9" };
+  t.match(await downloadProxy("unused", options), /through HTTPS_PROXY: .*403/);
+  t.same(asked, ["127.0.0.1:9"]);
+});
 
 await t.test("runs that need an install at once build it once", async (t) => {
   const dir = t.testdir({
