@@ -10,6 +10,7 @@ export type {
   Adapter,
   AdapterCluster,
   AdapterNode,
+  Digest,
   Driver,
   NodeClient,
   Role,

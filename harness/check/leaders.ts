@@ -7,11 +7,15 @@ import { phaseStart } from "./operations.ts";
 export interface Leaders {
   /** From the start of the load to the final reads. As in etcd's metric, a re-election counts. */
   readonly changes: number;
+  /** No node leads, so there is no such figure. */
+  readonly hasPeers?: true;
   /** Present if a fault hit the primary and no other node took over. */
   readonly warning?: string;
 }
 
 export function leadersIn(events: readonly RunEvent[], lines: readonly HistoryLine[]): Leaders {
+  if (eventsNamed(events, "state").some(({ derived }) => derived === "peer"))
+    return { changes: 0, hasPeers: true };
   const from = phaseStart(lines, "warm-up") ?? 0;
   const to = phaseStart(lines, "final-reads") ?? Number.POSITIVE_INFINITY;
   const promotions = eventsNamed(events, "promoted").filter(({ at }) => at < to);

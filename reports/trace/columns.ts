@@ -28,6 +28,7 @@ export const HOST_STATES = {
   "split-brain": { letter: "y", meaning: "in split brain" },
   primary: { letter: "p", meaning: "primary" },
   standby: { letter: "b", meaning: "standby" },
+  peer: { letter: "a", meaning: "serving as a peer" },
   waiting: { letter: "w", meaning: "waiting" },
   member: { letter: "m", meaning: "in the pool" },
   fenced: { letter: "n", meaning: "fenced" },

@@ -5,6 +5,7 @@
  *     127.n.0.1        the number's reservation, Toxiproxy's API, a live cluster's control port
  *     127.n.j.i        node i on network j: hosts from i = 1, services from 101, switches from 201,
  *                      and others downwards from 100
+ *     127.n.(50+j).x   the relay behind the proxy of the x-th link on network j, if it has one
  *     127.n.(100+j).x  the proxy side of the x-th link on network j, which the dialler connects to
  *     127.n.(200+s).v  VM v, for the clients of site s
  *
@@ -21,6 +22,7 @@ const CONTROL_NETWORK = 3;
 const OTHER_LAST = 100;
 const SERVICE_FIRST = 101;
 const SWITCH_FIRST = 201;
+const RELAY_SIDE = 50;
 const PROXY_SIDE = 100;
 const CLIENT_SIDE = 200;
 
@@ -47,6 +49,8 @@ export interface Route extends Omit<LinkName, "id"> {
   /** A node has one address on each network, 1 to 4. */
   readonly network: number;
   readonly port: number;
+  /** The system puts a relay of its own between the proxy and the listener. */
+  readonly hasRelay?: boolean;
 }
 
 export function topologyOf({ vms, routes, clientRoutes, ...nodes }: Members): Topology {
@@ -63,6 +67,8 @@ export interface LinkPlan extends LinkName {
   readonly listen: Endpoint;
   /** The listener's own address. */
   readonly upstream: Endpoint;
+  /** Where the proxy connects instead, if the route has a relay. */
+  readonly relay?: Endpoint;
   /** The dialler's own address on that network; null where it has only one. */
   readonly from: string | null;
 }
@@ -148,11 +154,13 @@ function planLinks(number: number, members: Members, place: Place): readonly Lin
     const { dialler, listener, network, port } = route;
     const nth = (used.get(network) ?? 0) + 1;
     used.set(network, nth);
+    const relay = { address: addressOf(number, RELAY_SIDE + network, nth), port };
     return {
       ...nameOfLink(route),
       listen: { address: addressOf(number, PROXY_SIDE + network, nth), port },
       upstream: { address: addressOf(number, network, place(listener)), port },
       from: addressOf(number, network, place(dialler)),
+      ...(route.hasRelay === true ? { relay } : {}),
     };
   });
 }
@@ -161,6 +169,11 @@ function addressOf(number: number, network: number, place: number): string {
   return `127.${number}.${network}.${place}`;
 }
 
-function nameOfLink({ network: _network, port: _port, ...link }: Route): LinkName {
+function nameOfLink({
+  network: _network,
+  port: _port,
+  hasRelay: _relay,
+  ...link
+}: Route): LinkName {
   return { id: `${link.dialler}>${link.listener}/${link.channel}`, ...link };
 }

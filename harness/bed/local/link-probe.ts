@@ -15,14 +15,21 @@ export type ProbeResult = "answered" | "closed" | "refused" | "silent";
 export interface ProbeTarget extends Endpoint {
   /** Replaces the default request for a third-party listener. */
   readonly ping?: string | Uint8Array | undefined;
-  /** By port, for listeners that speak first: the text that ends their greeting. */
-  readonly greetings?: ReadonlyMap<number, string> | undefined;
+  /**
+   * By port, for listeners that speak first: the text that ends their greeting. Null for one that
+   * replies to no ping, so that its greeting must serve as the reply.
+   */
+  readonly greetings?: ReadonlyMap<number, string | null> | undefined;
+}
+
+export function onlyGreets({ greetings, port }: ProbeTarget): boolean {
+  return greetings?.get(port) === null;
 }
 
 /** Calls `then` once the socket is open and any greeting has ended, so that it is no reply. */
 export function afterGreeting(socket: Socket, link: ProbeTarget, then: () => void): void {
   const end = link.greetings?.get(link.port);
-  if (end === undefined) {
+  if (end === undefined || end === null) {
     socket.once("connect", then);
     return;
   }

@@ -6,7 +6,7 @@ import { type Delays, type Link, type LinkHost, LinkTable, NO_DELAY } from "../p
 import type { ProxyLink, ProxyLinks } from "../proxy/proxy-links.ts";
 import type { AddressPlan, LinkPlan } from "./address-plan.ts";
 import { proxyNameOf } from "./link-names.ts";
-import { measureRoundTrips, type ProbeResult, probeLink } from "./link-probe.ts";
+import { measureRoundTrips, onlyGreets, type ProbeResult, probeLink } from "./link-probe.ts";
 
 /** Ten round trips through a proxy take 5 ms. */
 const SILENT_AFTER_MS = 200;
@@ -38,7 +38,8 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   /** The links as the proxy must create them. */
   planned(): readonly ProxyLink[] {
     return this.all.map(({ name: plan, ownMs: delayMs }) => {
-      return { name: proxyNameOf(plan), listen: plan.listen, upstream: plan.upstream, delayMs };
+      const { listen, relay, upstream } = plan;
+      return { name: proxyNameOf(plan), listen, upstream: relay ?? upstream, delayMs };
     });
   }
 
@@ -84,7 +85,9 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   protected async proveDelay(link: Planned, by: LinkDelay): Promise<void> {
     const { added, delayed: before } = link;
     if (added === null) return;
-    const leastMs = Math.floor(leastOf(added.forward) + leastOf(added.backward));
+    const isOneWay = onlyGreets(link.name.listen);
+    const leastMs = Math.floor((isOneWay ? 0 : leastOf(added.forward)) + leastOf(added.backward));
+    if (isOneWay && leastMs === 0) return;
     const isSilenceProof = isLong(by) && this.#answered.has(link) && link.cut === null;
     const patience = isSilenceProof ? SILENT_AFTER_MS + 2 * link.ownMs : silentAfterMs(link);
     while (link.added === added) {

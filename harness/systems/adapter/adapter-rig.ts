@@ -24,7 +24,7 @@ import { HarnessError } from "../../support/errors.ts";
 import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
 import { ExternalClients, type Servers } from "../external/clients.ts";
-import { POLL_MS, RoleWatch } from "../external/watch.ts";
+import { isServing, POLL_MS, RoleWatch } from "../external/watch.ts";
 import type { Adapter, AdapterNode, AdapterOptions, Driver, NodeClient } from "./adapter.ts";
 import type { Devices } from "./devices/devices.ts";
 import { causeIn, LogTail } from "./logs.ts";
@@ -165,6 +165,7 @@ export class AdapterSystem implements Launcher {
   async placeLeader(): Promise<void> {
     const { adapter, spec } = this.#settings;
     const [leader, first = ""] = [this.#watch.roles.primary, adapter.nodes[0]];
+    if (this.#watch.roles.hasPeers) return;
     if (leader === null || leader === first || !adapter.nodes.includes(leader)) return;
     this.#firstLeader = leader;
     await this.#bed.links.move(spec);
@@ -196,7 +197,7 @@ export class AdapterSystem implements Launcher {
     return this.#bed.plan.topology.hosts.map((host) => {
       const alive = this.#bed.alive(host);
       const derived = alive ? this.#watch.roles.of(host) : null;
-      const runs = host === this.#watch.roles.primary && derived === "primary";
+      const runs = host === this.#watch.roles.primary && isServing(derived);
       return { host, alive, derived, right: null, runs, suspended: runs && isStalled };
     });
   }
@@ -317,7 +318,7 @@ export class AdapterSystem implements Launcher {
     ];
     const message = `not redundant within ${startMs} ms: ${states.join("; ")}`;
     throw new HarnessError("PROCESS_NOT_READY", message, {
-      hint: `One node must be primary and all others standby. The adapter's \`startMs\` sets the limit. Read their logs in ${this.#bed.real.runDir}.`,
+      hint: `One node must be primary and all others standby, or each a peer. Nodes that must know who connects need the adapter's \`peerAddresses\`, and its \`startMs\` sets the limit. Read their logs in ${this.#bed.real.runDir}.`,
     });
   }
 

@@ -43,6 +43,11 @@ export interface Adapter extends Extensions {
   readonly servedBy?: ServedBy | ((options: AdapterOptions) => ServedBy);
   /** `connect` uses the address that it is given, so clients can be far away, slow or cut off. */
   readonly clientProxies?: boolean;
+  /**
+   * A node sees each peer's connections come from that peer's `advertised` address, as Galera
+   * needs. Default: from 127.0.0.1, which servers such as Redis and PostgreSQL trust by default.
+   */
+  readonly peerAddresses?: boolean;
   /** How long the cluster may take to become ready. Default: 60 s, or ten times `failoverMs`. */
   readonly startMs?: number;
   /** Methods that its `NodeClient` has besides `read` and `write`. Workloads may need them. */
@@ -109,10 +114,7 @@ export interface AdapterNode {
   readonly dir: string;
   /** The IP address to listen on, and for clients. Other nodes must not connect to it. */
   readonly address: string;
-  /**
-   * An IP address that leads every other node here through that node's own proxy. Peers also see
-   * this node's connections come from it.
-   */
+  /** An IP address that leads every other node here through that node's own proxy. */
   readonly advertised: string;
   /** The IP address of this node's proxy to `peer`. It saves the relay behind `advertised`. */
   linkTo(peer: string, port?: number): string;

@@ -80,7 +80,7 @@ export function recordedSystem(path: string): SystemDefinition {
 function check({ events, lines }: SystemRecord): SystemFindings {
   const system = events.find((event) => event.what === "system");
   const [name, version] = [system?.name, system?.version];
-  const { changes, warning } = leadersIn(events, lines);
+  const { changes, warning, hasPeers } = leadersIn(events, lines);
   const warnings = [
     ...(warning === undefined ? [] : [warning]),
     ...eventsNamed(events, "ping-unanswered").map(
@@ -90,7 +90,7 @@ function check({ events, lines }: SystemRecord): SystemFindings {
   ];
   return {
     checks: system?.isSingle === true ? [] : [checkProxied(events)],
-    figures: { leaderChanges: changes },
+    figures: hasPeers ? {} : { leaderChanges: changes },
     ...(warnings.length === 0 ? {} : { warnings }),
     notes: [
       ...storageNotes(system),
@@ -152,6 +152,7 @@ const adapterSchema = v.pipe(
     greetingEnd: v.optional(v.pipe(v.string(), v.nonEmpty("must not be empty"))),
     servedBy: v.optional(v.union([v.picklist(["primary", "any"]), v.function()])),
     clientProxies: v.optional(v.boolean()),
+    peerAddresses: v.optional(v.boolean()),
     startMs: v.optional(v.pipe(v.number(), v.finite(), v.minValue(1))),
     operations: v.optional(v.array(v.string())),
     options: v.optional(v.record(v.string(), v.union([value, words]))),

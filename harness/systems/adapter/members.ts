@@ -16,7 +16,7 @@ export function clientsAt(site: SiteName): string {
 
 /** @param leader changes places with the first node, so that it is at site a */
 export function membersOfAdapter(adapter: Adapter, geography: Geography, leader?: string): Members {
-  const { nodes, witnesses = [], ports } = adapter;
+  const { nodes, witnesses = [], ports, peerAddresses: hasRelay = false } = adapter;
   const { linkDelayMs, quorumRtt = 2 * linkDelayMs } = geography;
   const hosts =
     leader === undefined
@@ -37,7 +37,7 @@ export function membersOfAdapter(adapter: Adapter, geography: Geography, leader?
     ports.map((port): Route => {
       const channel = ports.length === 1 ? "peer" : `peer${port}`;
       const delayMs = delayOf(sites[dialler], sites[listener]);
-      return { dialler, listener, channel, network: NETWORK, port, delayMs };
+      return { dialler, listener, channel, network: NETWORK, port, delayMs, hasRelay };
     }),
   );
   const members = { hosts, services: witnesses, switches: [], vms: [], sites, routes };

@@ -3,6 +3,9 @@
  * to all peers, but a partition needs one proxy per pair. A relay on the advertised address looks
  * up which node owns each incoming connection and forwards it to that node's proxy. The lookup is
  * immediate for a node that connects from its own address; otherwise it asks the kernel.
+ *
+ * A proxy connects from 127.0.0.1, and Toxiproxy cannot be told otherwise. With `peerAddresses` a
+ * second relay behind each proxy connects from the dialler's advertised address instead.
  */
 
 import { once } from "node:events";
@@ -17,6 +20,9 @@ import { type NodeSocket, SocketTable } from "./sockets.ts";
 
 /** The kernel's table can skip a row that moves while it is being read. */
 const LOOKUPS_MAX = 3;
+
+/** Where a connection leads, and from which address. Undefined closes it. */
+type Router = (socket: Socket) => Promise<(Endpoint & { from?: string | undefined }) | undefined>;
 
 export class NodeNetwork {
   readonly #bed: RealBed;
@@ -36,15 +42,11 @@ export class NodeNetwork {
   /** @throws HarnessError PORT_TAKEN, also if another program would answer the clients */
   async listen(ports: readonly number[]): Promise<void> {
     for (const node of this.#nodes) {
-      for (const port of new Set(ports)) {
-        const server = createServer({ noDelay: true }, (socket) => {
-          this.#relay(socket, node, port).catch((error: unknown) => this.#bed.breakBy(error));
-        });
-        this.#servers.push(server.listen(port, node.advertised));
-        await once(server, "listening").catch((cause: unknown) => {
-          const hint = `Stop the program that listens on port ${port} of all addresses.`;
-          throw new HarnessError("PORT_TAKEN", `port ${port} is in use`, { hint, cause });
-        });
+      for (const port of new Set(ports))
+        await this.#serve({ address: node.advertised, port }, (it) => this.#route(it, node, port));
+      for (const { dialler, relay, upstream } of this.#bed.plan.links) {
+        if (dialler === node.name && relay !== undefined)
+          await this.#serve(relay, async () => ({ ...upstream, from: node.advertised }));
       }
     }
   }
@@ -100,18 +102,30 @@ export class NodeNetwork {
     }
   }
 
-  async #relay(socket: Socket, node: AdapterNode, port: number): Promise<void> {
+  async #serve({ address, port }: Endpoint, route: Router): Promise<void> {
+    const server = createServer({ noDelay: true }, (socket) => {
+      this.#relay(socket, route).catch((error: unknown) => this.#bed.breakBy(error));
+    });
+    this.#servers.push(server.listen(port, address));
+    await once(server, "listening").catch((cause: unknown) => {
+      const hint = `Stop the program that listens on port ${port} of all addresses.`;
+      throw new HarnessError("PORT_TAKEN", `port ${port} is in use`, { hint, cause });
+    });
+  }
+
+  async #relay(socket: Socket, route: Router): Promise<void> {
     this.#track(socket);
-    const target = await this.#route(socket, node, port);
+    const target = await route(socket);
     if (target === undefined || socket.destroyed) return void socket.destroy();
-    const onward = connect({ host: target.address, port, noDelay: true });
+    const { address: host, port, from } = target;
+    const onward = connect({ host, port, noDelay: true, localAddress: from });
     this.#track(onward);
     socket.pipe(onward).pipe(socket);
     socket.on("close", () => onward.destroySoon());
     onward.on("close", () => socket.destroySoon());
   }
 
-  async #route(socket: Socket, node: AdapterNode, port: number): Promise<Endpoint | undefined> {
+  async #route(socket: Socket, node: AdapterNode, port: number): ReturnType<Router> {
     // Peers redial a dead node many times a second, and a lookup is not cheap.
     if (
       this.#bed.processes.lives(node.name) === 0 ||
@@ -123,8 +137,10 @@ export class NodeNetwork {
     let owner = this.#nodes.find(({ address }) => address === from.address)?.name;
     for (let count = 0; owner === undefined && count < LOOKUPS_MAX; count += 1)
       owner = await this.#table.ownerOf(this.#children(), from, to);
-    if (owner === node.name) return { address: node.address, port };
-    const link = this.#bed.plan.links.find(
+    const { links } = this.#bed.plan;
+    const source = links.some(({ relay }) => relay !== undefined) ? node.advertised : undefined;
+    if (owner === node.name) return { address: node.address, port, from: source };
+    const link = links.find(
       ({ dialler, listener, listen }) =>
         dialler === owner && listener === node.name && listen.port === port,
     );

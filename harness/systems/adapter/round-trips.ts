@@ -5,6 +5,7 @@ import { median } from "simple-statistics";
 import type { AddressPlan } from "../../bed/local/address-plan.ts";
 import {
   afterGreeting,
+  onlyGreets,
   type ProbeTarget,
   probeLink,
   questionFor,
@@ -24,12 +25,13 @@ const SHORTER_MAX_MS = 3;
 
 /**
  * Pings one data node on each port, and adds the ports on which it speaks first to `greetings`.
- * @returns the ports that did not reply
+ * @returns the ports that stayed silent. One that is closed counts only if no port sent anything:
+ * a server may open it on demand, as Galera does for a state transfer.
  */
 export async function tryPing(
   { ping, greetingEnd }: Adapter,
   { links, topology }: AddressPlan,
-  greetings: Map<number, string>,
+  greetings: Map<number, string | null>,
 ): Promise<readonly number[]> {
   const servers = links.filter(({ listener }) => topology.hosts.includes(listener));
   const byPort = new Map(servers.map(({ upstream }) => [upstream.port, upstream]));
@@ -37,12 +39,15 @@ export async function tryPing(
     const patienceMs = greetingEnd === undefined ? GREETING_MAX_MS : TRIAL_MAX_MS;
     if ((await probeLink({ ...server, ping: "" }, patienceMs)) === "answered")
       greetings.set(port, greetingEnd ?? "");
-    if ((await probeLink({ ...server, ping, greetings }, TRIAL_MAX_MS)) === "answered") return [];
-    // The greeting alone still proves a cut.
-    greetings.delete(port);
-    return [port];
+    const result = await probeLink({ ...server, ping, greetings }, TRIAL_MAX_MS);
+    if (result === "answered" || !greetings.has(port)) return { port, result };
+    // The greeting alone proves a cut, and a delay of the replies.
+    greetings.set(port, null);
+    return { port, result: "answered" };
   });
-  return (await Promise.all(trials)).flat();
+  const all = await Promise.all(trials);
+  const harmless = all.some(({ result }) => result === "answered") ? ["answered", "refused"] : [];
+  return all.filter(({ result }) => !harmless.includes(result)).map(({ port }) => port);
 }
 
 /** Returns milliseconds, which are negative if the server replied before the ping was sent. */
@@ -82,6 +87,11 @@ export async function roundTripsOf(
   count: number,
   setMs: number,
 ): Promise<readonly number[]> {
+  if (onlyGreets(link)) {
+    const hint = "List a port that replies to the adapter's `ping` first in its `ports`.";
+    const message = `port ${link.port} only greets, so its round trip cannot be measured`;
+    throw new HarnessError("ADAPTER_FAILED", message, { hint });
+  }
   const samples: number[] = [];
   while (samples.length < count) samples.push(await pingLink(link));
   const ms = median(samples);

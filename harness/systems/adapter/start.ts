@@ -38,7 +38,7 @@ export async function startAdapter(
   const isUnprivileged = adapter.unprivileged === true;
   const devices = new Devices({ storage, isUnprivileged, path: context.env["PATH"] });
   const dataDir = mkdtempSync(join(tmpdir(), `faultline-${name}-`));
-  const greetings = new Map<number, string>();
+  const greetings = new Map<number, string | null>();
   const bed = await openLocalBed({
     ...context,
     members: membersOfAdapter(adapter, spec),

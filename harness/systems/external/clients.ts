@@ -70,6 +70,8 @@ export class ExternalClients {
   readonly #sessions = new Map<DriverSession<string>, { readonly isPinned: boolean }>();
   #history: RunHistory | null = null;
   #probePeriodMs = 0;
+  #isProbing = false;
+  #movedAt = Number.NEGATIVE_INFINITY;
 
   constructor(bed: WatchedBed & HistoryBed, watch: RoleWatch, servers: Servers) {
     this.#bed = bed;
@@ -105,24 +107,49 @@ export class ExternalClients {
 
   /** Moves to the primary. If clients may not use it, any ready node of theirs will do. */
   #follow(): void {
-    const { servedBy, nodes } = this.#servers;
+    const { nodes } = this.#servers;
     const { roles } = this.#watch;
+    if (roles.hasPeers) this.#leaveStalledPeer();
     const primary = roles.primary ?? "";
+    const isReady = (node: string): boolean => ["standby", "peer"].includes(roles.of(node) ?? "");
     const entry =
-      servedBy === "primary" || nodes.includes(primary)
+      !this.#isServedByAny || nodes.includes(primary)
         ? primary
-        : ([this.entry, ...nodes].find((it) => roles.of(it) === "standby") ?? this.entry);
+        : ([this.entry, ...nodes].find(isReady) ?? this.entry);
     if (entry === this.entry) return;
     this.entry = entry;
+    this.#movedAt = this.#bed.now();
     for (const [session, { isPinned }] of this.#sessions) if (!isPinned) session.moveTo(entry);
+  }
+
+  /** A peer that is cut off or hangs may keep its role. The next gets time for a slow write. */
+  #leaveStalledPeer(): void {
+    const [{ roles }, { nodes }] = [this.#watch, this.#servers];
+    const hasHadTime = this.#bed.now() > this.#movedAt + 1_000 * this.#connectMs();
+    if (!this.#isProbing || !hasHadTime || !this.isStalled()) return;
+    const next = nodes.indexOf(this.entry) + 1;
+    const others = [...nodes.slice(next), ...nodes.slice(0, next)];
+    roles.primary = others.find((node) => roles.of(node) === "peer") ?? roles.primary;
+  }
+
+  /** Site faults and sweeps expect the probe's node at site a. */
+  #startAtFirstPeer(): void {
+    const [{ roles }, [first = ""]] = [this.#watch, this.#servers.nodes];
+    if (roles.of(first) === "peer") roles.primary = first;
+    this.#follow();
+    this.#movedAt = Number.NEGATIVE_INFINITY;
+  }
+
+  get #isServedByAny(): boolean {
+    return this.#servers.servedBy === "any" || this.#watch.roles.hasPeers;
   }
 
   /** Where any node serves, a load client stays at one, so that it sees that node's stale reads. */
   #dial(site: SiteName, options: DialOptions = {}): SystemSession {
     const servers = this.#servers;
-    const { servedBy, nodes, onMisuse } = servers;
+    const { nodes, onMisuse } = servers;
     const { client, driver: own, isReadBack = false } = options;
-    const isPinned = servedBy === "any" && client !== undefined && !isReadBack;
+    const isPinned = this.#isServedByAny && client !== undefined && !isReadBack;
     const driver: SessionDriver<string> = {
       connect: async (node) => {
         // The read-back measures nothing, and a distance would only slow it.
@@ -144,7 +171,7 @@ export class ExternalClients {
   #verified(opening: NodeClient | Promise<NodeClient>): Promise<NodeClient> {
     const ask = async (client: NodeClient): Promise<void> => {
       const role = await client.role();
-      if (this.#servers.servedBy === "primary" && role !== "primary")
+      if (!this.#isServedByAny && role !== "primary")
         throw new Error(`the named primary reports the role ${role}`);
     };
     return verified(opening, ask, this.#connectMs());
@@ -157,6 +184,7 @@ export class ExternalClients {
   async #start(spec: WorkloadSpec): Promise<Workload> {
     const { scenario, operations, failoverMs, readyMs = READY_MS, redact = String } = this.#servers;
     const { sites = ["a"], seed } = spec;
+    this.#startAtFirstPeer();
     const history = new RunHistory(this.#bed);
     const baseline = { at: this.#bed.now(), repliesLessTimeouts: 0 };
     const write = (line: HistoryLine): void => {
@@ -202,10 +230,14 @@ export class ExternalClients {
         if (name === "calm")
           Object.assign(baseline, { at: this.#bed.now(), repliesLessTimeouts: 0 });
         else if (spec.kind !== "none") await this.#requireBaseline(isServed, spec);
+        this.#isProbing = spec.kind !== "none";
         await load.phase(name);
       },
       inFlightWrites: () => load.inFlightWrites(),
-      finish: (deadline) => load.finish(deadline).finally(() => this.#endHistory()),
+      finish: (deadline) => {
+        this.#isProbing = false;
+        return load.finish(deadline).finally(() => this.#endHistory());
+      },
     };
   }
 

@@ -11,7 +11,11 @@ import type { Observer, Role } from "./protocols/contract.ts";
 /** Between two role checks of a node. Clients find a new primary up to this much later. */
 export const POLL_MS = 25;
 
-const ROLES: readonly unknown[] = ["primary", "standby", "waiting"] satisfies Role[];
+const ROLES: readonly unknown[] = ["primary", "standby", "peer", "waiting"] satisfies Role[];
+
+export function isServing(role: Role | null): boolean {
+  return role === "primary" || role === "peer";
+}
 
 export type WatchedBed = RealTime & Pick<Bed, "alive" | "isPaused">;
 
@@ -65,7 +69,7 @@ export class RoleWatch {
     this.#record();
   }
 
-  /** One node is the primary, and every other could take over or vote. */
+  /** One node is the primary and every other could take over or vote, or they are peers. */
   isRedundant(): boolean {
     const hasPrimary = this.roles.primary !== null || this.nodes.size === 0;
     const areReady = [...this.nodes.keys()].every((name) => this.#isReady(name));
@@ -100,9 +104,8 @@ export class RoleWatch {
 
   #isReady(name: string): boolean {
     const isRunning = this.#bed.alive(name) && !this.#bed.isPaused(name);
-    return (
-      isRunning && this.roles.of(name) === (name === this.roles.primary ? "primary" : "standby")
-    );
+    const expected = name === this.roles.primary ? "primary" : "standby";
+    return isRunning && [expected, "peer"].includes(this.roles.of(name) ?? "");
   }
 
   async #watch(name: string, { open, everyMs = POLL_MS, timeoutMs }: WatchedNode): Promise<void> {
@@ -170,6 +173,8 @@ export class RoleWatch {
 export class Roles {
   /** The node that clients use. It stays while it is down, until another one is promoted. */
   primary: string | null = null;
+  /** No node leads. `primary` is then one of the peers, and moves when it stops serving. */
+  hasPeers = false;
   /** Each node's last reply, kept across silence and restarts. */
   readonly #last = new Map<string, Role>();
   readonly #silent = new Set<string>();
@@ -196,7 +201,9 @@ export class Roles {
     }
     const isVacant = this.#last.get(this.primary ?? "") !== "primary";
     const isPromoted = role === "primary" && (isVacant || this.#last.get(node) !== "primary");
-    if (isPromoted && !this.isByVote) this.primary = node;
+    const isNeeded = role === "peer" && this.of(this.primary ?? "") !== "peer";
+    if ((isPromoted || isNeeded) && !this.isByVote) this.primary = node;
+    this.hasPeers ||= role === "peer";
     this.#silent.delete(node);
     this.#last.set(node, role);
   }
