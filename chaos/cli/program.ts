@@ -10,6 +10,7 @@ import { addAliases } from "./shared/aliases.ts";
 import { reportFailure } from "./shared/failure.ts";
 import { groupCommands } from "./shared/help-groups.ts";
 import { EXIT_HELP, type Shell, STATUS } from "./shared/shell.ts";
+import { addSystemOptions } from "./shared/system-options.ts";
 import { addStartCommands } from "./start/start-program.ts";
 
 /** Runs one command line, without the program's own name. Returns the exit status. */
@@ -68,6 +69,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addClusterCommands(program, shell, end);
   addSuite(program, shell, end);
   addCompletion(program, shell);
+  addSystemOptions(program);
   addAliases(program);
   groupCommands(program);
   return program;

@@ -29,7 +29,7 @@ export const linkTargetEntries = {
   channels: v.optional(v.pipe(v.array(v.picklist(CHANNELS)), v.minLength(1))),
   /**
    * `out`: traffic that the target sends; `in`: traffic that it receives. For a link id, the target
-   * is the connecting side.
+   * is the end that is named first.
    */
   way: v.optional(v.picklist(["both", "out", "in"]), "both"),
 };
@@ -70,7 +70,17 @@ export function resolveLinks(
 ): LinkTarget {
   const { clientLinks = [] } = rig.topology;
   const links = [...rig.topology.links, ...clientLinks];
-  const named = links.filter(({ id }) => id === on);
+  const exact = links.filter(({ id }) => id === on);
+  // Two containers have one link, which may be named from either end.
+  const turnedId = on.replace(/^(.+)>(.+)\//, "$2>$1/");
+  const turned = exact.length > 0 ? [] : links.filter(({ id }) => id === turnedId);
+  const named = [...exact, ...turned];
+  if (named.length === 0 && on.includes(">")) {
+    const message = `there is no link "${on}": use ${links.map(({ id }) => id).join(", ")}`;
+    throw new HarnessError("BAD_SCENARIO", message, {
+      hint: "faultline list --system shows them.",
+    });
+  }
   const chosen = [...named, ...linksOfClients(on, rig.topology)];
   const isWhole = chosen.length > 0 || on === "all" || on === "between-sites";
   const target = isWhole ? on : rig.resolve(on);
@@ -87,7 +97,7 @@ export function resolveLinks(
   return {
     name: channels === undefined ? target : `${target} (${channels.join(", ")})`,
     links: meant.map(({ id, listener }) => {
-      const isTurned = !isWhole && listener === target;
+      const isTurned = turned.length > 0 || (!isWhole && listener === target);
       return { id, direction: directionOf(way, isTurned) };
     }),
   };

@@ -8,6 +8,7 @@ import { BEDS } from "../../harness/record/beds.ts";
 import type { Gates } from "../../harness/record/types.ts";
 import { readDuration } from "../../harness/support/input/duration.ts";
 import { duration, quantity, wholeNumber } from "../../harness/support/input/quantities.ts";
+import { systemWords } from "../../harness/support/system-flags.ts";
 
 export interface Setting {
   /** The entry's key is this flag in camel case. */
@@ -213,6 +214,7 @@ export function fieldsOf(values: RunSettings, kind: "load" | "gate"): object {
 /** The command-line words that give a setting this value. */
 export function wordsOf({ flag, unit = "", value }: Setting & { value: unknown }): string[] {
   const name = flag.replace(/ .*/, "");
+  if (name === "--system") return systemWords(String(value));
   if (Array.isArray(value)) return [name, value.join(" ")];
   if (typeof value !== "object" || value === null) return [name, `${String(value)}${unit}`];
   return Object.entries(value).flatMap((entry) => [name, entry.join("=")]);

@@ -58,6 +58,8 @@ export interface SystemDefinition extends Extensions {
   expandFlags?<Given extends SystemFlags>(given: Given): Given;
   /** What `faultline init` writes a scenario for. */
   starters?(): readonly StarterTarget[];
+  /** Where `faultline init` suggests that clients connect, the likeliest first. */
+  entrances?(env: StartContext["env"]): Promise<readonly Entrance[]>;
   /** The coverage points that a campaign of random plans at this level must reach. */
   coveragePoints?(level: number): readonly string[];
   /** Operator steps that the rig's `command` handles. */
@@ -125,8 +127,13 @@ export interface StarterTarget {
   /** The node to restart. */
   readonly name: string;
   readonly service: string;
-  /** The `--workload` that shows its loss. */
-  readonly workload: string;
+}
+
+export interface Entrance {
+  /** The origin of an HTTP server, or the URL of a protocol's client. */
+  readonly url: string;
+  /** Where the port was found, such as `its health check`. */
+  readonly evidence: string;
 }
 
 export interface SystemFlags {

@@ -11,6 +11,7 @@ import type {
 import type { Capability, ClusterSpec, Rig } from "../rig/rig.ts";
 import { timingOf } from "../rig/sites.ts";
 import { HarnessError } from "../support/errors.ts";
+import { joinSystem, splitSystem } from "../support/system-flags.ts";
 import { UsageError } from "../support/usage-error.ts";
 import { defineSystem, importAdapter, recordedSystem } from "./adapter/definition.ts";
 import { etcd } from "./etcd.ts";
@@ -51,12 +52,15 @@ export async function loadSystem(
 ): Promise<string> {
   if (!isAdapterFile(system)) return systemOf({ system }).name;
   if (isComposeFile(system)) {
-    const paths = composePaths(system, cwd);
+    const { files, envFile: typed, without } = splitSystem(system);
+    const [paths, envFile] = [composePaths(files, cwd), typed.map((it) => resolve(cwd, it))];
     const clients = paths.filter((path) => !isComposeFile(path));
     for (const path of clients) await loadProtocol(path);
-    const stack = await readStack(paths.filter(isComposeFile).join(","), cwd, env);
-    loaded.set(paths.join(","), { ...defineStack(stack, clients), files: paths });
-    return paths.join(",");
+    const nameOf = (all: readonly string[]): string =>
+      joinSystem({ files: all.join(","), envFile, without });
+    const stack = await readStack(nameOf(paths.filter(isComposeFile)), cwd, env);
+    loaded.set(nameOf(paths), { ...defineStack(stack, clients), files: paths });
+    return nameOf(paths);
   }
   const path = resolve(cwd, system);
   if (!loaded.has(path)) loaded.set(path, defineSystem(await importAdapter(path)));
@@ -113,7 +117,10 @@ export function requireLoaded({ system = "", guest }: Pick<ClusterSpec, "system"
 /** @throws HarnessError BAD_SCENARIO for an unknown name */
 export function systemOf({ system = pair.name }: Pick<ClusterSpec, "system">): SystemDefinition {
   if (isAdapterFile(system))
-    return loaded.get(system) ?? (isComposeFile(system) ? recordedStack : recordedSystem)(system);
+    return (
+      loaded.get(system) ??
+      (isComposeFile(system) ? recordedStack(splitSystem(system).files) : recordedSystem(system))
+    );
   const found = SYSTEMS.find(({ name }) => name === system);
   if (found !== undefined) return found;
   const names = SYSTEMS.map(({ name }) => name).join(", ");

@@ -14,12 +14,12 @@ const COMMANDS: Groups = {
     "protect unprotect migrate level drain undrain resolve force-boot dr",
 };
 
-const UNDER_TEST = "system option site guest level";
+const UNDER_TEST = "system env-file without option site guest level";
 const TIMEOUTS = "failure-timeout lease assumed-rtt";
 
 /** Settings bring their own heading. */
 const RUNS: Groups = {
-  "What to run:": "all system option site plan",
+  "What to run:": "all system env-file without option site plan",
   "Seeds:": "seed seeds runs time-limit keep-going resume require-marks",
   "Load:": "",
   "Gates:": "baseline",

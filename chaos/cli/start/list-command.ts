@@ -4,10 +4,12 @@ import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { loadSystem, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
 import { HTTP_WORKLOAD, WORKLOADS } from "../../../harness/workload/registry.ts";
+import { STORAGE } from "../../../node/core/pool/contract.ts";
 import { wrap } from "../../../reports/support/screen.ts";
 import { faultsOf } from "../../faults/custom.ts";
 import { describeFaults } from "../../faults/registry.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
+import { parseClusterSpec } from "../../plan/topology.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
 /** @throws HarnessError BAD_SCENARIO if a built-in scenario is invalid */
@@ -16,7 +18,9 @@ export async function listCommand(
   shell: Shell,
 ): Promise<number> {
   const choice =
-    options.system === undefined ? {} : { system: await loadSystem(options.system, shell.cwd) };
+    options.system === undefined
+      ? {}
+      : { system: await loadSystem(options.system, shell.cwd, shell.env) };
   const checkers = [...CHECKERS, ...(systemOf(choice).checkers ?? [])].map(
     ({ name, summary = "" }) => ({ name, summary }),
   );
@@ -25,7 +29,8 @@ export async function listCommand(
     const { name: system, level = scenario.level } = systemOf(scenario);
     return { name, title: scenario.title, level, beds: scenario.beds, system };
   });
-  const faults = describeFaults(faultsOf(choice)).map(({ fault, summary }) => ({ fault, summary }));
+  const { applying, links } = partsOf(choice);
+  const faults = describeFaults(applying).map(({ fault, summary }) => ({ fault, summary }));
   const systems = SYSTEMS.map(({ name, summary, options: own, contenders = {} }) => {
     return { name, summary, options: Object.keys(own), compare: Object.keys(contenders) };
   });
@@ -36,7 +41,7 @@ export async function listCommand(
   });
   if (options.json) {
     shell.out(
-      `${JSON.stringify({ schema: 1, scenarios, faults, checkers, systems, guests, workloads }, null, 2)}\n`,
+      `${JSON.stringify({ schema: 1, scenarios, faults, links, checkers, systems, guests, workloads }, null, 2)}\n`,
     );
     return STATUS.done;
   }
@@ -55,11 +60,33 @@ export async function listCommand(
     const settings = own.length === 0 ? "" : `; options: ${own.join(", ")}`;
     return { name, text: `${summary}${settings}; in compare: ${compare.join(", ")}` };
   });
+  const linked = links
+    ? `Links:\n${links.map((id) => `  ${escapeControls(id)}\n`).join("")}\n`
+    : "";
   const hosted = guests.map(({ name, summary }) => ({ name, text: summary }));
   shell.out(
-    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\nCheckers:\n${rows(checkers.map(({ name, summary }) => ({ name, text: summary })))}\n\nSystems:\n${rows(tested)}\n\nGuests:\n${rows(hosted)}\n\nWorkloads:\n${rows(workloads.map(workloadRow))}\n`,
+    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\n${linked}Checkers:\n${rows(checkers.map(({ name, summary }) => ({ name, text: summary })))}\n\nSystems:\n${rows(tested)}\n\nGuests:\n${rows(hosted)}\n\nWorkloads:\n${rows(workloads.map(workloadRow))}\n`,
   );
   return STATUS.done;
+}
+
+/** Without a system: every fault, and no links. */
+function partsOf(choice: { readonly system?: string }) {
+  if (choice.system === undefined) return { applying: faultsOf(choice) };
+  const system = systemOf(choice);
+  const spec = parseClusterSpec({}, { ...choice, seed: 1, level: 2 });
+  const { links, clientLinks = [], services } = system.topology(spec);
+  const hasTarget: Readonly<Record<string, boolean>> = {
+    "kill-quorum": services.some((it) => it !== STORAGE),
+    "kill-storage": services.includes(STORAGE),
+  };
+  const applying = faultsOf(choice).filter(
+    ({ name, needs = [], usesDevice }) =>
+      needs.every((need) => system.capabilities.includes(need)) &&
+      !(usesDevice === true && system.hasContainers === true) &&
+      hasTarget[name] !== false,
+  );
+  return { applying, links: [...links, ...clientLinks].map(({ id }) => id) };
 }
 
 interface Row {

@@ -3,6 +3,7 @@ import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
 import { quoted } from "../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
+import { wrap } from "../../../reports/support/screen.ts";
 import type { End, Shell } from "../shared/shell.ts";
 import { JSON_ONLY, OUT_FOLDER } from "../shared/values.ts";
 
@@ -10,7 +11,7 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
   program
     .command("list")
     .description("List scenarios, faults, checkers and systems.")
-    .option("--system <name|file>", "add the faults and checkers of this system or adapter")
+    .option("--system <name|file>", "show the faults, links and checkers of this system")
     .option(...JSON_ONLY)
     .action(async (options) => {
       const { listCommand } = await import("./list-command.ts");
@@ -20,21 +21,24 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
     .command("init")
     .description("Write a starter scenario, suite and workflow.")
     .argument("[folder]", "the project; existing files are kept", ".")
-    .option("--system <file>", "write a scenario for each service of this compose file")
+    .option("--system <file>", "write requests and scenarios for this compose file")
     .action(async (folder, { system }) => {
       const project = resolve(shell.cwd, folder);
       const { writeStarter, writeStackStarter } = await import("./init/starter.ts");
-      const { files, commands, note } =
-        system === undefined
-          ? writeStarter(project)
-          : await writeStackStarter(project, system, shell);
+      const {
+        files,
+        commands,
+        notes = [],
+      } = system === undefined
+        ? writeStarter(project)
+        : await writeStackStarter(project, system, shell);
       const lines = [
         ...files.map(({ path, state }) => `${state.padEnd(8)}${path}`),
+        ...notes.flatMap((it) => ["", ...wrap(escapeControls(it), shell.outScreen.width)]),
         "",
         "Add .faultline/ (run records) to .gitignore. Then try:",
         ...(folder === "." ? [] : [`  cd ${escapeControls(quoted(folder))}`]),
         ...commands.map((command) => `  ${command}`),
-        ...(note === undefined ? [] : ["", note]),
       ];
       shell.out(`${lines.join("\n")}\n`);
     });

@@ -223,11 +223,13 @@ function refuseLevel(
   level: Level | undefined,
 ): void {
   const { name } = scenario;
-  const own = systemOf(scenario).level === 1 ? 1 : scenario.level;
+  const own = systemOf(scenario).level ?? scenario.level;
   if (level === undefined || level === own || (own === 2 && level === 3)) return;
   throw new NotRunnable(
     name,
-    `${name} needs Level ${own} and does not run at Level ${level}`,
+    own === 0
+      ? `${name} tests a system without protection levels`
+      : `${name} needs Level ${own} and does not run at Level ${level}`,
     "Leave --level out.",
   );
 }

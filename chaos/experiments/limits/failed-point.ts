@@ -4,6 +4,7 @@ import { join } from "node:path";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import type { ClusterSpec, DiskSource } from "../../../harness/rig/rig.ts";
 import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
+import { systemWords } from "../../../harness/support/system-flags.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
 import { flagOf, type SweepFlags } from "./flags.ts";
 
@@ -28,10 +29,11 @@ const ZEROS = Buffer.alloc(CHUNK);
 
 /** The command that measures only this distance and level again. */
 export function pointReplay(typed: SweepFlags, spec: ClusterSpec): string {
-  const { option = {}, workloadOption = {}, ...rest } = typed;
+  const { option = {}, workloadOption = {}, system, ...rest } = typed;
   const words = ["--rtt", `${spec.dr ?? 2 * spec.linkDelayMs}ms`];
   if (hasCapability(spec, "vm")) words.push("--level", String(spec.level));
   if (spec.dr !== undefined) words.push("--with-dr");
+  if (system !== undefined) words.push(...systemWords(system));
   for (const entry of Object.entries(option)) words.push("--option", entry.join("="));
   for (const entry of Object.entries(workloadOption))
     words.push("--workload-option", entry.join("="));

@@ -9,6 +9,7 @@ import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
+import { systemWords } from "../../../harness/support/system-flags.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { isAdapterFile } from "../../../harness/systems/registry.ts";
 import { isUrl } from "../../../harness/workload/registry.ts";
@@ -38,9 +39,13 @@ export const SHRUNK_FOLDER = "shrunk";
 /** A plan cannot load users' files, so a command must name them. Each flag follows a space. */
 export function fileFlagsOf({ topology, workload }: Plan, cwd: string): string {
   const { system = "", guest = "" } = topology;
+  const shown = (name: string): string => (isUrl(name) ? name : shortPath(name, cwd));
   return Object.entries({ system, guest, workload: workload.name })
     .filter(([flag, name]) => (flag === "system" ? isAdapterFile(name) : isModulePath(name)))
-    .map(([flag, name]) => ` --${flag} ${quoted(isUrl(name) ? name : shortPath(name, cwd))}`)
+    .flatMap(([flag, name]) =>
+      flag === "system" ? systemWords(name, shown) : [`--${flag}`, shown(name)],
+    )
+    .map((word) => ` ${quoted(word)}`)
     .join("");
 }
 

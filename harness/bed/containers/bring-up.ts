@@ -6,6 +6,7 @@ import { HarnessError } from "../../support/errors.ts";
 import { builtFile } from "../../support/package-paths.ts";
 import { PROXY_VERSION } from "../proxy/install-proxy.ts";
 import type { ContainerBed } from "./bed.ts";
+import { refusePodman } from "./deployment.ts";
 import type { Container } from "./engine/containers.ts";
 import { removeAbandoned } from "./engine/leftovers.ts";
 import { copiesOf, copyFiles, copyFolders } from "./engine/mounts.ts";
@@ -82,6 +83,7 @@ async function requireEngine(project: RunProject): Promise<void> {
       hint: "Run Faultline there, or choose a local engine.",
     });
   }
+  refusePodman(version.all);
   if (version.isOk) return;
   throw new HarnessError("NO_DOCKER", "no Docker engine answers", {
     hint: "Start Docker, and check it with `docker version`.",

@@ -1,5 +1,6 @@
 /** What a system gives the bed `containers` to run: its nodes, in Compose's model. */
 import * as v from "valibot";
+import { HarnessError } from "../../support/errors.ts";
 
 export type Env = Readonly<Record<string, string | undefined>>;
 export type CommandLine = readonly [string, ...string[]];
@@ -9,9 +10,36 @@ const text = v.optional(v.string());
 const mapOf = <Value extends v.GenericSchema>(value: Value) =>
   v.optional(v.record(v.string(), value), {});
 
+// Compose cannot read its own output for these: it omits a limit of 0, quotes a size of -1, and
+// writes an SSH key as `id: path`.
+const zero = v.optional(v.number(), 0);
+const ulimits = v.optional(
+  v.record(v.string(), v.union([v.number(), v.object({ soft: zero, hard: zero }), v.string()])),
+);
+const size = v.optional(
+  v.pipe(
+    v.unknown(),
+    v.transform((it) => (it === "-1" ? -1 : it)),
+  ),
+);
+const sshKey = v.pipe(
+  v.string(),
+  v.transform((it) => it.replace(/^([^=:]+): /, "$1=")),
+);
+
+const buildSchema = v.looseObject({
+  args: mapOf(v.nullable(v.string())),
+  additional_contexts: v.optional(v.record(v.string(), v.string())),
+  ssh: v.optional(v.array(sshKey)),
+  ulimits,
+});
+
 const serviceSchema = v.looseObject({
   image: text,
-  build: v.optional(v.looseObject({ args: mapOf(v.nullable(v.string())) })),
+  build: v.optional(buildSchema),
+  ulimits,
+  mem_limit: size,
+  memswap_limit: size,
   command: v.nullish(v.union([v.string(), v.array(v.string())])),
   environment: mapOf(v.nullable(v.string())),
   labels: mapOf(v.string()),
@@ -79,6 +107,18 @@ export interface ContainerNode {
   readonly mayGoOutside: boolean;
   /** Holds secrets. */
   readonly config: ServiceConfig;
+}
+
+/**
+ * Podman's events and networks differ from Docker's.
+ * @param printed by `docker version` or `docker compose version`
+ * @throws HarnessError NO_DOCKER
+ */
+export function refusePodman(printed: string): void {
+  if (!/Podman Engine|using podman|podman-compose/i.test(printed)) return;
+  throw new HarnessError("NO_DOCKER", "Podman is not supported for compose files", {
+    hint: "Use Docker Engine, Docker Desktop or Colima, with Docker Compose 2 or newer.",
+  });
 }
 
 /** The node whose network a node uses: itself, unless it has `network_mode: service:…`. */

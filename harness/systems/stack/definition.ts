@@ -6,7 +6,7 @@ import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
 import type { Stack } from "./file/stack.ts";
 import { findingsOf } from "./findings.ts";
 import { OPTIONS, operationsOfStack, optionsOf, withStackFlags } from "./setup/options.ts";
-import { startersOf } from "./setup/starters.ts";
+import { entrancesOf, startersOf } from "./setup/starters.ts";
 import { refuseDiskFaults, topologyOf, validate, validateRun } from "./setup/topology.ts";
 
 /** Enough to check the record of a run without the compose file. */
@@ -38,6 +38,7 @@ export function defineStack(stack: Stack, clients: readonly string[] = []): Syst
     ...recordedStack([...stack.files, ...clients].join(",")),
     name: stack.name,
     starters: () => startersOf(stack.nodes),
+    entrances: (env) => entrancesOf(stack.nodes, env),
     requireDevices: (_spec, needs) => refuseDiskFaults(needs),
     validate: (spec) => validate(stack, spec),
     validateRun: (spec, run) => validateRun(stack, spec, run),

@@ -27,6 +27,7 @@ import { PROTOCOLS } from "../external/protocols/registry.ts";
 import { RoleWatch } from "../external/watch.ts";
 import { CLIENT_NODES, JOB_HINT, type Stack } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
+import { untilJobsEnd } from "./late-jobs.ts";
 import { StackServers } from "./servers.ts";
 import { optionsOf } from "./setup/options.ts";
 import {
@@ -34,6 +35,7 @@ import {
   NO_PRIMARY,
   NO_PRIMARY_HINT,
   refuseDiskFaults,
+  refuseProxyAsPrimary,
   requireNodes,
   topologyOf,
   validateRun,
@@ -194,6 +196,7 @@ export class StackSystem {
       throw new HarnessError("BAD_SCENARIO", message, { hint: JOB_HINT });
     }
     if (hosts.includes(target)) return target;
+    refuseProxyAsPrimary(this.#stack, this.#spec, [target]);
     const primary = this.#primary();
     if (primary === null && (target === "active" || target === "standby"))
       throw new HarnessError("BAD_SCENARIO", NO_PRIMARY, { hint: NO_PRIMARY_HINT });
@@ -266,7 +269,9 @@ export async function startStack(
   };
   signal?.addEventListener("abort", interrupt);
   try {
-    await system.untilReady(await bringUp(bed, onProgress));
+    const deadline = await bringUp(bed, onProgress);
+    if (context.isKept === true) bed.containers.followLogs(runDir);
+    await system.untilReady(deadline + (await untilJobsEnd(bed, stack, onProgress)));
     await bed.links.calibrate();
     bed.throwIfBroken();
     return system.toRig(spec.seed);

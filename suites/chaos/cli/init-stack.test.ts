@@ -2,9 +2,11 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
+import { runProgram } from "../../../chaos/cli/program.ts";
 import { type RunFlags, readRequest } from "../../../chaos/experiments/batch/run-request.ts";
 import { findComposeProgram } from "../../../harness/systems/stack/file/config.ts";
 import { copySample, inProject } from "../../support/stacks.ts";
+import { inShell } from "./here.ts";
 
 const skip = await findComposeProgram(process.env).then(
   () => false,
@@ -14,66 +16,69 @@ const skip = await findComposeProgram(process.env).then(
   },
 );
 
-const SENTINEL = "redis-sentinel://sentinel/mymaster";
-const ETCD = "etcd://etcd1,etcd2,etcd3";
 const SAMPLES = [
-  ["shop", "docker-compose.yml", { app: "http://app:8080/", db: "postgres://db" }],
-  ["etcd", "docker-compose.yml", { etcd1: ETCD, etcd2: ETCD, etcd3: ETCD }],
-  [
-    "sentinel",
-    "compose.yaml",
-    { "redis-primary": SENTINEL, "redis-replica": SENTINEL, sentinel: SENTINEL },
-  ],
+  ["etcd", "docker-compose.yml", "etcd1", "etcd://etcd1,etcd2,etcd3"],
+  ["sentinel", "compose.yaml", "redis-replica", "redis-sentinel://sentinel/mymaster"],
 ] as const;
 
-for (const [sample, file, workloads] of SAMPLES) {
+/** No engine answers, so the result does not depend on this machine's images. */
+function init(cwd: string, flags: string) {
+  const env = { ...process.env, DOCKER_HOST: `unix://${join(cwd, "none.sock")}` };
+  const args = ["init", "--system", ...flags.split(" ")];
+  return inShell(cwd, (shell) => runProgram(args, "0", { ...shell, env }));
+}
+
+for (const [sample, file, service, workload] of SAMPLES) {
   await t.test(
-    `each service of ${sample} gets a scenario that run accepts`,
+    `${sample} gets its own client, in a command that run accepts`,
     { skip },
     async (t) => {
       const cwd = copySample(sample, t.testdir({}));
-      const { status, out, err } = await inProject(cwd, `init --system ${file}`);
+      const { status, out, err } = await init(cwd, file);
       t.equal(status, 0, err);
-      const commands = [...out.matchAll(/faultline run (\S+) --system (\S+) --workload (\S+)/g)];
-      t.same(
-        commands.map((it) => it.slice(1)),
-        Object.entries(workloads).map(([service, workload]) => [
-          `scenarios/restart-${service}.yaml`,
-          `./${file}`,
-          workload,
-        ]),
-      );
-      const [, path = "", system, workload] = commands.at(-1) ?? [];
-      const flags = { system, workload, out: ".faultline" } as RunFlags;
+      t.match(out, `faultline run --system ./${file} --workload ${workload}\n`);
+      t.notOk(existsSync(join(cwd, "requests.http")));
+      const flags = { system: file, workload, out: ".faultline" } as RunFlags;
       const place = {
         cwd,
         env: process.env,
         packageRoot: process.cwd(),
         signal: AbortSignal.any([]),
       };
-      const { scenarios } = await readRequest([path], flags, place);
-      t.match(scenarios[0]?.planFor(1).steps, [{ fault: "restart-host" }]);
-
-      if (sample !== "shop") return;
-      t.notMatch(out + readFileSync(join(cwd, path), "utf8"), /correct-horse|battery-staple/);
-      writeFileSync(join(cwd, path), "mine");
-      t.match((await inProject(cwd, `init --system ${file}`)).out, `kept    ${path}`);
-      t.equal(readFileSync(join(cwd, path), "utf8"), "mine");
+      const { scenarios } = await readRequest([`scenarios/restart-${service}.yaml`], flags, place);
+      t.match(scenarios[0]?.planFor(1).steps, [{ fault: "restart-host", on: service }]);
     },
   );
 }
 
-await t.test("a database's client is not taken for a server", { skip }, async (t) => {
+await t.test("an application gets requests to fill in, and keeps its own", { skip }, async (t) => {
+  const cwd = copySample("shop", t.testdir({}));
+  const path = join(cwd, "requests.http");
+  const { out } = await init(cwd, "docker-compose.yml");
+  t.match(out, "faultline run --system ./docker-compose.yml --workload ./requests.http\n");
+  t.match(out, /created requests\.http[\s\S]*replace each \{\{FILL_IN/);
+  t.match(readFileSync(path, "utf8"), /^POST http:\/\/app:8080\/\{\{FILL_IN/m);
+  t.notMatch(out + readFileSync(path, "utf8"), /correct-horse|battery-staple/);
+
+  writeFileSync(path, "mine");
+  t.match((await init(cwd, "docker-compose.yml")).out, "kept    requests.http");
+  t.equal(readFileSync(path, "utf8"), "mine");
+});
+
+await t.test("init says when it does not know, and repeats its flags", { skip }, async (t) => {
   const cwd = t.testdir({
+    "ci.env": "TAG=1\n",
     "compose.yml": `services:
-  db: { image: postgres }
-  copy: { image: postgres, depends_on: [db], command: "sh -c 'psql -h db; exec postgres'" }
-  seed: { image: postgres, depends_on: [db], command: psql -h db -U postgres -f seed.sql }
+  app: { image: "example/app:\${TAG:?}", depends_on: [db, shipper] }
+  db: { image: postgres, ports: [5432] }
+  shipper: { image: example/shipper, volumes: ["./engine.sock:/engine.sock"] }
 `,
   });
-  const { out } = await inProject(cwd, "init --system compose.yml");
-  t.match(out, /restart-db\.yaml .* postgres:\/\/copy,db$/m);
-  t.notMatch(out, "seed");
+  const { out } = await init(cwd, "compose.yml --without shipper --env-file ci.env");
+  t.match(out, "does not know the application's URL");
+  t.match(out, "./compose.yml --env-file ./ci.env --without shipper --workload ./requests.http");
+  t.notMatch(out, /postgres:|8080|restart-shipper/);
+  t.match(readFileSync(join(cwd, "requests.http"), "utf8"), "POST http://{{FILL_IN_SERVICE}}:");
 });
 
 await t.test("anything but a compose file is refused, and nothing is written", async (t) => {

@@ -7,10 +7,12 @@ import { FAULTLINE, quoted } from "../../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { reasonOf } from "../../../../harness/support/input/text-file.ts";
 import { packageRoot } from "../../../../harness/support/package-paths.ts";
+import { joinSystem, splitSystem, systemWords } from "../../../../harness/support/system-flags.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 import { isAdapterFile, loadSystem, systemOf } from "../../../../harness/systems/registry.ts";
 import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
 import type { Shell } from "../../shared/shell.ts";
+import { adviceOn, REQUESTS_FILE, requestsFor } from "./requests.ts";
 
 const SCENARIO_FILE = "scenarios/failover.yaml";
 const SUITE_FILE = "suites/failover.test.mjs";
@@ -22,7 +24,8 @@ export interface Starter {
   readonly files: readonly StarterFile[];
   /** What to try next, in the project's folder. */
   readonly commands: readonly string[];
-  readonly note?: string | undefined;
+  /** Paragraphs on what to do before that. */
+  readonly notes?: readonly string[];
 }
 
 interface StarterFile {
@@ -86,23 +89,33 @@ export async function writeStackStarter(
     const hint = "Example: --system ./docker-compose.yml. The scenarios any/* suit other systems.";
     throw new UsageError(`init --system takes a compose file, got ${system}`, hint);
   }
-  const loaded = systemOf({ system: await loadSystem(system, cwd, env) });
-  const paths = (loaded.files ?? []).map((path) => relative(project, path));
-  const files = paths.map((path) => (path.startsWith("../") ? path : `./${path}`)).join(",");
+  const name = await loadSystem(system, cwd, env);
+  const loaded = systemOf({ system: name });
+  const shown = (path: string): string => relative(project, path).replace(/^(?!\.\.\/)/, "./");
+  const { envFile, without } = splitSystem(name);
+  const files = (loaded.files ?? []).map(shown).join(",");
+  const flags = systemWords(joinSystem({ files, envFile: envFile.map(shown), without }));
+  const entrances = (await loaded.entrances?.(env)) ?? [];
+  const [{ url = "" } = {}] = entrances;
+  const isDatabase = /^(?!https?:)./.test(url);
+  const commandOf = (...scenario: readonly string[]): string => {
+    const workload = isDatabase ? url : `./${REQUESTS_FILE}`;
+    const words = ["run", ...scenario, ...flags, "--workload", workload].map(quoted);
+    return escapeControls(`${FAULTLINE} ${words.join(" ")}`);
+  };
   const scenarios = (loaded.starters?.() ?? []).map((node) => {
     const path = `scenarios/restart-${node.service}.yaml`;
-    const { workload } = node;
-    const words = ["run", path, "--system", files, "--workload", workload].map(quoted);
-    const command = escapeControls(`${FAULTLINE} ${words.join(" ")}`);
-    return { path, workload, command, text: scenarioOf(node, command) };
+    return [path, scenarioOf(node, commandOf(path))] as const;
   });
-  const texts = Object.fromEntries(scenarios.map(({ path, text }) => [path, text]));
-  const hasHttp = scenarios.some(({ workload }) => workload.startsWith("http:"));
-  return {
-    files: createAll(project, { ...texts, [SCHEMA_FILE]: scenarioJsonSchema() }),
-    commands: scenarios.map(({ command }) => command),
-    note: hasHttp ? "Each http:// URL is a guess: make it one that replies with 200." : undefined,
-  };
+  const written = createAll(project, {
+    ...(isDatabase ? {} : { [REQUESTS_FILE]: requestsFor(url) }),
+    ...Object.fromEntries(scenarios),
+    [SCHEMA_FILE]: scenarioJsonSchema(),
+  });
+  const notes = isDatabase
+    ? ["The file has only a database, so its own client writes and reads back."]
+    : adviceOn(entrances, written[0]?.state === "created");
+  return { files: written, commands: [commandOf()], notes };
 }
 
 function scenarioOf({ name }: StarterTarget, command: string): string {

@@ -8,6 +8,7 @@ import { HarnessError } from "../../../support/errors.ts";
 import { pause } from "../../process/deadline.ts";
 import type { ContainerNode } from "../deployment.ts";
 import { PROJECT_LABEL } from "./leftovers.ts";
+import { followLog } from "./logs.ts";
 import type { RunProject } from "./project.ts";
 
 const SETTLE_MS = 30_000;
@@ -209,6 +210,15 @@ export class Containers {
   async logOf(name: string): Promise<string> {
     const command = ["docker", "logs", "--tail", LOG_LINES, name] as const;
     return (await this.#project.attempt(command, { withinMs: SETTLE_MS })).all;
+  }
+
+  /** Writes each service's log to the run folder as it grows. */
+  followLogs(runDir: string): void {
+    const isOpen = (): boolean => this.#phase !== "closed";
+    for (const container of this.all) {
+      const file = join(runDir, `${container.node.name}.log`);
+      followLog(this.#project, container, { file, isOpen }).catch(() => undefined);
+    }
   }
 
   /** Stops following the containers, and writes the log of each that has run. */

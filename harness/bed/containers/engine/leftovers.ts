@@ -4,9 +4,9 @@
  */
 import { execFile } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
-import { readdirSync, readlinkSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readlinkSync, rmSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
-import { join } from "node:path";
+import { delimiter, join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Env } from "../deployment.ts";
 
@@ -38,9 +38,23 @@ export function newProjectName(): string {
   return `${prefix()}-${process.pid}-${randomBytes(2).toString("hex")}`;
 }
 
+/**
+ * Where projects have their folders, which the engine must see. Docker's snap has a /tmp of its
+ * own and may not read ~/.*, and a VM such as Colima's shares only the home folder.
+ */
+function rootOf({ HOME: home, PATH: path = "", ...env }: Env): string {
+  if (home === undefined || !existsSync(home)) return tmpdir();
+  const bin = path.split(delimiter).find((it) => existsSync(join(it, "docker"))) ?? "";
+  const isSnap = /\/snap\/bin\/?$/.test(bin);
+  const hasVm =
+    /lima/.test(`${env["DOCKER_HOST"]} ${env["DOCKER_CONTEXT"]}`) ||
+    [".colima", ".config/colima", ".lima"].some((it) => existsSync(join(home, it)));
+  return isSnap || hasVm ? home : tmpdir();
+}
+
 /** Readable only by its owner. */
-export function folderOf(project: string): string {
-  return join(tmpdir(), project);
+export function folderOf(project: string, env: Env): string {
+  return join(rootOf(env), project);
 }
 
 /** Null if the call failed. */
@@ -63,7 +77,7 @@ export async function removeProject(project: string, env: Env): Promise<readonly
     const lists = await Promise.all(KINDS.map(({ list }) => docker(list, env)));
     const left = lists.flatMap((names) => names?.filter(isOwn) ?? project);
     if (left.length === 0 || attempt > ATTEMPTS) {
-      rmSync(folderOf(project), { recursive: true, force: true });
+      rmSync(folderOf(project, env), { recursive: true, force: true });
       return [...new Set(left)];
     }
     if (attempt > 1) await sleep(200 * attempt);
@@ -85,7 +99,7 @@ function isRunning(pid: number): boolean {
 /** Removes the projects of this machine whose process has ended, and returns their names. */
 export async function removeAbandoned(env: Env): Promise<readonly string[]> {
   const lists = await Promise.all(KINDS.map(({ list }) => docker(list, env)));
-  const names = [...lists.flatMap((list) => list ?? []), ...readdirSync(tmpdir())];
+  const names = [...lists.flatMap((list) => list ?? []), ...readdirSync(rootOf(env))];
   const own = `${prefix()}-`;
   const abandoned = [...new Set(names.flatMap((name) => projectOf(name) ?? []))].filter(
     (project) => project.startsWith(own) && !isRunning(Number(project.split("-")[2])),

@@ -19,7 +19,7 @@ export interface Outcome {
 
 export class RunProject {
   readonly name = newProjectName();
-  readonly folder = folderOf(this.name);
+  readonly folder: string;
   readonly deployment: Deployment;
   readonly env: Env;
   readonly #guard: ChildProcessWithoutNullStreams;
@@ -29,6 +29,7 @@ export class RunProject {
   constructor(deployment: Deployment, env: Env) {
     this.deployment = deployment;
     this.env = { ...env, NODE_OPTIONS: undefined, COMPOSE_PROFILES: "" };
+    this.folder = folderOf(this.name, env);
     const guard = [builtFile("harness/bed/containers/guard/main.js"), this.name];
     mkdirSync(this.folder, { mode: 0o700 });
     this.#guard = spawn(process.execPath, guard, { env: this.env, detached: true });

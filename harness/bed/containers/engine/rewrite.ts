@@ -65,6 +65,9 @@ export function rewrite(rewriting: Rewriting): Fields {
   const { nodes, config } = project.deployment;
   const held = nodes.filter(({ networks }) => networks.length > 0);
   const used = [...new Set(held.flatMap(({ networks }) => networks))];
+  const idle = Object.entries(config.services).filter(
+    ([name, { build }]) => build !== undefined && !nodes.some(({ service }) => service === name),
+  );
   const volumes = [
     ...Object.keys(config.volumes),
     ...copies.flatMap(({ kind, name }) => (kind === "file" ? [] : name)),
@@ -73,6 +76,7 @@ export function rewrite(rewriting: Rewriting): Fields {
   return {
     services: Object.fromEntries([
       ...nodes.map((node) => [node.name, serviceOf(node, rewriting)] as const),
+      ...idle.map(([name, it]) => [name, { ...builtOf(it, name, project), scale: 0 }] as const),
       ...held.map((node) => [`faultline-${node.name}`, nodeHolder(node, rewriting)] as const),
       ...clients.map((name) => [`faultline-${name}`, clientHolder(name, used, rewriting)] as const),
     ]),
@@ -100,14 +104,30 @@ function networkOf(name: string, config: Config, nodes: readonly ContainerNode[]
   };
 }
 
+/** A build under a tag of the run. A context such as `service:base` names a node there. */
+function builtOf({ build }: ServiceConfig, name: string, project: Rewriting["project"]): Fields {
+  const { nodes, config } = project.deployment;
+  const contexts = mapValues(build?.additional_contexts ?? {}, (context) => {
+    const node = nodes.find(({ service }) => context === `service:${service}`);
+    return node === undefined ? context : `service:${node.name}`;
+  });
+  const names = [...nodes.map((it) => it.name), ...Object.keys(config.services)];
+  return {
+    build: { ...without(build ?? {}, ["tags", "cache_to", "pull"]), additional_contexts: contexts },
+    image: `localhost/${project.name}-${names.indexOf(name)}`,
+  };
+}
+
 function serviceOf(node: ContainerNode, { project, copies }: Rewriting): Fields {
   const { deployment } = project;
   const { config } = node;
   const owner = networkOwner(deployment, node);
   const builder = [
-    node,
-    ...deployment.nodes.filter(({ image }) => image && image === node.image),
-  ].find((it) => it.config.build !== undefined);
+    config,
+    ...Object.values(deployment.config.services).filter(
+      (it) => it.image && it.image === node.image,
+    ),
+  ].find(({ build }) => build !== undefined);
   const needed = deployment.nodes.filter(({ service }) => service in config.depends_on);
   const mountOf = (mount: ServiceConfig["volumes"][number]): Fields => {
     const copy = copies.find(({ source }) => mount.type === "bind" && source === mount.source);
@@ -117,13 +137,9 @@ function serviceOf(node: ContainerNode, { project, copies }: Rewriting): Fields 
     const volume = { nocopy: true };
     return { type: "volume", source: copy.name, target, read_only: isReadOnly, volume };
   };
-  const built = {
-    build: without(builder?.config.build ?? {}, ["tags", "cache_to", "pull"]),
-    image: `localhost/${project.name}-${deployment.nodes.indexOf(node)}`,
-  };
   return {
     ...without(config, DROPPED),
-    ...(builder === undefined ? {} : built),
+    ...(builder === undefined ? {} : builtOf(builder, node.name, project)),
     // Pulling a newer image would move the user's tag.
     pull_policy: builder === undefined ? "missing" : "build",
     container_name: project.containerOf(node.name),

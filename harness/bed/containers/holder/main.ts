@@ -17,6 +17,7 @@ import {
   onKnock,
   ping,
   tryPort,
+  unrouted,
 } from "./probes.ts";
 import { type HarnessCalls, type HolderCalls, PORTS, type Preamble, SOCKETS } from "./protocol.ts";
 
@@ -95,6 +96,7 @@ function serve(socket: Socket): void {
     ping,
     isHeld,
     tryPort,
+    unrouted,
   };
   const harness = connectRpc<HarnessCalls, HolderCalls>(calls, socket, socket);
 }

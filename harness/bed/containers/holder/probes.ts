@@ -29,11 +29,19 @@ function table(name: string): string {
  */
 export function activity(): string {
   const sockets = (table("sockstat") + table("sockstat6")).match(/^TCP6?: inuse \d+/gm);
+  const count = ipCounters();
+  return `${sockets?.join()} ${count("InReceives") - count("InDelivers")}`;
+}
+
+function ipCounters(): (name: string) => number {
   const [names = [], counts = []] = table("snmp")
     .split("\n", 2)
     .map((line) => line.split(" "));
-  const count = (name: string): number => Number(counts[names.indexOf(name)]);
-  return `${sockets?.join()} ${count("InReceives") - count("InDelivers")}`;
+  return (name) => Number(counts[names.indexOf(name)]);
+}
+
+export function unrouted(): number {
+  return ipCounters()("OutNoRoutes");
 }
 
 export function listeningPorts(): readonly number[] {

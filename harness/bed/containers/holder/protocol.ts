@@ -21,6 +21,8 @@ export interface HolderCalls {
   restore(rules: string): Promise<void>;
   /** The filter rules with their counters. */
   save(): Promise<string>;
+  /** Attempts to send to an address without a route. They reach no firewall rule. */
+  unrouted(): number;
   /** Blocks IPv6 except on loopback. Rejects only if that fails and the holder has an address. */
   blockIPv6(): Promise<void>;
   /**

@@ -97,7 +97,9 @@ export class Holder {
   }
 
   async counters(): Promise<Counters> {
-    return countersIn(await this.calls.save());
+    const [saved, unrouted] = await Promise.all([this.calls.save(), this.calls.unrouted()]);
+    // Since Engine 25, an internal network has no default route.
+    return new Map([...countersIn(saved), ["blocked unrouted", unrouted]]);
   }
 
   async #addProxies(listening: readonly number[]): Promise<void> {

@@ -3,11 +3,13 @@ import { existsSync, statSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import * as v from "valibot";
+import { parseDocument, visit } from "yaml";
 import {
   type CommandLine,
   type Config,
   configSchema,
   type Env,
+  refusePodman,
 } from "../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
@@ -15,6 +17,7 @@ import { problemsOf } from "../../../support/user-module.ts";
 
 const GUIDE = "See docs/guides/stacks.md.";
 const WITHIN_MS = 60_000;
+const IMAGE_WITHIN_MS = 5_000;
 
 export function isComposeFile(system: string): boolean {
   return /\.ya?ml(,|$)/i.test(system);
@@ -41,21 +44,43 @@ export function withOverride(paths: readonly string[]): readonly string[] {
   return override === undefined ? paths : [path, override];
 }
 
-async function run([file, ...args]: CommandLine, env: Env) {
+async function run([file, ...args]: CommandLine, env: Env, timeout = WITHIN_MS) {
   const { execa } = await import("execa");
-  const options = { env, extendEnv: false, reject: false, timeout: WITHIN_MS } as const;
+  const options = { env, extendEnv: false, reject: false, timeout } as const;
   return execa(file, args, { ...options, stdin: "ignore" });
 }
 
 /** It needs no engine. @throws HarnessError NO_DOCKER */
 export async function findComposeProgram(env: Env): Promise<CommandLine> {
+  let printed = "";
   for (const command of [["docker", "compose"], ["docker-compose"]] as const) {
-    const { failed, stdout } = await run([...command, "version", "--short"], env);
-    if (!failed && !/^v?1\./.test(stdout)) return command;
+    const { failed, stdout, stderr } = await run([...command, "version", "--short"], env);
+    if (!failed && !/^v?1\.|podman/im.test(stdout)) return command;
+    printed += `${stdout}${stderr}`;
   }
+  refusePodman(printed);
   throw new HarnessError("NO_DOCKER", "Docker Compose 2 or newer is not installed", {
     hint: "Install it, and check it with `docker compose version`.",
   });
+}
+
+/** The ports of an image that the engine has already, such as `80/tcp`. It pulls nothing. */
+export async function exposedBy(image: string, env: Env): Promise<readonly string[]> {
+  const format = "{{json .Config.ExposedPorts}}";
+  const command = ["docker", "image", "inspect", "--format", format, "--", image] as const;
+  return (await run(command, env, IMAGE_WITHIN_MS)).stdout?.match(/\d+\/tcp/g) ?? [];
+}
+
+/** Compose's JSON fails on an SSH key's path. Its YAML leaves texts such as `1e999` unquoted. */
+function parseYaml(text: string): unknown {
+  const document = parseDocument(text);
+  visit(document, {
+    Scalar(_key, node) {
+      if (typeof node.value === "number" && String(node.value) !== node.source)
+        node.value = node.source;
+    },
+  });
+  return document.toJS();
 }
 
 /** @throws HarnessError BAD_SCENARIO with Compose's own complaint */
@@ -69,10 +94,11 @@ export async function readConfig(
       hint: "Check it with `docker compose config`.",
     });
   const named = files.flatMap((file) => ["-f", file]);
-  const { failed, stdout, stderr } = await run(
-    [...command, ...named, "config", "--format", "json"],
-    env,
-  );
+  const asJson = await run([...command, ...named, "config", "--format", "json"], env);
+  const isYaml = asJson.failed && asJson.stderr.includes("MarshalJSON");
+  const { failed, stdout, stderr } = isYaml
+    ? await run([...command, ...named, "config"], env)
+    : asJson;
   if (failed) {
     const lines = stripVTControlCharacters(stderr).split("\n");
     const why = lines.filter((line) => !line.includes("level=warning")).join("\n");
@@ -81,7 +107,8 @@ export async function readConfig(
     throw invalid(escapeLines(redact(cut.trim()).slice(0, 1_000)));
   }
   // The output escapes `$`, so that Compose can read it again.
-  const parsed = v.safeParse(configSchema, JSON.parse(stdout.replaceAll("$$", "$")));
+  const text = stdout.replaceAll("$$", "$");
+  const parsed = v.safeParse(configSchema, isYaml ? parseYaml(text) : JSON.parse(text));
   if (!parsed.success) throw invalid(redact(problemsOf(parsed.issues, "the file")));
   return parsed.output;
 }

@@ -48,18 +48,20 @@ const WORD_END = String.raw`(?![A-Za-z\d])`;
 /** Shorter values, such as `1` or `on`, are everywhere in a log. */
 const LENGTH_MIN = 3;
 
+interface Given {
+  readonly files: readonly string[];
+  /** From `--env-file`. */
+  readonly envFile: readonly string[];
+}
+
 /**
  * A value is secret if its name suggests so, or if it is no ordinary setting and the compose files
  * do not contain it: it then comes from an env file or the shell.
  *
  * @param config absent before Compose has read the files
  */
-export function redactorOf(
-  files: readonly string[],
-  env: Env,
-  config?: Config,
-): (text: string) => string {
-  const { text: source, variables: ofFiles } = sourcesOf(files, env);
+export function redactorOf(given: Given, env: Env, config?: Config): (text: string) => string {
+  const { text: source, variables: ofFiles } = sourcesOf(given, env);
   const references = [source, ...ofFiles.map(([, value]) => value)].join("\n");
   const used = new Set([...references.matchAll(/\$\{?(\w+)/g)].map(([, name]) => name));
   const ofShell = Object.entries(env).filter(([name]) => used.has(name) || isSecretName(name));
@@ -179,9 +181,9 @@ export function contentOf(path: string | undefined): string {
  * The files from which Compose takes a stack's text and the values of its variables. It misses a
  * remote include, and one whose path has a variable.
  */
-function sourcesOf(files: readonly string[], env: Env): Sources {
+function sourcesOf({ files, envFile }: Given, env: Env): Sources {
   const project = dirname(files[0] ?? "");
-  const named = env["COMPOSE_ENV_FILES"]?.split(",") ?? [];
+  const named = [...envFile, ...(env["COMPOSE_ENV_FILES"]?.split(",") ?? [])];
   const envFiles = new Set([...named, ".env", resolve(project, ".env")].map((it) => resolve(it)));
   const texts = new Map<string, string>();
   const visit = (file: string, folder: string): void => {

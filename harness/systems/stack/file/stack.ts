@@ -3,7 +3,9 @@
 import type { Config, ContainerNode, Deployment, Env } from "../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
+import { splitSystem } from "../../../support/system-flags.ts";
 import { composePaths, findComposeProgram, readConfig, withOverride } from "./config.ts";
+import { replicasOf, withoutIdle } from "./left-out.ts";
 import { refusalsOf } from "./refusals.ts";
 import { redactorOf } from "./secrets.ts";
 
@@ -25,7 +27,7 @@ export interface StackNode extends ContainerNode {
 const NODES_MAX = 32;
 /** The nodes from which clients connect, by site. */
 export const CLIENT_NODES = { a: "clients-a", b: "clients-b" } as const;
-const LABELS = /^faultline\.(primary=.|outside=allow$|job=true$)/;
+const LABELS = /^faultline\.(primary=.|outside=allow$|job=(true|false)$)/;
 const RESERVED = ["active", "all", "same", "other", "workload", ...Object.values(CLIENT_NODES)];
 
 /**
@@ -33,17 +35,28 @@ const RESERVED = ["active", "all", "same", "other", "workload", ...Object.values
  * @throws HarnessError BAD_SCENARIO, NO_DOCKER
  */
 export async function readStack(system: string, cwd: string, env: Env): Promise<Stack> {
-  const files = withOverride(composePaths(system, cwd));
-  const compose = await findComposeProgram(env);
-  const config = await readConfig(compose, files, { env, redact: redactorOf(files, env) });
-  const redact = redactorOf(files, env, config);
+  const { files: typed, envFile, without } = splitSystem(system);
+  const files = withOverride(composePaths(typed, cwd));
+  const flags = envFile.flatMap((path) => ["--env-file", path]);
+  const compose = [...(await findComposeProgram(env)), ...flags] as const;
+  const given = { files, envFile };
+  const whole = await readConfig(compose, files, { env, redact: redactorOf(given, env) });
+  const redact = redactorOf(given, env, whole);
+  const config = withoutIdle(whole, without);
   const nodes = nodesOf(config);
-  const problems = [...refusalsOf(config), ...problemsOf(nodes)];
+  const refusals = refusalsOf(config);
+  const problems = [...refusals, ...problemsOf(nodes)];
   if (problems.length === 0) return { name: config.name, files, nodes, config, compose, redact };
   const list = escapeLines(redact(problems.map((it) => `\n  ${it}`).join("")));
-  throw new HarnessError("BAD_SCENARIO", `${files[0]} cannot be tested:${list}`, {
-    hint: "Change this in a second file, and give both: --system compose.yml,test.yml",
-  });
+  const refused = Object.keys(config.services).filter((name) =>
+    refusals.some((it) => it.startsWith(`${name}: `)),
+  );
+  const hint = [
+    ...(refused.length === 0 ? [] : [`If the test can do without: --without ${refused.join(",")}`]),
+    "To change a service, add a second file: --system compose.yml,test.yml",
+    "There, a list such as volumes is replaced only with `!override` or `!reset`.",
+  ].join("\n");
+  throw new HarnessError("BAD_SCENARIO", `${files[0]} cannot be tested:${list}`, { hint });
 }
 
 function problemsOf(nodes: readonly StackNode[]): readonly string[] {
@@ -61,10 +74,10 @@ function problemsOf(nodes: readonly StackNode[]): readonly string[] {
   });
 }
 
-function nodesOf({ services }: Config): readonly StackNode[] {
+export function nodesOf({ services }: Config): readonly StackNode[] {
   const all = Object.values(services);
   return Object.entries(services).flatMap(([service, config]) => {
-    const count = Math.min(NODES_MAX + 1, config.deploy?.replicas ?? config.scale ?? 1);
+    const count = Math.min(NODES_MAX + 1, replicasOf(config));
     const linked = all.flatMap(({ links }) => links ?? []).map((link) => link.split(":"));
     const aliases = [
       service,
@@ -88,7 +101,7 @@ function nodesOf({ services }: Config): readonly StackNode[] {
         dependsOn: Object.keys(config.depends_on),
         networks: config.network_mode === undefined ? Object.keys(config.networks) : [],
         aliases: [...new Set([name, ...aliases])],
-        isJob: isAwaited || "faultline.job" in config.labels,
+        isJob: isAwaited || config.labels["faultline.job"] === "true",
         primaryCommand: config.labels["faultline.primary"],
         mayGoOutside: config.labels["faultline.outside"] === "allow",
         config,

@@ -1,70 +1,88 @@
-/** Guesses the `--workload` that shows best what the loss of a service does. */
-import type { StarterTarget } from "../../../rig/definition.ts";
-import type { StackNode } from "../file/stack.ts";
+/** What `faultline init` suggests for a stack: the services to restart, and the URL to load. */
+import type { Env } from "../../../bed/containers/deployment.ts";
+import type { Entrance, StarterTarget } from "../../../rig/definition.ts";
+import { exposedBy } from "../file/config.ts";
+import { nodesNamed, type StackNode } from "../file/stack.ts";
+import { type HttpPort, httpPortsOf, settingsOf } from "./http-ports.ts";
+import { commandOf, isTask, kindOf, protocolOf, WORKER, wordsIn } from "./kinds.ts";
 
-const PROTOCOLS = [
-  ["etcd", /^etcd/],
-  ["redis", /^(redis|valkey)(-stack(-server)?|-sentinel)?$/],
-  ["postgres", /^(postgres|postgresql|postgis|timescaledb|pgvector)$/],
-] as const;
-const HTTP_PORTS = [80, 3_000, 4_000, 5_000, 8_000, 8_080, 8_081, 8_888];
-const CLIENT = /\b(psql|pg_dump(all)?|pg_restore|pgbench|(redis|valkey)-cli|etcdctl)\b/;
-const SERVER = /(redis|valkey)-(server|sentinel)|docker-entrypoint|pg_ctl|exec (postgres|etcd)\b/;
+const MAIN = wordsIn("api backend app application server web gateway");
+const SECONDARY = wordsIn("front-?end client ui admin dashboard docs tests? storybook");
 
 /** The first node of each service that keeps running. */
-export function startersOf(nodes: readonly StackNode[]): readonly StarterTarget[] {
-  return nodes
-    .filter(
-      (node) => !isTask(node) && nodes.find(({ service }) => service === node.service) === node,
-    )
-    .map((node) => {
-      const { name, service } = node;
-      return { name, service, workload: workloadFor(node, nodes) ?? `http://${service}:8080/` };
-    });
+export function startersOf(nodes: readonly StackNode[]): readonly (StackNode & StarterTarget)[] {
+  return nodes.filter(
+    (node) => !isTask(node) && nodes.find(({ service }) => service === node.service) === node,
+  );
 }
 
-/** A job, or a database's image that only runs its client, for example to load data. */
-function isTask(node: StackNode): boolean {
-  const command = String([node.config["entrypoint"], node.config.command]);
-  const isClient = CLIENT.test(command) && !SERVER.test(command);
-  return node.isJob || (isClient && protocolOf(node) !== undefined);
+/** The likeliest first. Empty if nothing shows where the application is. */
+export async function entrancesOf(
+  nodes: readonly StackNode[],
+  env: Env,
+): Promise<readonly Entrance[]> {
+  const services = startersOf(nodes).filter(({ config }) => config.network_mode !== "none");
+  const cluster = clusterOf(services);
+  if (cluster !== null) return [{ url: cluster, evidence: "the file has only this database" }];
+  const ofKind = (kind: string) => services.filter((it) => kindOf(it) === kind);
+  const [apps, proxies] = [ofKind("app").filter((it) => !WORKER.test(it.service)), ofKind("proxy")];
+  const hasStore = (node: StackNode): boolean => ofKind("store").some((it) => uses(node, it));
+  const portOf = async (node: StackNode): Promise<HttpPort | undefined> => {
+    // An unusual port is taken for HTTP only on what is evidently an application.
+    const isOwn = apps.includes(node) && (node.config.build !== undefined || hasStore(node));
+    const best = (ofImage: readonly string[]) =>
+      httpPortsOf(node, nodes, ofImage).find(({ isHttp }) => isHttp || isOwn);
+    const found = best([]);
+    return found === undefined && node.image ? best(await exposedBy(node.image, env)) : found;
+  };
+  const scoreOf = (node: StackNode): number =>
+    4 * Number(hasStore(node)) +
+    2 * Number(node.config.build !== undefined) +
+    2 * Number(node.config.ports.length > 0) +
+    Number(MAIN.test(node.service)) -
+    3 * Number(SECONDARY.test(node.service));
+  const ranked = apps.toSorted((one, other) => scoreOf(other) - scoreOf(one));
+  // The proxy of an application that publishes no port is its users' way in.
+  const ordered = ranked.flatMap((app) => {
+    const fronts = proxies.filter((it) => uses(it, app) || uses(app, it));
+    const isHidden = app.config.ports.length === 0;
+    const isFirst = (it: StackNode) => isHidden && uses(it, app) && !SECONDARY.test(it.service);
+    return [...fronts.filter(isFirst), app, ...fronts];
+  });
+  // Without an application, a web server serves its own files, unless it balances a store.
+  const servers = apps.length > 0 || ofKind("store").length === 0 ? proxies : [];
+  const found = [...new Set([...ordered, ...servers])].map(async (node) => {
+    const { port, evidence = "" } = (await portOf(node)) ?? {};
+    const scheme = (port ?? 0) % 1_000 === 443 ? "https" : "http";
+    return port === undefined ? [] : { url: `${scheme}://${node.service}:${port}`, evidence };
+  });
+  return (await Promise.all(found)).flat();
 }
 
-/** Null if no service has a known protocol or an HTTP port. */
-function workloadFor(node: StackNode, all: readonly StackNode[]): string | null {
-  const reachable = all.filter((it) => !isTask(it) && it.networks.length > 0);
-  const users = reachable.filter(({ dependsOn }) => dependsOn.includes(node.service));
-  const candidates = [...(reachable.includes(node) ? [node] : []), ...users, ...reachable];
-  return candidates.map((it) => urlOf(it, reachable)).find((url) => url !== null) ?? null;
+function uses(node: StackNode, other: StackNode): boolean {
+  const words = settingsOf(node).split(/[^\w.-]+/);
+  const isNamed = words.some((it) => nodesNamed({ nodes: [other] }, it).length > 0);
+  return isNamed || node.dependsOn.includes(other.service);
 }
 
-function urlOf(node: StackNode, all: readonly StackNode[]): string | null {
-  const protocol = protocolOf(node);
-  if (protocol === undefined) {
-    const isOwn = node.config.build !== undefined;
-    const port = node.ports.find((it) => isOwn || HTTP_PORTS.includes(it));
-    return port === undefined ? null : `http://${node.service}:${port}/`;
+/** The client's URL, if the stack is one database with its proxies and viewers. */
+function clusterOf(services: readonly StackNode[]): string | null {
+  const servers = services.filter((it) => !["viewer", "proxy"].includes(kindOf(it)));
+  const [protocol, ...others] = new Set(servers.map(protocolOf));
+  if (protocol === undefined || others.length > 0) return null;
+  const list = (nodes: readonly StackNode[]) => nodes.map(({ service }) => service).join(",");
+  const sentinels = servers.filter((it) =>
+    /sentinel/i.test(`${it.service} ${it.image} ${commandOf(it)}`),
+  );
+  if (sentinels.length > 0) {
+    const named = sentinels.map(({ config }) => config.environment["REDIS_MASTER_SET"]);
+    const monitored = /sentinel monitor ([\w.-]+)/.exec(sentinels.map(commandOf).join(" "));
+    return `redis-sentinel://${list(sentinels)}/${monitored?.[1] ?? named[0] ?? "mymaster"}`;
   }
-  const alike = all.filter((it) => protocolOf(it) === protocol);
-  const sentinels = alike.filter((it) => /sentinel/i.test(`${it.service} ${it.image}`));
-  if (protocol === "redis" && sentinels.length > 0) {
-    const commands = sentinels.map(({ config }) => String(config.command)).join(" ");
-    const [, group = "mymaster"] = /sentinel monitor ([\w.-]+)/.exec(commands) ?? [];
-    return `redis-sentinel://${servicesOf(sentinels)}/${group}`;
-  }
-  // Two databases of one kind are unrelated, unless one waits for the other.
-  const isRelated = (it: StackNode): boolean =>
-    it.service === node.service ||
-    it.dependsOn.includes(node.service) ||
-    node.dependsOn.includes(it.service);
-  return `${protocol}://${servicesOf(protocol === "etcd" ? alike : alike.filter(isRelated))}`;
-}
-
-function protocolOf({ image = "" }: StackNode): (typeof PROTOCOLS)[number][0] | undefined {
-  const [name = ""] = (image.split("/").at(-1) ?? "").split(/[:@]/);
-  return PROTOCOLS.find(([, pattern]) => pattern.test(name))?.[0];
-}
-
-function servicesOf(nodes: readonly StackNode[]): string {
-  return [...new Set(nodes.map(({ service }) => service))].join(",");
+  // Two databases of one kind are unrelated, unless one names the other.
+  const related = servers.filter((one) =>
+    servers.some((other) => one !== other && (uses(one, other) || uses(other, one))),
+  );
+  const members = protocol === "etcd" ? servers : related;
+  return `${protocol}://${list(members.length > 0 ? members : servers.slice(0, 1))}`;
 }

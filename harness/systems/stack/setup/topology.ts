@@ -10,6 +10,7 @@ import {
   type StackNode,
   unknownService,
 } from "../file/stack.ts";
+import { serversBehind } from "./kinds.ts";
 import { operationsOfStack, optionsOf, type StackOptions } from "./options.ts";
 
 type Nodes = Pick<Stack, "nodes">;
@@ -123,6 +124,31 @@ export function validateRun(stack: Nodes, spec: SystemSpec, { targets, host }: P
     refuse(NO_PRIMARY, NO_PRIMARY_HINT);
   if (targets.includes("standby") && !hosts.includes("standby") && !hasRoles)
     refuse("no service is known to be a standby", "Name a service in the step.");
+  refuseProxyAsPrimary(stack, spec, targets);
+}
+
+/**
+ * A proxy answers for the server behind it, so the client would take it for the primary.
+ * @throws HarnessError BAD_SCENARIO
+ */
+export function refuseProxyAsPrimary(
+  stack: Nodes,
+  spec: SystemSpec,
+  targets: readonly string[],
+): void {
+  const { primary, client } = optionsOf(spec);
+  const hasRoles = operationsOfStack(spec).includes("write") && client?.scheme !== "redis-sentinel";
+  if (!targets.includes("active") || primary !== undefined || !hasRoles || client === null) return;
+  const named = client.hosts.flatMap(({ host }) => nodesNamed(stack, host));
+  const others = stack.nodes.filter((it) => !named.includes(it));
+  for (const node of named) {
+    const behind = serversBehind(node, client.scheme, others)?.map(({ name }) => name);
+    if (behind === undefined) continue;
+    refuse(
+      `${node.name} seems to be a proxy, so ${NO_PRIMARY}`,
+      `Give --option primary=${behind[0] ?? "<service>"}, or primary=${node.name} if it holds the data.`,
+    );
+  }
 }
 
 /** A stack has no block devices, so no disk fault can hit it. */

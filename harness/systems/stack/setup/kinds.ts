@@ -1,0 +1,101 @@
+/** Tells a stack's application from its stores, proxies and tools, by their images and names. */
+import { builtFrom } from "../file/dockerfile.ts";
+import type { StackNode } from "../file/stack.ts";
+
+/** Matches a name that has one of the words between its separators. */
+export function wordsIn(words: string): RegExp {
+  return new RegExp(`(?<![a-z])(${words.trim().split(/\s+/).join("|")})(?![a-z])`, "i");
+}
+
+/** In the order in which they are tried: `redis-commander` is no store. */
+const KINDS = {
+  /** It only shows or copies what a store holds. */
+  viewer: wordsIn(`adminer pgadmin pgweb phpmyadmin pma mongo-?express redis-?commander
+    redis-?insight dbgate cloudbeaver exporter backups? kafka-?ui kafdrop akhq etcdkeeper`),
+  tool: wordsIn(`mail(hog|pit|dev|catcher|crab|slurper|server)? smtp(4dev)? postfix inbucket
+    prometheus grafana alertmanager loki promtail tempo jaeger(tracing)? zipkin otel opentelemetry
+    kibana logstash filebeat fluent(d|-bit) telegraf cadvisor netdata dozzle portainer watchtower
+    autoheal flower bull-?board swagger(api)? keycloak vault consul eureka localstack azurite
+    wiremock mockserver selenium ngrok cloudflared certbot tika gotenberg clamav ollama`),
+  proxy: wordsIn(`nginx openresty caddy traefik haproxy envoy varnish kong pgbouncer pgpool pgcat
+    proxysql twemproxy toxiproxy socat`),
+  store: wordsIn(`postgres(ql)? postgis timescale(db)? pgvector(o-rs)? patroni spilo citus mysql
+    mariadb percona mssql sql-?server azure-sql-edge oracle(db)? cockroach(db)? mongo(db)? couchdb
+    cassandra scylla(db)? dynamodb redis valkey keydb dragonfly(db)? memcached etcd zookeeper kafka
+    redpanda rabbitmq nats pulsar activemq mosquitto emqx elasticsearch opensearch solr meilisearch
+    typesense qdrant weaviate chroma(db)? milvus clickhouse influxdb neo4j minio seaweedfs`),
+} as const;
+const STORE_NAME = /^(.*[-_])?(db|database|cache|broker)[-_]?\d*$/i;
+
+export type Kind = keyof typeof KINDS | "app";
+
+/** The name of the image, or of the base image if the service builds its own. No tag. */
+export function imageNameOf({ image = "", config }: StackNode): string {
+  const name = config.build === undefined ? image : builtFrom(config).base;
+  return name.replace(/@.*/, "").replace(/:[^/]*$/, "");
+}
+
+export function kindOf(node: StackNode): Kind {
+  const kinds = Object.keys(KINDS) as (keyof typeof KINDS)[];
+  const image = imageNameOf(node);
+  const name = node.service.replace(/[-_]?\d+$/, "");
+  // A service's name must match as a whole: `redis-api` may be the application.
+  const named = kinds.find((kind) => KINDS[kind].exec(name)?.[0] === name);
+  const kind = kinds.find((it) => KINDS[it].test(image)) ?? named;
+  return kind ?? (STORE_NAME.test(name) && node.config.build === undefined ? "store" : "app");
+}
+
+export function commandOf({ config }: StackNode): string {
+  return [config["entrypoint"] ?? [], config.command ?? []].flat().join(" ");
+}
+
+const SERVERS = {
+  etcd: /^etcd/,
+  redis: /^(redis|valkey)(-stack(-server)?|-sentinel)?$/,
+  postgres: /^(postgres|postgresql|postgis|timescaledb(-ha)?|pgvector|spilo.*|patroni)$/,
+} as const;
+
+/** The built-in protocol of the server in the node's image. */
+export function protocolOf(node: StackNode): string | undefined {
+  const name = imageNameOf(node).replace(/.*\//, "");
+  return Object.entries(SERVERS).find(([, pattern]) => pattern.test(name))?.[0];
+}
+
+/**
+ * If a client's URL names a proxy, the servers that may be behind it, possibly none. Null if the
+ * node seems to be a server itself.
+ */
+export function serversBehind(
+  node: StackNode,
+  scheme: string,
+  others: readonly StackNode[],
+): readonly StackNode[] | null {
+  const isRelay = /\betcd (grpc-proxy|gateway)\b/.test(commandOf(node));
+  if (protocolOf(node) === scheme && !isRelay) return null;
+  const servers = others.filter((it) => !isTask(it) && protocolOf(it) === scheme);
+  return servers.length > 0 || kindOf(node) === "proxy" ? servers : null;
+}
+
+const CLIENT = /\b(psql|pg_dump(all)?|pg_restore|pgbench|(redis|valkey)-cli|etcdctl)\b/;
+const SERVER = /(redis|valkey)-(server|sentinel)|docker-entrypoint|pg_ctl|exec (postgres|etcd)\b/;
+const TASK = wordsIn(String.raw`set-?up init(iali[sz]er?|db)? migrat\w+ seed(er|s)? bootstrap
+  create\w* provision\w* fixtures? install(er)? flyway liquibase`);
+export const WORKER = wordsIn(`workers? consumers? celery sidekiq scheduler cron beat queue`);
+
+/**
+ * Nothing marks it as a service that keeps running: it has no port, health check or policy that
+ * restarts it after a success.
+ */
+export function mayBeTask(node: StackNode): boolean {
+  const { restart = "no", healthcheck, labels } = node.config;
+  const isKept = !/^(no|on-failure)/.test(restart) || labels["faultline.job"] === "false";
+  const isIdle = /sleep inf|tail -f|while (true|:)/.test(commandOf(node));
+  return !isKept && !isIdle && node.ports.length === 0 && healthcheck?.test == null;
+}
+
+/** A job, or what looks like one: by its name, or as a database's image that runs its client. */
+export function isTask(node: StackNode): boolean {
+  const command = commandOf(node);
+  const isClient = CLIENT.test(command) && !SERVER.test(command) && protocolOf(node) !== undefined;
+  return node.isJob || isClient || (mayBeTask(node) && TASK.test(node.service));
+}
