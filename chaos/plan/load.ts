@@ -2,6 +2,7 @@
 import { getHeapStatistics } from "node:v8";
 import * as v from "valibot";
 import { type BedName, isSimulated, usesContainers } from "../../harness/record/beds.ts";
+import type { SystemFlags } from "../../harness/rig/definition.ts";
 import type { ClusterSpec, WorkloadSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
@@ -13,7 +14,9 @@ import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { operationsOfClient } from "../../harness/workload/clients/guest-endpoint.ts";
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
 import type { WorkloadOptions } from "../../harness/workload/contract.ts";
-import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
+import { isUrl, sendsRequests, workloadOf } from "../../harness/workload/registry.ts";
+import { isRequestFile, requestFileAt } from "../../harness/workload/requests/file.ts";
+import { mistake } from "../../harness/workload/requests/syntax.ts";
 import { parseOptions } from "./problems.ts";
 import { LOAD_FIELDS } from "./settings.ts";
 
@@ -89,7 +92,14 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
   const loaded = { ...plan, workload };
   requireFittingWorkload(loaded);
   requireRoomForHistory(name, workload.spec);
-  return loaded;
+  return isRequestFile(name) ? { ...loaded, topology: withHostOf(name, plan.topology) } : loaded;
+}
+
+/** The address of a file's write means to a system what that URL as `--workload` would. */
+function withHostOf(file: string, topology: ClusterSpec): ClusterSpec {
+  const workload = requestFileAt(file).origins[0]?.text;
+  const { option } = systemOf(topology).expandFlags?.<SystemFlags>({ workload }) ?? {};
+  return option ? { ...topology, options: { ...option, ...topology.options } } : topology;
 }
 
 /** The history is checked in memory, and holds each value as written, as read and as text. */
@@ -123,6 +133,20 @@ export function requireFittingWorkload(plan: Plan): void {
     targets: (plan.steps ?? []).flatMap((step) => ("on" in step ? String(step.on) : [])),
     host: isUrl(name) ? new URL(name).hostname : undefined,
   });
+  if (isRequestFile(name)) requireHostsOf(name, plan.topology);
+}
+
+/** @throws HarnessError BAD_SCENARIO with the line of a host that the system does not have */
+export function requireHostsOf(file: string, topology: ClusterSpec): void {
+  for (const origin of requestFileAt(file).origins) {
+    const host = new URL(origin.text).hostname;
+    try {
+      systemOf(topology).validateRun?.(topology, { targets: [], host });
+    } catch (error: unknown) {
+      if (!(error instanceof HarnessError)) throw error;
+      throw mistake(origin, error.message, `Use a service's name and its own port. ${error.hint}`);
+    }
+  }
 }
 
 type Problem = readonly [why: string, hint: string] | null;
@@ -132,7 +156,7 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
   const own = operationsOfSystem(topology);
   const offered = own ?? operationsOfClient(guestOf(topology).client);
   const isSelfSufficient =
-    isUrl(name) || (workloadOf(name).connect !== undefined && offered.length > 0);
+    sendsRequests(name) || (workloadOf(name).connect !== undefined && offered.length > 0);
   if (!offered.includes("write") && !isSelfSufficient) {
     const hint =
       "Give a URL, such as --workload http://app:8080/ or --option client=redis://cache.";
@@ -148,7 +172,7 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
 }
 
 function problemOfBed(name: string, { bed }: Plan): Problem {
-  if (isSimulated(bed) && (isUrl(name) || workloadOf(name).connect !== undefined))
+  if (isSimulated(bed) && (sendsRequests(name) || workloadOf(name).connect !== undefined))
     return ["opens real connections, which bed sim does not have", "Use --bed local."];
   if (usesContainers(bed) && isModulePath(name))
     return ["cannot be reached from the containers of bed compose", "Use --bed local."];
@@ -157,11 +181,11 @@ function problemOfBed(name: string, { bed }: Plan): Problem {
 
 function problemOfPlan(name: string, { topology, checks, workload: { spec } }: Plan): Problem {
   const { idleClients = 0, clients } = spec;
-  if (idleClients > 0 && (isUrl(name) || !hasCapability(topology, "vm")))
+  if (idleClients > 0 && (sendsRequests(name) || !hasCapability(topology, "vm")))
     return ["can have idle clients only on a VM's own connections", "Leave clients.idle out."];
   if (idleClients > 0 && clients + idleClients > CONNECTIONS_MAX)
     return [`has more than ${CONNECTIONS_MAX} connections`, "Lower clients.count or clients.idle."];
-  const isOpaque = isUrl(name) || hasOwnOperations(workloadOf(name));
+  const isOpaque = sendsRequests(name) || hasOwnOperations(workloadOf(name));
   // The built-in checkers know which writes these scenarios may lose. Others would not.
   if (isOpaque && (checks.includes("split-brain") || topology.dr !== undefined)) {
     const hint = "Use reference, register or list.";

@@ -3,7 +3,7 @@ import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
-import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
+import { sendsRequests, workloadOf } from "../../harness/workload/registry.ts";
 import type { BedName } from "./choices.ts";
 
 interface Shape {
@@ -111,7 +111,8 @@ export function workloadFor(
   readonly probePeriodMs: number;
 } {
   workloadOf(name);
-  const shape: Shape = SHAPES.get(name) ?? (isUrl(name) ? { ...FULL, kind: "probe" } : FULL);
+  const shape: Shape =
+    SHAPES.get(name) ?? (sendsRequests(name) ? { ...FULL, kind: "probe" } : FULL);
   const { kind, warmUpMs, calmMs, afterServiceMs, valueBytes = VALUE_BYTES } = shape;
   const { clients, probePeriodMs, ...bed } = CLIENTS[of.bed];
   const thinkMs = Math.max(
@@ -121,7 +122,7 @@ export function workloadFor(
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
   const spec = { ...load, ...of.clients, ...(SHAPES.has(name) ? {} : { workload: name }) };
   const isSeldom = of.swarm && isSimulated(of.bed);
-  if (isUrl(name)) return { spec, afterServiceMs, probePeriodMs: REQUEST_PERIOD_MS };
+  if (sendsRequests(name)) return { spec, afterServiceMs, probePeriodMs: REQUEST_PERIOD_MS };
   if (of.swarm && !hasCapability(of, "vm"))
     return { spec, afterServiceMs, probePeriodMs: SERVER_SWARM_PROBE };
   return {

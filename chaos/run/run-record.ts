@@ -1,9 +1,11 @@
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { copyEvents } from "../../harness/record/event-copy.ts";
 import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { openEvents, writeDocument } from "../../harness/record/writer.ts";
+import { hasSecrets, hideSecrets } from "../../harness/support/secrets.ts";
 import type { Plan } from "../plan/plan.ts";
 
 /** A run's folder. It is written incrementally and stays readable however the run ends. */
@@ -61,10 +63,20 @@ export function recordIn(folder: string, options: RecordOptions): RunRecord {
     close(verdict, more) {
       copied.close();
       writer.close();
+      if (hasSecrets()) hideSecretsInLogs(folder);
       write(RUN_FILES.environment, { ...facts, ...more });
       write(RUN_FILES.verdict, verdict);
     },
   };
+}
+
+/** An application may log the password or token that a workload sent it. */
+function hideSecretsInLogs(folder: string): void {
+  for (const name of readdirSync(folder).filter((it) => /\.(log|stderr)$/.test(it))) {
+    const text = readFileSync(join(folder, name), "utf8");
+    const hidden = hideSecrets(text);
+    if (hidden !== text) writeFileSync(join(folder, name), hidden);
+  }
 }
 
 /** A record that writes no files, for beds that keep the history in memory. */

@@ -8,7 +8,8 @@ import type { Micros } from "../../harness/record/types.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
-import { isUrl } from "../../harness/workload/registry.ts";
+import { sendsRequests } from "../../harness/workload/registry.ts";
+import { isRequestFile, requestFileAt } from "../../harness/workload/requests/file.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
@@ -185,8 +186,9 @@ function mayServeLate({ budget, converge, topology }: Plan): boolean {
 
 function describeLoad({ name, spec, probePeriodMs }: Plan["workload"]): string {
   const { kind, clients, rate } = spec;
-  if (isUrl(name))
-    return `${Math.round(1_000 / probePeriodMs)} requests a second; no data is checked`;
+  const perSecond = Math.round(1_000 / probePeriodMs);
+  if (isRequestFile(name) && requestFileAt(name).read) return `${perSecond} writes a second`;
+  if (sendsRequests(name)) return `${perSecond} requests a second; no data is checked`;
   if (rate !== undefined) return `the probe and ${rate} operations a second`;
   return kind === "reference"
     ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`

@@ -48,6 +48,10 @@ export const HARNESS_ERRORS = {
     meaning: "a scenario or plan is invalid (exit status 4 if found before the run)",
     todo: "compare it with [scenarios.md](scenarios.md)",
   },
+  BAD_REQUESTS: {
+    meaning: "the requests of a `.http` file failed their proof before any fault (exit status 4)",
+    todo: "compare the exchange in the message with [http-files.md](http-files.md)",
+  },
   BAD_RECORD: {
     meaning: "a history or run file does not match the [record format](record.md)",
     todo: "check the file and line named in the message",

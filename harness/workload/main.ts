@@ -9,7 +9,7 @@
  * - `{"ready":true}` once the guest has replied at every site
  * - `{"inFlightWrites":n}` and `{"probeReplies":n}`, when they change
  * - `{"finishing":true}` every second from `finish` on
- * - `{"failed":message,"hint":text}` before it exits, if it finds no service or the workload is broken
+ * - `{"failed":message,"hint":text,"code":code}` before it exits, if it finds no service or the workload is broken
  * - `{"done":true,"operations":{"ok":n,"fail":n,"info":n}}` once the history is complete
  *
  * Exit status: 0 if done, failed, asked to stop or the bed is gone; 3 for a bug; 4 for bad usage.
@@ -205,7 +205,8 @@ async function main(): Promise<void> {
     })
     .on("close", leave);
 
-  const onError = ({ message, hint }: HarnessError): void => tell({ failed: message, hint }, leave);
+  const onError = ({ message, hint, code }: HarnessError): void =>
+    tell({ failed: message, hint, code }, leave);
   workload = await startLoad(file, { recorder, clock: realClock(now), onError });
   if (workload === null) return;
   for (const flag of flagsFor(process.versions.node, EARLY_JIT)) setFlagsFromString(flag);

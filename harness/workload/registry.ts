@@ -1,4 +1,4 @@
-/** The workloads: built-in ones by name, users' modules by path, and HTTP requests by URL. */
+/** The workloads: built-in ones by name, users' modules and request files by path, and HTTP requests by URL. */
 
 import { resolve } from "node:path";
 import * as v from "valibot";
@@ -21,6 +21,8 @@ import { set } from "./builtin/set.ts";
 import { hasOwnOperations } from "./clients/own-operations.ts";
 import type { WorkloadDefinition } from "./contract.ts";
 import { VALUE_BYTES } from "./generator.ts";
+import { isRequestFile, requestFileAt } from "./requests/file.ts";
+import { DRAIN_MS } from "./requests/load.ts";
 import { Scripts } from "./scripts.ts";
 
 /**
@@ -52,6 +54,13 @@ export const HTTP_WORKLOAD: WorkloadDefinition = {
   },
 };
 
+export const FILE_WORKLOAD: WorkloadDefinition = {
+  ...reference,
+  name: "requests",
+  summary: "the writes and reads of a .http file; finds lost and duplicated writes",
+  options: { drainMs: DRAIN_MS },
+};
+
 const GUIDE = "docs/guides/extending.md";
 const optional = v.optional(v.function());
 const words = v.pipe(v.array(v.string()), v.nonEmpty());
@@ -78,6 +87,11 @@ export function isUrl(workload: string): boolean {
   return /^[a-z]+:\/\//i.test(workload);
 }
 
+/** A URL or a request file. Its requests take the place of the probe's writes. */
+export function sendsRequests(workload = ""): boolean {
+  return isUrl(workload) || isRequestFile(workload);
+}
+
 /**
  * Imports a workload file or accepts a URL, and returns the name under which `workloadOf` finds
  * it. Call it only with what the user typed: data must not run code or send requests.
@@ -92,7 +106,11 @@ export async function loadWorkload(
   if (workload === HTTP_WORKLOAD.name) checkedUrl(workload);
   if (!isModulePath(workload)) return workloadOf(workload).name;
   const name = isUrl(workload) ? checkedUrl(workload) : resolve(cwd, workload);
-  if (!loaded.has(name)) loaded.set(name, isUrl(name) ? HTTP_WORKLOAD : await importWorkload(name));
+  if (isUrl(name)) loaded.set(name, HTTP_WORKLOAD);
+  else if (isRequestFile(name)) {
+    requestFileAt(name);
+    loaded.set(name, FILE_WORKLOAD);
+  } else if (!loaded.has(name)) loaded.set(name, await importWorkload(name));
   return name;
 }
 
@@ -112,7 +130,7 @@ export function workloadOf(workload = reference.name): WorkloadDefinition {
   }
   const names = WORKLOADS.map(({ name }) => name).join(", ");
   throw new HarnessError("BAD_SCENARIO", `there is no workload "${workload}": use ${names}`, {
-    hint: "Or give a file such as ./mine.mjs, or a URL. faultline list describes the workloads.",
+    hint: "Or give a file such as ./requests.http or ./mine.mjs, or a URL. faultline list describes the workloads.",
   });
 }
 

@@ -8,7 +8,7 @@ import type { Workload, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
 import { Bulk, inOrder } from "./bulk.ts";
 import type { Choice } from "./choice.ts";
-import { httpEndpoint } from "./clients/http.ts";
+import { httpEndpoint, PING } from "./clients/http.ts";
 import { dialFor, hasOwnOperations, type Owner } from "./clients/own-operations.ts";
 import { VALUE_BYTES } from "./generator.ts";
 import {
@@ -34,6 +34,8 @@ import { awaitService } from "./readiness.ts";
 import { type LagMeter, startLagMeter } from "./real-clock.ts";
 import type { Recorder } from "./recorder.ts";
 import { isUrl, workloadOf } from "./registry.ts";
+import { isRequestFile, requestFileAt } from "./requests/file.ts";
+import { RequestLoad } from "./requests/load.ts";
 import { Scripts } from "./scripts.ts";
 
 export interface LoadOptions {
@@ -54,7 +56,11 @@ export interface LoadOptions {
 export const READY_MS = 10_000;
 const LIVE_MAX = 8_000;
 
-type Space = KeySpace<Endpoint> & { readonly scripts: Scripts | null };
+type Space = KeySpace<Endpoint> & {
+  readonly scripts: Scripts | null;
+  /** Present for a request file, whose write is the probe's. */
+  readonly requests?: RequestLoad;
+};
 
 interface Probing {
   readonly place: ClientPlace<Endpoint>;
@@ -106,11 +112,14 @@ export class RunningLoad implements Workload {
   async start(): Promise<void> {
     const { spec, clock, recorder, readyMs = READY_MS, liveMax = LIVE_MAX } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
-    await awaitService(clock, this.#places, { ...spec, readyMs, isClosed });
+    const spaces = keySpacesOf(spec, this.#places, liveMax);
+    if (isRequestFile(spec.workload)) this.#spaces = spaces.map((it) => this.#withRequests(it));
+    else await awaitService(clock, this.#places, { ...spec, readyMs, isClosed });
+    for (const { requests } of this.#spaces) await requests?.prove(readyMs);
     if (isClosed()) return;
     recorder.phase("warm-up");
     if (clock.isReal) this.#lag = startLagMeter(clock.now, (lagUs) => recorder.lag(lagUs));
-    this.#spaces = keySpacesOf(spec, this.#places, liveMax).map((it) => this.#withScripts(it));
+    if (this.#spaces.length === 0) this.#spaces = spaces.map((it) => this.#withScripts(it));
     for (const space of this.#spaces) await this.#setUp(space, readyMs);
     if (isClosed()) return;
     this.lastAckAt = clock.now();
@@ -159,7 +168,10 @@ export class RunningLoad implements Workload {
       this.#bulks.push(...readings.map(({ bulk }) => bulk));
       renewed = await readBack(clock, readings, { deadline: renewed, patienceUs, isClosed });
     };
-    await (replicas === undefined ? read() : readFromReplicas(clock, replicas, { read, isClosed }));
+    for (const { requests, places } of this.#spaces)
+      await requests?.readBack(places[0].recorder.slot());
+    if (!isRequestFile(spec.workload))
+      await (replicas ? readFromReplicas(clock, replicas, { read, isClosed }) : read());
     if (isClosed()) return;
     for (const client of this.#idle) client.wake();
     await clock.until(() => isClosed() || this.#idle.every((it) => it.hasReplied()), renewed);
@@ -172,6 +184,7 @@ export class RunningLoad implements Workload {
     this.#isClosed = true;
     for (const loop of this.#loops) loop.stop();
     for (const part of [...this.#loops, ...this.#bulks, ...this.#idle]) part.close();
+    for (const { requests } of this.#spaces) requests?.close();
     this.#lag?.stop();
     this.#options.recorder.phase("end");
   }
@@ -189,6 +202,13 @@ export class RunningLoad implements Workload {
       recorder,
       dial: (events) => dialFor(this.#owner, target, { ...events, ...hint, timeoutMs }),
     };
+  }
+
+  #withRequests(space: KeySpace<Endpoint>): Space {
+    const { spec, clock } = this.#options;
+    const setting = { ...spec, ...space.places[0], clock };
+    const requests = new RequestLoad(requestFileAt(spec.workload ?? ""), setting);
+    return { ...space, scripts: null, requests };
   }
 
   #withScripts(space: KeySpace<Endpoint>): Space {
@@ -226,16 +246,19 @@ export class RunningLoad implements Workload {
 
   #startProbe(place: ClientPlace<Endpoint>): Probing {
     const { spec, clock, liveMax = LIVE_MAX } = this.#options;
-    const { operations, pace } = place.target;
+    const { requests } = this.#spaces.find(({ places }) => places.includes(place)) ?? {};
+    const target = requests?.endpoint(place.target) ?? place.target;
+    const { operations, pace } = target;
     const vms = new Set(this.#places.map(({ vm }) => vm)).size;
     const periodMs = spec.probePeriodMs ?? sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms);
-    const seat = this.#systemSeat(place);
-    const request = { f: "ping", key: "request", value: null, role: "probe" } as const;
+    const seat = this.#systemSeat({ ...place, target });
     const probe = startProbe(clock, {
       seat,
       connections: pace.connections,
       periodUs: periodMs * 1_000,
-      choose: (slot) => (operations.includes("write") ? probeWrite(place.prefix, slot) : request),
+      choose: (slot) =>
+        requests?.choose() ??
+        (operations.includes("write") ? probeWrite(place.prefix, slot) : PING),
       late: (lateUs) => this.#lag?.observe(lateUs),
       ended: ({ kind }) => {
         if (kind === "ok") this.lastAckAt = clock.now();

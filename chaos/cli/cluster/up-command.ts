@@ -9,11 +9,14 @@ import {
   systemOf,
 } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { loadWorkload } from "../../../harness/workload/registry.ts";
+import { isRequestFile } from "../../../harness/workload/requests/file.ts";
 import { withCommandsAt } from "../../live/commands.ts";
 import { startConsole } from "../../live/console/console.ts";
 import { probeClientOf } from "../../live/console/latency-probe.ts";
 import { failureTimeoutOf } from "../../live/patience.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
+import { requireHostsOf } from "../../plan/load.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 import { renderCluster, statusPrinter } from "./cluster-text.ts";
@@ -34,6 +37,9 @@ export async function upCommand(
     );
   }
   if (given.workload !== undefined) requireProbedUrl(given.workload, given.system, port);
+  const file = isRequestFile(given.workload)
+    ? await loadWorkload(given.workload, shell.cwd)
+    : undefined;
   // The console's distance slider needs two sites. Other systems place their own nodes.
   const sites = port === undefined || system !== undefined ? {} : ({ sites: "two" } as const);
   const guest = await loadGuest(given.guest, shell.cwd);
@@ -47,7 +53,8 @@ export async function upCommand(
   const onError = (message: string): void => shell.err(`${message}\n`);
   let consoleUrl: string | null = null;
   await withCluster(options, { ...shell, onProgress, onError }, async (service, spec) => {
-    const client = probeClientOf(service.rig, spec, given.workload);
+    if (file !== undefined) requireHostsOf(file, spec);
+    const client = probeClientOf(service.rig, spec, file ?? given.workload);
     const stopConsole =
       port === undefined
         ? undefined
@@ -74,10 +81,11 @@ export async function upCommand(
 
 /** A protocol's URL has become an option by now. Only the console requests an HTTP one. */
 function requireProbedUrl(workload: string, system?: string, consolePort?: number): void {
-  const isHttp = /^https?:\/\//i.test(workload) && URL.canParse(workload);
+  const isHttp =
+    isRequestFile(workload) || (/^https?:\/\//i.test(workload) && URL.canParse(workload));
   if (isHttp && systemOf({ system }).hasContainers === true && consolePort !== undefined) return;
   throw new UsageError(
-    "up --workload takes a URL that the console of a compose file measures",
+    "up --workload takes a URL or a .http file that the console of a compose file measures",
     "Example: --system ./docker-compose.yml --console --workload http://app:8080/orders",
   );
 }

@@ -14,7 +14,7 @@ export function reportFailure(error: unknown, shell: Pick<Shell, "err">): number
   if (error instanceof HarnessError) {
     print(error.code, error.message, error.hint);
     // A mistake in a file that was named on the command line, found before anything is started.
-    return error.code === "BAD_SCENARIO" ? STATUS.usage : STATUS.crashed;
+    return ["BAD_SCENARIO", "BAD_REQUESTS"].includes(error.code) ? STATUS.usage : STATUS.crashed;
   }
   const text = error instanceof Error ? (error.stack ?? error.message) : String(error);
   print("INTERNAL", text, "This is a bug in Faultline. Please report it.");

@@ -23,5 +23,8 @@ export async function publish(summary: RunSummary, output: Output, shell: Shell)
   // Without --reporter, the last line of a single scenario is its run folder; scripts rely on it.
   const listed = text === undefined ? files : files.slice(1);
   if (!json) for (const { path } of listed) shell.out(`${shortPath(path, shell.cwd)}\n`);
-  return shell.signal.aborted ? STATUS.interrupted : EXIT_STATUS[summary.verdict];
+  if (shell.signal.aborted) return STATUS.interrupted;
+  // The mistake is in the user's file, although only a running system could show it.
+  const isMisused = summary.runs.some(({ verdict }) => verdict.broken?.code === "BAD_REQUESTS");
+  return isMisused && summary.verdict === "broken" ? STATUS.usage : EXIT_STATUS[summary.verdict];
 }

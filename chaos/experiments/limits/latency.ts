@@ -37,6 +37,7 @@ export async function prepareRequests(experiment: Experiment): Promise<RequestSo
   }
   if (workload === undefined) return null;
   const source = workloadSource(rig, spec, workload);
+  await source.untilServed?.();
   const steps = [source.setUp];
   const next = () => steps.pop() ?? source.next();
   const trial = new TimedRequests(rig, { ...source, next, rate: undefined, seed: spec.seed });

@@ -14,7 +14,9 @@ import type { WorkloadOptions } from "../../../harness/workload/contract.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
 import type { Script, Seat } from "../../../harness/workload/loops.ts";
 import { createRecorder } from "../../../harness/workload/recorder.ts";
-import { isUrl, workloadOf } from "../../../harness/workload/registry.ts";
+import { isUrl, sendsRequests, workloadOf } from "../../../harness/workload/registry.ts";
+import { requestFileAt } from "../../../harness/workload/requests/file.ts";
+import { RequestLoad } from "../../../harness/workload/requests/load.ts";
 import { Scripts } from "../../../harness/workload/scripts.ts";
 import type { Chain } from "./timed.ts";
 
@@ -26,6 +28,8 @@ export interface WorkloadChoice {
 
 export interface RequestSource {
   readonly seat: Seat;
+  /** @throws HarnessError with the exchange of a request that does not work */
+  untilServed?(): Promise<void>;
   /** To perform once, before the requests. */
   readonly setUp: Chain;
   next(): Chain;
@@ -39,6 +43,7 @@ const KEYS_MAX = 2_000;
 /** Apart from the keys of the sweep's own writes. */
 const PREFIX = "w";
 const TIMEOUT_MS = 10_000;
+const SERVED_WITHIN_MS = 30_000;
 const PING = { f: "ping", key: "request", value: null, role: "load" } as const;
 
 export function offeredBy(
@@ -54,9 +59,15 @@ export function workloadSource(rig: Rig, spec: ClusterSpec, choice: WorkloadChoi
     () => rig.now(),
   );
   const endpoint = endpointOf(rig, spec);
-  if (isUrl(name)) {
-    const http = httpEndpoint(new URL(name), options, endpoint);
+  if (sendsRequests(name)) {
+    const setting = { clock: rig.clientClock, target: endpoint };
+    // These writes are only timed.
+    const file = isUrl(name)
+      ? null
+      : new RequestLoad({ ...requestFileAt(name), read: undefined }, setting);
+    const http = file?.endpoint(endpoint) ?? httpEndpoint(new URL(name), options, endpoint);
     return {
+      untilServed: async () => file?.prove(SERVED_WITHIN_MS).finally(() => file.close()),
       seat: { recorder, dial: () => http.dial({ timeoutMs: TIMEOUT_MS }) },
       setUp: { choices: [] },
       next: () => ({ choices: [PING], ended: () => undefined }),

@@ -3,7 +3,7 @@
  * writes again. If the reply is overdue it writes anyway, slowly and to another key: one hung
  * request must not hide a recovery, and writes to one row would queue for its lock.
  */
-import type { SystemSession } from "../../../harness/rig/connection.ts";
+import type { Endpoint, SystemSession } from "../../../harness/rig/connection.ts";
 import {
   type ClusterSpec,
   has,
@@ -16,6 +16,8 @@ import { operationsOfSystem } from "../../../harness/systems/registry.ts";
 import { DRIVER_PACE } from "../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../harness/workload/clients/http.ts";
 import { startTimetable } from "../../../harness/workload/loops.ts";
+import { isRequestFile, requestFileAt } from "../../../harness/workload/requests/file.ts";
+import { RequestLoad } from "../../../harness/workload/requests/load.ts";
 import {
   LatencySeries,
   PROBE_OVERDUE_MS,
@@ -114,7 +116,7 @@ export interface ProbeClient {
 const GET = { method: "GET", body: "", status: 200 };
 
 /**
- * @param url is requested in place of a write
+ * @param url is requested in place of a write. It may be the path of a request file
  * @returns undefined for a system that has no client
  */
 export function probeClientOf(
@@ -126,12 +128,15 @@ export function probeClientOf(
     const isWritable = operationsOfSystem(spec)?.includes("write") ?? true;
     return isWritable ? { noun: "write", dial: (site) => rig.connect(site) } : undefined;
   }
+  const from = (site: SiteName): Endpoint => ({
+    operations: [],
+    pace: DRIVER_PACE,
+    dial: (options) => rig.connect(site, options),
+    tunnel: rig.tunnel?.bind(rig, site),
+  });
+  const setting = { clock: rig.clientClock, target: from("a") };
+  const file = isRequestFile(url) ? new RequestLoad(requestFileAt(url), setting) : null;
   const dial = (site: SiteName): SystemSession =>
-    httpEndpoint(new URL(url), GET, {
-      operations: [],
-      pace: DRIVER_PACE,
-      dial: (options) => rig.connect(site, options),
-      tunnel: rig.tunnel?.bind(rig, site),
-    }).dial();
+    (file?.endpoint(from(site)) ?? httpEndpoint(new URL(url), GET, from(site))).dial();
   return { noun: "request", dial };
 }

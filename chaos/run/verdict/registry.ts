@@ -93,13 +93,14 @@ export function gatesOf(
 /** Runs the selectable checkers that the plan names. */
 function checkSelected(facts: Facts): readonly CheckResult[] {
   const { plan, own, isUnfinished } = facts;
+  const seen = { operations: facts.all, events: facts.events };
   return plan.checks
     .flatMap((name) => checkerOf(name) ?? [])
     .filter(({ isSafety }) => !isUnfinished || isSafety === true)
     .flatMap(({ name, check: shared }) => {
       const missing = { name, verdict: "unknown", why: "the system has no such checker" } as const;
       const check = own?.selectable[name] ?? (() => shared?.(facts) ?? missing);
-      return runGuarded(name, check).map((it) => unlessWithoutData(plan, { ...it, name }));
+      return runGuarded(name, check).map((it) => unlessWithoutData(plan, seen, { ...it, name }));
     })
     .flatMap((found) => {
       const { violations = [] } = plan.expect;

@@ -1,7 +1,12 @@
 /** What the workload changes in a verdict. */
 import { type Checker, runChecker } from "../../../harness/check/checker.ts";
+import { checkDuplicates } from "../../../harness/check/durability/duplicates.ts";
 import type { AcknowledgedWrite } from "../../../harness/check/durability/read-back.ts";
-import { type AnyOperation, allOperationsOf } from "../../../harness/check/operations.ts";
+import {
+  type AnyOperation,
+  allOperationsOf,
+  isKeyValue,
+} from "../../../harness/check/operations.ts";
 import { guardChecker, notJudged } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm } from "../../../harness/record/by-vm.ts";
 import { isEvent } from "../../../harness/record/events.ts";
@@ -14,6 +19,7 @@ import {
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { operationsOfSystem, systemOf } from "../../../harness/systems/registry.ts";
 import { findWorkload, isUrl } from "../../../harness/workload/registry.ts";
+import { isRequestFile } from "../../../harness/workload/requests/file.ts";
 import type { Plan } from "../../plan/plan.ts";
 
 interface Seen {
@@ -66,6 +72,7 @@ export function runWorkloadCheckers(
 /** @param hasSplit a split brain occurred that the plan allows, so each side had its own data */
 export function checkWorkload(plan: Plan, seen: Seen, hasSplit: boolean): readonly CheckResult[] {
   const { workload = "reference" } = plan.workload.spec;
+  if (isRequestFile(workload)) return [checkDuplicates(seen.operations.filter(isKeyValue))];
   const results: readonly CheckResult[] = isModulePath(workload)
     ? seen.events
         .filter((event) => isEvent(event, "workload-check"))
@@ -93,8 +100,11 @@ function hasData({ workload, topology }: Plan): boolean {
   return !isUrl(workload.name) && (operationsOfSystem(topology)?.includes("write") ?? true);
 }
 
-/** An HTTP workload has no data, so the checks of data do not apply. */
-export function unlessWithoutData(plan: Plan, check: CheckResult): CheckResult {
+/** Withdraws a check of data that did not see the workload's data. */
+export function unlessWithoutData(plan: Plan, seen: Seen, check: CheckResult): CheckResult {
+  if (isRequestFile(plan.workload.name)) return ofRequestFile(seen, check);
+  if (check.name === "durability" && check.verdict === "pass" && hasData(plan))
+    return besideOwnCheckers(plan, seen, check);
   if (hasData(plan)) return check;
   const why = isUrl(plan.workload.name)
     ? "an HTTP workload checks no data"
@@ -102,6 +112,22 @@ export function unlessWithoutData(plan: Plan, check: CheckResult): CheckResult {
   if (check.name === "linearizability" || check.name === "durability")
     return notJudged(check.name, why);
   return check;
+}
+
+function ofRequestFile({ operations }: Seen, check: CheckResult): CheckResult {
+  const { name } = check;
+  if (name === "linearizability") return notJudged(name, "a request file reads only at the end");
+  if (name !== "durability" || operations.every(({ f }) => f !== "ping")) return check;
+  return notJudged(name, "the file has no request named read");
+}
+
+/** No lost write among the probe's keys is no answer if the workload's own data is wrong. */
+function besideOwnCheckers(plan: Plan, seen: Seen, check: CheckResult): CheckResult {
+  const hasOwnData = seen.operations.some(({ workload }) => workload !== undefined);
+  if (!hasOwnData || !isModulePath(plan.workload.name)) return check;
+  const failed = checkWorkload(plan, seen, false).find(({ verdict }) => verdict === "fail");
+  if (failed === undefined) return check;
+  return notJudged(check.name, `it sees only the probe's writes; see the check ${failed.name}`);
 }
 
 /**

@@ -104,11 +104,17 @@ function hiddenSince(write: Operation, deletes: readonly Operation[]): Micros {
   return since;
 }
 
+/** One listing answers for every write of a run. */
+const MEMBERS = new WeakMap<Operation, ReadonlySet<string>>();
+
 function compare(write: Operation, read: Operation, seenAt: Micros): WriteOutcome {
   if (write.f === "append") {
     const elements = listValue(read);
-    if (elements.includes(write.value ?? "")) return { kind: "kept" };
-    return { kind: "lost", seenAt, found: `a list of ${elements.length} without it` };
+    const members = MEMBERS.get(read) ?? new Set(elements);
+    MEMBERS.set(read, members);
+    if (members.has(write.value ?? "")) return { kind: "kept" };
+    const value = write.role === "probe" ? `id ${write.value}` : "it";
+    return { kind: "lost", seenAt, found: `a list of ${elements.length} without ${value}` };
   }
   const found = registerValue(read);
   if (found === write.value) return { kind: "kept" };

@@ -22,7 +22,7 @@ import { DriverSession, verified } from "../../workload/clients/driver-session.t
 import { DRIVER_PACE } from "../../workload/clients/guest-endpoint.ts";
 import { realClock } from "../../workload/real-clock.ts";
 import { createRecorder } from "../../workload/recorder.ts";
-import { isUrl } from "../../workload/registry.ts";
+import { sendsRequests } from "../../workload/registry.ts";
 import { READY_MS, RunningLoad } from "../../workload/workload.ts";
 import { type NodeClient, PROBE_PERIOD_MS, type ServedBy } from "./protocols/contract.ts";
 import type { RoleWatch, WatchedBed } from "./watch.ts";
@@ -222,7 +222,7 @@ export class ExternalClients {
     });
     // Requests go out at a fixed rate. An application that they alone saturate would seem not to
     // recover from any fault.
-    const isRequests = isUrl(spec.workload ?? "") || !operations.includes("write");
+    const isRequests = sendsRequests(spec.workload) || !operations.includes("write");
     const isServed = (): boolean =>
       load.lastAckAt > baseline.at && (!isRequests || baseline.repliesLessTimeouts > 0);
     return {

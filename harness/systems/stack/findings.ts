@@ -80,7 +80,9 @@ export function findingsOf({ spec, events, lines }: SystemRecord): SystemFinding
   const { name, warnings = [], notes = [] } = eventsNamed(events, "stack").at(-1) ?? {};
   const { changes, warning } = leadersIn(events, lines);
   const has = (test: (line: (typeof lines)[number]) => boolean): boolean => lines.some(test);
-  const hasData = operationsOfStack(spec).includes("write");
+  const hasData =
+    operationsOfStack(spec).includes("write") ||
+    has((line) => line.type === "invoke" && line.role === "probe" && line.f !== "ping");
   const isOwn = has((line) => line.type === "invoke" && "workload" in line);
   const scope = isOwn
     ? "downtime shows only whether the port accepted connections"

@@ -1,78 +1,153 @@
-/** The client of `--workload http://...`. Its only method is `ping`, which sends the request. */
+/** The HTTP client of `--workload http://...` and of request files. It never repeats a request. */
 import * as http from "node:http";
 import * as https from "node:https";
 import { connect as connectTls } from "node:tls";
-import {
-  type DialOptions,
-  type Endpoint,
-  type SystemSession,
-  TIMEOUT_MS,
-} from "../../rig/connection.ts";
+import { brotliDecompressSync, unzipSync } from "node:zlib";
+import { type Endpoint, type SystemSession, TIMEOUT_MS } from "../../rig/connection.ts";
+import { MIB } from "../../support/input/text-file.ts";
 import type { Ending, WorkloadOptions } from "../contract.ts";
 
 /** As a URL's host, it stands for the address at which clients reach the cluster at the time. */
 export const CLUSTER_HOST = "cluster";
 
-export function httpEndpoint(url: URL, options: WorkloadOptions, cluster: Endpoint): Endpoint {
-  const target = (): URL => {
-    const at = url.hostname === CLUSTER_HOST ? cluster.address?.() : undefined;
-    if (at === undefined) return url;
-    const host = `${at.address}:${url.port === "" ? at.port : url.port}`;
-    return Object.assign(new URL(url), { host });
-  };
+/** A request that is only measured. */
+export const PING = { f: "ping", key: "request", value: null, role: "probe" } as const;
+
+const BODY_BYTES_MAX = 32 * MIB;
+
+export interface HttpRequest {
+  readonly method: string;
+  readonly url: URL;
+  readonly headers: Readonly<Record<string, string>>;
+  readonly body: string;
+  /** The reply's body is read but not kept, so it can have any size. */
+  readonly isBodyIgnored?: boolean;
+}
+
+export interface HttpReply {
+  readonly status: number;
+  readonly headers: http.IncomingHttpHeaders;
+  readonly body: string;
+}
+
+export type HttpFailure = Exclude<Ending, { kind: "ok" }>;
+
+/** Each request takes an idle connection or makes its own. */
+export class HttpSender {
+  readonly #cluster: Endpoint;
+  readonly #timeoutMs: number;
+  readonly #agents = new Map<string, http.Agent>();
+  #isClosed = false;
+
+  constructor(cluster: Endpoint, timeoutMs: number) {
+    this.#cluster = cluster;
+    this.#timeoutMs = timeoutMs;
+  }
+
+  /** Never rejects. */
+  async send(request: HttpRequest): Promise<HttpReply | HttpFailure> {
+    if (this.#isClosed) return { kind: "fail", error: "CLOSED" };
+    const timeout = new AbortController();
+    const timer = setTimeout(() => timeout.abort(), this.#timeoutMs);
+    try {
+      return await replyOf(await this.#start(request, timeout.signal), request);
+    } catch (error: unknown) {
+      const { code, message } = error as NodeJS.ErrnoException;
+      if (timeout.signal.aborted) return { kind: "info", error: "TIMEOUT" };
+      return { kind: code === "ECONNREFUSED" ? "fail" : "info", error: code ?? message };
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  close(): void {
+    this.#isClosed = true;
+    for (const agent of this.#agents.values()) agent.destroy();
+  }
+
+  #start({ url, method, headers: own, body }: HttpRequest, signal: AbortSignal) {
+    const at = url.hostname === CLUSTER_HOST ? this.#cluster.address?.() : undefined;
+    const host = at === undefined ? url.host : `${at.address}:${url.port || at.port}`;
+    const headers = { ...own, ...(body !== "" && { "content-length": Buffer.byteLength(body) }) };
+    const options = { method, headers, signal, agent: this.#agentFor(url.protocol) };
+    return new Promise<http.IncomingMessage>((resolve, reject) => {
+      (url.protocol === "https:" ? https : http)
+        .request(Object.assign(new URL(url), { host }), options, resolve)
+        .on("error", reject)
+        .end(body);
+    });
+  }
+
+  #agentFor(protocol: string): http.Agent {
+    const known = this.#agents.get(protocol);
+    if (known !== undefined) return known;
+    const [isSecure, { tunnel }] = [protocol === "https:", this.#cluster];
+    const agent = new (isSecure ? https : http).Agent({ keepAlive: true, noDelay: true });
+    if (tunnel !== undefined) {
+      agent.createConnection = ({ host, port }) => {
+        const socket = tunnel({ address: String(host), port: Number(port) });
+        return isSecure ? connectTls({ socket, servername: String(host) }) : socket;
+      };
+    }
+    this.#agents.set(protocol, agent);
+    return agent;
+  }
+}
+
+async function replyOf(response: http.IncomingMessage, request: HttpRequest): Promise<HttpReply> {
+  const { statusCode: status = 0, headers } = response;
+  const chunks: Buffer[] = [];
+  let size = 0;
+  for await (const chunk of response as AsyncIterable<Buffer>) {
+    if (request.isBodyIgnored === true) continue;
+    size += chunk.length;
+    if (size > BODY_BYTES_MAX) throw new Error(`the reply exceeds ${BODY_BYTES_MAX / MIB} MiB`);
+    chunks.push(chunk);
+  }
+  const [bytes, encoding] = [Buffer.concat(chunks), headers["content-encoding"] ?? "identity"];
+  const decode = encoding === "br" ? brotliDecompressSync : unzipSync;
+  const isPlain = size === 0 || encoding === "identity";
+  const body = isPlain ? bytes : decode(bytes, { maxOutputLength: BODY_BYTES_MAX });
+  return { status, headers, body: body.toString() };
+}
+
+/** Its sessions are always open, and every method calls `perform`, which must not reject. */
+export function requestEndpoint(
+  cluster: Endpoint,
+  perform: (via: HttpSender, args: readonly unknown[]) => Promise<Ending>,
+): Endpoint {
   return {
     operations: ["ping"],
     pace: { connections: 1, window: 1, retryMs: 50 },
-    dial: (dial = {}) => httpSession(target, options, dial, cluster.tunnel),
+    dial({ opened, timeoutMs = TIMEOUT_MS } = {}): SystemSession {
+      const via = new HttpSender(cluster, timeoutMs);
+      const pending = new Set<(ending: Ending) => void>();
+      queueMicrotask(() => opened?.());
+      return {
+        isOpen: () => true,
+        invoke(_method, args, done) {
+          const end = (ending: Ending): void => {
+            if (pending.delete(end)) done(ending);
+          };
+          pending.add(end);
+          void perform(via, args).then(end);
+        },
+        close() {
+          for (const end of [...pending]) end({ kind: "info", error: "CLOSED" });
+          via.close();
+        },
+      };
+    },
   };
 }
 
-/** It is always open: each request takes an idle connection or makes its own. */
-function httpSession(
-  target: () => URL,
-  { method, body, status, contentType }: WorkloadOptions,
-  { opened, timeoutMs = TIMEOUT_MS }: DialOptions,
-  tunnel: Endpoint["tunnel"],
-): SystemSession {
-  const library = target().protocol === "https:" ? https : http;
-  const agent = new library.Agent({ keepAlive: true, noDelay: true });
-  if (tunnel !== undefined) {
-    agent.createConnection = ({ host, port }) => {
-      const socket = tunnel({ address: String(host), port: Number(port) });
-      return library === https ? connectTls({ socket, servername: String(host) }) : socket;
-    };
-  }
-  const headers =
-    body === ""
-      ? {}
-      : { "content-type": String(contentType), "content-length": Buffer.byteLength(String(body)) };
-  const pending = new Set<(ending: Ending) => void>();
-  queueMicrotask(() => opened?.());
-  return {
-    isOpen: () => true,
-    invoke(_method, _args, done) {
-      const request = library.request(target(), { method: String(method), headers, agent });
-      const timer = setTimeout(() => end({ kind: "info", error: "TIMEOUT" }), timeoutMs);
-      const end = (ending: Ending): void => {
-        if (!pending.delete(end)) return;
-        clearTimeout(timer);
-        if (ending.kind === "info") request.destroy();
-        done(ending);
-      };
-      const failed = ({ code, message }: NodeJS.ErrnoException): void =>
-        end({ kind: code === "ECONNREFUSED" ? "fail" : "info", error: code ?? message });
-      pending.add(end);
-      request.on("error", failed).on("response", (response) => {
-        const { statusCode } = response;
-        const wrong = { kind: "fail", error: `status ${statusCode}, expected ${status}` } as const;
-        response.on("end", () => end(statusCode === status ? { kind: "ok", value: null } : wrong));
-        response.on("error", failed).resume();
-      });
-      request.end(String(body));
-    },
-    close() {
-      for (const end of [...pending]) end({ kind: "info", error: "CLOSED" });
-      agent.destroy();
-    },
-  };
+export function httpEndpoint(url: URL, options: WorkloadOptions, cluster: Endpoint): Endpoint {
+  const [method, body, { status }] = [String(options["method"]), String(options["body"]), options];
+  const headers = body === "" ? {} : { "content-type": String(options["contentType"]) };
+  return requestEndpoint(cluster, async (via) => {
+    const reply = await via.send({ method, url, headers, body, isBodyIgnored: true });
+    if ("error" in reply) return reply;
+    if (reply.status === status) return { kind: "ok", value: null };
+    return { kind: "fail", error: `status ${reply.status}, expected ${status}` };
+  });
 }

@@ -12,10 +12,13 @@ import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../../rig
 import { HarnessError } from "../../../support/errors.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
 import type { SiteTarget } from "../../../workload/places.ts";
+import { isRequestFile } from "../../../workload/requests/file.ts";
 import { parseWith } from "./control-client.ts";
 
 /** From the spawn to the first operation. The process itself gives up earlier, with a reason. */
 const READY_DEADLINE_MS = 25_000;
+/** The proof of a request file waits for queues. */
+const PROOF_DEADLINE_MS = 600_000;
 /** After their deadline, the clients may be silent for this long. */
 const FINISH_GRACE_MS = 5_000;
 
@@ -26,7 +29,7 @@ const LineSchema = v.union([
   v.object({ probeReplies: count }),
   v.object({ done: v.literal(true) }),
   v.object({ finishing: v.literal(true) }),
-  v.object({ failed: v.string(), hint: v.string() }),
+  v.object({ failed: v.string(), hint: v.string(), code: v.optional(v.string()) }),
 ]);
 
 export interface WorkloadOptions {
@@ -65,8 +68,9 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
   });
   options.onSpawn(child);
   const received = listen(child, options);
-  await within(received.ready, READY_DEADLINE_MS, () =>
-    failed(child, `no answer of the guest within ${READY_DEADLINE_MS} ms`),
+  const readyMs = isRequestFile(spec.workload) ? PROOF_DEADLINE_MS : READY_DEADLINE_MS;
+  await within(received.ready, readyMs, () =>
+    failed(child, `no answer of the guest within ${readyMs} ms`),
   );
   return {
     phase(name) {
@@ -119,7 +123,8 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions): Received 
     if ("probeReplies" in line.value) received.probeReplies = line.value.probeReplies;
     if ("finishing" in line.value) received.heartbeats += 1;
     if ("failed" in line.value) {
-      const error = new HarnessError("WORKLOAD_FAILED", line.value.failed, line.value);
+      const code = line.value.code === "BAD_REQUESTS" ? line.value.code : "WORKLOAD_FAILED";
+      const error = new HarnessError(code, line.value.failed, line.value);
       child.expectEnd();
       for (const waiting of [ready, done]) waiting.reject(error);
       onError(error);

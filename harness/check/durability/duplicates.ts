@@ -1,0 +1,24 @@
+/** Finds writes that were sent once and stored twice, in the listing of a request file. */
+import type { CheckResult } from "../../record/types.ts";
+import { listValue } from "../linearizability/models.ts";
+import type { Operation } from "../operations.ts";
+import { notJudged } from "../verdict.ts";
+import { counted, grouped } from "../wording.ts";
+
+const name = "duplicates";
+const EXAMPLES = 3;
+
+export function checkDuplicates(operations: readonly Operation[]): CheckResult {
+  if (!operations.some(({ f }) => f === "append"))
+    return notJudged(name, "only a read that lists all writes can show duplicates");
+  const copies = new Map<string, number>();
+  for (const id of operations.flatMap((it) => (it.f === "list" ? listValue(it) : [])))
+    copies.set(id, (copies.get(id) ?? 0) + 1);
+  if (copies.size === 0) return { name, verdict: "unknown", why: "no write was listed" };
+  const repeated = [...copies].filter(([, count]) => count > 1);
+  const listed = counted(copies.size, "listed write");
+  if (repeated.length === 0) return { name, verdict: "pass", why: `${listed}, each stored once` };
+  const examples = repeated.slice(0, EXAMPLES).map(([id, count]) => `id ${id} ${count} times`);
+  const why = `${grouped(repeated.length)} of ${listed} stored more than once, e.g. ${examples.join(", ")}`;
+  return { name, verdict: "fail", why };
+}

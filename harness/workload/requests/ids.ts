@@ -1,0 +1,58 @@
+/** The ids of writes, and how often a reply holds each of them. */
+import { randomInt } from "node:crypto";
+import { entriesOf, parseJson } from "./json.ts";
+
+/**
+ * Ten digits that fit a 32-bit column, and are no Unix time since 2017. The random start keeps runs
+ * on the same data apart, so an id does not depend on the seed.
+ */
+let lastId = randomInt(1_000_000_000, 1_400_000_000);
+
+export function nextId(): number {
+  lastId += 1;
+  return lastId;
+}
+
+/** The digits of an escape, such as `%20`, are not part of a number that follows it. */
+const NUMBER = /\\u[\da-f]{4}|%[\da-f]{2}|\d+/gi;
+
+/** Every whole number in the text that could be an id, with repeats. */
+export function idsIn(text: string): number[] {
+  return (text.match(NUMBER) ?? []).filter((it) => /^1[0-4]\d{8}$/.test(it)).map(Number);
+}
+
+export interface Listing {
+  /** In JSON, the number of rows that hold each id. In other text, its occurrences. */
+  readonly counts: ReadonlyMap<number, number>;
+  /** The length of the longest collection of rows. 0 if there is none. */
+  readonly rows: number;
+}
+
+/** A row may repeat its id, and a field beside the rows may too. Neither is a second row. */
+export function listingOf(body: string): Listing {
+  const json = parseJson(body);
+  const counts = new Map<number, number>();
+  let rows = 0;
+  const visit = (value: unknown): readonly number[] => {
+    if (typeof value !== "object") return [...new Set(idsIn(JSON.stringify(value) ?? ""))];
+    const children = entriesOf(value).map(([key, it]) => [
+      ...new Set([...idsIn(key), ...visit(it)]),
+    ]);
+    const own = tally(children.flat());
+    const isCollection = Array.isArray(value)
+      ? own.size > 1
+      : own.size > 2 && children.every(({ length }) => length <= 1);
+    if (isCollection) rows = Math.max(rows, children.length);
+    for (const [id, count] of own)
+      counts.set(id, Math.max(counts.get(id) ?? 1, isCollection ? count : 1));
+    return [...own.keys()];
+  };
+  visit(json);
+  return { counts: rows > 0 || counts.size === 1 ? counts : tally(idsIn(body)), rows };
+}
+
+function tally(ids: readonly number[]): ReadonlyMap<number, number> {
+  const counts = new Map<number, number>();
+  for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + 1);
+  return counts;
+}
