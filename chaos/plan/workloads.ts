@@ -3,7 +3,7 @@ import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
-import { sendsRequests, workloadOf } from "../../harness/workload/registry.ts";
+import { isUrl, sendsRequests, workloadOf } from "../../harness/workload/registry.ts";
 import type { BedName } from "./choices.ts";
 
 interface Shape {
@@ -35,7 +35,7 @@ const SHAPES = new Map<string, Shape>(
 );
 
 /** An HTTP request costs more than a write, and may go to a service that others use. */
-const REQUEST_PERIOD_MS = 10;
+const REQUEST_PERIOD_MS = { url: 10, file: 20 } as const;
 
 /**
  * Simulated clients are few and slow: each operation costs a dozen core steps, and more seeds are
@@ -122,7 +122,8 @@ export function workloadFor(
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
   const spec = { ...load, ...of.clients, ...(SHAPES.has(name) ? {} : { workload: name }) };
   const isSeldom = of.swarm && isSimulated(of.bed);
-  if (sendsRequests(name)) return { spec, afterServiceMs, probePeriodMs: REQUEST_PERIOD_MS };
+  if (sendsRequests(name))
+    return { spec, afterServiceMs, probePeriodMs: REQUEST_PERIOD_MS[isUrl(name) ? "url" : "file"] };
   if (of.swarm && !hasCapability(of, "vm"))
     return { spec, afterServiceMs, probePeriodMs: SERVER_SWARM_PROBE };
   return {
