@@ -3,7 +3,7 @@ import { isExternal } from "../../../harness/record/level.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { loadSystem, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
-import { HTTP_WORKLOAD, WORKLOADS } from "../../../harness/workload/registry.ts";
+import { FILE_WORKLOAD, HTTP_WORKLOAD, WORKLOADS } from "../../../harness/workload/registry.ts";
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import { wrap } from "../../../reports/support/screen.ts";
 import { faultsOf } from "../../faults/custom.ts";
@@ -35,7 +35,7 @@ export async function listCommand(
     return { name, summary, options: Object.keys(own), compare: Object.keys(contenders) };
   });
   const guests = GUESTS.map(({ name, summary, beds }) => ({ name, summary, beds }));
-  const workloads = [...WORKLOADS, HTTP_WORKLOAD].map((workload) => {
+  const workloads = [...WORKLOADS, HTTP_WORKLOAD, FILE_WORKLOAD].map((workload) => {
     const { name, summary = name, needs = [], options: own = {} } = workload;
     return { name, summary, needs, options: Object.keys(own) };
   });
@@ -115,6 +115,7 @@ function workloadRow(workload: {
   const notes = Object.entries({ needs, options }).flatMap(([label, words]) =>
     words.length === 0 ? [] : `${label}: ${words.join(", ")}`,
   );
-  const shown = name === HTTP_WORKLOAD.name ? "http://..." : name;
+  const shown =
+    { [HTTP_WORKLOAD.name]: "http://...", [FILE_WORKLOAD.name]: "./file.http" }[name] ?? name;
   return { name: shown, text: [summary, ...notes].join("; ") };
 }

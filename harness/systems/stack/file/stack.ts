@@ -3,6 +3,7 @@
 import type { Config, ContainerNode, Deployment, Env } from "../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeLines } from "../../../support/input/escape.ts";
+import { hideSecrets } from "../../../support/secrets.ts";
 import { splitSystem } from "../../../support/system-flags.ts";
 import { composePaths, findComposeProgram, readConfig, withOverride } from "./config.ts";
 import { replicasOf, withoutIdle } from "./left-out.ts";
@@ -41,7 +42,8 @@ export async function readStack(system: string, cwd: string, env: Env): Promise<
   const compose = [...(await findComposeProgram(env)), ...flags] as const;
   const given = { files, envFile };
   const whole = await readConfig(compose, files, { env, redact: redactorOf(given, env) });
-  const redact = redactorOf(given, env, whole);
+  const hideOwn = redactorOf(given, env, whole);
+  const redact = (text: string): string => hideOwn(hideSecrets(text));
   const config = withoutIdle(whole, without);
   const nodes = nodesOf(config);
   const refusals = refusalsOf(config);
