@@ -19,8 +19,9 @@ export function applyToRandomPlan(drawn: Plan, settings: RunSettings): Plan {
   return withLoad(plan, fieldsOf(settings, "load"));
 }
 
-/** A flag overrides the same gate of a stored plan. */
-export function applyGates(plan: Plan, settings: RunSettings): Plan {
+/** A flag overrides the same gate of a stored plan, or its deadline. */
+export function applyGates(given: Plan, settings: RunSettings): Plan {
+  const plan = { ...given, deadlineMs: settings.deadline ?? given.deadlineMs };
   const gates = fieldsOf(settings, "gate");
   return Object.keys(gates).length === 0 ? plan : { ...plan, gates: { ...plan.gates, ...gates } };
 }

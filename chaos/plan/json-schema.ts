@@ -4,7 +4,7 @@ import type * as v from "valibot";
 import { scenarioFields } from "./scenario.ts";
 
 /** Inputs that together select every branch of the lazy schemas. */
-const BRANCH_INPUTS = [0, {}, { operator: "" }];
+const BRANCH_INPUTS = [0, {}, { operator: "" }, { wait: 0 }];
 
 const CONFIG: ConversionConfig = {
   typeMode: "input",

@@ -27,7 +27,14 @@ import {
 } from "./scenario.ts";
 import { LOAD_FIELDS } from "./settings.ts";
 import { geographyEntries } from "./sites.ts";
-import { countSchema, PROTECTIONS, type Protection, planStepsSchema } from "./steps.ts";
+import {
+  countSchema,
+  isAction,
+  PROTECTIONS,
+  type Protection,
+  planStepsSchema,
+  type ScenarioStep,
+} from "./steps.ts";
 import { systemEntries } from "./system.ts";
 import { clusterSpec, drEntries, policySchema } from "./topology.ts";
 import { vmEntries } from "./vms.ts";
@@ -88,6 +95,8 @@ const planSchema = v.strictObject({
     probePeriodMs: v.pipe(v.number(), v.minValue(0.1)),
   }),
   steps: planStepsSchema,
+  /** The `wait` steps after the last fault or command. */
+  waitAfterMs: v.exactOptional(countSchema),
   converge: convergeSchema,
   budget: budgetSchema,
   deadlineMs: deadlineSchema,
@@ -138,7 +147,7 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
     bed,
     topology,
     workload: sharedByVms(loadOf(scenario, options), topology),
-    steps: scenario.steps.map((step, index) => planStep(step, seed, index)),
+    ...stepsOf(scenario, seed),
     converge: scenario.converge,
     budget: scenario.budget,
     deadlineMs: scenario.deadlineMs,
@@ -149,7 +158,10 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   });
   // If the scenario names a workload, its options belong to that one.
   const isReplaced = ![plan.workload.name, "reference"].includes(scenario.workload);
-  const own = isReplaced ? { ...scenario.load, options: {} } : scenario.load;
+  // So does a random plan's size of values.
+  const { valueBytes: _drawn, ...unsized } = scenario.load;
+  const kept = scenario.swarm ? unsized : scenario.load;
+  const own = isReplaced ? { ...kept, options: {} } : scenario.load;
   return withLoad(scaled(plan, scenario), mergeLoads(own, options.load));
 }
 
@@ -225,7 +237,20 @@ function clusterOf({ topology, ...scenario }: Scenario, options: PlanOptions): C
   });
 }
 
-function planStep(step: Scenario["steps"][number], seed: number, index: number): unknown {
+function stepsOf(scenario: Scenario, seed: number): object {
+  const steps: object[] = [];
+  let waitMs = 0;
+  for (const step of scenario.steps) {
+    if (isAction<ScenarioStep>(step)) {
+      const wait = waitMs === 0 ? {} : { waitBeforeMs: waitMs };
+      steps.push({ ...planStep(step, seed, steps.length), ...wait });
+      waitMs = 0;
+    } else waitMs += step.wait;
+  }
+  return waitMs === 0 ? { steps } : { steps, waitAfterMs: waitMs };
+}
+
+function planStep(step: ScenarioStep, seed: number, index: number): object {
   const draw = (purpose: string, below: number): number =>
     forkRandom(seed, `plan/step ${index}/${purpose}`).below(below);
   const { atMs = null, when = null, ...rest } = step;

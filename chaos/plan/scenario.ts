@@ -17,7 +17,7 @@ import { parseDataFile } from "./data-file.ts";
 import { expectationsSchema } from "./expectations-schema.ts";
 import { loadSchema } from "./load.ts";
 import { parseOptions } from "./problems.ts";
-import { scenarioStepsSchemaOf, spanSchema } from "./steps.ts";
+import { isAction, type ScenarioStep, scenarioStepsSchemaOf, spanSchema } from "./steps.ts";
 import {
   clusterLevelSchema,
   type Demands,
@@ -183,10 +183,17 @@ const scenarioSchema = v.pipe(
   ),
   v.forward(
     v.check(
+      ({ steps, swarm }) => swarm || steps.length === 0 || steps.some(isAction),
+      "must have a fault or a command; swarm/calm runs a load without any",
+    ),
+    ["steps"],
+  ),
+  v.forward(
+    v.check(
       ({ converge, steps }) =>
         converge === "service" ||
         converge === "safety-only" ||
-        steps.every((step) => "operator" in step || !isSilentOnDisk(step.fault) || "forMs" in step),
+        steps.every((step) => !("fault" in step) || !isSilentOnDisk(step.fault) || "forMs" in step),
       `${SILENT_FAULTS} need \`forMs\` with this \`converge\`: the disks cannot be repaired while the fault lasts`,
     ),
     ["steps"],
@@ -203,15 +210,18 @@ const scenarioSchema = v.pipe(
 
 /** What the scenario asks for that its system does not have. */
 export function refusalsOf(
-  given: v.InferOutput<typeof scenarioFields> & Demands & Pick<ClusterSpec, "level">,
+  given: v.InferOutput<typeof scenarioFields> & Omit<Demands, "steps"> & Pick<ClusterSpec, "level">,
 ): readonly Refusal[] {
   const noGuest = mistakeOf(() => parseGuest(given));
   if (noGuest !== null) return [{ keys: ["guest"], why: noGuest }];
-  const unsupported = unsupportedIn(given, systemOf(given));
+  // A `wait` has none of the fields that make a demand.
+  const demands = { ...given, steps: given.steps as readonly ScenarioStep[] };
+  const unsupported = unsupportedIn(demands, systemOf(given));
   if (unsupported.length > 0) return unsupported;
   const unplaced = refusalOfClients(given, given.clients.sites);
   if (unplaced !== null) return [{ keys: ["clients", "sites"], why: unplaced }];
   const untaken = given.steps.flatMap((step, index): Refusal[] => {
+    if (!isAction<ScenarioStep>(step)) return [];
     const [field, name] = "operator" in step ? ["operator", step.operator] : ["fault", step.fault];
     const why = refusalByGuest(given, name);
     return why === null ? [] : [{ keys: ["steps", index, field], why }];

@@ -120,6 +120,12 @@ export const SETTINGS = {
     load: "options",
   },
   bootMs: { flag: "--boot-ms <ms>", help: "extra boot time of the guest", schema: duration() },
+  deadline: {
+    flag: "--deadline <time>",
+    help: "how long the system may take to recover",
+    schema: duration({ min: 1 }),
+    unit: "ms",
+  },
   option: {
     flag: "--option <name=value>",
     help: "an option of that system; repeatable",

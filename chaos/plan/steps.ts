@@ -48,7 +48,10 @@ const AFTER = [
   "injected",
   "healed",
   "answered",
+  "election",
   "takeover",
+  "recovering",
+  "rename",
   "service",
   "redundant",
   "recovered",
@@ -71,6 +74,8 @@ const scenarioWhen = v.strictObject({
   /** Only for `resync`: the progress to wait for. */
   atPercent: v.optional(drawnPercent),
   plusMs: v.optional(drawnSpan, 0),
+  /** If the event has not occurred by then, the step is taken anyway. */
+  withinMs: v.optional(drawnSpan),
 });
 
 const planWhen = v.strictObject({
@@ -78,6 +83,7 @@ const planWhen = v.strictObject({
   step: v.optional(stepNumber),
   atPercent: v.optional(percent),
   plusMs: countSchema,
+  withinMs: v.optional(countSchema),
 });
 
 /** With several VMs: the one that the step acts on, and that `active` and `when` refer to. */
@@ -98,6 +104,9 @@ const operatorEntries = {
   force: v.optional(v.boolean()),
 };
 
+/** `outside`: the system must stay safe, but need not recover from the round with this fault. */
+const budget = v.optional(v.picklist(["inside", "outside"]));
+
 const scenarioTiming = {
   atMs: v.optional(drawnSpan),
   when: v.optional(scenarioWhen),
@@ -105,6 +114,7 @@ const scenarioTiming = {
 const scenarioFaultTiming = {
   ...scenarioTiming,
   vm,
+  budget,
   /** Time from the fault instant to the heal. Absent: healed when the run ends. */
   forMs: v.optional(drawnSpan),
   /** Once due, the fault waits for a write that is in flight. */
@@ -117,10 +127,13 @@ const planTiming = {
   /** Measured from the end of the baseline phase. */
   atMs: v.nullable(countSchema),
   when: v.nullable(planWhen),
+  /** The `wait` steps before this one. */
+  waitBeforeMs: v.optional(countSchema),
 };
 const planFaultTiming = {
   ...planTiming,
   vm,
+  budget,
   /** Null: healed when the run ends. */
   forMs: v.nullable(countSchema),
   /** Offset of the fault into an in-flight write. Null: the fault does not wait for a write. */
@@ -165,6 +178,14 @@ function faultSchema<Timing extends v.ObjectEntries, Span extends v.GenericSchem
 
 const scenarioFault = faultSchema(scenarioFaultTiming, drawnSpan);
 const scenarioOperator = v.strictObject({ ...scenarioTiming, ...operatorEntries });
+
+/** Lets the load run on. It has no step number, and a plan folds it into the next step. */
+const waitStep = v.strictObject({ wait: spanSchema });
+export type WaitStep = v.InferOutput<typeof waitStep>;
+
+export function isAction<Step extends object>(step: Step | WaitStep): step is Step {
+  return !("wait" in step) || "fault" in step;
+}
 
 const planFault = faultSchema(planFaultTiming, countSchema);
 const planCustomFault = v.objectWithRest(
@@ -249,19 +270,22 @@ const scenarioStepSchema = (fault: typeof scenarioFault) =>
   );
 
 /** All steps of a scenario; each names only steps before it. */
-export const scenarioStepsSchemaOf = (faults: readonly AnyFault[]) =>
-  v.pipe(
-    v.array(
-      scenarioStepSchema(
-        faults === FAULTS ? scenarioFault : faultSchema(scenarioFaultTiming, drawnSpan, faults),
-      ),
-    ),
+export const scenarioStepsSchemaOf = (faults: readonly AnyFault[]) => {
+  const action = scenarioStepSchema(
+    faults === FAULTS ? scenarioFault : faultSchema(scenarioFaultTiming, drawnSpan, faults),
+  );
+  return v.pipe(
+    v.array(v.lazy((input) => (hasField(input, "wait") && !isAction(input) ? waitStep : action))),
     v.maxLength(
       STEPS_MAX,
       ({ received }) => `must have at most ${STEPS_MAX} steps, got ${received}`,
     ),
-    v.check((steps) => steps.every(namesEarlierSteps), "a step can refer only to steps before it"),
+    v.check(
+      (steps) => steps.filter(isAction<ScenarioStep>).every(namesEarlierSteps),
+      "a step can refer only to steps before it",
+    ),
   );
+};
 
 export const planStepsSchema = v.array(
   v.lazy((input) => {

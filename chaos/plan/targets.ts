@@ -12,7 +12,7 @@ import { type AnyFault, faultOf } from "../faults/registry.ts";
 import { resolvePromoted } from "../faults/site-faults.ts";
 import { type Places, resolveHost } from "../faults/target.ts";
 import { checkVmTarget, scopeOfCommand } from "../faults/vm-target.ts";
-import type { ScenarioStep } from "./steps.ts";
+import { isAction, type ScenarioStep, type WaitStep } from "./steps.ts";
 
 export interface MissingTarget {
   /** Index of the step. */
@@ -25,7 +25,7 @@ export interface MissingTarget {
 const WHOLE = { quorum: "two", switches: "two" } as const;
 
 export function missingTargets(scenario: {
-  readonly steps: readonly ScenarioStep[];
+  readonly steps: readonly (ScenarioStep | WaitStep)[];
   readonly topology: ClusterSpec;
   readonly swarm: boolean;
 }): readonly MissingTarget[] {
@@ -39,7 +39,7 @@ export function missingTargets(scenario: {
   const isOwnCommand = (step: ScenarioStep): boolean =>
     "operator" in step && operators.includes(step.operator);
   return steps.flatMap((step, index) =>
-    (isOwnCommand(step) ? [] : lookups(step, faults)).flatMap(
+    (!isAction<ScenarioStep>(step) || isOwnCommand(step) ? [] : lookups(step, faults)).flatMap(
       ({ field, look }): readonly MissingTarget[] => {
         const why = mistakeOf(() => look(places));
         return why === null ? [] : [{ step: index, field, why }];

@@ -8,6 +8,7 @@ import { SHAPES } from "../faults/partition.ts";
 export interface RandomFault {
   readonly fault: string;
   readonly forMs: number;
+  readonly when?: { readonly after: string; readonly plusMs: number; readonly withinMs?: number };
   readonly [field: string]: unknown;
 }
 
@@ -33,27 +34,30 @@ export function shareOf({ draws, failoverMs }: FaultChoices, from: number, to: n
   return Math.max(1, Math.round((failoverMs * draws.between(10 * from, 10 * to)) / 1_000));
 }
 
-const brief = (choices: FaultChoices): number => shareOf(choices, 2, 15);
-const long = (choices: FaultChoices): number => shareOf(choices, 100, 125);
+export const brief = (choices: FaultChoices): number => shareOf(choices, 2, 15);
+export const long = (choices: FaultChoices): number => shareOf(choices, 100, 125);
 
 /** A crashed node restarts either well before a takeover or after it. */
 function outage(choices: FaultChoices): number {
-  return choices.draws.chance(500) ? long(choices) : brief(choices);
+  return choices.draws.chance(300) ? long(choices) : brief(choices);
 }
 
 /** Other faults also end at about the time that the system notices them. */
 function span(choices: FaultChoices): number {
-  return choices.draws.chance(500) ? long(choices) : shareOf(choices, 15, 80);
+  return choices.draws.chance(300) ? long(choices) : shareOf(choices, 15, 80);
 }
 
-function oneOf({ draws }: FaultChoices, names: readonly string[]): string {
+export function oneOf({ draws }: FaultChoices, names: readonly string[]): string {
   return names[draws.between(0, Math.max(0, names.length - 1))] ?? "";
+}
+
+export function primary(choices: FaultChoices): string {
+  return choices.hasPrimary ? "active" : oneOf(choices, choices.topology.hosts);
 }
 
 /** Names, unlike `random`, stay the same when a shrink removes other steps. */
 function host(choices: FaultChoices): string {
-  const isPrimary = choices.draws.chance(600) && choices.hasPrimary;
-  return isPrimary ? "active" : oneOf(choices, choices.topology.hosts);
+  return choices.draws.chance(600) ? primary(choices) : oneOf(choices, choices.topology.hosts);
 }
 
 /** A fault on one host, with no other field. */
@@ -70,7 +74,24 @@ const restart: DrawFault = (it) => ({
   forMs: outage(it),
 });
 
-const cutPower: DrawFault = (it) => ({
+const stop: DrawFault = (it) => ({
+  fault: "stop-host",
+  on: it.draws.chance(300) ? "all" : host(it),
+  forMs: brief(it),
+  graceMs: long(it),
+});
+
+/** @param sign negative sets the clock back */
+export function jumpClock(it: FaultChoices, sign = it.draws.pick([-1, 1])): RandomFault {
+  return { ...onHost("jump-clock")(it), byMs: sign * shareOf(it, 300, 3_000) };
+}
+
+const cutOnePower: DrawFault = (it) => {
+  const on = oneOf(it, it.topology.hosts);
+  return { ...cutPower(it), on, first: on };
+};
+
+export const cutPower: DrawFault = (it) => ({
   fault: "cut-power",
   first: oneOf(it, it.topology.hosts),
   during: "unfinished-write",
@@ -87,16 +108,20 @@ const oneWay: DrawFault = (it) => ({ ...onHost("partition")(it), way: it.draws.p
 
 const isolate: DrawFault = (it) => ({ ...onHost("isolate-host")(it), cut: it.draws.pick(CUTS) });
 
-const cutLink: DrawFault = (it) => ({
-  fault: `${it.draws.pick(CUTS)}-link`,
-  on: oneOf(
-    it,
-    it.topology.links.map(({ id }) => id),
-  ),
+function cutLink(cut: string): DrawFault {
+  return (it) => {
+    const links = it.topology.links.map(({ id }) => id);
+    return { fault: `${cut}-link`, on: oneOf(it, links), forMs: span(it) };
+  };
+}
+
+/** With `in`, requests arrive and only their replies are lost. */
+const cutClients: DrawFault = (it) => ({
+  fault: "blackhole-link",
+  on: "clients",
+  way: it.draws.pick(["both", "in"]),
   forMs: span(it),
 });
-
-const cutClients: DrawFault = (it) => ({ ...cutLink(it), on: "clients" });
 
 const slowLinks: DrawFault = (it) => {
   const latencyMs = delay(it);
@@ -112,7 +137,7 @@ const slowClients: DrawFault = (it) => ({ ...slowLinks(it), on: "clients" });
 
 const flap: DrawFault = (it) => ({
   ...onHost("flap-link")(it),
-  downMs: Math.max(50, shareOf(it, 5, 40)),
+  downMs: Math.max(50, shareOf(it, 10, 40)),
   upMs: Math.max(50, shareOf(it, 5, 20)),
 });
 
@@ -142,20 +167,37 @@ const failedDisk: DrawFault = (it) => ({
 
 const blankDisk: DrawFault = (it) => ({ fault: "blank-disk", on: host(it), forMs: outage(it) });
 
+function damage(how: string): DrawFault {
+  return (it) => {
+    const place = it.draws.between(0, 999);
+    return { fault: "damage-disk", on: host(it), how, place, forMs: brief(it) };
+  };
+}
+
 /** Not every system supports each of these. A family that is missing needs Faultline's hosts. */
 export const FAULTS_BY_FAMILY: Readonly<Partial<Record<Family, readonly DrawFault[]>>> = {
-  kill: [restart],
-  pause: [onHost("pause-host")],
-  links: [partition, partition, oneWay, isolate, cutLink, cutClients],
+  kill: [restart, stop],
+  pause: [onHost("pause-host"), jumpClock],
+  links: [partition, partition, oneWay, isolate, ...[...new Set(CUTS)].map(cutLink), cutClients],
   flap: [flap],
   lossy: [slowLinks, slowClients],
   sites: [isolateSite, siteLoss],
   quorum: [killWitness],
-  power: [cutPower],
+  power: [cutPower, cutOnePower],
   disks: [blankDisk],
   "disk-faults": [slowDisk, failedDisk],
+  damage: [damage("flip"), damage("truncate")],
   "disk-lies": [onHost("lose-flushes")],
 };
+
+/** Faults that can take effect whatever else is broken, so they can join another. */
+export const SECOND_FAULTS: readonly DrawFault[] = [
+  restart,
+  restart,
+  onHost("pause-host"),
+  jumpClock,
+  cutOnePower,
+];
 
 /** The profile `grey`: nothing fails outright. */
 export const GREY_FAULTS: readonly DrawFault[] = [

@@ -1,13 +1,14 @@
 /**
- * Random scenarios for any system. A scenario is a few rounds of faults. Each round starts once the
- * system has recovered from the last, and has one fault unless the system tolerates overlap.
+ * Random scenarios for any system. A scenario is a series of rounds on one cluster. A round starts
+ * once the system has recovered from the last, and its faults may overlap.
  */
 
+import type { CustomFault } from "../../harness/rig/custom-fault.ts";
 import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { FAMILIES, PROFILE_TABLE, type ProfileName } from "../../harness/rig/profiles.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { failoverMsOf, systemOf } from "../../harness/systems/registry.ts";
-import { planDraws } from "../../harness/workload/plan-draws.ts";
+import { type PlanDraws, planDraws } from "../../harness/workload/plan-draws.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { damagesData } from "../faults/registry.ts";
 import { type Scenario, scenarioFrom } from "../plan/scenario.ts";
@@ -19,28 +20,29 @@ import {
   FAULTS_BY_FAMILY,
   type FaultChoices,
   GREY_FAULTS,
+  oneOf,
   onHost,
   type RandomFault,
+  SECOND_FAULTS,
   shareOf,
 } from "./system-faults.ts";
+import { afterRecovery, atEvent, during, RECIPES, type Sequence } from "./system-rounds.ts";
 
-/** No further round starts once the rounds take this many failover times. */
-const LENGTH = 1.75;
-const ROUNDS_MIN = 2;
-/** Per mille of rounds with a second fault, where the system tolerates that. */
-const OVERLAPPING = 600;
-/** Per mille of `everything` plans that have the adapter's own faults. */
-const OWN_FAULTS = 700;
-/** Draws after which a list of faults counts as unsupported. */
-const TRIES = 40;
+/** Rounds are added until they take about this long, so that two plans fit in two minutes. */
+const LENGTH_MS = 45_000;
+/** Per mille of single faults that a second one joins. */
+const OVERLAPPING = 700;
+/** Draws after which a fault counts as unsupported. */
+const TRIES = 5;
 const CALM_MS = 700;
-/**
- * A lighter load than a scenario's, so that more seeds fit on a machine. The clients must write
- * less than the probe: `durability` cannot check their overwrites, and needs half of all writes.
- */
-const THINK_MS = 75;
 /** Generous, since a recovery may replay a log, fail over and copy a node on a busy machine. */
-const RECOVERY = { minMs: 90_000, failovers: 20 };
+const RECOVERY = { minMs: 60_000, failovers: 20 };
+/** Seeds take these in turn: a light load, many busy clients, and bulky values. */
+const LOADS = [
+  { count: [4, 8], thinkMs: [15, 40], valueBytes: [16, 2_000] },
+  { count: [12, 16], thinkMs: [5, 10], valueBytes: [600, 1_500] },
+  { count: [6, 10], thinkMs: [8, 16], valueBytes: [8_192, 16_384] },
+] as const;
 
 /**
  * Equal arguments give equal scenarios.
@@ -51,96 +53,180 @@ export function randomScenarioFor(
   choice: SystemChoice,
   seed: number,
 ): Scenario {
+  const { fields, system, choices, ...menu } = menuOf(profile, choice, seed);
+  const name = `swarm/${profile}`;
+  if (profile === "calm") {
+    const checks = defaultChecks(system).filter((check) => check !== "recovery");
+    return scenarioFrom(name, { ...fields, checks, calmMs: 3 * choices.failoverMs, steps: [] });
+  }
+  const { overlap } = system.tolerates ?? {};
+  const offered = menu.offered.filter(({ fault }) => menu.isTolerated(fault));
+  if (offered.length === 0) refuseProfile(profile, system);
+  const isAllowed = (fault: RandomFault): boolean =>
+    offered.some((it) => it.fault === fault.fault) &&
+    (overlap !== false || (fault.when?.after ?? "recovered") === "recovered") &&
+    menu.isSupported(fault);
+  const recipes = (profile === "grey" ? [] : RECIPES)
+    .filter(({ implies }) => implies === undefined || menu.isTolerated(implies))
+    .map(({ draw }) => draw(choices))
+    .filter(([first]) => first !== undefined && isAllowed(first));
+  const steps = drawRounds({ recipes, offered, isAllowed, seed }, choices).flatMap((round) =>
+    round.filter(isAllowed).map((fault) => {
+      if (fault.when === undefined) return afterRecovery(fault, shareOf(choices, 5, 20));
+      // Safety is required of every system, but recovery only from what it promises to survive.
+      const isPromised = overlap === true || fault.when.after === "recovered";
+      return isPromised ? fault : { ...fault, budget: "outside" };
+    }),
+  );
+  return scenarioFrom(name, { ...fields, calmMs: CALM_MS, steps });
+}
+
+/** The faults of a profile that the system supports, each with whether plans may draw it. */
+export function faultKindsOf(profile: ProfileName, choice: SystemChoice): Map<string, boolean> {
+  const { offered, isTolerated } = menuOf(profile, choice, 1);
+  return new Map(offered.map(({ fault }) => [fault, isTolerated(fault)]));
+}
+
+interface Offer {
+  readonly fault: string;
+  readonly draw: DrawFault;
+}
+
+function menuOf(profile: ProfileName, choice: SystemChoice, seed: number) {
   const system = systemOf(choice);
   const spec = parseClusterSpec({}, { ...parseSystem(choice), seed, level: 2 });
   refuseUnknownFaults(choice);
-  const name = `swarm/${profile}`;
   const failoverMs = failoverMsOf(spec);
   const fields = {
     title: "Random faults",
     system: choice.system,
     options: choice.options,
     swarm: true,
-    workload: "short",
-    clients: { thinkMs: THINK_MS },
+    ...loadOf(seed),
     converge: "redundant",
     deadlineMs: Math.max(RECOVERY.minMs, RECOVERY.failovers * failoverMs),
   };
-  if (profile === "calm") {
-    const checks = defaultChecks(system).filter((check) => check !== "recovery");
-    return scenarioFrom(name, { ...fields, checks, calmMs: 3 * failoverMs, steps: [] });
-  }
   const choices: FaultChoices = {
     draws: planDraws(seed, "system faults"),
     topology: system.topology(spec),
     failoverMs,
     hasPrimary: system.hasTakeover !== false,
   };
+  const supported = new WeakMap<RandomFault, boolean>();
+  const isSupported = (fault: RandomFault): boolean => {
+    const trial = { ...fields, steps: [{ ...fault, when: { after: "calm" } }] };
+    supported.set(
+      fault,
+      supported.get(fault) ?? mistakeOf(() => scenarioFrom("a", trial)) === null,
+    );
+    return supported.get(fault) === true;
+  };
   // Damage to stored data is beyond what most servers promise, so a system must ask for it.
-  const isAllowed = (fault: RandomFault): boolean =>
-    (system.tolerates?.[fault.fault] ?? !damagesData(fault.fault)) &&
-    mistakeOf(() => scenarioFrom(name, { ...fields, steps: [{ atMs: 0, ...fault }] })) === null;
-  const { enabled, all } = faultsOfProfile(profile, system, seed);
-  const draw = (): RandomFault =>
-    drawAmong(enabled, choices, isAllowed) ??
-    drawAmong(all, choices, isAllowed) ??
-    refuseProfile(profile, system);
-  const steps = drawRounds(draw, choices, system.tolerates?.["overlap"] === true);
-  return scenarioFrom(name, { ...fields, calmMs: CALM_MS, steps });
+  const isTolerated = (fault: string): boolean => system.tolerates?.[fault] ?? !damagesData(fault);
+  // Every seed must find the same offers, or two seeds could not share them out.
+  const trial = { ...choices, draws: planDraws(0, "supported faults") };
+  const offered = faultsOfProfile(profile, system).flatMap((draw): Offer[] => {
+    const found = Array.from({ length: TRIES }, () => draw(trial)).find(isSupported);
+    return found === undefined ? [] : [{ fault: found.fault, draw }];
+  });
+  return { system, fields, choices, offered, isSupported, isTolerated };
 }
 
-/** Swarm testing: each seed enables only some of the profile's families. */
-function faultsOfProfile(
-  profile: ProfileName,
-  { faults = [] }: SystemDefinition,
-  seed: number,
-): Readonly<Record<"enabled" | "all", readonly DrawFault[]>> {
-  if (profile === "grey") return { enabled: GREY_FAULTS, all: GREY_FAULTS };
+function loadOf(seed: number): object {
+  const draws = planDraws(seed, "system load");
+  const shape = LOADS[Math.abs(seed) % LOADS.length] ?? LOADS[0];
+  const [count, thinkMs, valueBytes] = Object.values(shape).map(([min, max]) =>
+    draws.between(min, max),
+  );
+  return { workload: "churn", clients: { count, thinkMs }, load: { valueBytes } };
+}
+
+function faultsOfProfile(profile: ProfileName, system: SystemDefinition): readonly DrawFault[] {
+  if (profile === "grey") return GREY_FAULTS;
   const { families } = PROFILE_TABLE[profile];
-  const own = faults.map(({ name }) => onHost(name));
-  const offered = [
-    ...FAMILIES.map((it) => ({ perMille: families[it] ?? 0, faults: FAULTS_BY_FAMILY[it] ?? [] })),
-    { perMille: profile === "everything" ? OWN_FAULTS : 0, faults: own },
-  ].filter(({ perMille }) => perMille > 0);
-  const draws = planDraws(seed, "system families");
-  return {
-    enabled: offered.filter(({ perMille }) => draws.chance(perMille)).flatMap((it) => it.faults),
-    all: offered.flatMap((it) => it.faults),
+  return [
+    ...FAMILIES.flatMap((it) => (it in families ? (FAULTS_BY_FAMILY[it] ?? []) : [])),
+    ...(profile === "everything" ? (system.faults ?? []).map(ownFault) : []),
+  ];
+}
+
+/** A field with a list of values takes any of them, unless the fault chooses it. */
+function ownFault(own: CustomFault): DrawFault {
+  return (it) => {
+    const picked = Object.entries(own.fields ?? {}).flatMap(([field, values]) =>
+      typeof values === "object" ? [[field, oneOf(it, values)] as const] : [],
+    );
+    return { ...onHost(own.name)(it), ...Object.fromEntries(picked) };
   };
 }
 
-function drawAmong(
-  faults: readonly DrawFault[],
-  choices: FaultChoices,
-  isAllowed: (fault: RandomFault) => boolean,
-): RandomFault | null {
-  for (let tries = 0; tries < TRIES && faults.length > 0; tries += 1) {
-    const fault = faults[choices.draws.between(0, faults.length - 1)]?.(choices);
-    if (fault !== undefined && isAllowed(fault)) return fault;
-  }
-  return null;
+interface Deck {
+  readonly recipes: readonly Sequence[];
+  readonly offered: readonly Offer[];
+  readonly isAllowed: (fault: RandomFault) => boolean;
+  readonly seed: number;
 }
 
-function drawRounds(
-  draw: () => RandomFault,
-  choices: FaultChoices,
-  mayOverlap: boolean,
-): readonly object[] {
-  const steps: object[] = [];
-  let spentMs = 0;
-  for (let round = 0; round < ROUNDS_MIN || spentMs < LENGTH * choices.failoverMs; round += 1) {
-    const [first, restMs] = [draw(), shareOf(choices, 5, 20)];
-    steps.push({ when: { after: "recovered", plusMs: restMs }, ...first });
-    let roundMs = first.forMs;
-    if (mayOverlap && choices.draws.chance(OVERLAPPING)) {
-      const [second, plusMs] = [draw(), choices.draws.between(0, Math.floor(first.forMs / 2))];
-      steps.push({ when: { after: "injected", plusMs }, ...second });
-      roundMs = Math.max(roundMs, plusMs + second.forMs);
-    }
-    // A recovery takes time too.
-    spentMs += restMs + roundMs + choices.failoverMs / 5;
+/**
+ * Each plan has every recipe, and half of the kinds of fault that those leave out. Any two
+ * consecutive seeds therefore have every kind. The rare kinds come early, since a time limit cuts
+ * off a plan's end.
+ */
+function drawRounds({ recipes, offered, isAllowed, seed }: Deck, it: FaultChoices): Sequence[] {
+  const used = recipes.flat().filter(isAllowed);
+  const intact = offered.filter(({ fault }) => !damagesData(fault));
+  const rare = [...new Set(intact.map(({ fault }) => fault))]
+    .filter((kind) => !used.some(({ fault }) => fault === kind))
+    .filter((_, index) => (index + seed) % 2 === 0)
+    .flatMap((kind) => shuffled(intact, it.draws).find(({ fault }) => fault === kind) ?? []);
+  const singles = shuffled(rare, it.draws).map((offer) => roundOf(offer, isAllowed, it));
+  const rounds = shuffled(recipes, it.draws).flatMap((round) => [round, ...singles.splice(0, 1)]);
+  rounds.push(...singles);
+  for (const offer of Array.from({ length: 10 }, () => shuffled(intact, it.draws)).flat()) {
+    if (lengthOf(rounds, it) < LENGTH_MS) rounds.push(roundOf(offer, isAllowed, it));
   }
-  return steps;
+  // Damage comes late, when there is data to damage, and always to the same minority: a node's role
+  // does not show whether it has repaired its copy.
+  const on = oneOf(it, it.topology.hosts);
+  for (const { draw } of offered.filter(({ fault }) => damagesData(fault))) {
+    const place = it.draws.between(
+      Math.floor(0.4 * rounds.length),
+      Math.floor(0.7 * rounds.length),
+    );
+    const [first, ...rest] = rounds[place] ?? [];
+    const rested = first === undefined ? [] : [afterRecovery(first, it.failoverMs), ...rest];
+    rounds.splice(place, 1, [{ ...draw(it), on }], rested);
+  }
+  return rounds;
+}
+
+function roundOf({ draw }: Offer, isAllowed: Deck["isAllowed"], it: FaultChoices): Sequence {
+  const first = Array.from({ length: TRIES }, () => draw(it)).find(isAllowed);
+  if (first === undefined) return [];
+  const [second] = shuffled(SECOND_FAULTS, it.draws);
+  if (second === undefined || !it.draws.chance(OVERLAPPING)) return [first];
+  const isLong = first.forMs >= it.failoverMs;
+  return [
+    first,
+    isLong
+      ? atEvent(it.draws.pick(["election", "takeover"]), second(it), it)
+      : during(second(it), it.draws.between(Math.floor(first.forMs / 3), first.forMs)),
+  ];
+}
+
+/** An estimate, in which a recovery takes half a failover time, or a second if that is longer. */
+function lengthOf(rounds: readonly Sequence[], { failoverMs }: FaultChoices): number {
+  const recoveryMs = Math.max(1_000, failoverMs / 2);
+  return rounds
+    .flat()
+    .reduce((sum, { forMs, when }) => sum + (when ? forMs / 2 : forMs + 1.5 * recoveryMs), 0);
+}
+
+function shuffled<Item>(items: readonly Item[], draws: PlanDraws): Item[] {
+  return items
+    .map((item) => ({ item, key: draws.between(0, 2 ** 30) }))
+    .sort((left, right) => left.key - right.key)
+    .map(({ item }) => item);
 }
 
 /** A misspelt name would leave a fault in the plans that the system does not promise to survive. */

@@ -2,6 +2,7 @@
  * Runs a plan from start to verdict. After any error, the bed is still torn down and a verdict is
  * written.
  */
+import { type FaultTally, tallyFaults } from "../../harness/check/fault-tally.ts";
 import type { Micros, VerdictDocument } from "../../harness/record/types.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
@@ -15,6 +16,7 @@ import { RunSession } from "./session.ts";
 import type { Injection } from "./timeline/injections.ts";
 import { takeSteps } from "./timeline/timeline.ts";
 import { HANDED_OVER } from "./verdict/evidence.ts";
+import { isRandomOnServer } from "./verdict/promises.ts";
 
 /** Starts the plan's bed, which writes `history.ndjson` and logs into the existing run folder. */
 export type StartBed = (
@@ -47,6 +49,8 @@ export interface RunOptions {
   readonly keep?: (rig: Rig, left: LeftBehind) => Promise<void>;
   /** False writes no files, for simulated runs, which can be repeated. Default true. */
   readonly isRecorded?: boolean;
+  /** As `Date.now()`. A random plan on a server starts no round of faults after it. */
+  readonly lastRoundAt?: number | undefined;
   /** Ends the run early: the bed is torn down, the record is kept, the verdict is `unknown`. */
   readonly signal?: AbortSignal;
 }
@@ -75,6 +79,8 @@ export interface Covered {
   readonly steps: number;
   /** Hits for each coverage point. Empty in beds that do not count them. */
   readonly marks: Readonly<Record<string, number>>;
+  /** Only for a random plan on a server. */
+  readonly faults?: FaultTally;
 }
 
 /** Rejects with HarnessError RUN_FOLDER if it cannot record. Other errors become a verdict. */
@@ -98,14 +104,14 @@ export async function runScenario(plan: Plan, options: RunOptions): Promise<RunO
     verdict,
     folder: record.folder,
     isInterrupted: failure instanceof Interrupted,
-    covered: coveredBy(rig),
+    covered: coveredBy(rig, plan),
   };
 }
 
 async function perform(
   plan: Plan,
   record: RunRecord,
-  { onProgress, startBed, signal }: RunOptions,
+  { onProgress, startBed, signal, lastRoundAt }: RunOptions,
 ): Promise<{ readonly session: RunSession | null; readonly failure: unknown }> {
   let session: RunSession | null = null;
   try {
@@ -115,7 +121,7 @@ async function perform(
     session = new RunSession(rig, { plan, record, faults, onProgress, signal });
     await session.untilRedundant();
     const workload = await session.startLoad();
-    await takeSteps(session, workload);
+    await takeSteps(session, workload, lastRoundAt);
     await session.finish();
     return { session, failure: null };
   } catch (error: unknown) {
@@ -127,12 +133,13 @@ async function perform(
   }
 }
 
-function coveredBy(rig: Rig | null): Covered {
+function coveredBy(rig: Rig | null, plan: Plan): Covered {
   if (rig === null) return { us: 0, steps: 0, marks: {} };
   return {
     us: rig.now(),
     steps: rig.simulator?.steps() ?? 0,
     marks: Object.fromEntries(rig.marks ?? []),
+    ...(isRandomOnServer(plan) ? { faults: tallyFaults(rig.events()) } : {}),
   };
 }
 

@@ -4,6 +4,7 @@
  * They differ only in who chooses the faults. `conclude` then checks the record.
  */
 import { isSimulated } from "../../harness/record/beds.ts";
+import { eventsNamed } from "../../harness/record/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
@@ -158,7 +159,9 @@ export class RunSession {
   async #converge(): Promise<boolean> {
     const { rig, plan } = this;
     const last = Math.max(rig.now(), ...this.injections.all.map(({ at }) => at));
-    const deadline = last + patienceUs(plan);
+    // A cluster that did not recover for the next step has had its deadline.
+    const isDead = eventsNamed(rig.events(), "not-reached").some((it) => it.after === "recovered");
+    const deadline = last + (isDead ? 0 : patienceUs(plan));
     const convergedAt = await waitForConvergence(rig, plan, deadline);
     if (convergedAt !== null && this.#workload !== null)
       await untilAnswering(rig, convergedAt, mayServeLate(plan) ? deadline : 0);

@@ -44,6 +44,8 @@ const stateSchema = v.strictObject({
   early: v.array(v.number()),
   failures: v.array(failureSchema),
   marks: v.record(v.string(), count),
+  /** For random plans on a server: how often each fault took effect, or why it never did. */
+  faults: v.optional(v.record(v.string(), v.union([count, v.string()]))),
   /** Simulated time. */
   simulatedUs: count,
   steps: count,

@@ -12,6 +12,7 @@ import {
   wordSchema,
 } from "../support/user-module.ts";
 import { bank } from "./builtin/bank.ts";
+import { churn } from "./builtin/churn.ts";
 import { list } from "./builtin/list.ts";
 import { listAppend } from "./builtin/list-append.ts";
 import { openTransaction } from "./builtin/open-transaction.ts";
@@ -34,6 +35,7 @@ export const WORKLOADS: readonly WorkloadDefinition[] = [
   { ...reference, name: "short", summary: "reference, for a third of the time" },
   { ...reference, name: "bulky", summary: "short, with values of 2 KB" },
   register,
+  churn,
   list,
   bank,
   set,

@@ -1,5 +1,6 @@
 /** The summary of a campaign of random plans. */
 
+import type { FaultTally } from "../../harness/check/fault-tally.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { CampaignFailure, CampaignState } from "../../harness/record/campaign-file.ts";
 import { RECORD_SCHEMA, type Verdict } from "../../harness/record/types.ts";
@@ -29,6 +30,8 @@ export interface CampaignSummary {
   readonly marks: Readonly<Record<string, number>>;
   /** Listed rare branches that no seed reached. */
   readonly marksMissed: readonly string[];
+  /** For random plans on a server: how often each fault took effect, or why it never did. */
+  readonly faults?: FaultTally;
   readonly speed: {
     readonly jobs: number;
     /** Over all parts of the campaign. */
@@ -108,6 +111,7 @@ export function summarizeCampaign(
     unknown,
     marks,
     marksMissed,
+    ...(state.faults && { faults: state.faults }),
     speed: {
       jobs: by.jobs,
       tookSeconds: rounded(tookMs / 1_000),

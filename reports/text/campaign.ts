@@ -1,4 +1,5 @@
 /** A campaign of random plans on a terminal. */
+import { describeTally } from "../../harness/check/fault-tally.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { type CampaignSummary, scenarioOf, seedsDone } from "../model/campaign.ts";
 import { plainText } from "../support/escape.ts";
@@ -19,6 +20,7 @@ export function renderCampaign(summary: CampaignSummary, screen: Screen): string
   const { bed = "sim", system = `level ${level}` } = summary.subject ?? {};
   const title = plainText(`${scenarioOf(summary)}, bed ${bed}, ${system}`);
   const pace = `${speed.seedsPerSecond} seeds/s with ${speed.jobs} threads; ${speed.timesRealTimePerThread} × real time and ${speed.stepsPerSecondPerThread} steps/s a thread`;
+  const faults = summary.faults && describeTally(summary.faults);
   const lines = [
     `${verdictWord(verdict, screen)}  ${title}: ${seedsDone(seeds, summary)}`,
     "",
@@ -33,6 +35,8 @@ export function renderCampaign(summary: CampaignSummary, screen: Screen): string
       ? []
       : row("marks", `${listed - marksMissed.length} of ${listed} rare branches reached`)),
     ...(marksMissed.length === 0 ? [] : row("missed", marksMissed.join(", "))),
+    ...(faults ? row("faults", plainText(faults.ran)) : []),
+    ...(faults?.missed ? row("never ran", plainText(faults.missed)) : []),
     ...row("commit", summary.commit),
     ...seedLines(bad, screen),
   ];

@@ -1,6 +1,7 @@
 /** A campaign's progress, saved in a file so that it can be resumed. */
 
 import { dirname } from "node:path";
+import { sumOfTallies } from "../../../harness/check/fault-tally.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import {
   type CampaignFailure,
@@ -113,6 +114,7 @@ export class Campaign {
     this.#state = {
       ...state,
       marks,
+      ...(covered.faults && { faults: sumOfTallies([state.faults ?? {}, covered.faults]) }),
       failures,
       done: state.done + 1,
       ...advance(state, seed),

@@ -8,7 +8,9 @@ import { bedStarter } from "../../run/beds.ts";
 import { type RunOptions, type RunOutcome, runScenario } from "../../run/run.ts";
 import type { Place } from "./types.ts";
 
-export interface PlanRunsAsked extends Pick<RunSettings, "hostCommand"> {
+export interface PlanRunsAsked
+  extends Pick<RunSettings, "hostCommand">,
+    Pick<RunOptions, "lastRoundAt"> {
   /** Folder for run folders. */
   readonly out: string;
   /** Faultline's commit, for the record. */
@@ -32,6 +34,7 @@ export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
       commit: asked.commit,
       environment,
       signal: place.signal,
+      lastRoundAt: asked.lastRoundAt,
       ...how,
     };
     if (!usesContainers(plan.bed)) return runScenario(plan, options);

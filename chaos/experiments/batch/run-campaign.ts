@@ -1,17 +1,22 @@
 /** Runs the seeds of one scenario in order, until they are done, time is up or one fails. */
+import { sumOfTallies } from "../../../harness/check/fault-tally.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { CampaignFailure, CampaignState } from "../../../harness/record/campaign-file.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
+import { failoverMsOf } from "../../../harness/systems/registry.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { type CampaignSummary, summarizeCampaign } from "../../../reports/model/campaign.ts";
 import { describeRun } from "../../../reports/text/results.ts";
+import { profileNamed } from "../../random/draw-plan.ts";
+import { faultKindsOf } from "../../random/system-plan.ts";
+import { isRandomOnServer } from "../../run/verdict/promises.ts";
 import { type Campaign, coveragePointsOf, coverageProblems } from "./campaign.ts";
 import { openCampaign } from "./campaign-request.ts";
 import { openJobs } from "./jobs.ts";
 import { canBePinned, clustersFor, runTasks } from "./run-batch.ts";
 import type { RunFlags } from "./run-request.ts";
-import type { RunsAsked, ScenarioRuns } from "./scenario-runs.ts";
+import { prepareRuns, type RunsAsked, type ScenarioRuns } from "./scenario-runs.ts";
 import { hashOf, storedEntry } from "./summary-file.ts";
 import type { Place } from "./types.ts";
 
@@ -48,7 +53,7 @@ export async function runCampaign(
   }, context.progressEveryMs);
   const running = runQueued?.(campaign, options) ?? runHere(scenario, campaign, options, context);
   const jobs = await running.finally(() => clearInterval(telling));
-  const state = campaign.state();
+  const state = withUndrawnFaults(campaign.state(), scenario);
   const { requireMarks = false, shard } = flags;
   const listed = coveragePointsOf(state);
   const by = {
@@ -62,6 +67,27 @@ export async function runCampaign(
     summary: summaryOf(state, flags, signal.aborted),
     campaign: summarizeCampaign(state, by),
   };
+}
+
+/** Adds the kinds of fault that no plan had, which the summary must name too. */
+function withUndrawnFaults(state: CampaignState, { name, asked }: ScenarioRuns): CampaignState {
+  const profile = profileNamed(name);
+  if (state.faults === undefined || profile === null) return state;
+  const kinds = faultKindsOf(profile, { system: asked.system, options: asked.option });
+  const undrawn = [...kinds].map(([fault, isTolerated]) => ({
+    [fault]: isTolerated ? "not reached in this time" : "not among the faults that it tolerates",
+  }));
+  return { ...state, faults: sumOfTallies([...undrawn, state.faults]) };
+}
+
+/**
+ * A random plan on a server takes about a minute, so the time limit also cuts the last one short.
+ * @returns the time that a run needs for its last round, convergence and the read-back
+ */
+function windDownMs(scenario: ScenarioRuns): number {
+  const plan = scenario.planFor(1);
+  const hasRounds = isRandomOnServer(plan) && plan.steps.length > 0;
+  return hasRounds ? 3_000 + 3 * failoverMsOf(plan.topology) : 0;
 }
 
 function announce(
@@ -83,7 +109,12 @@ async function runHere(
   { jobs, timeLimit = Infinity, keepGoing, onFailure }: CampaignOptions & Pick<RunFlags, "jobs">,
   context: CampaignContext,
 ): Promise<number> {
-  const until = performance.now() + timeLimit;
+  const reserveMs = windDownMs(scenario);
+  const lastRoundAt = Date.now() + timeLimit - reserveMs;
+  const timed = reserveMs > 0 ? prepareRuns({ ...scenario.asked, lastRoundAt }, context) : scenario;
+  // The first seed starts in any case. A later one must have time for a few rounds.
+  let until = performance.now() + timeLimit;
+  const lastSeedAt = until - 1.5 * reserveMs;
   const isReal = !isSimulated(scenario.bed);
   const pools = isReal
     ? clustersFor(canBePinned(scenario) ? campaign.left() : 0, jobs, context.progress).map((cpus) =>
@@ -95,7 +126,8 @@ async function runHere(
   let isStopped = false;
   const take = () => {
     const seed = isStopped || performance.now() >= until ? null : campaign.take();
-    return seed === null ? undefined : { scenario, seed };
+    until = lastSeedAt;
+    return seed === null ? undefined : { scenario: timed, seed };
   };
   await runTasks(take, pools, context, ({ seed }, outcome, began) => {
     const failure = campaign.add(seed, outcome, performance.now() - began);

@@ -17,6 +17,7 @@ import { simulate } from "../replay/simulate.ts";
 import { loadStoredFiles, openStoredRun, type StoredRun } from "../replay/stored-run.ts";
 import { RealTrials, type Reproduction } from "./real-trials.ts";
 import { type Failure, type ShrinkState, type Shrunk, shrinkPlan } from "./shrink-plan.ts";
+import { suspectsOf } from "./suspects.ts";
 import { fileFlagsOf, SHRUNK_FOLDER, type Written, writeShrunk } from "./write-shrunk.ts";
 
 export interface ShrinkFlags {
@@ -72,9 +73,9 @@ export async function shrinkRun(
   const began = performance.now();
   const before = plan.steps.length;
   progress(`${plan.scenario}, seed ${plan.seed}: ${counted(before, "step")}, ${reason.join(", ")}`);
-  const first = await fails(plan);
+  const first = await firstFailing([...suspectsOf(plan, folder, reason), plan], fails, progress);
   if (first === null) return place.signal.aborted ? null : notReproduced(stored, options);
-  const shrunk = await shrinkPlan(plan, first, {
+  const shrunk = await shrinkPlan(first.plan, first.failure, {
     fails,
     dropsStepsOnly: trials !== null,
     isOver: () => place.signal.aborted || performance.now() >= began + seconds * 1_000,
@@ -88,6 +89,19 @@ export async function shrinkRun(
   const steps = { before, after: shrunk.plan.steps.length };
   const took = Math.round((performance.now() - began) / 100) / 10;
   return { ...shrunk, steps, seconds: took, reason, written, ...(reproduced && { reproduced }) };
+}
+
+async function firstFailing(
+  plans: readonly Plan[],
+  fails: (plan: Plan) => Promise<Failure | null>,
+  progress: (line: string) => void,
+): Promise<{ readonly plan: Plan; readonly failure: Failure } | null> {
+  for (const plan of plans) {
+    if (plans.length > 1) progress(`trying ${counted(plan.steps.length, "step")} of the plan`);
+    const failure = await fails(plan);
+    if (failure !== null) return { plan, failure };
+  }
+  return null;
 }
 
 async function loadFiles(plan: Plan, typed: ShrinkFlags, cwd: string): Promise<void> {

@@ -174,7 +174,10 @@ function scenarioOf(plan: Plan, name: string): object {
     },
     ...(workload.enough === undefined ? { calmMs } : {}),
     ...(plan.swarm ? { swarm: true } : {}),
-    steps: plan.steps.map(stepOf),
+    steps: [
+      ...plan.steps.flatMap(({ waitBeforeMs, ...step }) => [...waitOf(waitBeforeMs), stepOf(step)]),
+      ...waitOf(plan.waitAfterMs),
+    ],
     converge,
     budget,
     deadlineMs,
@@ -190,6 +193,10 @@ function loadOf({ workload: { name, spec }, bed, seed, swarm }: Plan): object {
   const fields = Object.entries(spec).filter(([it]) => it in LOAD_FIELDS && it !== "valueBytes");
   const load = { ...Object.fromEntries(fields), options, ...(isSized ? { valueBytes } : {}) };
   return Object.values(load).some((value) => value !== undefined) ? { load } : {};
+}
+
+function waitOf(wait: number | undefined): readonly object[] {
+  return wait === undefined ? [] : [{ wait }];
 }
 
 function stepOf(step: PlanStep): object {

@@ -2,13 +2,16 @@
  * The faults and commands of one cluster. Scenarios, suites, sweeps and live clusters all inject,
  * prove and heal through this class, and nothing else records those events.
  */
+import { isSimulated } from "../../../harness/record/beds.ts";
 import type { InjectionFields } from "../../../harness/record/event-fields.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
-import { type AnyFault, FAULTS, inject } from "../../faults/registry.ts";
+import { type AnyFault, FAULTS, faultOf, inject } from "../../faults/registry.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import { commandHost } from "./operate.ts";
+
+const PROBED_WITHIN_US = 500_000;
 
 /** A step that was taken: a fault that was injected, or a command that was sent. */
 export interface InjectedFault {
@@ -153,6 +156,16 @@ export class Injections {
     }
   }
 
+  /** A real link fault is proven by probes, so a very short one lasts until they have a result. */
+  async #healWhenProven(entry: Entry): Promise<void> {
+    const { step, active, at } = entry;
+    const fields = faultOf(nameOfStep(step))?.fields ?? {};
+    const isOnLinks = "cut" in fields || "channels" in fields;
+    if (isOnLinks && !isSimulated(this.#rig.bed))
+      await this.#rig.waitFor(() => active.proof().hasBitten, at + PROBED_WITHIN_US);
+    await this.heal(entry);
+  }
+
   #add(step: PlanStep, active: ActiveFault, number = this.#entries.length + 1): Entry {
     const { target, at } = active;
     const entry = { step, number, target, at, active, due: [], proof: null, isHealed: false };
@@ -163,7 +176,8 @@ export class Injections {
   #scheduleOf(entry: Entry): Entry["due"] {
     const { step, at, active } = entry;
     const lastMs = active.healAfterMs ?? (isFaultStep(step) ? step.forMs : null);
-    const last = lastMs === null ? [] : [{ afterMs: lastMs, heal: () => this.heal(entry) }];
+    const last =
+      lastMs === null ? [] : [{ afterMs: lastMs, heal: () => this.#healWhenProven(entry) }];
     return [...(active.parts ?? []), ...last].map((part) => ({
       at: at + part.afterMs * 1_000,
       act: () => part.heal(),

@@ -34,14 +34,21 @@ export interface MissedStep {
 
 export interface TimelineRun {
   readonly rig: Rig;
-  readonly plan: Pick<Plan, "steps" | "topology" | "deadlineMs" | "swarm">;
+  readonly plan: Pick<Plan, "steps" | "topology" | "deadlineMs" | "swarm" | "waitAfterMs">;
   readonly injections: Injections;
   readonly onProgress: (line: string) => void;
 }
 
-/** Takes no step if the cluster is not redundant when the first is due. */
-export function takeSteps(run: TimelineRun, workload: Workload): Promise<void> {
-  return new Timeline(run).run(workload);
+/**
+ * Takes no step if the cluster is not redundant when the first is due.
+ * @param lastRoundAt as `Date.now()`. After it no round starts, once any fault has taken effect
+ */
+export function takeSteps(
+  run: TimelineRun,
+  workload: Workload,
+  lastRoundAt = Infinity,
+): Promise<void> {
+  return new Timeline(run).run(workload, lastRoundAt);
 }
 
 class Timeline {
@@ -62,18 +69,23 @@ class Timeline {
     this.#mirror = plan.swarm ? systemOf(plan.topology).states?.mirror : undefined;
   }
 
-  async run(workload: Workload): Promise<void> {
+  async run(workload: Workload, lastRoundAt: number): Promise<void> {
     const start = this.#rig.now();
     await this.#saveImages(0);
     for (const [index, step] of this.#plan.steps.entries()) {
       const number = index + 1;
+      if (await this.#isOutOfTime(step, lastRoundAt)) {
+        for (const [later, left] of this.#plan.steps.slice(index).entries())
+          this.#skip(left, number + later, "the time limit was reached");
+        return;
+      }
       if (!(await this.#reach(step, start))) {
         const after = step.when?.after ?? null;
         // A system that does not recover fails a random plan too.
         const why = "its trigger did not occur";
         if (after !== "recovered" && this.#skip(step, number, why)) continue;
         this.#rig.report("not-reached", { step: number, name: nameOfStep(step), after });
-        break;
+        return;
       }
       if (isFaultStep(step) && step.intoWriteUs !== null) {
         await this.#intoWrite(step.intoWriteUs, workload);
@@ -84,6 +96,17 @@ class Timeline {
         await this.#destroyCopy(step, number, this.#mirror);
       else await this.#take(step, number);
     }
+    await this.#wait(this.#plan.waitAfterMs);
+  }
+
+  async #wait(ms = 0): Promise<void> {
+    if (ms > 0) await this.#injections.until(this.#rig.now() + ms * 1_000);
+  }
+
+  async #isOutOfTime({ when }: PlanStep, lastRoundAt: number): Promise<boolean> {
+    if (when?.after !== "recovered") return false;
+    await this.#injections.untilHealed();
+    return Date.now() > lastRoundAt && this.#injections.all.some(({ proof }) => proof?.hasBitten);
   }
 
   /** How long anything is waited for. Unit: microseconds. */
@@ -184,11 +207,14 @@ class Timeline {
   /** False if the step's trigger did not occur within the plan's deadline. */
   async #reach(step: PlanStep, start: Micros): Promise<boolean> {
     const { atMs, when } = step;
+    await this.#wait(step.waitBeforeMs);
     if (atMs !== null) await this.#injections.until(start + atMs * 1_000);
     if (when === null) return true;
     if (when.after === "recovered") await this.#injections.untilHealed();
     const taken = this.#injections.all;
+    const over = new AbortController();
     const condition = createCondition(when, {
+      signal: over.signal,
       rig: onVm(this.#rig, step.vm),
       topology: this.#plan.topology,
       since: taken.at(-1)?.at ?? start,
@@ -196,12 +222,26 @@ class Timeline {
       isInjected: (number) => number <= taken.length,
       isHealed: (number) => taken[number - 1]?.isHealed ?? false,
     });
-    if (when.after === "recovered")
-      return this.#holds(condition, when.plusMs * 1_000, this.#rig.now() + patienceUs(this.#plan));
-    const deadline = this.#rig.now() + this.#patienceUs();
-    if (!(await this.#injections.waitFor(condition, deadline))) return false;
-    if (when.plusMs > 0) await this.#injections.until(this.#rig.now() + when.plusMs * 1_000);
-    return true;
+    const { withinMs } = when;
+    const usualUs = when.after === "recovered" ? patienceUs(this.#plan) : this.#patienceUs();
+    const deadline = this.#rig.now() + (withinMs === undefined ? usualUs : withinMs * 1_000);
+    if (when.after === "recovered") {
+      const isOver = (): boolean => condition() || this.#hasLostNode();
+      const hasHeld = await this.#holds(isOver, when.plusMs * 1_000, deadline);
+      return (hasHeld && !this.#hasLostNode()) || withinMs !== undefined;
+    }
+    const hasOccurred = await this.#injections
+      .waitFor(condition, deadline)
+      .finally(() => over.abort());
+    if (hasOccurred) await this.#wait(when.plusMs);
+    return hasOccurred || withinMs !== undefined;
+  }
+
+  /** Nothing restarts an adapter's node that has exited by itself, so waiting for it is futile. */
+  #hasLostNode(): boolean {
+    const rig = this.#rig;
+    if (rig.node === undefined) return false;
+    return rig.exits().some(({ expected, process }) => !expected && !rig.alive(process));
   }
 
   /**

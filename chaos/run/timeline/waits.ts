@@ -1,9 +1,12 @@
 /** The triggers that a step can wait for, evaluated on the hosts' events. */
 
+import { type FSWatcher, watch } from "node:fs";
+import { lstat, readdir } from "node:fs/promises";
+import { join } from "node:path";
 import { isAnnouncement } from "../../../harness/check/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
-import { systemOf } from "../../../harness/systems/registry.ts";
+import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { PlanStep } from "../../plan/steps.ts";
 import { isServed } from "./converge.ts";
@@ -17,6 +20,8 @@ export interface WaitContext {
   readonly since: Micros;
   /** Number of the step before; 0: none. */
   readonly stepBefore: number;
+  /** Aborted when the wait is over. */
+  readonly signal?: AbortSignal;
   isInjected(step: number): boolean;
   isHealed(step: number): boolean;
 }
@@ -37,6 +42,15 @@ export function createCondition(when: When, context: WaitContext): () => boolean
       return () => context.isHealed(step);
     case "answered":
       return saw((event) => event.what === "operator" && event.state === "done");
+    case "election":
+      return saw(({ what, derived }) => what === "suspect" || derived === "waiting");
+    case "recovering":
+      // Only a server's restart is the start of its recovery. A host first has to boot the guest.
+      return saw(
+        ({ what }) => what === (hasCapability(topology, "vm") ? "guest-mounted" : "started"),
+      );
+    case "rename":
+      return watchRenames(rig, context.signal);
     case "takeover":
       return saw((event) => isAnnouncement(event) || event.what === "promoted");
     case "service":
@@ -61,6 +75,31 @@ export function createCondition(when: When, context: WaitContext): () => boolean
 /** The system must reach this state, so a timeout is its failure and not the plan's. */
 export function isRequired({ after }: When): boolean {
   return ["service", "redundant", "recovered", "duplex", "pre-elected"].includes(after);
+}
+
+/**
+ * True once a file in a node's folder has been renamed or removed, as at the end of a snapshot or a
+ * compaction. No call may block, because the disk may be stalled.
+ */
+function watchRenames({ node, topology }: Rig, signal: AbortSignal | undefined): () => boolean {
+  let isSeen = false;
+  const follow = (folder: string): FSWatcher =>
+    watch(folder, { signal, persistent: false }, (kind, name) => {
+      if (kind !== "rename" || name === null) return;
+      lstat(join(folder, name)).catch(() => {
+        isSeen = true;
+      });
+    }).on("error", () => undefined);
+  const followTree = async (folder: string): Promise<void> => {
+    const entries = await readdir(folder, { withFileTypes: true });
+    if (signal?.aborted === true) return;
+    follow(folder);
+    for (const it of entries) if (it.isDirectory()) await followTree(join(folder, it.name));
+  };
+  // A folder that cannot be watched gives no event.
+  for (const host of node === undefined ? [] : topology.hosts)
+    followTree(node?.(host).dir ?? "").catch(() => undefined);
+  return () => isSeen;
 }
 
 /** Looks at each event once. */

@@ -23,6 +23,7 @@ import type { Places } from "../../faults/target.ts";
 import { scopeOfCommand } from "../../faults/vm-target.ts";
 import { nameOfStep } from "../../plan/steps.ts";
 import { type Evidence, isSplitExpected } from "./evidence.ts";
+import { isBeyondPromises } from "./promises.ts";
 import { accountedWrites, readOperations } from "./workload.ts";
 
 /** The part of a verdict that comes from the record. */
@@ -77,7 +78,7 @@ export function factsOf(evidence: Evidence): Facts {
         convergedAt: watchedTo,
         probePeriodUs: plan.workload.probePeriodMs * 1_000,
         timeoutMs: plan.workload.spec.timeoutMs,
-        isServiceRequired: plan.budget === "inside",
+        isServiceRequired: plan.budget === "inside" && !isBeyondPromises(evidence),
       },
     ),
   );

@@ -6,6 +6,7 @@ import { checkerOf } from "../../../harness/check/registry.ts";
 import { checkReplies } from "../../../harness/check/replies.ts";
 import { EXPECTED_VIOLATION, runGuarded } from "../../../harness/check/verdict.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
+import { withCause } from "./causes.ts";
 import { customChecksIn } from "./custom-checks.ts";
 import { checkExpectations } from "./expectations.ts";
 import type { Facts } from "./facts.ts";
@@ -100,7 +101,9 @@ function checkSelected(facts: Facts): readonly CheckResult[] {
     .flatMap(({ name, check: shared }) => {
       const missing = { name, verdict: "unknown", why: "the system has no such checker" } as const;
       const check = own?.selectable[name] ?? (() => shared?.(facts) ?? missing);
-      return runGuarded(name, check).map((it) => unlessWithoutData(plan, seen, { ...it, name }));
+      return runGuarded(name, check).map((it) =>
+        withCause(unlessWithoutData(plan, seen, { ...it, name }), facts),
+      );
     })
     .flatMap((found) => {
       const { violations = [] } = plan.expect;

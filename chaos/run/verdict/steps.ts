@@ -9,6 +9,7 @@ import type { InjectedFault } from "../timeline/injections.ts";
 import type { MissedStep } from "../timeline/timeline.ts";
 import { isRequired } from "../timeline/waits.ts";
 import type { Evidence } from "./evidence.ts";
+import { isBeyondPromises, isRandomOnServer } from "./promises.ts";
 
 /** A fault that was not injected, or had no effect, tests nothing. */
 export function checkFaults({ plan, injected, missed, events, vm }: Evidence): CheckResult {
@@ -21,7 +22,9 @@ export function checkFaults({ plan, injected, missed, events, vm }: Evidence): C
   if (plan.swarm) {
     const effective = injected.filter(({ proof }) => proof?.hasBitten === true).length;
     const why = `${injected.length} of ${plan.steps.length} random steps ran, ${effective} took effect`;
-    return effective === 0 ? notJudged(name, why) : { name, verdict: "pass", why };
+    if (effective > 0) return { name, verdict: "pass", why };
+    const isUntested = isRandomOnServer(plan) && plan.steps.length > 0;
+    return isUntested ? { name, verdict: "unknown", why } : notJudged(name, why);
   }
   const isUnmoved = (one: InjectedFault): boolean =>
     (vm === undefined || vm === one.step.vm) && !hasMoved(one, events);
@@ -74,12 +77,23 @@ function isWriteUnderWay({ f, invokedAt, end }: Operation, at: Micros): boolean 
   return invokedAt <= at && (end.kind === "info" || end.at > at);
 }
 
-export function checkConvergence({ plan, injected, missed, convergedAt }: Evidence): CheckResult {
+export function checkConvergence(evidence: Evidence): CheckResult {
+  const { plan, injected, missed, convergedAt } = evidence;
   const name = "convergence";
+  if (isBeyondPromises(evidence)) {
+    const why =
+      "the system did not recover from overlapping faults, which it does not promise to survive. In the adapter, `tolerates: { overlap: true }` makes this a failure, and `false` leaves such faults out";
+    return { name, verdict: "unknown", why };
+  }
   const { converge, deadlineMs, budget } = plan;
   const when = missed?.step.when ?? null;
   if (missed !== null && when !== null && isRequired(when) && budget === "inside") {
-    return { name, verdict: "fail", why: `step ${describeMissed(missed)}` };
+    const last = injected.at(-1);
+    const why =
+      isRandomOnServer(plan) && last !== undefined
+        ? `no recovery after ${nameOfStep(last.step)} of ${last.target} (step ${missed.number - 1}), with every fault healed; --deadline sets the wait`
+        : `step ${describeMissed(missed)}`;
+    return { name, verdict: "fail", why };
   }
   if (injected.length === 0 && !plan.swarm) {
     return { name, verdict: "unknown", why: "no fault was injected" };

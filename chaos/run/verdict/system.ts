@@ -1,5 +1,6 @@
 /** The part of a verdict that depends on the system under test. */
 
+import { describeTally, tallyFaults } from "../../../harness/check/fault-tally.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import { guardChecker, runGuarded } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
@@ -9,6 +10,7 @@ import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { disruptionOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { Evidence } from "./evidence.ts";
+import { isRandomOnServer } from "./promises.ts";
 
 type Identity = Pick<VerdictDocument, "schema" | "scenario" | "seed" | "bed" | "level" | "system">;
 
@@ -21,10 +23,11 @@ export function identityOf(plan: Plan): Identity {
 
 /** Runs the guest's and the system's `check`. Of several VMs, they read the whole record once. */
 export function checkSystem(
-  { plan: { topology: spec, bed }, lines, events, vm, isUnfinished }: Evidence,
+  { plan, lines, events, vm, isUnfinished }: Evidence,
   operations: readonly Operation[],
 ): Pick<VerdictDocument, "checks" | "system" | "unavailableByDesign"> {
   if (vm !== undefined) return { checks: [] };
+  const { topology: spec, bed } = plan;
   const [system, guest] = [systemOf(spec), guestOf(spec)];
   const { name, safetyChecks = [] } = system;
   const record = { spec, lines, operations, events, isSimulated: isSimulated(bed), disruptionOf };
@@ -38,5 +41,9 @@ export function checkSystem(
   const { checks, unavailableByDesign = [], ...facts } = figures.findings;
   const own = checks.filter((it) => !isUnfinished || safetyChecks.includes(it.name));
   const outages = unavailableByDesign.length === 0 ? {} : { unavailableByDesign };
-  return { checks: [...ofGuest, ...own], system: { name, ...facts }, ...outages };
+  const { ran, missed } = describeTally(tallyFaults(events));
+  const tally = `Of the random faults, ${ran}.${missed && ` Never ran: ${missed}.`}`;
+  const hasTally = isRandomOnServer(plan) && plan.steps.length > 0;
+  const notes = hasTally ? { notes: [tally, ...(facts.notes ?? [])] } : {};
+  return { checks: [...ofGuest, ...own], system: { name, ...facts, ...notes }, ...outages };
 }

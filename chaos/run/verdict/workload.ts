@@ -21,6 +21,7 @@ import { operationsOfSystem, systemOf } from "../../../harness/systems/registry.
 import { findWorkload, isUrl } from "../../../harness/workload/registry.ts";
 import { isRequestFile } from "../../../harness/workload/requests/file.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { isRandomOnServer } from "./promises.ts";
 
 interface Seen {
   readonly operations: readonly AnyOperation[];
@@ -132,14 +133,15 @@ function besideOwnCheckers(plan: Plan, seen: Seen, check: CheckResult): CheckRes
 
 /**
  * The writes that the durability check must account for. It wants half of them to be checkable,
- * which the presets ensure. A chosen workload or rate may overwrite keys as often as it likes:
+ * which the presets ensure. A chosen or random load may overwrite keys as often as it likes:
  * linearizability covers those writes.
  */
 export function accountedWrites(
-  { workload: { spec } }: Plan,
+  plan: Plan,
   writes: readonly AcknowledgedWrite[],
 ): readonly AcknowledgedWrite[] {
-  if ((spec.workload ?? spec.rate) === undefined) return writes;
+  const { spec } = plan.workload;
+  if ((spec.workload ?? spec.rate) === undefined && !isRandomOnServer(plan)) return writes;
   return writes.filter(
     ({ operation, outcome }) => operation.role === "probe" || outcome.kind !== "unchecked",
   );

@@ -12,6 +12,8 @@ import { measureRoundTrips, onlyGreets, type ProbeResult, probeLink } from "./li
 const SILENT_AFTER_MS = 200;
 /** Generous, because a cut can be proven only on a link that was seen working. */
 const WHOLE_WITHIN_MS = 1_000;
+/** Added to four usual round trips, after which silence is a first proof of a short cut. */
+const EARLY_PROOF_MS = 10;
 const PROBE_EVERY_MS = 1_000;
 /** A delay's probe that proved nothing is retried sooner, or a short fault would get only one. */
 const RETRY_MS = 100;
@@ -23,8 +25,8 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   pinger: (link: LinkPlan["listen"], count: number) => Promise<readonly number[]> =
     measureRoundTrips;
   readonly #proxy: () => ProxyLinks;
-  /** The links that passed a probe before their fault, so that silence proves the fault. */
-  readonly #answered = new Set<Planned>();
+  /** The links that passed a probe before their fault, so that silence proves the fault. In ms. */
+  readonly #answered = new Map<Planned, number>();
 
   constructor(
     plan: AddressPlan,
@@ -62,7 +64,9 @@ export class LocalLinks extends LinkTable<LinkPlan> {
     const whole = links.filter((link) => link.cut === null || !this.#answered.has(link));
     const probing = whole.map(async (link) => {
       const patience = Math.max(WHOLE_WITHIN_MS, silentAfterMs(link));
-      if ((await probeLink(link.name.listen, patience)) === "answered") this.#answered.add(link);
+      const begin = performance.now();
+      const result = await probeLink(link.name.listen, patience);
+      if (result === "answered") this.#answered.set(link, performance.now() - begin);
       else this.#answered.delete(link);
     });
     await Promise.all(probing);
@@ -110,9 +114,19 @@ export class LocalLinks extends LinkTable<LinkPlan> {
     const proofs = cut.kind === "refuse" ? ["refused"] : lost;
     const patience = silentAfterMs(link);
     for (; link.cut === cut; await sleep(PROBE_EVERY_MS, null, { ref: false })) {
+      // A short cut ends before the probe does. A later reply withdraws the early proof.
+      let early = 0;
+      const timer = setTimeout(
+        () => {
+          early = Number(link.cut === cut && cut.kind !== "refuse");
+          link.stopped += early;
+          this.bed.wake();
+        },
+        EARLY_PROOF_MS + 4 * (this.#answered.get(link) ?? 0),
+      );
       const result = await probeLink(link.name.listen, patience);
-      if (link.cut !== cut || !proofs.includes(result)) continue;
-      link.stopped += 1;
+      clearTimeout(timer);
+      if (link.cut === cut) link.stopped += Number(proofs.includes(result)) - early;
       this.bed.wake();
     }
   }

@@ -11,7 +11,13 @@ import type { Operation } from "../operations.ts";
 import { textOfId } from "../values.ts";
 import { counted } from "../wording.ts";
 import { listModel, listValue, registerModel, registerValue } from "./models.ts";
-import { type Conflict, explainList, explainRegister, explainSearch } from "./reasons.ts";
+import {
+  type Conflict,
+  explainDuplicate,
+  explainList,
+  explainRegister,
+  explainSearch,
+} from "./reasons.ts";
 import { search } from "./search.ts";
 import { stringModel } from "./string-model.ts";
 
@@ -86,7 +92,9 @@ function withInitial(operations: readonly Operation[], value?: string): readonly
   return [{ ...first, ...write, end }, ...operations];
 }
 
-function operationsByKey(operations: readonly Operation[]): ReadonlyMap<string, Operation[]> {
+export function operationsByKey(
+  operations: readonly Operation[],
+): ReadonlyMap<string, Operation[]> {
   const keys = new Map<string, Operation[]>();
   for (const operation of operations) {
     if (operation.f === "ping") continue;
@@ -152,7 +160,10 @@ function judgeKey(
     case "violation":
       return {
         kind: "violation",
-        explain: () => explain(model.steps, operations) ?? explainSearch(result.blocked, states),
+        explain: () =>
+          explainDuplicate(operations) ??
+          explain(model.steps, operations) ??
+          explainSearch(result.blocked, states),
       };
     default:
       return unreachable(result);

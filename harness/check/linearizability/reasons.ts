@@ -7,6 +7,7 @@ import type { Operation } from "../operations.ts";
 import { textOfId } from "../values.ts";
 import { milliseconds } from "../wording.ts";
 import { listValue, registerValue } from "./models.ts";
+import { isDuplicate, regressionsOf } from "./regressions.ts";
 import { isRequired, type Step } from "./step.ts";
 
 /** Beyond this length, the explanation would take longer than the search. */
@@ -20,6 +21,28 @@ export interface Conflict {
 
 function conflict(steps: readonly (Step | undefined)[], reason: string): Conflict {
   return { reason, operations: steps.flatMap((step) => step?.operation ?? []) };
+}
+
+/** A list that holds an element twice, or a register whose old value returned for good. */
+export function explainDuplicate(all: readonly Operation[]): Conflict | null {
+  const [first] = regressionsOf(all);
+  if (first?.write !== undefined && isDuplicate(first) && first.read.node === first.newer.node) {
+    const { read, write, newer } = first;
+    const value = shortened(write.value);
+    const reason = `a duplicate: ${subject(write)} took effect twice. Its value ${value} was read, ${subject(newer)} showed another, and then ${subject(read)} returned ${value} again`;
+    return { reason, operations: [read, write, newer] };
+  }
+  for (const read of all.filter(({ f }) => f === "list")) {
+    const seen = new Set<string>();
+    const twice = listValue(read).find((it) => seen.size === seen.add(it).size);
+    if (twice === undefined) continue;
+    const appends = all.filter(({ f, value }) => f === "append" && value === twice);
+    const [append] = appends;
+    if (append === undefined || appends.length > 1) continue;
+    const reason = `a duplicate: ${subject(append)} took effect twice, so ${subject(read)} returned ${shortened(append.value)} twice`;
+    return { reason, operations: [read, append] };
+  }
+  return null;
 }
 
 export function explainRegister(

@@ -23,7 +23,7 @@ export function recordedStack(path: string): SystemDefinition {
     operationsFor: operationsOfStack,
     // Nothing says which service could take over from which.
     hasTakeover: false,
-    tolerates: { "cut-power": false },
+    tolerates: { "cut-power": false, overlap: true },
     probePeriodMs: PROBE_PERIOD_MS,
     failoverMs: (spec) => optionsOf(spec).failoverMs,
     unnoticedMs: (spec) => optionsOf(spec).failoverMs,

@@ -6,12 +6,13 @@ import { applyToRandomPlan } from "../../../chaos/plan/apply-settings.ts";
 import type { Plan } from "../../../chaos/plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../../chaos/plan/steps.ts";
 import { planSwarm } from "../../../chaos/random/draw-plan.ts";
+import { faultKindsOf } from "../../../chaos/random/system-plan.ts";
 import { loadSystem } from "../../../harness/systems/registry.ts";
 
 const cwd = t.testdir();
 const place = { cwd, env: {}, signal: new AbortController().signal };
 
-function plansOf(asked: Partial<RunsAsked>, count = 40): readonly Plan[] {
+function plansOf(asked: Partial<RunsAsked>, count = 10): readonly Plan[] {
   const defaults = { name: "swarm/everything", bootMs: 0, out: "", commit: "" };
   const runs = prepareRuns({ ...defaults, ...asked }, place);
   return Array.from({ length: count }, (_, seed) => runs.planFor(seed + 1));
@@ -26,7 +27,7 @@ const triggersIn = (plans: readonly Plan[]): readonly unknown[] => [
 
 function adapter(name: string, fields: string): Promise<string> {
   const source = `export default { name: "mine", nodes: ["x", "y", "z"], ports: [7000], open() {},
-    faults: [{ name: "fill-up", summary: "fills up", inject() {} }], ${fields} };`;
+    faults: [{ name: "fill-up", summary: "fills up", fields: { part: ["log", "data"] }, inject() {} }], ${fields} };`;
   writeFileSync(join(cwd, name), source);
   return loadSystem(`./${name}`, cwd);
 }
@@ -43,18 +44,67 @@ await t.test("a seed always gives the same plan, of faults that etcd supports", 
   const sites = new Set(ofSites.map((step) => ("on" in step ? step.on : "")));
   t.strictSame([...sites].sort(), ["a", "b"], "the leader may be at neither site");
   t.ok(plans.some(({ steps }) => steps.some((step) => "on" in step && step.on === "clients")));
-  t.strictSame(triggersIn(plans), ["recovered", "injected"], "etcd tolerates overlap");
+  for (const trigger of ["recovered", "injected", "election", "takeover", "recovering", "rename"])
+    t.ok(triggersIn(plans).includes(trigger), trigger);
 });
 
-await t.test("other systems get one fault at a time, on their witnesses too", async (t) => {
-  t.strictSame(triggersIn(plansOf({ system: "postgres" })), ["recovered"]);
-  t.ok(faultsIn(plansOf({ system: "redis-sentinel" })).includes("kill-quorum"));
+await t.test("any two consecutive seeds have every kind of fault, and many faults", async (t) => {
+  for (const system of ["etcd", "redis-sentinel", "postgres", await adapter("plain.mjs", "")]) {
+    const plans = plansOf({ system }, 3);
+    const kinds = [...faultKindsOf("everything", { system })].filter(([, isDrawn]) => isDrawn);
+    for (const first of [0, 1]) {
+      const drawn = faultsIn(plans.slice(first, first + 2)).toSorted();
+      t.strictSame(drawn, kinds.map(([kind]) => kind).sort(), `${system}, from seed ${first + 1}`);
+    }
+    t.ok(plans.every(({ steps }) => steps.length >= (system === "postgres" ? 12 : 24)));
+  }
+});
+
+await t.test("seeds vary the load, and the flags override it", async (t) => {
+  const [busy, bulky, light] = plansOf({ system: "etcd" }, 3).map(({ workload }) => workload.spec);
+  t.ok(Number(busy?.clients) >= 12 && Number(light?.clients) <= 8);
+  t.ok(Number(busy?.thinkMs) < Number(light?.thinkMs));
+  t.ok(Number(bulky?.valueBytes) >= 8_192);
+  t.equal(plansOf({ system: "etcd", valueBytes: 50 }, 1)[0]?.workload.spec.valueBytes, 50);
+  t.doesNotThrow(() => plansOf({ system: "postgres", workload: "bank" }, 1));
+});
+
+await t.test("recovery from overlapping faults is required only if it is promised", async (t) => {
+  const unpromised = (system: string): number =>
+    plansOf({ system }, 1)[0]?.steps.filter((step) => "budget" in step).length ?? 0;
+  t.equal(unpromised("etcd"), 0);
+  t.ok(unpromised(await adapter("silent.mjs", "")) > 0);
+});
+
+await t.test("damage is drawn only on request, alone, and always on one node", async (t) => {
+  const tolerates = 'tolerates: { "blank-disk": true, "lose-flushes": true }';
+  for (const { steps } of plansOf({ system: await adapter("sturdy.mjs", tolerates) }, 2)) {
+    const damage = steps.filter(isFaultStep).filter(({ fault }) => /^(blank|lose)-/.test(fault));
+    t.equal(damage.length, 2);
+    t.equal(new Set(damage.map((step) => "on" in step && step.on)).size, 1);
+    for (const step of damage)
+      t.equal(steps[steps.indexOf(step) + 1]?.when?.after ?? "recovered", "recovered");
+  }
+});
+
+await t.test("a system that need not survive a power loss gets none on every node", async (t) => {
+  const system = await adapter("cache.mjs", 'tolerates: { "cut-power": false }');
+  const plans = plansOf({ system }, 3);
+  t.notOk(faultsIn(plans).includes("cut-power"));
+  const failing = plans.flatMap(({ steps }) => steps).filter((step) => "restart" in step);
+  t.ok(failing.every(({ when }) => when?.after === "recovered"));
+});
+
+await t.test("a system can ask for one fault at a time; witnesses are hit too", async (t) => {
+  const system = await adapter("single.mjs", "tolerates: { overlap: false }");
+  t.strictSame(triggersIn(plansOf({ system }, 3)), ["recovered"]);
+  t.ok(faultsIn(plansOf({ system: "redis-sentinel" }, 2)).includes("kill-quorum"));
 });
 
 await t.test("faults last longer for a system with longer timeouts", async (t) => {
   const longest = (electionMs: number): number =>
     Math.max(
-      ...plansOf({ system: "etcd", option: { electionMs: String(electionMs) } }, 10)
+      ...plansOf({ system: "etcd", option: { electionMs: String(electionMs) } }, 1)
         .flatMap(({ steps }) => steps.filter(isFaultStep))
         .map(({ forMs }) => forMs ?? 0),
     );
@@ -64,8 +114,9 @@ await t.test("faults last longer for a system with longer timeouts", async (t) =
 
 await t.test("an adapter adds its own faults, and rules out others", async (t) => {
   const system = await adapter("calm.mjs", 'tolerates: { "restart-host": false }');
-  const faults = faultsIn(plansOf({ system }));
-  t.ok(faults.includes("fill-up"));
+  const faults = faultsIn(plansOf({ system }, 2));
+  const own = plansOf({ system }, 12).flatMap(({ steps }) => steps.filter((it) => "impairs" in it));
+  t.strictSame([...new Set(own.map((it) => Reflect.get(it, "part")))].sort(), ["data", "log"]);
   t.notOk(faults.includes("restart-host"));
   const misspelt = await adapter("typo.mjs", "tolerates: { restart: false }");
   t.throws(() => plansOf({ system: misspelt }), /tolerates: there is no fault "restart"/);

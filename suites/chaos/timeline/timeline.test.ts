@@ -125,6 +125,42 @@ await t.test("`recovered` waits for every heal and for lasting redundancy", asyn
   t.match(checkNamed(stuck, "convergence"), /^fail: step 2 .* waiting for "recovered"/);
 });
 
+await t.test("`wait` lets time pass between steps and at the end, and has no number", async (t) => {
+  const ran = await run({
+    steps: `  - wait: 100ms
+  - { atMs: 0, fault: kill-quorum, forMs: 10 }
+  - wait: 200ms
+  - { when: { after: healed, step: 1 }, fault: pause-host, on: standby, forMs: 10 }
+  - wait: 5s`,
+  });
+  t.ok(isAt(ran.faults[0]?.atMs, 100) && isAt(ran.faults[2]?.atMs, 300));
+  t.ok(ran.covered.us > 6_300_000);
+  t.match(checkNamed(ran, "faults"), /^pass: 2 of 2 steps ran/);
+  await t.rejects(run({ steps: "  - wait: 1s" }), /must have a fault or a command/);
+  await t.rejects(run({ steps: "  - wait: soon" }), /wait/);
+});
+
+await t.test("with `withinMs`, a step is taken although its event never occurs", async (t) => {
+  const ran = await run({
+    steps: "  - { when: { after: recovering, withinMs: 150 }, fault: kill-quorum, forMs: 10 }",
+  });
+  t.ok(isAt(ran.faults[0]?.atMs, 150));
+  t.equal(ran.verdict.verdict, "pass");
+});
+
+await t.test("a dead cluster gets one deadline, and fails only within its promises", async (t) => {
+  const stuck = (fields: string): Promise<Ran> =>
+    run({
+      steps: `  - { atMs: 0, fault: restart-host, on: standby, forMs: 300${fields} }
+  - { when: { after: recovered }, fault: kill-quorum, forMs: 10 }`,
+      wrongs: { neverRejoins: true },
+    });
+  const promised = await stuck("");
+  t.match(checkNamed(promised, "convergence"), /^fail/);
+  t.ok(promised.covered.us < 5_000_000, "the baseline, the fault and 2 s");
+  t.match(checkNamed(await stuck(", budget: outside"), "convergence"), /^unknown: .*not promise/);
+});
+
 await t.test("steps wait for what the hosts say", async (t) => {
   const cases: readonly (readonly [string, string, number])[] = [
     ["takeover", "active", 300],

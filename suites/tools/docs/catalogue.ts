@@ -33,7 +33,9 @@ function scenarioRow({ name, title, steps, beds, converge, expect }: Scenario): 
   return [
     `[${name}](../../chaos/scenarios/${name}.yaml)`,
     markdownText(title) + (beds.length === 1 ? ` (${codes(beds)} only)` : ""),
-    codes(steps.map((step) => ("fault" in step ? step.fault : step.operator))),
+    codes(
+      steps.map((step) => ("fault" in step ? step.fault : "wait" in step ? "wait" : step.operator)),
+    ),
     expected.join("; "),
   ];
 }

@@ -1,0 +1,51 @@
+/** Adds the likely cause to a server's lost writes or stale reads. */
+import { describeIncidents } from "../../../harness/check/causes/describe.ts";
+import {
+  type FaultPeriod,
+  type Incident,
+  lossesIn,
+  staleReadsIn,
+} from "../../../harness/check/causes/incidents.ts";
+import { healedAt } from "../../../harness/check/events.ts";
+import type { Operation } from "../../../harness/check/operations.ts";
+import type { CheckResult } from "../../../harness/record/types.ts";
+import { hasCapability } from "../../../harness/systems/registry.ts";
+import { damagesData, faultOf } from "../../faults/registry.ts";
+import { nameOfStep, type PlanStep } from "../../plan/steps.ts";
+import type { Evidence } from "./evidence.ts";
+
+type Seen = Evidence & { readonly operations: readonly Operation[] };
+
+export function withCause(check: CheckResult, seen: Seen): CheckResult {
+  if (check.verdict !== "fail" || hasCapability(seen.plan.topology, "vm")) return check;
+  const cause = describeIncidents(incidentsOf(check.name, seen));
+  return cause === "" ? check : { ...check, why: `${check.why}. ${cause}` };
+}
+
+/** A lost write also makes reads stale, so those count only where nothing was lost. */
+export function incidentsOf(check: string, seen: Seen): readonly Incident[] {
+  if (check !== "durability" && check !== "linearizability") return [];
+  const { injected, events, operations } = seen;
+  const faults = injected.map(({ step, target, at }): FaultPeriod => {
+    const instant = { fault: nameOfStep(step), target, at };
+    const isWide = /, | and /.test(target) || hasOneNode(seen);
+    return { ...instant, until: healedAt(instant, events), effect: effectOf(step), isWide };
+  });
+  const losses = lossesIn({ operations, events, faults });
+  if (check === "durability") return losses;
+  return losses.length > 0 ? [] : staleReadsIn({ operations, events, faults });
+}
+
+function hasOneNode({ events }: Seen): boolean {
+  return events.some(({ what, isSingle }) => what === "system" && isSingle === true);
+}
+
+function effectOf(step: PlanStep): FaultPeriod["effect"] {
+  const name = nameOfStep(step);
+  if (name === "cut-power" || faultOf(name)?.isPowerLoss === true) return "power";
+  if (["kill-host", "restart-host", "stop-host"].includes(name)) return "crash";
+  if (name === "jump-clock") return "clock";
+  if (damagesData(name)) return "damage";
+  const isFailing = "how" in step && ["offline", "write-error", "full"].includes(step.how);
+  return name === "break-disk" && isFailing ? "write-error" : "other";
+}

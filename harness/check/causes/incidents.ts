@@ -1,0 +1,148 @@
+/**
+ * Groups the lost writes and stale reads of a run on servers into incidents, and classifies each by
+ * the faults around it. A kind is a likely cause, never a verdict.
+ */
+import { eventsNamed } from "../../record/events.ts";
+import type { Micros, RunEvent } from "../../record/types.ts";
+import { isChecked } from "../durability/durability.ts";
+import { checkWrites } from "../durability/read-back.ts";
+import type { FaultInstant } from "../events.ts";
+import { operationsByKey } from "../linearizability/linearizability.ts";
+import { isDuplicate, type Regression, regressionsOf } from "../linearizability/regressions.ts";
+import type { Operation } from "../operations.ts";
+
+export type LossKind =
+  | "unsynced"
+  | "unreplicated"
+  | "in-memory"
+  | "torn-record"
+  | "unsynced-folder"
+  | "early-ack"
+  | "write-error"
+  | "damage"
+  | "dropped"
+  | "single";
+export type ReadKind = "deposed" | "wall-clock" | "duplicate" | "stale";
+
+export interface FaultPeriod extends FaultInstant {
+  readonly until: Micros;
+  readonly effect: "power" | "crash" | "write-error" | "damage" | "clock" | "other";
+  /** It hit more than one node. */
+  readonly isWide: boolean;
+}
+
+export interface Incident {
+  readonly kind: LossKind | ReadKind;
+  /** The lost writes or the stale reads, in order. */
+  readonly operations: readonly Operation[];
+  readonly from: Micros;
+  readonly to: Micros;
+  readonly fault?: FaultPeriod | undefined;
+}
+
+export interface Observed {
+  readonly operations: readonly Operation[];
+  readonly events: readonly RunEvent[];
+  readonly faults: readonly FaultPeriod[];
+}
+
+/** Anomalies that are closer together than this belong to one incident. */
+const SAME_INCIDENT_US = 300_000;
+/** A longer loss before a power loss is not explained by flushes that were under way. */
+const FLUSH_US = 400_000;
+
+interface Burst extends Pick<Incident, "from" | "to"> {
+  readonly operations: Operation[];
+  to: Micros;
+  /** The acknowledgements of the surviving writes on either side. */
+  readonly keptBefore: Micros;
+  keptAfter: Micros;
+}
+
+export function lossesIn(seen: Observed): readonly Incident[] {
+  const writes = checkWrites(seen.operations)
+    .filter(isChecked)
+    .sort((left, right) => left.ackedAt - right.ackedAt);
+  const bursts: Burst[] = [];
+  let keptBefore = -Infinity;
+  for (const { operation, ackedAt: at, outcome } of writes) {
+    const last = bursts.at(-1);
+    if (outcome.kind === "kept") {
+      keptBefore = at;
+      if (last?.keptAfter === Infinity) last.keptAfter = at;
+    } else if (last !== undefined && (last.keptAfter > at || at - last.to < SAME_INCIDENT_US))
+      Object.assign(last, { to: at, keptAfter: Infinity }).operations.push(operation);
+    else
+      bursts.push({ operations: [operation], from: at, to: at, keptBefore, keptAfter: Infinity });
+  }
+  return bursts.map((burst) => ({ ...burst, ...classifyLoss(burst, bursts, seen) }));
+}
+
+function classifyLoss(
+  { from, to, keptBefore, keptAfter, operations }: Burst,
+  all: readonly Burst[],
+  { faults, events }: Observed,
+): Pick<Incident, "kind" | "fault"> {
+  const around = faults.filter(({ at, until }) => at <= keptAfter && until >= to);
+  const having = (effect: FaultPeriod["effect"]) => around.filter((it) => it.effect === effect);
+  const error = having("write-error").find(({ at }) => at - SAME_INCIDENT_US <= from);
+  if (error !== undefined) return { kind: "write-error", fault: error };
+  const cuts = faults.filter(({ effect, isWide }) => effect === "power" && isWide);
+  const power = [...having("power"), ...having("write-error")].find(({ until }) => until > to);
+  const crash = having("crash").find(({ isWide }) => isWide);
+  const isHarmless = ({ at }: FaultPeriod): boolean =>
+    !all.some((it) => it.from <= at + SAME_INCIDENT_US && at <= it.keptAfter);
+  const torn = cuts.find((cut) => keptBefore < cut.until && cut.at < from && isHarmless(cut));
+  if (torn !== undefined && (power ?? crash) !== undefined)
+    return { kind: "torn-record", fault: power ?? crash };
+  if (power?.isWide === true || power?.effect === "write-error") {
+    if (to - from < FLUSH_US) return { kind: "early-ack", fault: power };
+    return { kind: cuts.some(isHarmless) ? "unsynced-folder" : "unsynced", fault: power };
+  }
+  if (crash !== undefined) return { kind: "in-memory", fault: crash };
+  const hasFailedOver = eventsNamed(events, "promoted").some(({ at }) => at > to && at < keptAfter);
+  if (hasFailedOver) return { kind: "unreplicated", fault: around[0] };
+  const damage = faults.find(({ effect, at }) => effect === "damage" && at > from);
+  if (damage !== undefined) return { kind: "damage", fault: damage };
+  return { kind: operations.length <= 2 ? "single" : "dropped", fault: around[0] };
+}
+
+export function staleReadsIn(seen: Observed): readonly Incident[] {
+  const regressions = [...operationsByKey(seen.operations).values()]
+    .flatMap(regressionsOf)
+    .sort((left, right) => left.read.invokedAt - right.read.invokedAt);
+  const promotions = eventsNamed(seen.events, "promoted");
+  const incidents: (Incident & { operations: Operation[]; to: Micros })[] = [];
+  const duplicated = new Set<Operation | undefined>();
+  for (const regression of regressions) {
+    const { read, write } = regression;
+    // Every later read of a value that has returned shows the same duplicate.
+    if (duplicated.has(write)) continue;
+    const at = read.invokedAt;
+    const leaders = promotions.filter((it) => it.at <= at).map(({ host }) => host);
+    const found = classifyRead(regression, leaders, seen.faults);
+    if (found.kind === "duplicate") duplicated.add(write);
+    const last = incidents.at(-1);
+    if (last?.kind === found.kind && at - last.to < SAME_INCIDENT_US)
+      Object.assign(last, { to: at }).operations.push(read);
+    else incidents.push({ ...found, operations: [read], from: at, to: at });
+  }
+  return incidents;
+}
+
+/** @param leaders the primaries so far, in order */
+function classifyRead(
+  regression: Regression,
+  leaders: readonly unknown[],
+  faults: readonly FaultPeriod[],
+): Pick<Incident, "kind" | "fault"> {
+  const { read, newer } = regression;
+  const { node, invokedAt } = read;
+  const begun = faults.filter(({ at }) => at <= invokedAt);
+  const active = begun.filter(({ until }) => until + SAME_INCIDENT_US >= invokedAt);
+  const isDeposed = node === leaders.at(-2) && node !== newer.node && active.length > 0;
+  if (!isDeposed && isDuplicate(regression)) return { kind: "duplicate", fault: begun.at(-1) };
+  const clock = active.find(({ effect }) => effect === "clock");
+  if (clock !== undefined && node !== newer.node) return { kind: "wall-clock", fault: clock };
+  return { kind: isDeposed ? "deposed" : "stale", fault: active[0] };
+}
