@@ -1,4 +1,5 @@
-/** The audit of a bed's two disks. The hosts are quiesced, or dead. */
+/** The audit of a pair's two disks, while its hosts are quiesced or dead, or a server's copies. */
+import type { Checker } from "../../harness/check/checker.ts";
 import { AUDIT, auditFields } from "../../harness/check/disk/audit-event.ts";
 import { auditDisks, type DivergenceFigures } from "../../harness/check/disk/divergence.ts";
 import { mergeVmChecks } from "../../harness/check/merge-vms.ts";
@@ -7,7 +8,10 @@ import type { CheckResult } from "../../harness/record/types.ts";
 import { has, type Rig } from "../../harness/rig/rig.ts";
 import type { MirrorStates } from "../../harness/rig/states.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import { eachVm, vmOfView } from "../../harness/systems/vm/vm-view.ts";
+import { findWorkload } from "../../harness/workload/registry.ts";
+import type { Plan } from "../plan/plan.ts";
 
 /** Whatever it finds or cannot read becomes its verdict. */
 export function compareDisks(
@@ -65,6 +69,25 @@ export async function recordAudit(
     const doubt = { verdict: "unknown", why: `${found.check.why}; ${cause}` };
     vm.report(AUDIT, { ...auditFields(found), ...(isOpen ? doubt : {}) });
   }
+}
+
+/**
+ * Compares a server's copies, and lets checkers ask its nodes. The load has stopped.
+ * @param ofSuite a suite's checkers
+ */
+export async function examineNodes(
+  rig: Rig,
+  { checks, converge, topology, workload }: Plan,
+  ofSuite: readonly Checker[] = [],
+): Promise<void> {
+  const selectable = [...(systemOf(topology).checkers ?? []), ...ofSuite];
+  const checkers = [
+    ...selectable.filter(({ name }) => checks.includes(name)),
+    ...(findWorkload(workload.spec.workload ?? "")?.checkers ?? []),
+  ].filter((it) => it.ask !== undefined);
+  const demand = converge === "safety-only" ? "consistent" : "equal";
+  const copies = checks.includes("divergence") ? demand : undefined;
+  await rig.examine?.({ copies, checkers, dirOf: (name) => rig.node?.(name).dir });
 }
 
 /** Pauses the hosts and looks for undetected differences in the disks of every VM. */

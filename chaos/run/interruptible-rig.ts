@@ -28,6 +28,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     finish: (deadline) => wait(() => workload.finish(deadline)),
   });
   const waits = isSimulated(rig.bed) ? slicedWaits(rig, signal) : rig;
+  const { examine } = rig;
   const members: Readonly<Partial<Record<Refused, Call>>> = rig;
   const refusing = REFUSED.flatMap((name) => {
     const call = members[name];
@@ -38,6 +39,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     ...(Object.fromEntries(refusing) as Partial<Pick<Rig, Refused & keyof Rig>>),
     until: (at) => wait(() => waits.until(at)),
     waitFor: (condition, deadline) => wait(() => waits.waitFor(condition, deadline)),
+    ...(examine && { examine: (asked) => wait(() => examine(asked)) }),
     startWorkload: async (spec) => guarded(await finish(() => rig.startWorkload(spec))),
   };
 }

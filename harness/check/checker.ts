@@ -1,6 +1,7 @@
 /** The contract of a checker. See docs/guides/extending.md. */
 import * as v from "valibot";
-import type { CheckResult, RunEvent } from "../record/types.ts";
+import { eventsNamed } from "../record/events.ts";
+import type { CheckResult, Json, RunEvent } from "../record/types.ts";
 import { findingSchema } from "../record/verdict-file.ts";
 import { messageOf } from "../support/errors.ts";
 import { problemsOf, wordSchema } from "../support/user-module.ts";
@@ -11,6 +12,11 @@ export interface Checker<Input = CheckerInput> {
   readonly name: string;
   /** One line for `faultline list`. */
   readonly summary?: string;
+  /**
+   * Called for each running data node of an adapter or a compose file, after the final reads. It
+   * has 30 s to return JSON data, which `check` gets in `answers`.
+   */
+  ask?(node: AskedNode): unknown;
   /** A pure function of the record. It must return `unknown` if there was nothing to check. */
   check(input: Input): Finding;
 }
@@ -21,6 +27,19 @@ export interface CheckerInput {
   readonly events: readonly RunEvent[];
   /** Those of the workload or system that owns the checker. */
   readonly options: Readonly<Record<string, unknown>>;
+  /** What `ask` returned, by node. If it threw for a node, the check cannot pass. */
+  readonly answers?: Readonly<Record<string, Json>>;
+}
+
+export interface AskedNode {
+  readonly name: string;
+  /** With `port`, where clients reach it past every link fault. */
+  readonly address: string;
+  readonly port: number;
+  /** Its working directory. Undefined for a container. */
+  readonly dir: string | undefined;
+  /** A new connection from the system's `connect`, with all its methods. The harness closes it. */
+  readonly client: { read(key: string): Promise<string | null>; role(): Promise<string> };
 }
 
 export type Finding = Pick<CheckResult, "verdict" | "why" | "cycle">;
@@ -38,14 +57,28 @@ export interface RunChecker<Facts> {
 export const checkerSchema = v.strictObject({
   name: wordSchema,
   summary: v.optional(v.string()),
+  ask: v.optional(v.function()),
   check: v.function(),
 } satisfies Record<keyof Checker, v.GenericSchema>);
+
+/** Calls `check`, with the recorded answers if the checker asks for any. */
+export function findingOf(checker: Checker, input: CheckerInput): Finding {
+  if (checker.ask === undefined) return checker.check(input);
+  const all = eventsNamed(input.events, "answer").filter((it) => it.checker === checker.name);
+  const errors = all.flatMap(({ node, error }) => (error === undefined ? [] : `${node}: ${error}`));
+  const why = all.length === 0 ? "no node could be asked" : `ask() threw on ${errors.join("; ")}`;
+  if (errors.length === all.length) return { verdict: "unknown", why };
+  const given = all.filter(({ error }) => error === undefined);
+  const answers = Object.fromEntries(given.map(({ node, value }) => [String(node), value as Json]));
+  const found = checker.check({ ...input, answers });
+  return errors.length > 0 && found.verdict === "pass" ? { verdict: "unknown", why } : found;
+}
 
 /** A checker that throws, or returns anything but a finding, gives `unknown`. */
 export function runChecker<Input>(checker: Checker<Input>, input: Input): CheckResult {
   const { name } = checker;
   try {
-    const found: unknown = checker.check(input);
+    const found: unknown = findingOf(checker as Checker, input as CheckerInput);
     if (found instanceof Promise) {
       found.catch(() => undefined);
       return { name, verdict: "unknown", why: "check() must not be async" };

@@ -45,7 +45,7 @@ export const CHECKERS: readonly SelectableChecker[] = [
   },
   {
     name: "divergence",
-    summary: "the disks differ only in blocks that await a resync",
+    summary: "the copies agree, except in blocks of a pair that await a resync",
     needs: "disks",
     check: ({ measured }) => measured.audit,
   },

@@ -41,6 +41,8 @@ interface HarnessEvents {
   "handed-over": None;
   /** The result of a checker that an adapter or a suite added. */
   check: { name: string; verdict: "pass" | "fail" | "unknown"; why: string };
+  /** What a checker's `ask` returned for a node, or why it threw. */
+  answer: { checker: string; node: string; value?: unknown; error?: string };
   distance: { miles: number; rttMs: number; unit?: "mi" | "km" };
   teardown: None;
   "stray-output": { process: string; text: string };
@@ -85,6 +87,10 @@ export interface AuditFields {
   why: string;
   /** Null: the disks could not be compared, and the fields below are absent. */
   way: "none" | "one" | "two" | null;
+  /** Set if a server's copies were compared, and not the pair's disks. */
+  of?: "copies";
+  isSkipped?: boolean;
+  unit?: "key" | "digest";
   knownBlocks?: number;
   silentBlocks?: number;
   isSplit?: boolean;

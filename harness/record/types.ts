@@ -210,6 +210,11 @@ export interface Recovery {
 }
 
 export interface Divergence {
+  /**
+   * Set for a server, whose counts are of keys, or of copies whose digests differ. Known ones are
+   * then only behind, and silent ones have diverged.
+   */
+  readonly unit?: "key" | "digest";
   readonly knownBlocks: number;
   readonly silentBlocks: number;
   readonly way: "none" | "one" | "two";

@@ -71,6 +71,7 @@ const outcome = {
   operations: v.object({ ok: number, fail: number, info: number }),
   lost: v.object({ acknowledged: number, oldestMs: figure }),
   divergence: v.object({
+    unit: v.exactOptional(v.picklist(["key", "digest"])),
     knownBlocks: number,
     silentBlocks: number,
     way: v.picklist(["none", "one", "two"]),

@@ -32,6 +32,8 @@ export interface Clock {
 export interface SystemSession {
   /** The node that it connects to. Absent where a switch decides that. */
   readonly node?: string | undefined;
+  /** Replaces `node` where calls go to different nodes. */
+  nodeFor?(method: string): string | undefined;
   /** Why the last attempt to connect failed, if the client knows. */
   readonly connectError?: string | undefined;
   isOpen(): boolean;

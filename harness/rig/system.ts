@@ -1,6 +1,7 @@
 /** A running system under test: its nodes and links, which node is primary, and its health. */
 
 import type { OperatorCommand as HostCommand } from "../../node/core/pair/contract/contract.ts";
+import type { Checker } from "../check/checker.ts";
 import type { DrStatus } from "../record/dr.ts";
 import type { Micros } from "../record/types.ts";
 import type { Geography, SiteName } from "./spec.ts";
@@ -40,6 +41,8 @@ export interface System {
    * when the fault phase ends and as `divergence-at-end` after the final reads.
    */
   audit?(name: string): Promise<void>;
+  /** Reports what each node replies after the final reads. Present where clients reach nodes. */
+  readonly examine?: (asked: Examination) => Promise<void>;
   /**
    * As `kill`, but unflushed writes are lost too. Absent where `kill` does that, or nothing can.
    */
@@ -55,6 +58,14 @@ export interface System {
   node?(name: string): NodePlace;
   /** Starts one of the definition's `operators`. Null for any other command. */
   command?(step: CommandStep): Promise<Command | null>;
+}
+
+export interface Examination {
+  /** Absent if the copies are not compared. With `consistent` a copy may stay behind. */
+  readonly copies?: "equal" | "consistent" | undefined;
+  /** Those with an `ask`. */
+  readonly checkers: readonly Checker[];
+  dirOf(node: string): string | undefined;
 }
 
 /** Why the nodes are not on block devices, and what to do about it. */

@@ -96,8 +96,8 @@ class RecordedSlot implements Slot {
     if (isWrite(choice)) book.inFlightWrites += 1;
     const process = this.#process;
     const at = book.now();
-    const place =
-      session?.node === undefined ? this.#place : { ...this.#place, node: session.node };
+    const node = session?.nodeFor?.(choice.f) ?? session?.node;
+    const place = node === undefined ? this.#place : { ...this.#place, node };
     book.write({ type: "invoke", at, process, op, ...choice, ...place });
     if (session === null) this.#end({ kind: "fail", error: "NOT_CONNECTED" });
     else if (choice.workload === undefined)

@@ -94,6 +94,7 @@ const audit = v.object({
   at: v.number(),
   name: v.string(),
   why: v.string(),
+  of: v.optional(v.string()),
   leftHost: v.nullish(v.string()),
   rightHost: v.nullish(v.string()),
   // Version 0.1.0 recorded counts only.

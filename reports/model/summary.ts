@@ -44,7 +44,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
     worst: view && { ...view, downtime: gated(view.downtime, "maxDowntimeMs") },
     headline: [
       gated(lostWrites(document), "maxLostWrites", "maxRpoMs"),
-      ...(level < 2 ? [] : [divergence(document)]),
+      ...(isExternal({ level }) ? [copies(document)] : level < 2 ? [] : [divergence(document)]),
       gated(availability(document), "minAvailability"),
     ],
     worstLatency: worstLatency(recovery).map((fact) => gated(fact, "maxWriteLatencyMs")),
@@ -71,11 +71,9 @@ export function summaryView(document: VerdictDocument): SummaryView {
         },
         passedChecks(document),
       ]),
-      ...(document.notJudged ?? []).map(({ name, why }) => ({
-        label: "not judged",
-        value: name,
-        detail: why,
-      })),
+      ...(document.notJudged ?? [])
+        .filter(({ name }) => name !== "divergence")
+        .map(({ name, why }) => ({ label: "not judged", value: name, detail: why })),
       ...minor([...optional("proxy", proxy), ...optional("commit", commit)]),
     ],
   };
@@ -154,6 +152,21 @@ function divergence({ checks, divergence: found }: VerdictDocument): Fact {
     ];
     return { value: counted(knownBlocks + silentBlocks, "block"), detail: parts.join(", ") };
   });
+}
+
+function copies({ checks, notJudged = [], divergence: found }: VerdictDocument): Fact {
+  const [label, { unit, silentBlocks, knownBlocks }] = ["divergence", found];
+  const check = checks.find(({ name }) => name === label);
+  const skipped = notJudged.find(({ name }) => name === label);
+  if (check === undefined) return { label, value: "not checked", detail: skipped?.why ?? "" };
+  if (check.verdict === "unknown" || unit === undefined) return unknown(label, SEE_ABOVE);
+  const count = silentBlocks + knownBlocks;
+  if (count === 0) return { label, value: "none", detail: check.why };
+  const isFailed = checks.some(
+    (it) => it.verdict === "fail" && [label, "catch-up"].includes(it.name),
+  );
+  const detail = `${whole(silentBlocks)} diverged, ${whole(knownBlocks)} behind`;
+  return { label, value: counted(count, unit), detail, tone: isFailed ? "fail" : "unknown" };
 }
 
 function availability({ availability: share, availabilityOverMs = null }: VerdictDocument): Fact {

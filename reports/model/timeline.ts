@@ -109,7 +109,7 @@ function hostSpans(rows: readonly Row[], host: string, lane: number, end: number
 
 function auditPauses(events: readonly RunEvent[]): readonly Span[] {
   const audit = events.find(({ what }) => what === "audit");
-  if (audit === undefined) return [];
+  if (audit === undefined || audit["of"] === "copies") return [];
   const start = events.findLast(
     ({ what, at }) => (what === "converged" || what === "not-converged") && at <= audit.at,
   );

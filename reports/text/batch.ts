@@ -34,7 +34,7 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
     ...remark(summary.violatedAsExpected, "with a check that was violated as expected"),
     `  lost acknowledged writes: ${total(summary.lost, judged.lost)}`,
     ...(isExternal(summary)
-      ? []
+      ? [`  diverged keys or digests: ${total(summary.silentBlocks, judged.silentBlocks)}`]
       : [`  undetected block mismatches: ${total(summary.silentBlocks, judged.silentBlocks)}`]),
     `  proxy ${summary.proxy}, commit ${summary.commit}`,
     ...seedLines(bad, screen),

@@ -314,7 +314,8 @@ const HARNESS: Describers = new Map<string, Describer>([
   [
     "audit",
     (it) => {
-      const text = `audit ${wordOf(it["name"])} ${wordOf(it["verdict"])}${because(it)}`;
+      const result = it["isSkipped"] === true ? "not judged" : wordOf(it["verdict"]);
+      const text = `audit ${wordOf(it["name"])} ${result}${because(it)}`;
       return it["verdict"] === "pass" ? text : trouble(text);
     },
   ],

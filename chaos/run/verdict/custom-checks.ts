@@ -2,7 +2,7 @@
  * Checkers that an adapter or a suite adds. They run once, when the run ends, and their results
  * become events. A stored run can therefore be checked again without their code.
  */
-import { type Checker, runChecker } from "../../../harness/check/checker.ts";
+import { type Checker, findingOf, runChecker } from "../../../harness/check/checker.ts";
 import { allOperationsOf } from "../../../harness/check/operations.ts";
 import { checkerOf } from "../../../harness/check/registry.ts";
 import type { CheckResult, HistoryLine, RunEvent } from "../../../harness/record/types.ts";
@@ -29,7 +29,7 @@ export function runCustomCheckers(
           options: topology.options ?? {},
         });
       const { name, verdict, why } = runChecker(
-        { ...checker, check: () => checker.check(input()) },
+        { name: checker.name, check: () => findingOf(checker, input()) },
         null,
       );
       return { at, source: "harness", what: "check", name, verdict, why };

@@ -33,7 +33,10 @@ export interface Evidence {
   readonly watchedTo: Micros | null;
   /** At the end of the fault phase. Null: the run did not get there. */
   readonly audit: AuditFigures | null;
-  /** The audit after healing and read-back. Null for unfinished runs and older records. */
+  /**
+   * The audit after healing and read-back. Null for unfinished runs and older records. A server has
+   * both audits then, and this one is the check `catch-up`.
+   */
   readonly auditAtEnd: AuditFigures | null;
 }
 

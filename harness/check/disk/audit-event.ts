@@ -2,7 +2,7 @@
 import type { AuditFields } from "../../record/event-fields.ts";
 import type { CheckResult, Divergence, RunEvent } from "../../record/types.ts";
 import { numberField, textField } from "../events.ts";
-import type { Guarded } from "../verdict.ts";
+import { type Guarded, notJudged } from "../verdict.ts";
 import type { VolumeFigures } from "./block-compare.ts";
 import type { DiskImage } from "./disk-image.ts";
 import type { DivergenceFigures } from "./divergence.ts";
@@ -48,12 +48,17 @@ export function auditOf(event: RunEvent): AuditFigures {
   const [name, why] = [textField(event, "name"), textField(event, "why")];
   const verdict = wordOf(event["verdict"], ["pass", "fail", "unknown"]) ?? "unknown";
   const way = wordOf(event["way"], ["none", "one", "two"]);
-  if (way === null) return { check: { name, verdict, why }, found: null };
-  const count = (field: string): number => numberField(event, field);
+  const check = event["isSkipped"] === true ? notJudged(name, why) : { name, verdict, why };
+  if (way === null) return { check, found: null };
+  const unit = wordOf(event["unit"], ["key", "digest"]);
+  // A server's audit does not count changes by side.
+  const count = (field: string): number =>
+    unit !== null && !(field in event) ? 0 : numberField(event, field);
+  const counts = { knownBlocks: count("knownBlocks"), silentBlocks: count("silentBlocks") };
   return {
-    check: { name, verdict, why },
+    check,
     found: {
-      divergence: { knownBlocks: count("knownBlocks"), silentBlocks: count("silentBlocks"), way },
+      divergence: { ...(unit === null ? {} : { unit }), ...counts, way },
       isSplit: event["isSplit"] === true,
       changed: {
         left: count("leftBlocks"),

@@ -219,6 +219,7 @@ export class AdapterSystem implements Launcher {
     return {
       scenario,
       probePeriodMs,
+      options: this.#options,
       operations: operationsOfAdapter(adapter),
       servedBy: servedByOf(adapter, this.#options),
       nodes: adapter.nodes,

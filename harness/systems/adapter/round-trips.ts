@@ -10,7 +10,9 @@ import {
   probeLink,
   questionFor,
 } from "../../bed/local/link-probe.ts";
+import type { RealBed } from "../../bed/local/real-bed.ts";
 import { pause, within } from "../../bed/process/deadline.ts";
+import type { Bed } from "../../rig/bed.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { Adapter } from "./adapter.ts";
 
@@ -25,14 +27,14 @@ const SHORTER_MAX_MS = 3;
 
 /**
  * Pings one data node on each port, and adds the ports on which it speaks first to `greetings`.
- * @returns the ports that stayed silent. One that is closed counts only if no port sent anything:
- * a server may open it on demand, as Galera does for a state transfer.
+ * @returns the ports that sent nothing. If another one did, those that are closed count as `idle`:
+ * a server may open them on demand, as Galera does for a state transfer.
  */
 export async function tryPing(
   { ping, greetingEnd }: Adapter,
   { links, topology }: AddressPlan,
   greetings: Map<number, string | null>,
-): Promise<readonly number[]> {
+): Promise<Record<"silent" | "idle", readonly number[]>> {
   const servers = links.filter(({ listener }) => topology.hosts.includes(listener));
   const byPort = new Map(servers.map(({ upstream }) => [upstream.port, upstream]));
   const trials = [...byPort].map(async ([port, server]) => {
@@ -46,8 +48,28 @@ export async function tryPing(
     return { port, result: "answered" };
   });
   const all = await Promise.all(trials);
-  const harmless = all.some(({ result }) => result === "answered") ? ["answered", "refused"] : [];
-  return all.filter(({ result }) => !harmless.includes(result)).map(({ port }) => port);
+  const mute = all.filter(({ result }) => result !== "answered");
+  const idle = mute.filter(({ result }) => result === "refused" && mute.length < all.length);
+  const silent = mute.filter((it) => !idle.includes(it));
+  return { silent: silent.map(({ port }) => port), idle: idle.map(({ port }) => port) };
+}
+
+/** No probe passes a link to an idle port. Those between the same nodes prove a fault of all. */
+export function proofsWith(
+  idle: readonly number[],
+  bed: RealBed,
+): Pick<Bed, "stopped" | "delayed"> {
+  const { links } = bed.plan;
+  const sum = (id: string, count: (link: string) => number): number => {
+    const own = links.find((it) => it.id === id);
+    if (own === undefined || !idle.includes(own.listen.port)) return count(id);
+    const beside = links.filter((it) => it.dialler === own.dialler && it.listener === own.listener);
+    return beside.reduce((total, it) => total + count(it.id), 0);
+  };
+  return {
+    stopped: (id) => sum(id, (link) => bed.stopped(link)),
+    delayed: (id) => sum(id, (link) => bed.delayed(link)),
+  };
 }
 
 /** Returns milliseconds, which are negative if the server replied before the ping was sent. */

@@ -16,7 +16,7 @@ import { membersOfAdapter } from "./members.ts";
 import { adapterError } from "./nodes.ts";
 import { treeSupervisor } from "./process-tree.ts";
 import { installedVersion, requireEnterable } from "./programs.ts";
-import { pingSeveral, tryPing } from "./round-trips.ts";
+import { pingSeveral, proofsWith, tryPing } from "./round-trips.ts";
 
 const TMPFS_MAGIC = 0x0102_1994;
 
@@ -62,14 +62,14 @@ export async function startAdapter(
     context.onProgress?.(`cluster ${bed.plan.number}: starting ${name} in ${dataDir}`);
     await bed.bringUp(system);
     await system.untilRedundant(context.signal);
-    const ports = await tryPing(adapter, bed.plan, greetings);
+    const { silent: ports, idle } = await tryPing(adapter, bed.plan, greetings);
     if (ports.length > 0) bed.report("ping-unanswered", { ports });
     else {
       bed.links.pinger = pingSeveral;
       await bed.links.calibrate();
     }
     await system.placeLeader();
-    return system.toRig();
+    return { ...system.toRig(), ...proofsWith(idle, bed) };
   } catch (error: unknown) {
     await (system ?? bed).teardown();
     throw adapterError(adapter, error);

@@ -1,12 +1,6 @@
 /** The clients of external servers. They run in the harness process. */
 
-import { join } from "node:path";
-import { checkWrites } from "../../check/durability/read-back.ts";
-import { operationsOf } from "../../check/operations.ts";
-import { readHistory } from "../../record/reader.ts";
-import { RUN_FILES } from "../../record/run-folder.ts";
 import { type HistoryLine, type Micros, RECORD_SCHEMA } from "../../record/types.ts";
-import { type LineWriter, openHistory } from "../../record/writer.ts";
 import {
   type Address,
   type Clock,
@@ -17,6 +11,7 @@ import {
   TIMEOUT_MS,
 } from "../../rig/connection.ts";
 import type { SiteName, Workload, WorkloadSpec } from "../../rig/rig.ts";
+import type { Examination } from "../../rig/system.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { DriverSession, verified } from "../../workload/clients/driver-session.ts";
 import { DRIVER_PACE } from "../../workload/clients/guest-endpoint.ts";
@@ -24,7 +19,10 @@ import { realClock } from "../../workload/real-clock.ts";
 import { createRecorder } from "../../workload/recorder.ts";
 import { sendsRequests } from "../../workload/registry.ts";
 import { READY_MS, RunningLoad } from "../../workload/workload.ts";
+import { StayingReader } from "./deposed.ts";
+import { examine } from "./examine.ts";
 import { type NodeClient, PROBE_PERIOD_MS, type ServedBy } from "./protocols/contract.ts";
+import { type HistoryBed, RunHistory } from "./run-history.ts";
 import type { RoleWatch, WatchedBed } from "./watch.ts";
 
 /** Allowance for a handshake, a login and the first replies. */
@@ -40,6 +38,8 @@ export interface Servers {
   /** Where any node serves: the ones to use. Without any, `reach` chooses. */
   readonly nodes: readonly string[];
   readonly failoverMs: number;
+  /** The system's options, which include `CLIENT_OPTIONS`. */
+  readonly options?: Readonly<Record<string, unknown>> | undefined;
   readonly probePeriodMs?: number | undefined;
   /** How long the first reply may take. */
   readonly readyMs?: number;
@@ -68,6 +68,8 @@ export class ExternalClients {
   readonly #watch: RoleWatch;
   readonly #servers: Servers;
   readonly #sessions = new Map<DriverSession<string>, { readonly isPinned: boolean }>();
+  /** The connections of the readers that stay, by deposed primary and site. */
+  readonly #stayed = new Map<string, Map<SiteName, SystemSession>>();
   #history: RunHistory | null = null;
   #probePeriodMs = 0;
   #isProbing = false;
@@ -92,6 +94,11 @@ export class ExternalClients {
       clientClock: this.#clock,
       connect: (site: SiteName, options?: DialOptions) => this.#dial(site, options),
       startWorkload: (spec: WorkloadSpec) => this.#start(spec),
+      examine: (asked: Examination) => {
+        const operations = () => this.#history?.operations() ?? [];
+        const [bed, watch, servers] = [this.#bed, this.#watch, this.#servers];
+        return examine(asked, { bed, watch, servers, operations });
+      },
     };
   }
 
@@ -103,6 +110,7 @@ export class ExternalClients {
   close(): void {
     this.#endHistory();
     for (const session of this.#sessions.keys()) session.close();
+    this.#leaveDeposed([]);
   }
 
   /** Moves to the primary. If clients may not use it, any ready node of theirs will do. */
@@ -110,6 +118,7 @@ export class ExternalClients {
     const { nodes } = this.#servers;
     const { roles } = this.#watch;
     if (roles.hasPeers) this.#leaveStalledPeer();
+    if (this.#stayed.size > 0) this.#leaveDeposed(this.#isProbing ? roles.deposed() : []);
     const primary = roles.primary ?? "";
     const isReady = (node: string): boolean => ["standby", "peer"].includes(roles.of(node) ?? "");
     const entry =
@@ -144,13 +153,49 @@ export class ExternalClients {
     return this.#servers.servedBy === "any" || this.#watch.roles.hasPeers;
   }
 
-  /** Where any node serves, a load client stays at one, so that it sees that node's stale reads. */
+  /**
+   * Where any node serves, a load client stays at one, so that it sees that node's stale reads.
+   * Otherwise every other load client reads from a deposed primary.
+   */
   #dial(site: SiteName, options: DialOptions = {}): SystemSession {
+    const { nodes, options: settings } = this.#servers;
+    const { client, driver, isReadBack = false, timeoutMs } = options;
+    const isLoad = client !== undefined && !isReadBack;
+    const isPinned = this.#isServedByAny && isLoad;
+    // A writer and a reader for each node in turn.
+    const node = isPinned ? (nodes[Math.floor(client / 2) % nodes.length] ?? "") : this.entry;
+    const session = new DriverSession(this.#driverOf(site, options), node, options);
+    this.#sessions.set(session, { isPinned });
+    const stays = isLoad && !isPinned && client % 2 === 1 && driver === undefined;
+    if (!stays || settings?.["deposedReads"] !== "on") return session;
+    return new StayingReader(session, () => this.#toDeposed(site, client, timeoutMs));
+  }
+
+  /** Undefined until the connection is open. The readers of a site share it. */
+  #toDeposed(site: SiteName, client: number, timeoutMs?: number): SystemSession | undefined {
+    const all = this.#isProbing ? this.#watch.roles.deposed() : [];
+    const node = all[Math.floor(client / 2) % all.length];
+    if (node === undefined) return undefined;
+    const bySite = this.#stayed.get(node) ?? new Map<SiteName, SystemSession>();
+    const session =
+      bySite.get(site) ?? new DriverSession(this.#driverOf(site, {}), node, { timeoutMs });
+    this.#stayed.set(node, bySite.set(site, session));
+    return session.isOpen() ? session : undefined;
+  }
+
+  #leaveDeposed(except: readonly string[]): void {
+    for (const [node, bySite] of this.#stayed) {
+      if (except.includes(node)) continue;
+      this.#stayed.delete(node);
+      for (const session of bySite.values()) session.close();
+    }
+  }
+
+  #driverOf(site: SiteName, options: DialOptions): SessionDriver<string> {
     const servers = this.#servers;
     const { nodes, onMisuse } = servers;
-    const { client, driver: own, isReadBack = false } = options;
-    const isPinned = this.#isServedByAny && client !== undefined && !isReadBack;
-    const driver: SessionDriver<string> = {
+    const { driver: own, isReadBack = false } = options;
+    return {
       connect: async (node) => {
         // The read-back measures nothing, and a distance would only slow it.
         const at = await servers.reach(isReadBack ? null : site, node);
@@ -160,11 +205,6 @@ export class ExternalClients {
       onMisuse: own?.onMisuse ?? onMisuse,
       ...(nodes.length === 0 ? {} : { nodeOf: (node) => node }),
     };
-    // A writer and a reader for each node in turn.
-    const node = isPinned ? (nodes[Math.floor(client / 2) % nodes.length] ?? "") : this.entry;
-    const session = new DriverSession(driver, node, options);
-    this.#sessions.set(session, { isPinned });
-    return session;
   }
 
   /** Reads from a node that is not yet promoted, or no longer the primary, would be stale. */
@@ -258,66 +298,5 @@ export class ExternalClients {
   #endHistory(): void {
     this.load?.close();
     this.#history?.close();
-  }
-}
-
-const ERRORS_MAX = 3;
-const ERROR_LENGTH_MAX = 160;
-
-export interface HistoryBed {
-  readonly real: { readonly runDir: string };
-  breakBy(error: unknown): void;
-}
-
-/** The history file of a run on external servers, and what its clients need to know of it. */
-class RunHistory {
-  readonly #bed: HistoryBed;
-  readonly #path: string;
-  readonly #file: LineWriter<HistoryLine>;
-
-  constructor(bed: HistoryBed) {
-    this.#bed = bed;
-    this.#path = join(bed.real.runDir, RUN_FILES.history);
-    this.#file = openHistory(this.#path);
-  }
-
-  write(line: HistoryLine): void {
-    this.#guarded(() => this.#file.write(line));
-  }
-
-  /** Idempotent. */
-  close(): void {
-    this.#guarded(() => this.#file.close());
-  }
-
-  /** The keys whose acknowledged writes the durability check would now call lost. */
-  missingKeys(): ReadonlySet<string> {
-    const writes = checkWrites(operationsOf(this.#lines()));
-    return new Set(writes.flatMap((it) => (it.outcome.kind === "lost" ? it.operation.key : [])));
-  }
-
-  commonestErrors(): string {
-    const counts = new Map<string, number>();
-    for (const line of this.#lines()) {
-      if (line.type !== "fail" && line.type !== "info") continue;
-      const error = line.error.slice(0, ERROR_LENGTH_MAX);
-      counts.set(error, (counts.get(error) ?? 0) + 1);
-    }
-    const commonest = [...counts].sort((left, right) => right[1] - left[1]).slice(0, ERRORS_MAX);
-    return commonest.map(([error, count]) => `${count} × ${error}`).join("; ") || "no reply";
-  }
-
-  #lines(): readonly HistoryLine[] {
-    this.#file.flush();
-    return readHistory(this.#path).lines;
-  }
-
-  /** Clients write from timers, which have no caller to throw to. */
-  #guarded(act: () => void): void {
-    try {
-      act();
-    } catch (error: unknown) {
-      this.#bed.breakBy(error);
-    }
   }
 }

@@ -41,7 +41,7 @@ export class RoleWatch {
   readonly roles = new Roles();
   /** The nodes whose roles are checked. */
   readonly nodes = new Map<string, WatchedNode>();
-  /** Called after each check, once recording has begun. */
+  /** Called at each change and every `POLL_MS`, once recording has begun. */
   onChecked: () => void = () => undefined;
   readonly #bed: WatchedBed;
   readonly #system: WatchedSystem;
@@ -72,7 +72,7 @@ export class RoleWatch {
   /** One node is the primary and every other could take over or vote, or they are peers. */
   isRedundant(): boolean {
     const hasPrimary = this.roles.primary !== null || this.nodes.size === 0;
-    const areReady = [...this.nodes.keys()].every((name) => this.#isReady(name));
+    const areReady = [...this.nodes.keys()].every((name) => this.isReady(name));
     return hasPrimary && areReady && (this.#system.isHealthy?.() ?? true);
   }
 
@@ -80,8 +80,28 @@ export class RoleWatch {
   isCaughtUp(): boolean {
     const isLost = (name: string): boolean => name !== this.roles.primary && !this.#bed.alive(name);
     return [...this.nodes].every(
-      ([name, it]) => it.isWitness || this.#isReady(name) || isLost(name),
+      ([name, it]) => it.isWitness || this.isReady(name) || isLost(name),
     );
+  }
+
+  /** It runs, and reports a role in which its copy should be current. */
+  isReady(name: string): boolean {
+    const isRunning = this.#bed.alive(name) && !this.#bed.isPaused(name);
+    const expected = name === this.roles.primary ? "primary" : "standby";
+    return isRunning && [expected, "peer"].includes(this.roles.of(name) ?? "");
+  }
+
+  dataNodes(): readonly string[] {
+    return [...this.nodes].flatMap(([name, { isWitness }]) => (isWitness ? [] : name));
+  }
+
+  /** A connection of the caller's own, past every link fault. */
+  open(name: string): Observer | Promise<Observer> {
+    return this.nodes.get(name)?.open() ?? Promise.reject(new Error(`there is no node ${name}`));
+  }
+
+  get isClosed(): boolean {
+    return this.#isClosed;
   }
 
   /** Every node has been asked since `at`. */
@@ -102,12 +122,6 @@ export class RoleWatch {
     for (const observer of this.#observers.values()) discard(observer);
   }
 
-  #isReady(name: string): boolean {
-    const isRunning = this.#bed.alive(name) && !this.#bed.isPaused(name);
-    const expected = name === this.roles.primary ? "primary" : "standby";
-    return isRunning && [expected, "peer"].includes(this.roles.of(name) ?? "");
-  }
-
   async #watch(name: string, { open, everyMs = POLL_MS, timeoutMs }: WatchedNode): Promise<void> {
     const ask = (): Promise<Role> => this.#ask(name, open);
     const isClosed = (): boolean => this.#isClosed;
@@ -122,9 +136,12 @@ export class RoleWatch {
       const observer = this.#observers.get(name);
       if (role === null && observer !== undefined && this.#observers.delete(name))
         discard(observer);
+      const before = this.roles.of(name);
       this.roles.take(name, role);
       this.#checks.set(name, check);
-      if (this.#timer !== undefined) this.#record();
+      // A change is recorded at once. The timer records the rest.
+      const isNew = role !== before || this.roles.primary !== this.#recorded.get("primary");
+      if (isNew && this.#timer !== undefined) this.#record();
     }
   }
 
@@ -178,11 +195,17 @@ export class Roles {
   /** Each node's last reply, kept across silence and restarts. */
   readonly #last = new Map<string, Role>();
   readonly #silent = new Set<string>();
+  readonly #former = new Set<string>();
   /** The primary that each monitor, such as a Sentinel, named last. */
   readonly #votes = new Map<string, string | null>();
 
   get isByVote(): boolean {
     return this.#votes.size > 0;
+  }
+
+  /** The nodes that were the primary, have been replaced, and still claim the role. */
+  deposed(): readonly string[] {
+    return [...this.#former].filter((node) => this.of(node) === "primary");
   }
 
   /** Null while the node does not reply. */
@@ -197,12 +220,15 @@ export class Roles {
   take(node: string, role: Role | null): void {
     if (role === null) {
       this.#silent.add(node);
+      // A client that loses its connection asks the monitors again, and so never returns.
+      if (this.isByVote) this.#former.delete(node);
       return;
     }
     const isVacant = this.#last.get(this.primary ?? "") !== "primary";
     const isPromoted = role === "primary" && (isVacant || this.#last.get(node) !== "primary");
     const isNeeded = role === "peer" && this.of(this.primary ?? "") !== "peer";
-    if ((isPromoted || isNeeded) && !this.isByVote) this.primary = node;
+    if ((isPromoted || isNeeded) && !this.isByVote) this.#moveTo(node);
+    if (role !== "primary") this.#former.delete(node);
     this.hasPeers ||= role === "peer";
     this.#silent.delete(node);
     this.#last.set(node, role);
@@ -215,6 +241,14 @@ export class Roles {
   vote(monitor: string, named: string | null): void {
     this.#votes.set(monitor, named);
     const agreeing = [...this.#votes.values()].filter((vote) => vote === named);
-    if (named !== null && 2 * agreeing.length > this.#votes.size) this.primary = named;
+    if (named !== null && 2 * agreeing.length > this.#votes.size) this.#moveTo(named);
+  }
+
+  #moveTo(node: string): void {
+    const { primary } = this;
+    if (primary !== null && (!this.isByVote || this.of(primary) !== null))
+      this.#former.add(primary);
+    this.#former.delete(node);
+    this.primary = node;
   }
 }

@@ -40,6 +40,11 @@ export class Failover {
     return true;
   }
 
+  /** The node that may act as the primary. It changes before a promotion is sent. */
+  get chosen(): AdapterNode {
+    return this.#isPromoting ? this.#standby : this.primary;
+  }
+
   step(): Promise<void> {
     if (this.#isPromoting) return this.#promote();
     if (this.#isStale) return this.#rejoin();

@@ -45,6 +45,7 @@ export class StackServers implements Servers {
   readonly servedBy: Servers["servedBy"];
   readonly nodes: readonly string[];
   readonly failoverMs: number;
+  readonly options: Servers["options"];
   readonly readyMs: number;
   readonly #bed: ContainerBed;
   readonly #stack: Stack;
@@ -66,6 +67,7 @@ export class StackServers implements Servers {
     this.servedBy = this.protocol === undefined ? "any" : (this.protocol.servedBy ?? "primary");
     this.nodes = this.protocol === undefined ? [] : this.targets.map(({ node }) => node.name);
     this.failoverMs = failoverMs;
+    this.options = spec.options;
     this.readyMs = Math.min(READY_MS, startMs);
   }
 

@@ -65,7 +65,7 @@ export interface Protocol extends ProtocolClient {
   /** Imports its library, so that a missing one is reported before anything starts. */
   load?(): Promise<unknown>;
   connect(at: Address, settings?: Settings): NodeClient | Promise<NodeClient>;
-  /** Replaces `connect` for role checks. */
+  /** Replaces `connect` for role checks and the comparison of copies. */
   observe?(at: Address, settings?: Settings): Promise<Observer>;
   /** Present if URLs name monitors, such as Sentinels, which know where the servers are. */
   monitor?(at: Address, settings?: Settings): Promise<Monitor>;
@@ -79,7 +79,7 @@ export interface Protocol extends ProtocolClient {
 
 export type Settings = Readonly<Record<string, string | undefined>>;
 
-export type Observer = Pick<NodeClient, "role" | "primary" | "close">;
+export type Observer = Pick<NodeClient, "role" | "close"> & Partial<NodeClient>;
 
 export interface Monitor extends NodeClient {
   /** The primary and then the replicas, as the monitor addresses them. Call it after `role`. */

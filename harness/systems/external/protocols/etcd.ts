@@ -1,5 +1,5 @@
 /** The client of etcd. With the setting `reads: "serializable"`, a member reads its own copy. */
-import type { Etcd3, IOptions } from "etcd3";
+import type { Etcd3, ICallable, IHashKVResponse, IOptions } from "etcd3";
 import type { Address } from "../../../rig/connection.ts";
 import { missingLibrary, type NodeClient, type Protocol } from "./contract.ts";
 
@@ -10,10 +10,14 @@ const CLIENT_OPTIONS = {
   grpcOptions: {
     "grpc.enable_retries": 0,
     "grpc.enable_http_proxy": 0,
+    "grpc.max_receive_message_length": -1,
     // Otherwise a new client inherits the reconnect back-off of the others.
     "grpc.use_local_subchannel_pool": 1,
   },
 } as unknown as IOptions;
+
+/** Half of what etcd allows in a transaction by default. */
+const TXN_READS = 64;
 
 const load = () => import("etcd3").catch(missingLibrary("etcd3"));
 
@@ -53,6 +57,29 @@ function clientOf(client: Etcd3, serializable: boolean): NodeClient {
     async read(key) {
       const { kvs } = await client.kv.range({ key: Buffer.from(key), serializable });
       return kvs[0]?.value.toString() ?? null;
+    },
+    // A member serves a transaction of serializable reads by itself.
+    async readCopy(keys) {
+      const values: (string | null)[] = [];
+      while (values.length < keys.length) {
+        const success = keys
+          .slice(values.length, values.length + TXN_READS)
+          .map((key) => ({ request_range: { key: Buffer.from(key), serializable: true } }));
+        const { responses } = await client.kv.txn({ success });
+        values.push(
+          ...success.map((_, at) => responses[at]?.response_range.kvs[0]?.value.toString() ?? null),
+        );
+      }
+      return values;
+    },
+    // By revision, a member that has applied an entry twice would only seem to be ahead.
+    async digest() {
+      const { raftAppliedIndex } = await client.maintenance.status();
+      // The library's own `hashKV` misspells the name of the call.
+      const pool = Reflect.get(client.maintenance, "client") as ICallable<unknown>;
+      const { header, hash } = await pool.exec<IHashKVResponse>("Maintenance", "HashKV", {});
+      const position = Number(raftAppliedIndex);
+      return { position, hash: `revision ${header.revision}, hash ${hash}` };
     },
     write: (key, value) => client.kv.put({ key: Buffer.from(key), value: Buffer.from(value) }),
     async cas(name, expected, value) {

@@ -2,6 +2,7 @@
 import type { Pool, PoolConfig, QueryArrayResult } from "pg";
 import { type Address, type Isolation, OWN_SCHEMA, type Row } from "../../../workload/contract.ts";
 import { missingLibrary, type NodeClient, type Protocol, type Role } from "./contract.ts";
+import { copyReaders } from "./postgres-copy.ts";
 
 export const KV = `${OWN_SCHEMA}.kv`;
 const LISTS = `${OWN_SCHEMA}.lists`;
@@ -81,6 +82,7 @@ export function clientOf(pool: Pool): NodeClient {
   return {
     role: async () => (await pool.query<{ role: Role }>(ROLE)).rows[0]?.role ?? "waiting",
     read: async (key) => (await value<string>(KV, key)) ?? null,
+    ...copyReaders(pool, KV),
     write: (...row) =>
       pool.query(`INSERT INTO ${KV} VALUES ($1, $2) ON CONFLICT (k) DO UPDATE SET v = $2`, row),
     async cas(key, expected, next) {

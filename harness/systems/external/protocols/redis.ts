@@ -93,6 +93,7 @@ function clientOf(client: Redis): NodeClient & { touch(key: string): Promise<unk
       return info.includes("master_link_status:up") ? "standby" : "waiting";
     },
     read: (key) => client.get(key),
+    readCopy: (keys) => client.mget(...keys),
     write: (key, value) => client.set(key, value),
     touch: (key) => client.set(key, "probe", "EX", 5),
     cas: async (key, expected, value) =>

@@ -4,6 +4,7 @@ import type { SystemFlags } from "../../../rig/definition.ts";
 import type { SystemSpec } from "../../../rig/rig.ts";
 import { duration, wholeNumber } from "../../../support/input/quantities.ts";
 import { UsageError } from "../../../support/usage-error.ts";
+import { CLIENT_OPTIONS } from "../../external/options.ts";
 import { PLAIN_SCHEMES, PROTOCOLS } from "../../external/protocols/registry.ts";
 
 const names = v.optional(v.pipe(v.string(), v.nonEmpty("must name a service")));
@@ -26,6 +27,7 @@ export const OPTIONS = {
   failoverMs: v.optional(duration({ min: 1 })),
   startMs: v.optional(duration({ min: 1_000 })),
   copyMB: v.optional(wholeNumber(1)),
+  ...CLIENT_OPTIONS,
 };
 
 type Given = v.InferOutput<v.ObjectSchema<typeof OPTIONS, undefined>>;

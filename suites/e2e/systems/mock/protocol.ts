@@ -20,7 +20,7 @@ export interface State {
 }
 
 export interface Request {
-  readonly op: "form" | "role" | "read" | "write" | "state";
+  readonly op: "form" | "role" | "read" | "write" | "state" | "sources";
   readonly key?: string;
   readonly value?: string;
   readonly term?: number;

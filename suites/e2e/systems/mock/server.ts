@@ -16,6 +16,8 @@ const POLL_TIMEOUT_MS = 700;
 
 const state: State = { term: 0, leader: null, entries: [] };
 const heardAt = new Map<string, number>();
+/** The addresses from which peers have asked for the state. */
+const sources = new Set<string | undefined>();
 const silentMs = (peer: string): number => performance.now() - (heardAt.get(peer) ?? 0);
 
 function reply({ op, key = "", value = "", term, from = 0 }: Request): unknown {
@@ -23,6 +25,7 @@ function reply({ op, key = "", value = "", term, from = 0 }: Request): unknown {
     heardAt.set(value, performance.now());
     return Object.assign(state, { term: 1, leader: value }).leader;
   }
+  if (op === "sources") return [...sources].sort();
   if (op === "state")
     return { ...state, entries: state.entries.slice(term === state.term ? from : 0) };
   if (op === "role")
@@ -62,7 +65,11 @@ createServer({ noDelay: true }, (socket) => {
   socket.on("error", () => undefined).write("INFO {}\r\n");
   createInterface(socket)
     .on("error", () => undefined)
-    .on("line", (line) => socket.write(`${JSON.stringify(reply(JSON.parse(line) as Request))}\n`));
+    .on("line", (line) => {
+      const request = JSON.parse(line) as Request;
+      if (request.op === "state") sources.add(socket.remoteAddress);
+      socket.write(`${JSON.stringify(reply(request))}\n`);
+    });
 }).listen(PORT, address, () => process.stderr.write(`<b>${name}</b> listens\n`));
 
 setInterval(elect, POLL_MS);

@@ -1,0 +1,91 @@
+/** What is asked of each node after the read-back: its copy, and the checkers' questions. */
+import { WrittenKeys } from "../../check/copies.ts";
+import { AUDIT } from "../../check/disk/audit-event.ts";
+import type { Operation } from "../../check/operations.ts";
+import type { Address } from "../../rig/connection.ts";
+import type { Examination } from "../../rig/system.ts";
+import { messageOf } from "../../support/errors.ts";
+import { toJson } from "../../workload/choice.ts";
+import { discard, inTime } from "../../workload/clients/driver-session.ts";
+import { compareCopies } from "./copies.ts";
+import type { RoleWatch, WatchedBed } from "./watch.ts";
+
+/** NATS has been seen to retry a catch-up for 29 s, and then to finish it. */
+const COPY_LAG_MS = 30_000;
+const ASK_MAX_MS = 30_000;
+
+export interface Examined {
+  readonly bed: WatchedBed;
+  readonly watch: RoleWatch;
+  readonly servers: {
+    readonly failoverMs: number;
+    readonly options?: Readonly<Record<string, unknown>> | undefined;
+    reach(from: null, node: string): Address | Promise<Address>;
+    readonly onMisuse: (message: string) => void;
+    readonly redact?: (text: string) => string;
+  };
+  operations(): readonly Operation[];
+}
+
+export async function examine(asked: Examination, system: Examined): Promise<void> {
+  const { bed, watch } = system;
+  if (asked.copies !== undefined) await recordCopies(asked.copies === "equal", system);
+  const running = watch.dataNodes().filter((name) => bed.alive(name) && !bed.isPaused(name));
+  for (const checker of asked.checkers) {
+    for (const node of running) {
+      const answer = await ask(checker, node, asked, system);
+      bed.report("answer", { checker: checker.name, node, ...answer });
+    }
+  }
+}
+
+async function recordCopies(mustCatchUp: boolean, system: Examined): Promise<void> {
+  const { bed, watch, servers } = system;
+  const { failoverMs, options, onMisuse, redact = String } = servers;
+  await bed.waitFor(() => watch.isCaughtUp(), bed.now() + failoverMs * 1_000);
+  const { primary } = watch.roles;
+  const all = watch.dataNodes().toSorted((x, y) => Number(y === primary) - Number(x === primary));
+  const stateOf = (node: string): string =>
+    bed.alive(node) ? `reports ${watch.roles.of(node) ?? "no role"}` : "is down";
+  const lagMs = Number(options?.["copyLagMs"] ?? Math.max(COPY_LAG_MS, 3 * failoverMs));
+  const results = await compareCopies({
+    nodes: all.filter((node) => watch.isReady(node)),
+    leftOut: all.filter((node) => !watch.isReady(node)).map((it) => `${it} ${stateOf(it)}`),
+    written: new WrittenKeys(system.operations()),
+    patienceMs: { behind: mustCatchUp ? lagMs : Math.min(lagMs, failoverMs), diverged: lagMs / 3 },
+    open: (node) => watch.open(node),
+    nowMs: () => bed.now() / 1_000,
+    async pause(ms) {
+      await bed.until(bed.now() + ms * 1_000);
+      if (watch.isClosed) throw new Error("the cluster has stopped");
+    },
+    onMisuse,
+  });
+  bed.throwIfBroken();
+  for (const it of results) {
+    const isExcused = it.name === "catch-up" && it.verdict === "fail" && !mustCatchUp;
+    const excuse = isExcused ? { verdict: "pass", isSkipped: true } : {};
+    bed.report(AUDIT, { ...it, of: "copies", why: redact(it.why), ...excuse });
+  }
+}
+
+async function ask(
+  checker: Examination["checkers"][number],
+  name: string,
+  { dirOf }: Examination,
+  { watch, servers }: Examined,
+): Promise<{ value: unknown } | { error: string }> {
+  const { redact = String } = servers;
+  const opening = (async () => watch.open(name))();
+  const call = async (): Promise<unknown> => {
+    const [client, at] = await Promise.all([opening, servers.reach(null, name)]);
+    return checker.ask?.({ name, ...at, dir: dirOf(name), client: client as never });
+  };
+  try {
+    return { value: toJson(await inTime(call, ASK_MAX_MS)) };
+  } catch (error: unknown) {
+    return { error: redact(messageOf(error)) };
+  } finally {
+    discard(opening);
+  }
+}
