@@ -96,6 +96,13 @@ export const OWN_SCHEMA = "faultline_data";
 
 export type Isolation = "serializable" | "repeatable-read" | "read-committed";
 export type Row = readonly (string | number | null)[];
+export type SqlDialect = "postgres" | "mysql";
+
+/** Statements run in the order of the calls. If one fails, the whole transaction fails. */
+export type TransactionBody<Result> = (
+  query: (statement: string) => Promise<readonly Row[]>,
+  dialect: SqlDialect,
+) => Promise<Result>;
 
 /** What a system or guest can offer. Only `read` and `write` are required of it. */
 export interface SystemClient {
@@ -118,6 +125,12 @@ export interface SystemClient {
     isolation?: Isolation,
     schema?: string,
   ): Promise<readonly Row[]>;
+  /** As `sql`, but `body` sends the statements and sees the rows of each. It commits at the end. */
+  transaction<Result>(
+    body: TransactionBody<Result>,
+    isolation?: Isolation,
+    schema?: string,
+  ): Promise<Result>;
   /** Runs SQL on the client's own connection, where a transaction can stay open between calls. */
   execute(sql: string): Promise<readonly Row[]>;
 }

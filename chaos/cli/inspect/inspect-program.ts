@@ -1,6 +1,10 @@
 /** Options and help of the commands that read stored files and recorded runs. */
 import { type Command, Option } from "@commander-js/extra-typings";
-import { ISOLATION_LEVELS } from "../../../harness/check/transactions/anomalies.ts";
+import {
+  ISOLATION_LEVELS,
+  type IsolationLevel,
+} from "../../../harness/check/transactions/anomalies.ts";
+import { choiceNamed } from "../../../harness/support/input/choices.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { TRACE_LEGEND } from "../../../reports/trace/legend.ts";
 import type { End, Shell } from "../shared/shell.ts";
@@ -76,11 +80,7 @@ export function addCheckCommands(program: Command, shell: Shell, end: End): void
         "list-append",
       ] as const),
     )
-    .addOption(
-      new Option("--isolation <level>", "for list-append (default: serializable)").choices(
-        ISOLATION_LEVELS,
-      ),
-    )
+    .addOption(isolationOption())
     .option("--initial <value>", "first value of each register (default: nil), or a bank's total")
     .option("--json", "print JSON; for several paths, one line each", false)
     .addHelpText("after", CHECK_HELP)
@@ -234,4 +234,14 @@ export function addPlanCommands(program: Command, shell: Shell, end: End): void 
       const { shrinkCommand } = await import("./shrink-command.ts");
       end(await shrinkCommand(run, options, shell));
     });
+}
+
+function isolationOption() {
+  const help = "for list-append (default: serializable)";
+  const option = new Option("--isolation <level>", help).choices(ISOLATION_LEVELS);
+  const { parseArg } = option;
+  return option.argParser(
+    (text) =>
+      parseArg?.(choiceNamed(text, ISOLATION_LEVELS), undefined) as IsolationLevel | undefined,
+  );
 }

@@ -25,6 +25,14 @@ export interface Anomaly {
   readonly cycle?: readonly CycleStep[];
 }
 
+/** What the option `isolation` of `listAppendChecker` takes. */
+export type IsolationLevel =
+  | "strict-serializable"
+  | "serializable"
+  | "repeatable-read"
+  | "snapshot-isolation"
+  | "read-committed";
+
 /**
  * What each level permits; the first is the default. Without predicate reads, repeatable read
  * equals serializable. Only strict serializability is checked against real time.
@@ -35,8 +43,7 @@ export const PERMITTED = {
   "repeatable-read": [],
   "snapshot-isolation": ["G2-item"],
   "read-committed": ["G-single", "G-nonadjacent", "G2-item"],
-} as const satisfies Record<string, readonly AnomalyName[]>;
-export type IsolationLevel = keyof typeof PERMITTED;
+} as const satisfies Record<IsolationLevel, readonly AnomalyName[]>;
 
 export const ISOLATION_LEVELS = Object.keys(PERMITTED) as readonly IsolationLevel[];
 

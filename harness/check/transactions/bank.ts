@@ -14,7 +14,10 @@ import {
 import { counted, grouped } from "../wording.ts";
 import { nameOf } from "./lists.ts";
 
-/** The option `total` is the expected sum. Without it, the first read sets it. */
+/**
+ * Checks that each `read` returns balances with the same sum, across `transfer` operations. The
+ * option `total` is that sum. Without it, the first read sets it.
+ */
 export const bankChecker: Checker = {
   name: "bank",
   summary: "every read of all accounts shows the same total",

@@ -3,6 +3,7 @@
  * that of Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
  * Observations" (VLDB 2020).
  */
+import { choiceNamed } from "../../support/input/choices.ts";
 import type { Checker, Finding } from "../checker.ts";
 import type { AnyOperation } from "../operations.ts";
 import { changedType } from "../values.ts";
@@ -23,11 +24,16 @@ import { versionsOf } from "./versions.ts";
 
 const BUDGET_MS = 60_000;
 
+/**
+ * Checks `txn` operations such as `[["append", 1, 7], ["r", 2, [5, 6]]]`. The option `isolation` is
+ * the level to check (default `serializable`), and `budgetMs` limits the search.
+ */
 export const listAppendChecker: Checker = {
   name: "isolation",
   summary: "transactions show no anomaly that the isolation level forbids",
   check({ operations, options: { isolation = "serializable", budgetMs = BUDGET_MS } }) {
-    const level = ISOLATION_LEVELS.find((known) => known === isolation);
+    const named = choiceNamed(String(isolation), ISOLATION_LEVELS);
+    const level = ISOLATION_LEVELS.find((known) => known === named);
     if (level === undefined) return { verdict: "unknown", why: "the isolation level is unknown" };
     try {
       return checkIsolation(operations, level, Number(budgetMs));
@@ -72,7 +78,16 @@ function checkIsolation(
   const allowed =
     anomalies.length === 0 ? "" : `; it permits the ${names(anomalies)} that they show`;
   const note = isStrict ? "" : "; real-time order is not checked (strict-serializable checks it)";
-  return { verdict: "pass", why: `${committed} committed, and ${level} holds${allowed}${note}` };
+  const blind = commits.some(readsBeforeAppending)
+    ? ""
+    : "; none read before it appended, so no update could be lost";
+  const why = `${committed} committed, and ${level} holds${allowed}${blind}${note}`;
+  return { verdict: "pass", why };
+}
+
+function readsBeforeAppending(operation: AnyOperation): boolean {
+  const kinds = microOperationsOf(operation).map(([f]) => f);
+  return kinds.slice(0, Math.max(0, kinds.lastIndexOf("append"))).includes("r");
 }
 
 function changedTypeIn(operations: readonly AnyOperation[]): string {

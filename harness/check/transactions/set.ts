@@ -6,6 +6,7 @@ import { counted, grouped } from "../wording.ts";
 
 const EXAMPLES = 5;
 
+/** Checks `add` operations, whose value is an element, against the last `read` of all elements. */
 export const setChecker: Checker = {
   name: "set",
   summary: "the last read has every acknowledged element, and none that was not added",

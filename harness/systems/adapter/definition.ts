@@ -14,6 +14,7 @@ import type {
   SystemRecord,
 } from "../../rig/definition.ts";
 import type { SystemSpec } from "../../rig/rig.ts";
+import { choiceNamed } from "../../support/input/choices.ts";
 import { duration, quantity } from "../../support/input/quantities.ts";
 import { importUserModule, wordSchema } from "../../support/user-module.ts";
 import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
@@ -112,7 +113,11 @@ function schemaOf(name: string, fallback: string | number | readonly string[]): 
   if (typeof fallback === "string") return v.optional(v.string(), fallback);
   if (typeof fallback === "object") {
     // YAML reads a choice such as 1 as a number.
-    const asText = v.transform((given) => (typeof given === "number" ? String(given) : given));
+    const asText = v.transform((given: unknown) =>
+      ["string", "number", "boolean"].includes(typeof given)
+        ? choiceNamed(String(given), fallback)
+        : given,
+    );
     return v.optional(v.pipe(v.unknown(), asText, v.picklist(fallback)), fallback[0]);
   }
   const max = Number.MAX_SAFE_INTEGER;

@@ -117,7 +117,7 @@ function releaseLocks({ dir }: AdapterNode, { hasDevices }: AdapterCluster): voi
 /** Half of `max_connections`. */
 const ABANDONED_MAX = 100;
 
-const WRITES = ["write", "cas", "append", "sql"] as const;
+const WRITES = ["write", "cas", "append", "sql", "transaction"] as const;
 
 type Connections = Pick<Pool, "totalCount">;
 

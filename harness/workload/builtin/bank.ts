@@ -42,20 +42,24 @@ export const bank: WorkloadDefinition = {
   ],
 };
 
+/** The same SQL runs on PostgreSQL, MySQL and SQLite. */
 function statementsOf({ f, value }: Call): readonly string[] {
   if (f === "read") return ["SELECT balance FROM faultline_accounts ORDER BY id"];
   if (f === "open") {
-    const rows = (value as readonly number[]).map((balance, id) => `(${id}, ${balance})`);
+    const rows = (value as readonly number[]).map(
+      (balance, id) => `SELECT ${id} AS id, ${balance} AS balance`,
+    );
     return [
       "CREATE TABLE IF NOT EXISTS faultline_accounts (id INTEGER PRIMARY KEY, balance INTEGER NOT NULL)",
-      `INSERT INTO faultline_accounts VALUES ${rows.join(", ")} ON CONFLICT (id) DO NOTHING`,
+      `INSERT INTO faultline_accounts SELECT * FROM (${rows.join(" UNION ALL ")}) AS opening WHERE NOT EXISTS (SELECT 1 FROM faultline_accounts)`,
     ];
   }
   const { from, to, amount } = value as unknown as Transfer;
   // The subquery reads the balance as an application would, so weak isolation can lose an update.
+  // MySQL lets it read the updated table only through a derived one, which LIMIT keeps apart.
   // Accounts are updated in the order of their ids, which prevents deadlocks.
   return [Math.min(from, to), Math.max(from, to)].map((id) => {
-    const balance = `(SELECT balance FROM faultline_accounts WHERE id = ${id})`;
+    const balance = `(SELECT balance FROM (SELECT balance FROM faultline_accounts WHERE id = ${id} LIMIT 1) AS own)`;
     const change = `${id === from ? "-" : "+"} ${amount}`;
     return `UPDATE faultline_accounts SET balance = ${balance} ${change} WHERE id = ${id}`;
   });

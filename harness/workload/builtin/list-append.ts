@@ -1,13 +1,22 @@
-/** SQL transactions that append to some lists and then read others. */
+/** SQL transactions that read lists and append to them, in any order. */
 import { ISOLATION_LEVELS } from "../../check/transactions/anomalies.ts";
 import { listAppendChecker } from "../../check/transactions/list-append.ts";
-import { type Call, type Isolation, OWN_SCHEMA, type WorkloadDefinition } from "../contract.ts";
+import {
+  type Call,
+  type Isolation,
+  OWN_SCHEMA,
+  type Row,
+  type SqlDialect,
+  type SystemClient,
+  type WorkloadDefinition,
+} from "../contract.ts";
 import { randomPause } from "./register.ts";
 
 /** Few enough that transactions conflict. */
 const OPEN_LISTS = 6;
 /** A list is replaced after this many appends, which keeps its reads short. */
 const APPENDS_MAX = 32;
+const STEPS_MAX = 5;
 
 /** SQL has no name for these levels. PostgreSQL calls snapshot isolation repeatable read. */
 const SQL_LEVELS = new Map<unknown, Isolation>([
@@ -23,8 +32,9 @@ export const listAppend: WorkloadDefinition = {
   name: "list-append",
   summary: "SQL transactions on lists; finds anomalies that the isolation level forbids",
   needs: ["sql"],
-  options: { isolation: ISOLATION_LEVELS },
-  generator() {
+  // Transactions ask for `isolation`. The history is checked against `claim`.
+  options: { isolation: ISOLATION_LEVELS, claim: ["same", ...ISOLATION_LEVELS] },
+  generator({ operations }) {
     const open = Array.from({ length: OPEN_LISTS }, (_, key) => ({ key, appends: 0 }));
     let keys = OPEN_LISTS;
     return {
@@ -36,17 +46,22 @@ export const listAppend: WorkloadDefinition = {
           Object.assign(list, { key: keys, appends: 0 });
           keys += 1;
         }
-        const some = (most: number, least: number): typeof open => {
-          const count = least + random.below(most - least + 1);
-          const places = Array.from({ length: count }, () => random.below(OPEN_LISTS));
-          // In the order of their keys, which prevents deadlocks.
-          return open.filter((_, at) => places.includes(at)).sort((a, b) => a.key - b.key);
-        };
-        const appends = some(2, 0).map((list): Step => {
+        const some = (count: number): typeof open =>
+          Array.from({ length: count }).flatMap(() => open[random.below(OPEN_LISTS)] ?? []);
+        const length = 1 + random.below(STEPS_MAX);
+        // In the order of their keys: PostgreSQL takes a second to notice a deadlock.
+        const written = some(random.below(length + 1)).sort((a, b) => a.key - b.key);
+        const steps = written.map((list): Step => {
           list.appends += 1;
           return ["append", list.key, list.appends];
         });
-        return transaction([...appends, ...some(3, 1).map(({ key }): Step => ["r", key, null])]);
+        for (const other of some(length - written.length)) {
+          // Half of the reads are of a list that it appends to, as a lost update needs.
+          const { key } = written[random.below(2 * written.length || 1)] ?? other;
+          const isLast = !operations.includes("transaction");
+          steps.splice(isLast ? steps.length : random.below(steps.length + 1), 0, ["r", key, null]);
+        }
+        return transaction(steps);
       },
       pauseMs: randomPause,
       finalReads: () =>
@@ -59,27 +74,51 @@ export const listAppend: WorkloadDefinition = {
   async invoke(client, { value }, { isolation }) {
     const steps = value as readonly Step[];
     const level = SQL_LEVELS.get(isolation) ?? (isolation as Isolation);
-    const rows = await client.sql(statementsOf(steps), level, OWN_SCHEMA);
-    const lists = new Map(
-      rows.map(([key, text]) => [Number(key), String(text).split(" ").map(Number)]),
-    );
-    return steps.map((step) => (step[0] === "r" ? ["r", step[1], lists.get(step[1]) ?? []] : step));
+    const results = await rowsOfEach(client, steps, level);
+    return steps.map((step, at) => {
+      if (step[0] === "append") return step;
+      const row = results[at]?.find(([key]) => Number(key) === step[1]);
+      return ["r", step[1], row === undefined ? [] : String(row[1]).split(" ").map(Number)];
+    });
   },
-  checkers: [listAppendChecker],
+  checkers: [
+    {
+      ...listAppendChecker,
+      check({ options: { isolation, claim = "same", ...rest }, ...input }) {
+        const options = { ...rest, isolation: claim === "same" ? isolation : claim };
+        return listAppendChecker.check({ ...input, options });
+      },
+    },
+  ],
 };
 
-/** A client returns the rows of the last statement only, so one statement does all the reads. */
-function statementsOf(steps: readonly Step[]): readonly string[] {
-  if (steps.length === 0)
-    return ["CREATE TABLE IF NOT EXISTS faultline_appends (k INTEGER PRIMARY KEY, v TEXT)"];
-  const upsert = "ON CONFLICT (k) DO UPDATE SET v = faultline_appends.v || ' ' || excluded.v";
-  const read = steps.flatMap(([f, key]) => (f === "r" ? [key] : []));
-  return [
-    ...steps.flatMap(([f, key, element]) =>
-      f === "append"
-        ? [`INSERT INTO faultline_appends VALUES (${key}, '${element}') ${upsert}`]
-        : [],
-    ),
-    `SELECT k, v FROM faultline_appends WHERE k IN (${read.join(", ")})`,
-  ];
+const CREATE = "CREATE TABLE IF NOT EXISTS faultline_appends (k INTEGER PRIMARY KEY, v TEXT)";
+
+async function rowsOfEach(
+  client: SystemClient,
+  steps: readonly Step[],
+  level: Isolation,
+): Promise<readonly (readonly Row[])[]> {
+  if (steps.length === 0) return [await client.sql([CREATE], level, OWN_SCHEMA)];
+  if (Object.hasOwn(client, "transaction")) {
+    return client.transaction(
+      (query, dialect) => Promise.all(steps.map((step) => query(statementOf(step, dialect)))),
+      level,
+      OWN_SCHEMA,
+    );
+  }
+  // `sql` returns the rows of the last statement only, so that one does all the reads.
+  const appends = steps.flatMap((it) => (it[0] === "append" ? statementOf(it, "postgres") : []));
+  const read = `SELECT k, v FROM faultline_appends WHERE k IN (${steps.map((it) => it[1]).join(", ")})`;
+  const rows = await client.sql([...appends, read], level, OWN_SCHEMA);
+  return steps.map(() => rows);
+}
+
+function statementOf([f, key, element]: Step, dialect: SqlDialect): string {
+  if (f === "r") return `SELECT k, v FROM faultline_appends WHERE k = ${key}`;
+  const update =
+    dialect === "mysql"
+      ? `ON DUPLICATE KEY UPDATE v = CONCAT(v, ' ${element}')`
+      : `ON CONFLICT (k) DO UPDATE SET v = faultline_appends.v || ' ${element}'`;
+  return `INSERT INTO faultline_appends VALUES (${key}, '${element}') ${update}`;
 }

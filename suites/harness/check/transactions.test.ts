@@ -112,7 +112,10 @@ await t.test("only strict serializability checks real time, and the others say s
     t.match(isolated(history), { verdict: "pass", why: "real-time order is not checked" });
     t.match(isolated(history, { isolation: "strict-serializable" }), { verdict: "fail", why });
   }
-  t.match(isolated("?x+1;x=;!x+2;x=1", { isolation: "strict-serializable" }), { why: /holds$/ });
+  t.match(isolated("?x+1;x=;!x+2;x=1", { isolation: "strict-serializable" }), {
+    why: /holds; none read before it appended, so no update could be lost$/,
+  });
+  t.match(isolated("x=,x+1;x=1", { isolation: "strict-serializable" }), { why: /holds$/ });
 });
 
 type State = Readonly<Record<string, readonly number[]>>;

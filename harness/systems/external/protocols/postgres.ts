@@ -1,8 +1,15 @@
 /** The client of PostgreSQL. Its settings are `user`, `password` and `database`. */
 import type { Pool, PoolConfig, QueryArrayResult } from "pg";
-import { type Address, type Isolation, OWN_SCHEMA, type Row } from "../../../workload/contract.ts";
+import {
+  type Address,
+  type Isolation,
+  OWN_SCHEMA,
+  type Row,
+  type SystemClient,
+} from "../../../workload/contract.ts";
 import { missingLibrary, type NodeClient, type Protocol, type Role } from "./contract.ts";
 import { copyReaders } from "./postgres-copy.ts";
+import { transact } from "./transaction.ts";
 
 export const KV = `${OWN_SCHEMA}.kv`;
 const LISTS = `${OWN_SCHEMA}.lists`;
@@ -45,7 +52,7 @@ const ROLE = `SELECT CASE WHEN NOT pg_is_in_recovery() THEN 'primary'
 export const postgres = {
   name: "postgres",
   port: 5_432,
-  operations: ["cas", "append", "list", "sql"],
+  operations: ["cas", "append", "list", "sql", "transaction"],
   load: postgresDialler,
   async connect(at, settings) {
     const pool = (await postgresDialler())(at, settings);
@@ -97,32 +104,52 @@ export function clientOf(pool: Pool): NodeClient {
         row,
       ),
     list: async (key) => (await value<string[]>(LISTS, key)) ?? [],
-    sql: (...args) => transaction(pool, ...args),
+    sql: batchesOn(pool),
+    transaction: transactionsOn(pool),
     close: () => pool.end(),
   };
 }
 
-/** The statements of one simple query form a transaction, which an error rolls back. */
-async function transaction(
+/** The statements of one simple query form a transaction, which takes a single round trip. */
+function batchesOn(pool: Pool): SystemClient["sql"] {
+  return (statements, ...rest) =>
+    onConnection(pool, rest, (run, settings) => run([settings, ...statements].join("; ")));
+}
+
+function transactionsOn(pool: Pool): SystemClient["transaction"] {
+  return (body, ...rest) =>
+    onConnection(pool, rest, (run, settings) =>
+      transact(run, { begin: `BEGIN; ${settings}`, dialect: "postgres" }, body).catch(
+        async (error: unknown) => {
+          if (error instanceof Error && isRolledBack(error)) await run("ROLLBACK");
+          throw error;
+        },
+      ),
+    );
+}
+
+/** `act` gets the statements that set the isolation level and the schema of a transaction. */
+async function onConnection<Result>(
   pool: Pool,
-  statements: readonly string[],
-  isolation: Isolation = "serializable",
-  schema?: string,
-): Promise<readonly Row[]> {
+  [isolation = "serializable", schema]: readonly [(Isolation | undefined)?, (string | undefined)?],
+  act: (run: (text: string) => Promise<readonly Row[]>, settings: string) => Promise<Result>,
+): Promise<Result> {
   const level = `SET TRANSACTION ISOLATION LEVEL ${isolation.replace("-", " ")}`;
   const connection = await pool.connect();
   // The query rejects too. Without a listener the event would end the process.
   const ignore = (): void => undefined;
   connection.on("error", ignore);
+  const run = async (text: string): Promise<readonly Row[]> => {
+    const results: unknown = await connection.query({ text, rowMode: "array" });
+    return ([results].flat().at(-1) as QueryArrayResult<Row[number][]>).rows;
+  };
   let isBroken = false;
   try {
     const path =
       schema === undefined
-        ? []
-        : [`SET LOCAL search_path = ${connection.escapeIdentifier(schema)}`];
-    const text = [level, ...path, ...statements].join("; ");
-    const results: unknown = await connection.query({ text, rowMode: "array" });
-    return ([results].flat().at(-1) as QueryArrayResult<Row[number][]>).rows;
+        ? ""
+        : `; SET LOCAL search_path = ${connection.escapeIdentifier(schema)}`;
+    return await act(run, level + path);
   } catch (error: unknown) {
     // `pool.query` would also close the connection after each serialization failure.
     isBroken = !(error instanceof Error && isRolledBack(error));
