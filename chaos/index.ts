@@ -20,12 +20,18 @@ import { usesContainers } from "../harness/record/beds.ts";
 
 export type { Checker, CheckerInput, Finding } from "../harness/check/checker.ts";
 export type { AnyOperation as Operation } from "../harness/check/operations.ts";
+export type { IsolationLevel } from "../harness/check/transactions/anomalies.ts";
+export { bankChecker } from "../harness/check/transactions/bank.ts";
+export { listAppendChecker } from "../harness/check/transactions/list-append.ts";
+export { setChecker } from "../harness/check/transactions/set.ts";
 export type { CheckResult, Gates, Recovery, RunEvent } from "../harness/record/types.ts";
 export type { CustomFault, CustomInjection, FaultScope } from "../harness/rig/custom-fault.ts";
 export type { HostView } from "../harness/rig/rig.ts";
 export { HarnessError, type HarnessErrorCode } from "../harness/support/errors.ts";
 export { etcd } from "../harness/systems/etcd.ts";
 export type { ProtocolClient } from "../harness/systems/external/protocols/contract.ts";
+export { galera } from "../harness/systems/galera/galera.ts";
+export { nats } from "../harness/systems/nats.ts";
 export { postgres } from "../harness/systems/postgres/postgres.ts";
 export { redisSentinel } from "../harness/systems/redis-sentinel.ts";
 export type { GuestNode, NativeGuest } from "../harness/systems/vm/guests/native/contract.ts";
@@ -36,6 +42,7 @@ export type {
   GeneratorContext,
   OperationGenerator,
   SystemClient,
+  TransactionBody,
   WorkloadDefinition as Workload,
 } from "../harness/workload/contract.ts";
 export type { Proof } from "./faults/fault.ts";

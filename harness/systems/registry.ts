@@ -16,6 +16,8 @@ import { UsageError } from "../support/usage-error.ts";
 import { defineSystem, importAdapter, recordedSystem } from "./adapter/definition.ts";
 import { etcd } from "./etcd.ts";
 import { loadProtocol } from "./external/protocols/registry.ts";
+import { galera } from "./galera/galera.ts";
+import { nats } from "./nats.ts";
 import { pair } from "./pair/definition.ts";
 import { pool } from "./pool/definition.ts";
 import { postgres } from "./postgres/postgres.ts";
@@ -28,7 +30,7 @@ import { requireGuestBed, requireGuestLoaded } from "./vm/guests/registry.ts";
 export const SYSTEMS: readonly SystemDefinition[] = [
   pair,
   pool,
-  ...[etcd, redisSentinel, postgres].map(defineSystem),
+  ...[etcd, redisSentinel, postgres, nats, galera].map(defineSystem),
 ];
 
 /** Adapters by the absolute path of their file. */

@@ -2,7 +2,10 @@
  * Which errors prove that a write had no effect. If another were recorded as a failure, a later
  * read of the written value would be blamed on a correct server.
  */
+import { errors } from "@nats-io/transport-node";
 import t from "tap";
+import { mysql } from "../../../harness/systems/external/protocols/mysql.ts";
+import { nats } from "../../../harness/systems/external/protocols/nats.ts";
 import { postgres } from "../../../harness/systems/external/protocols/postgres.ts";
 import { redis } from "../../../harness/systems/external/protocols/redis.ts";
 import { DIALECTS, respSession } from "../../../harness/workload/clients/dialects.ts";
@@ -39,6 +42,32 @@ await t.test("PostgreSQL: only a certain rollback is a failure", async (t) => {
   for (const [code, name] of Object.entries(indeterminate))
     t.equal(postgres.isRefusal(coded(code)), false, name);
   t.equal(postgres.isRefusal(new Error("Connection terminated unexpectedly")), false);
+});
+
+await t.test("MySQL: only a certain rollback is a failure", async (t) => {
+  const isRefusal = (errno: number, sqlState = "HY000"): boolean =>
+    mysql.isRefusal(Object.assign(new Error("error"), { errno, sqlState }));
+  t.ok(isRefusal(1_020), "changed since the snapshot");
+  t.ok(isRefusal(1_047, "08S01"), "outside the primary component");
+  t.ok(isRefusal(1_205), "lock wait timeout");
+  t.ok(isRefusal(1_213, "40001"), "deadlock");
+  t.ok(isRefusal(1_290), "read-only");
+  t.ok(isRefusal(1_062, "23000"), "duplicate key");
+  t.notOk(isRefusal(1_180), "error during commit");
+  t.notOk(isRefusal(1_053, "08S01"), "shutdown");
+  t.notOk(isRefusal(1_317, "70100"), "query interrupted");
+  t.notOk(isRefusal(1_927, "70100"), "connection killed");
+  t.notOk(isRefusal(3_101, "40000"), "the group replication plugin gave up on a commit");
+  t.notOk(isRefusal(45_009, "08S01"), "socket closed");
+  t.notOk(isRefusal(-104), "reset");
+});
+
+await t.test("NATS: only a message that nobody received is a failure", async (t) => {
+  const failed = (cause: Error): Error => new errors.RequestError(cause.message, { cause });
+  t.ok(nats.isRefusal(failed(new errors.NoRespondersError("subject"))));
+  t.notOk(nats.isRefusal(failed(new errors.ClosedConnectionError())));
+  t.notOk(nats.isRefusal(new errors.TimeoutError()));
+  t.notOk(nats.isRefusal(new Error("JetStream system temporarily unavailable (10008)")));
 });
 
 await t.test("Redis: only a command that was not executed is a failure", async (t) => {

@@ -5,10 +5,12 @@ import { brokenModule, importUserModule, wordSchema } from "../../../support/use
 import type { GuestClient } from "../../../workload/contract.ts";
 import type { Protocol, ProtocolClient } from "./contract.ts";
 import { etcd } from "./etcd.ts";
+import { mysql } from "./mysql.ts";
+import { nats } from "./nats.ts";
 import { postgres } from "./postgres.ts";
 import { redis, sentinel } from "./redis.ts";
 
-const BUILT_IN: readonly Protocol[] = [etcd, redis, sentinel, postgres];
+const BUILT_IN: readonly Protocol[] = [etcd, redis, sentinel, postgres, mysql, nats];
 
 /** Default ports of the schemes that only give an address, to a workload with its own client. */
 export const PLAIN_SCHEMES: Readonly<Record<string, number>> = { http: 80, https: 443, tcp: 0 };

@@ -1,0 +1,42 @@
+/** One MariaDB server without Galera. Its user root has no password. */
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir, userInfo } from "node:os";
+import { join } from "node:path";
+import { createInterface } from "node:readline";
+import { execa } from "execa";
+import { pathOf } from "../../harness/systems/adapter/programs.ts";
+import { galera } from "../../harness/systems/galera/galera.ts";
+import type { Address } from "../../harness/workload/contract.ts";
+
+/** Outside the clusters' ranges. */
+const AT = { address: "127.251.0.2", port: 7_436 };
+
+export async function withPlainMariadb(use: (at: Address) => Promise<void>): Promise<void> {
+  const cwd = mkdtempSync(join(tmpdir(), "faultline-plain-"));
+  const options = { cwd, env: { PATH: pathOf(galera, process.env) }, extendEnv: false };
+  const common = [
+    ...["--no-defaults", `--datadir=${cwd}/data`, `--user=${userInfo().username}`],
+    ...["--innodb-log-file-size=16M", "--innodb-flush-log-at-trx-commit=0"],
+  ];
+  const install = 'mariadb-install-db "$@" --basedir="$(dirname "$(command -v mariadbd)")/.."';
+  const root = ["--auth-root-authentication-method=normal", "--skip-test-db"];
+  try {
+    await execa("sh", ["-c", install, "sh", ...common, ...root], options);
+    const listen = [`--bind-address=${AT.address}`, `--port=${AT.port}`, `--socket=${cwd}/socket`];
+    const server = execa("mariadbd", [...common, ...listen], { ...options, reject: false });
+    try {
+      await new Promise<void>((resolve, reject) => {
+        createInterface(server.stderr).on("line", (line) => {
+          if (line.includes("ready for connections")) resolve();
+        });
+        void server.then(({ stderr }) => reject(new Error(`mariadbd exited: ${stderr}`)));
+      });
+      await use(AT);
+    } finally {
+      server.kill("SIGKILL");
+      await server;
+    }
+  } finally {
+    rmSync(cwd, { recursive: true, force: true });
+  }
+}
