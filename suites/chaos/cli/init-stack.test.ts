@@ -59,6 +59,8 @@ await t.test("an application gets requests to fill in, and keeps its own", { ski
   t.match(out, /created requests\.http[\s\S]*replace each \{\{FILL_IN/);
   t.match(readFileSync(path, "utf8"), /^POST http:\/\/app:8080\/\{\{FILL_IN/m);
   t.notMatch(out + readFileSync(path, "utf8"), /correct-horse|battery-staple/);
+  const run = "run scenarios/restart-db.yaml --system docker-compose.yml --workload requests.http";
+  t.match(await inProject(cwd, run), { status: 4, err: /requests\.http:4: .*FILL_IN_WRITE_PATH/ });
 
   writeFileSync(path, "mine");
   t.match((await init(cwd, "docker-compose.yml")).out, "kept    requests.http");

@@ -10,6 +10,7 @@ import { entrancesOf, startersOf } from "../../../harness/systems/stack/setup/st
 
 const dir = t.testdir({
   docker: `#!/bin/sh\ncase "$*" in *" example/pulled") echo '{"53/udp":{},"7070/tcp":{}}';; *) exit 1;; esac\n`,
+  Caddyfile: "example.org\n# reverse_proxy app:1\nreverse_proxy app:7400\n",
   Dockerfile: `ARG NODE=24
 FROM --platform=$BUILDPLATFORM node:\${NODE} AS base
 ENV PORT=4100
@@ -48,7 +49,7 @@ const CASES: Readonly<Record<string, readonly [services: string, url: string | u
     "one: { image: x/a, ports: [9092] } | two: { image: x/b, ports: [27017] } | game: { image: x/c, ports: [25565] }",
     undefined,
   ],
-  "a debugger's port": ["app: { stage: , ports: [9229, 8443, 7001] }", "http://app:7001"],
+  "a debugger's port": ["app: { stage: dev, ports: [9229, 4100] }", "http://app:4100"],
   "side tools": [
     `mail: { image: axllent/mailpit, ports: [1025, 8025] } | admin: { image: dpage/pgadmin4, ports: [80], needs: [db] } | bot: { image: x/bot } | ${DB}`,
     undefined,
@@ -82,8 +83,32 @@ const CASES: Readonly<Record<string, readonly [services: string, url: string | u
     "http://web:80",
   ],
   "the proxy of an unpublished application": [
-    "app: { image: x/app, expose: [8000] } | edge: { image: caddy, ports: [443, 80], needs: [app] }",
+    "app: { image: x/app, expose: [8000] } | edge: { image: nginx, ports: [443, 80], needs: [app] }",
     "http://edge:80",
+  ],
+  "a proxy that routes by host name": [
+    "app: { image: x/app, expose: [8000] } | edge: { image: caddy, ports: [80], needs: [app] }",
+    "http://app:8000",
+  ],
+  "a balancer of twins": [
+    "web1: { image: x, ports: [5000] } | web2: { image: x, ports: [5000] } | lb: { image: haproxy, ports: [80], needs: [web1, web2] }",
+    "http://lb:80",
+  ],
+  "a proxy's configuration": [
+    `app: { image: x/app } | edge: { image: caddy, ports: [80], volumes: [{ type: bind, source: "${dir}/Caddyfile" }] }`,
+    "http://app:7400",
+  ],
+  "several unusual ports": [
+    `app: { image: x, ports: [7349, 7350], needs: [db] } | ${DB}`,
+    undefined,
+  ],
+  "the user interface of a server without HTTP": [
+    `engine: { image: x, needs: [db] } | engine-ui: { image: y, ports: [8080] } | ${DB}`,
+    undefined,
+  ],
+  "one image in three roles": [
+    "dcs: { image: patroni, command: etcd --name a } | haproxy: { image: patroni, ports: [5000] } | pg1: { image: patroni } | pg2: { image: patroni }",
+    "postgres://pg1,pg2",
   ],
   "a worker's metrics": [`worker: { image: x/app, ports: [8000], needs: [db] } | ${DB}`, undefined],
   "a database with its viewer": [`ui: { image: adminer, ports: [8080] } | ${DB}`, "postgres://db"],

@@ -11,7 +11,7 @@ const OTHERS_MAX = 4;
 export function requestsFor(origin: string): string {
   const at = origin || "http://{{FILL_IN_SERVICE}}:{{FILL_IN_PORT}}";
   return `# Faultline repeats the write during each fault, each time with a new id.
-# A reply with status 2xx acknowledges it. For a login, see docs/guides/stacks.md.
+# A reply with status 2xx acknowledges it. For a login, see docs/reference/http-files.md.
 # @name write
 POST ${at}/{{FILL_IN_WRITE_PATH}}
 Content-Type: application/json
@@ -31,7 +31,7 @@ export function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean)
   const urls = others.slice(0, OTHERS_MAX).map(({ url }) => url);
   const place =
     best === undefined
-      ? "Faultline does not know the application's URL: the file shows no HTTP port for it."
+      ? "Faultline does not know the application's URL: the file does not show which port serves it."
       : `The application seems to be at ${best.url} (from ${best.evidence}).`;
   const fields = [
     ...(best === undefined ? ["the service and its port inside the container"] : []),

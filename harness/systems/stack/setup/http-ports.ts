@@ -1,7 +1,8 @@
 /** The evidence that a service answers HTTP on a port. */
 import { builtFrom } from "../file/dockerfile.ts";
+import { contentOf } from "../file/secrets.ts";
 import { nodesNamed, type StackNode } from "../file/stack.ts";
-import { commandOf, imageNameOf, wordsIn } from "./kinds.ts";
+import { commandOf, imageNameOf, kindOf, wordsIn } from "./kinds.ts";
 
 export interface HttpPort {
   readonly port: number;
@@ -38,6 +39,17 @@ function portsIn(text: string, isHost: (host: string) => boolean): readonly numb
   return [...text.matchAll(URLS)].flatMap(([, host = "", port = 80]) =>
     isHost(host) ? Number(port) : [],
   );
+}
+
+/** The ports to which a proxy's mounted files send HTTP requests. */
+function upstreamsOf({ config }: StackNode, isHost: (host: string) => boolean): readonly number[] {
+  return config.volumes.flatMap(({ type, source }) => {
+    const text = type === "bind" ? contentOf(source).replace(/#.*/g, "") : "";
+    if (/fastcgi|uwsgi|grpc|mode +tcp|stream *\{/.test(text)) return [];
+    return [...text.matchAll(/[\s/]([\w.-]+):(\d+)/g)].flatMap(([, host = "", port]) =>
+      isHost(host) ? Number(port) : [],
+    );
+  });
 }
 
 /** The texts in which a service may name another. */
@@ -78,8 +90,13 @@ export function httpPortsOf(
     ...nodes
       .filter((it) => it.service !== service)
       .flatMap((it) => from(`a URL in ${it.service}`, portsIn(settingsOf(it), isNamed), true)),
+    ...nodes
+      .filter((it) => it.service !== service && kindOf(it) === "proxy")
+      .flatMap((it) => from(`the configuration of ${it.service}`, upstreamsOf(it, isNamed), true)),
   ];
-  if (GATEWAY.test(`${base} ${image} ${command}`) && !/nginx|apache/.test(image)) return proven;
+  // Such an image may have a web server too.
+  if (GATEWAY.test(`${base} ${image} ${command}`))
+    return [...proven, ...from("its ports or expose", node.ports).filter((it) => it.port === 80)];
   const known = Object.entries(KNOWN_IMAGES).filter(([, it]) => it.test(imageNameOf(node)));
   const listened = [...command.matchAll(LISTENS)].map(([, port]) => Number(port));
   const all = [

@@ -25,7 +25,7 @@ const KINDS = {
     redpanda rabbitmq nats pulsar activemq mosquitto emqx elasticsearch opensearch solr meilisearch
     typesense qdrant weaviate chroma(db)? milvus clickhouse influxdb neo4j minio seaweedfs`),
 } as const;
-const STORE_NAME = /^(.*[-_])?(db|database|cache|broker)[-_]?\d*$/i;
+const STORE_NAME = /^(.*[-_])?(db|database|cache|broker)$/i;
 
 export type Kind = keyof typeof KINDS | "app";
 
@@ -35,13 +35,18 @@ export function imageNameOf({ image = "", config }: StackNode): string {
   return name.replace(/@.*/, "").replace(/:[^/]*$/, "");
 }
 
+/** `web` for the services `web1` and `web-2`. */
+export function stemOf({ service }: StackNode): string {
+  return service.replace(/[-_]?\d+$/, "");
+}
+
 export function kindOf(node: StackNode): Kind {
   const kinds = Object.keys(KINDS) as (keyof typeof KINDS)[];
   const image = imageNameOf(node);
-  const name = node.service.replace(/[-_]?\d+$/, "");
+  const name = stemOf(node);
   // A service's name must match as a whole: `redis-api` may be the application.
   const named = kinds.find((kind) => KINDS[kind].exec(name)?.[0] === name);
-  const kind = kinds.find((it) => KINDS[it].test(image)) ?? named;
+  const kind = named ?? kinds.find((it) => KINDS[it].test(image));
   return kind ?? (STORE_NAME.test(name) && node.config.build === undefined ? "store" : "app");
 }
 
@@ -57,6 +62,9 @@ const SERVERS = {
 
 /** The built-in protocol of the server in the node's image. */
 export function protocolOf(node: StackNode): string | undefined {
+  // One image may hold several servers.
+  if (/^(\S*\/)?etcd /.test(commandOf(node))) return "etcd";
+  if (kindOf(node) === "proxy") return undefined;
   const name = imageNameOf(node).replace(/.*\//, "");
   return Object.entries(SERVERS).find(([, pattern]) => pattern.test(name))?.[0];
 }

@@ -4,10 +4,22 @@ import type { Entrance, StarterTarget } from "../../../rig/definition.ts";
 import { exposedBy } from "../file/config.ts";
 import { nodesNamed, type StackNode } from "../file/stack.ts";
 import { type HttpPort, httpPortsOf, settingsOf } from "./http-ports.ts";
-import { commandOf, isTask, kindOf, protocolOf, WORKER, wordsIn } from "./kinds.ts";
+import {
+  commandOf,
+  imageNameOf,
+  isTask,
+  type Kind,
+  kindOf,
+  protocolOf,
+  stemOf,
+  WORKER,
+  wordsIn,
+} from "./kinds.ts";
 
 const MAIN = wordsIn("api backend app application server web gateway");
 const SECONDARY = wordsIn("front-?end client ui admin dashboard docs tests? storybook");
+/** These route by the site's public name, which a request to the service lacks. */
+const BY_HOST = wordsIn("traefik caddy nginx-proxy");
 
 /** The first node of each service that keeps running. */
 export function startersOf(nodes: readonly StackNode[]): readonly (StackNode & StarterTarget)[] {
@@ -24,39 +36,51 @@ export async function entrancesOf(
   const services = startersOf(nodes).filter(({ config }) => config.network_mode !== "none");
   const cluster = clusterOf(services);
   if (cluster !== null) return [{ url: cluster, evidence: "the file has only this database" }];
-  const ofKind = (kind: string) => services.filter((it) => kindOf(it) === kind);
-  const [apps, proxies] = [ofKind("app").filter((it) => !WORKER.test(it.service)), ofKind("proxy")];
-  const hasStore = (node: StackNode): boolean => ofKind("store").some((it) => uses(node, it));
-  const portOf = async (node: StackNode): Promise<HttpPort | undefined> => {
-    // An unusual port is taken for HTTP only on what is evidently an application.
-    const isOwn = apps.includes(node) && (node.config.build !== undefined || hasStore(node));
-    const best = (ofImage: readonly string[]) =>
-      httpPortsOf(node, nodes, ofImage).find(({ isHttp }) => isHttp || isOwn);
-    const found = best([]);
-    return found === undefined && node.image ? best(await exposedBy(node.image, env)) : found;
-  };
+  const stores = services.filter((it) => kindOf(it) === "store");
+  const hasStore = (node: StackNode): boolean => stores.some((it) => uses(node, it));
+  const found = candidatesOf(services, hasStore).map(async (node) => {
+    const isOwn = kindOf(node) === "app" && (node.config.build !== undefined || hasStore(node));
+    const best = (ofImage: readonly string[]): HttpPort | undefined => {
+      const ports = httpPortsOf(node, nodes, ofImage);
+      // An unusual port is taken for HTTP only if it is an application's only one.
+      const isOnly = isOwn && new Set(ports.map(({ port }) => port)).size === 1;
+      return ports.find(({ isHttp }) => isHttp || isOnly);
+    };
+    const { port, evidence = "" } =
+      best([]) ?? best(node.image === undefined ? [] : await exposedBy(node.image, env)) ?? {};
+    const scheme = (port ?? 0) % 1_000 === 443 ? "https" : "http";
+    return port === undefined ? [] : { url: `${scheme}://${node.service}:${port}`, evidence };
+  });
+  return (await Promise.all(found)).flat();
+}
+
+/** The services that may take the application's requests, the likeliest first. */
+function candidatesOf(
+  services: readonly StackNode[],
+  hasStore: (node: StackNode) => boolean,
+): readonly StackNode[] {
+  const hasBackEnd = services.some((it) => kindOf(it) === "app" && hasStore(it));
+  // A front end's pages show nothing of the store behind the API.
+  const isAside = (it: StackNode): boolean =>
+    WORKER.test(it.service) || (hasBackEnd && SECONDARY.test(it.service) && !hasStore(it));
+  const ofKind = (kind: Kind) => services.filter((it) => kindOf(it) === kind && !isAside(it));
+  // Without an application, a web server serves its own files, unless it balances a store.
+  if (ofKind("app").length === 0) return ofKind("store").length === 0 ? ofKind("proxy") : [];
   const scoreOf = (node: StackNode): number =>
     4 * Number(hasStore(node)) +
     2 * Number(node.config.build !== undefined) +
     2 * Number(node.config.ports.length > 0) +
     Number(MAIN.test(node.service)) -
     3 * Number(SECONDARY.test(node.service));
-  const ranked = apps.toSorted((one, other) => scoreOf(other) - scoreOf(one));
-  // The proxy of an application that publishes no port is its users' way in.
-  const ordered = ranked.flatMap((app) => {
-    const fronts = proxies.filter((it) => uses(it, app) || uses(app, it));
-    const isHidden = app.config.ports.length === 0;
-    const isFirst = (it: StackNode) => isHidden && uses(it, app) && !SECONDARY.test(it.service);
-    return [...fronts.filter(isFirst), app, ...fronts];
+  const apps = ofKind("app").sort((one, other) => scoreOf(other) - scoreOf(one));
+  const proxies = ofKind("proxy").filter((it) => !BY_HOST.test(imageNameOf(it)));
+  // A proxy is the way in if the application publishes no port, or if it has a twin to balance.
+  const ordered = apps.flatMap((app) => {
+    const hasTwin = apps.some((it) => it !== app && stemOf(it) === stemOf(app));
+    const fronts = proxies.filter((it) => uses(it, app));
+    return app.config.ports.length === 0 || hasTwin ? [...fronts, app] : [app, ...fronts];
   });
-  // Without an application, a web server serves its own files, unless it balances a store.
-  const servers = apps.length > 0 || ofKind("store").length === 0 ? proxies : [];
-  const found = [...new Set([...ordered, ...servers])].map(async (node) => {
-    const { port, evidence = "" } = (await portOf(node)) ?? {};
-    const scheme = (port ?? 0) % 1_000 === 443 ? "https" : "http";
-    return port === undefined ? [] : { url: `${scheme}://${node.service}:${port}`, evidence };
-  });
-  return (await Promise.all(found)).flat();
+  return [...new Set([...ordered, ...proxies])];
 }
 
 function uses(node: StackNode, other: StackNode): boolean {
@@ -67,7 +91,10 @@ function uses(node: StackNode, other: StackNode): boolean {
 
 /** The client's URL, if the stack is one database with its proxies and viewers. */
 function clusterOf(services: readonly StackNode[]): string | null {
-  const servers = services.filter((it) => !["viewer", "proxy"].includes(kindOf(it)));
+  const stores = services.filter((it) => !["viewer", "proxy"].includes(kindOf(it)));
+  // Beside another database, as under Patroni, etcd only coordinates.
+  const isEtcd = (node: StackNode): boolean => protocolOf(node) === "etcd";
+  const servers = stores.every(isEtcd) ? stores : stores.filter((it) => !isEtcd(it));
   const [protocol, ...others] = new Set(servers.map(protocolOf));
   if (protocol === undefined || others.length > 0) return null;
   const list = (nodes: readonly StackNode[]) => nodes.map(({ service }) => service).join(",");
@@ -79,10 +106,10 @@ function clusterOf(services: readonly StackNode[]): string | null {
     const monitored = /sentinel monitor ([\w.-]+)/.exec(sentinels.map(commandOf).join(" "));
     return `redis-sentinel://${list(sentinels)}/${monitored?.[1] ?? named[0] ?? "mymaster"}`;
   }
-  // Two databases of one kind are unrelated, unless one names the other.
-  const related = servers.filter((one) =>
-    servers.some((other) => one !== other && (uses(one, other) || uses(other, one))),
-  );
+  // Two databases of one kind are unrelated, unless they are twins or one names the other.
+  const isRelated = (one: StackNode, other: StackNode): boolean =>
+    one !== other && (stemOf(one) === stemOf(other) || uses(one, other) || uses(other, one));
+  const related = servers.filter((one) => servers.some((other) => isRelated(one, other)));
   const members = protocol === "etcd" ? servers : related;
   return `${protocol}://${list(members.length > 0 ? members : servers.slice(0, 1))}`;
 }
