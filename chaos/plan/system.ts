@@ -122,12 +122,21 @@ const PAIR_STATES = [
 const MAY_BE_VIOLATED = ["linearizability", "durability"];
 
 /** The built-in checks that the system supports, other than those that are opt-in, and its own. */
-export function defaultChecks({ capabilities, checkers = [] }: SystemDefinition): string[] {
-  const builtIn = CHECKERS.filter(
-    ({ needs, isOptIn = false }) =>
-      !isOptIn && (needs === undefined || capabilities.includes(needs)),
-  );
-  return [...builtIn, ...checkers].map(({ name }) => name);
+export function defaultChecks(system: SystemDefinition): string[] {
+  const builtIn = CHECKERS.filter(({ name, isOptIn = false }) => {
+    const need = needOfCheck(name, system);
+    return !isOptIn && (need === undefined || system.capabilities.includes(need));
+  });
+  return [...builtIn, ...(system.checkers ?? [])].map(({ name }) => name);
+}
+
+/** A system without VMs has servers, whose copies are compared through their clients. */
+function hasServers({ capabilities }: SystemDefinition): boolean {
+  return !capabilities.includes("vm");
+}
+
+function needOfCheck(name: string, system: SystemDefinition): Capability | undefined {
+  return name === "divergence" && hasServers(system) ? undefined : checkerOf(name)?.needs;
 }
 
 export interface Refusal {
@@ -169,24 +178,28 @@ export function unsupportedIn(asked: Demands, system: SystemDefinition): readonl
       for (const need of faultOf(step.fault)?.needs ?? [])
         demand(step.fault, need, "steps", index, "fault");
   }
-  for (const name of asked.checks) demand(`the check ${name}`, checkerOf(name)?.needs, "checks");
+  for (const name of asked.checks) demand(`the check ${name}`, needOfCheck(name, system), "checks");
   for (const name of Object.keys(asked.expect)) {
     demand(`expect.${name}`, EXPECTATION_NEEDS[name], "expect", name);
   }
-  refusals.push(...refusedViolations(asked));
+  refusals.push(...refusedViolations(asked, system));
   state(asked.converge, "converge");
   return refusals;
 }
 
-function refusedViolations({ expect, checks }: Demands): readonly Refusal[] {
+function refusedViolations(
+  { expect, checks }: Demands,
+  system: SystemDefinition,
+): readonly Refusal[] {
+  const allowed = [...MAY_BE_VIOLATED, ...(hasServers(system) ? ["divergence"] : [])];
   const keys = ["expect", "violations"];
   const names = [expect, ...Object.values(expect.vms ?? {})].flatMap((it) => it.violations ?? []);
   return names.flatMap((name) => {
     if (!checks.includes(name)) return { keys, why: `${name} must be among the checks` };
-    if (checkerOf(name) === undefined || MAY_BE_VIOLATED.includes(name)) return [];
+    if (checkerOf(name) === undefined || allowed.includes(name)) return [];
     return {
       keys,
-      why: `must be ${MAY_BE_VIOLATED.join(", ")} or a checker of the system, got ${name}`,
+      why: `must be ${allowed.join(", ")} or a checker of the system, got ${name}`,
     };
   });
 }

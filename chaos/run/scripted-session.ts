@@ -34,7 +34,7 @@ export class ScriptedSession extends RunSession {
    */
   async judge(state: "redundant" | "served"): Promise<VerdictDocument> {
     this.#completePlan(state === "served" ? "service" : this.#redundantState());
-    await this.finish();
+    await this.finish(this.#origin.checkers);
     return this.#end(null);
   }
 

@@ -6,6 +6,7 @@
 import { isSimulated } from "../../harness/record/beds.ts";
 import { eventsNamed } from "../../harness/record/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
+import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
@@ -15,7 +16,7 @@ import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { nameOfStep } from "../plan/steps.ts";
-import { recordAudit } from "./compare-disks.ts";
+import { examineNodes, recordAudit } from "./compare-disks.ts";
 import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
@@ -94,7 +95,7 @@ export class RunSession {
   }
 
   /** Ends the fault phase and collects the evidence for the verdict. The cluster keeps running. */
-  async finish(): Promise<void> {
+  async finish(ofSuite?: Extensions["checkers"]): Promise<void> {
     const { rig, plan, injections, onProgress } = this;
     await this.#untilSettled();
     const hasFaultPhase = plan.swarm || plan.steps.length === 0 || injections.all.length > 0;
@@ -127,6 +128,8 @@ export class RunSession {
     await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology));
     if (has(rig, "disks")) onProgress("comparing the disks");
     await recordAudit(rig, { ...audit, name: "divergence-at-end", mustBeEqual });
+    if (rig.examine !== undefined) onProgress("comparing the copies");
+    await examineNodes(rig, plan, ofSuite);
   }
 
   /**

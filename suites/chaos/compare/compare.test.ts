@@ -13,7 +13,7 @@ t.setTimeout(120_000);
 const step = (fault: string): string => `steps: [{ atMs: 0, fault: ${fault}, on: active }]\n`;
 const cwd = t.testdir({
   "disk.yaml": `system: etcd\n${step("rot-disk")}`,
-  "check.yaml": `checks: [divergence]\n${step("kill-host")}`,
+  "check.yaml": `checks: [one-runner]\n${step("kill-host")}`,
   "lease.yaml": `system: etcd\ntopology: { lease: 900 }\n${step("kill-host")}`,
   "code.yaml": `system: ./throws.mjs\n${step("kill-host")}`,
   "throws.mjs": 'throw new Error("executed");',
@@ -85,7 +85,7 @@ await t.test("compare runs the systems in turns and reports their records", asyn
 await t.test("what a system cannot do is refused by name before anything starts", async (t) => {
   for (const [words, message] of Object.entries({
     "run disk.yaml": /disk.yaml:2:.*etcd does not support rot-disk/,
-    "run check.yaml --system etcd": /etcd does not support the check divergence/,
+    "run check.yaml --system etcd": /etcd does not support the check one-runner/,
     "run lease.yaml": /etcd does not support lease/,
     "run code.yaml": /must be given with --system/,
     "run level2/drain --system etcd": /etcd does not support drain/,

@@ -12,6 +12,7 @@ await Promise.all([
     t.same(problemsOf(run), []);
     t.match(run.checks[0], { name: "linearizability", why: /^violated as expected: .* read/ });
     t.equal(run.lost.acknowledged, 0);
+    t.match(run.checks[2], { name: "divergence", why: /keys and the digests compared on a, b, c/ });
   }),
 
   t.test("an isolated Redis primary loses writes", needs("redis-sentinel"), async (t) => {
