@@ -18,7 +18,7 @@ export type {
 
 import { usesContainers } from "../harness/record/beds.ts";
 
-export type { Checker, CheckerInput, Finding } from "../harness/check/checker.ts";
+export type { AskedNode, Checker, CheckerInput, Finding } from "../harness/check/checker.ts";
 export type { AnyOperation as Operation } from "../harness/check/operations.ts";
 export type { IsolationLevel } from "../harness/check/transactions/anomalies.ts";
 export { bankChecker } from "../harness/check/transactions/bank.ts";

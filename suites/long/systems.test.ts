@@ -29,6 +29,20 @@ for (const fault of ["restart", "pause", "isolate"]) {
   });
 }
 
+await t.test(
+  "a deposed PostgreSQL primary is stale unless fenced",
+  needs("postgres"),
+  async (t) => {
+    const cwd = userProject(t);
+    const stale = await runIn(cwd, "postgres/stale-primary --workload short");
+    t.same(problemsOf(stale), []);
+    t.match(stale.checks[0], { name: "linearizability", why: /^violated as expected/ });
+    const fenced = await runIn(cwd, "any/isolate-primary --system postgres --workload short");
+    t.same(problemsOf(fenced), []);
+    t.match(fenced.checks[2], { name: "divergence", why: /keys and the digests compared on a, b/ });
+  },
+);
+
 await t.test("a distant asynchronous standby loses writes", needs("postgres"), async (t) => {
   const run = await runIn(userProject(t), "postgres/async-site-loss --workload short");
   t.same(problemsOf(run), []);
@@ -48,7 +62,9 @@ await t.test(
 );
 
 await t.test("replication that bypasses its proxy is named", needs("redis-sentinel"), async (t) => {
-  const cwd = userProject(t, (source) => source.replace('b.linkTo("a")', "a.address"));
+  const cwd = userProject(t, (source) =>
+    source.replace('node.linkTo("a")', 'node.address.replace(/2$/, "1")'),
+  );
   const run = await runIn(cwd, "any/kill-primary --system ./redis-wait.mjs --workload probe");
   t.match(problemsOf(run), [{ name: "proxied", verdict: "unknown", why: /: a with b$/ }]);
 });

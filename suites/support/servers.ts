@@ -26,7 +26,9 @@ export function userProject(t: Test, edit = (source: string): string => source):
   symlinkSync(join(packageRoot(), "node_modules/ioredis"), join(folder, "node_modules/ioredis"));
   symlinkSync(packageRoot(), join(folder, "node_modules/faultline"));
   const guide = readFileSync(join(packageRoot(), "docs/guides/adapters.md"), "utf8");
-  writeFileSync(join(folder, "redis-wait.mjs"), edit(/```js\n(.*?)```/s.exec(guide)?.[1] ?? ""));
+  const example = guide.split("\n## ").find((it) => it.startsWith("An example")) ?? "";
+  const pieces = [...example.matchAll(/```js\n(.*?)```/gs)].map(([, code]) => code);
+  writeFileSync(join(folder, "redis-wait.mjs"), edit(pieces.join("\n")));
   return folder;
 }
 

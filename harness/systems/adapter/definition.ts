@@ -17,6 +17,7 @@ import type { SystemSpec } from "../../rig/rig.ts";
 import { choiceNamed } from "../../support/input/choices.ts";
 import { duration, quantity } from "../../support/input/quantities.ts";
 import { importUserModule, wordSchema } from "../../support/user-module.ts";
+import { CLIENT_OPTIONS } from "../external/options.ts";
 import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
 import type { Adapter, AdapterOptions } from "./adapter.ts";
 import { chooseStorage, DEVICE_OPTIONS, storageNotes } from "./devices/choice.ts";
@@ -36,7 +37,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
     ...recordedSystem(name),
     summary,
     operations: operationsOfAdapter(adapter),
-    options: { ...optionSchemasOf(options), ...DEVICE_OPTIONS },
+    options: { ...CLIENT_OPTIONS, ...optionSchemasOf(options), ...DEVICE_OPTIONS },
     topology: (spec) => topologyOf(membersOfAdapter(sized(adapter, spec), spec)),
     start: {
       local: async (spec, context) =>

@@ -167,7 +167,7 @@ export class ExternalClients {
     const session = new DriverSession(this.#driverOf(site, options), node, options);
     this.#sessions.set(session, { isPinned });
     const stays = isLoad && !isPinned && client % 2 === 1 && driver === undefined;
-    if (!stays || settings?.["deposedReads"] !== "on") return session;
+    if (!stays || settings?.["deposedReads"] === "off") return session;
     return new StayingReader(session, () => this.#toDeposed(site, client, timeoutMs));
   }
 

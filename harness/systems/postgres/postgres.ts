@@ -27,6 +27,7 @@ export const postgres: Adapter = {
     replication: ["sync", "async"],
     promoteAfterMs: 1_000,
     synchronousCommit: ["on", "off"],
+    fenceReads: ["on", "off"],
   },
   variants: { "postgres-async": { replication: "async" } },
   unprivileged: true,
@@ -66,6 +67,9 @@ export const postgres: Adapter = {
         const client = clientOf(pool);
         const role = async (): Promise<Role> => {
           const own = await client.role();
+          // As a health check in front of the servers would, this keeps clients off a deposed one.
+          const isFenced = cluster.options["fenceReads"] === "on" && node !== failover.chosen;
+          if (own === "primary" && isFenced) return "waiting";
           return own === "standby" && !failover.isArmed ? "waiting" : own;
         };
         return backlog.limit({ ...client, role }, node.name, pool);
