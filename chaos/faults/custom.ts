@@ -11,7 +11,7 @@ import { HarnessError, messageOf } from "../../harness/support/errors.ts";
 import { problemsOf, wordSchema } from "../../harness/support/user-module.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
-import { type ActiveFault, type FaultContext, type Proof, span } from "./fault.ts";
+import { type ActiveFault, type FaultContext, type Proof, shareOf, span } from "./fault.ts";
 import { type AnyFault, FAULTS, type FaultSpec, faultOf, inject } from "./registry.ts";
 import { type Places, targetSchema } from "./target.ts";
 
@@ -101,6 +101,7 @@ async function injectCustom(
       parts.push(part);
       return { proof: () => part.proof(), heal: () => part.heal() };
     },
+    random: () => shareOf(context),
     hosts: () => rig.hosts(),
     events: () => rig.events(),
     now: () => rig.now(),

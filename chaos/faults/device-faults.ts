@@ -6,7 +6,7 @@ import { unreachable } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { defineFault, type Proof } from "./fault.ts";
 import { powerCycle, powerOff, RESTART_FLAG, restartEntry, returnOf } from "./process-end.ts";
-import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
+import { A_HOST, HOSTS, itsTarget, resolveHost, resolveHosts, targetSchema } from "./target.ts";
 import { lookAt, PLACE_FLAG, placeEntry, writtenBlocks } from "./written-blocks.ts";
 
 /** Failure modes of the device below the disk port. */
@@ -19,7 +19,7 @@ export const breakDisk = defineFault({
   name: "break-disk",
   needs: ["drives"],
   usesDevice: true,
-  summary: "makes a disk fail, fill up, stall or slow down; healing repairs or replaces it",
+  summary: "makes disks fail, fill up, stall or slow down; healing repairs or replaces them",
   effect: {
     local:
       "calls to the disk file fail, hang or take longer inside the host process. After errors, healing power-cycles a server",
@@ -46,38 +46,42 @@ export const breakDisk = defineFault({
     replace: { flag: "--replace", help: "heal with a blank disk" },
     restart: RESTART_FLAG,
   },
-  targets: A_HOST,
+  targets: HOSTS,
   impairs: itsTarget,
   exitStatus: DISK_FAILED_STATUS,
   async inject({ on, how, slowMs, replace = false, restart = false }, rig) {
-    const target = resolveHost(on, rig);
-    const comeBack = returnOf(target, rig);
+    const returns = new Map(resolveHosts(on, rig).map((host) => [host, returnOf(host, rig)]));
+    const targets = [...returns.keys()];
     const disks = rig.brokenDisks;
-    const before = disks.bitten(target);
+    const affected = (): number => targets.reduce((sum, host) => sum + disks.bitten(host), 0);
+    const before = affected();
     const fault = faultOf(how, slowMs);
-    const at = await disks.set(target, fault);
+    const instants: number[] = [];
+    for (const host of targets) instants.push(await disks.set(host, fault));
     // A server's file system survives neither I/O errors nor the loss of its disk.
     const mustCycle = !has(rig, "hardware") && (replace || fault.kind === "error");
+    const repair = async (host: string): Promise<void> => {
+      if (replace && rig.alive(host) && has(rig, "hardware")) await rig.hardware.swapDisk(host);
+      else if (replace) await rig.replaceDisk(host, null);
+      await disks.set(host, WHOLE);
+    };
     let isHealed = false;
     return {
-      target,
-      at,
+      target: targets.join(", "),
+      at: Math.min(...instants),
       async heal() {
         if (isHealed) return;
         isHealed = true;
-        if (mustCycle || (replace && restart)) await powerOff([target], rig);
-        if (replace && rig.alive(target) && has(rig, "hardware"))
-          await rig.hardware.swapDisk(target);
-        else if (replace) await rig.replaceDisk(target, null);
-        await disks.set(target, WHOLE);
-        if (mustCycle) await comeBack();
-        else if (restart) await powerCycle(target, rig, comeBack);
-        // A host that started on the broken disk has exited by itself.
-        else if (rig.exits().findLast(({ process }) => process === target)?.expected === false) {
-          await comeBack();
+        if (mustCycle || (replace && restart)) await powerOff(targets, rig);
+        for (const host of targets) await repair(host);
+        if (restart && !mustCycle) await powerOff(targets, rig);
+        for (const [host, comeBack] of returns) {
+          // A host that started on the broken disk has exited by itself.
+          const end = rig.exits().findLast(({ process }) => process === host);
+          if (mustCycle || restart || end?.expected === false) await comeBack();
         }
       },
-      proof: () => proofOf(disks.bitten(target) - before, how),
+      proof: () => proofOf(affected() - before, how),
     };
   },
 });

@@ -3,15 +3,19 @@
  * a heal and a proof of effect. Faults depend only on `harness/rig`, so each works in every bed
  * that has the component it breaks.
  */
-import type * as v from "valibot";
+import * as v from "valibot";
 import type { Disruption } from "../../harness/check/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Capability, RigWith, SavedDisk } from "../../harness/rig/rig.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
+import type { Random } from "../../harness/workload/forked-random.ts";
 import type { Places } from "./target.ts";
 
 /** A required duration. A scenario may give a range for it, and a live cluster defaults it to 0. */
 export const span = { ...duration(), isSpan: true } as const;
+
+/** As `span`, but 0 by default. */
+export const optionalSpan = { ...v.optional(duration(), 0), isSpan: true } as const;
 
 export type SpecOf<Fields extends v.ObjectEntries> = v.InferOutput<
   v.ObjectSchema<Fields, undefined>
@@ -136,4 +140,11 @@ export interface HealPart {
 export interface FaultContext {
   /** Disk snapshots that the plan took for this fault, if any. */
   readonly images: readonly SavedDisk[];
+  /** Follows from the run's seed and the step. */
+  readonly random?: Random;
+}
+
+/** A seeded random number from 0 to below 1. */
+export function shareOf({ random }: FaultContext): number {
+  return (random?.below(2 ** 32) ?? 0) / 2 ** 32;
 }

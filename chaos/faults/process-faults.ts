@@ -4,7 +4,7 @@ import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
-import { type ActiveFault, defineFault, type Proof, span } from "./fault.ts";
+import { type ActiveFault, defineFault, optionalSpan, type Proof, span } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import { endsOf, killForGood, killProcesses, returnOfAll } from "./process-end.ts";
 import {
@@ -157,7 +157,7 @@ export const cutPower = defineFault({
   usesDevice: true,
   summary: "cuts power to all hosts at once, or to those named; one restarts before the others",
   effect: {
-    local: "SIGKILL of each host. A server's block device drops its unflushed writes",
+    local: "SIGKILL of each host. A server's block device tears or drops its unflushed writes",
     sim: "both hosts stop at the same instant, as in `kill-host`",
   },
   proves: "each process was running and ended by SIGKILL",
@@ -169,7 +169,7 @@ export const cutPower = defineFault({
     /** From the power loss to the first restart. */
     forMs: span,
     /** From the first restart to the second. */
-    secondAfterMs: span,
+    secondAfterMs: optionalSpan,
   },
   flags: {
     first: { flag: "--first <host>", help: "first host to restart" },

@@ -8,7 +8,7 @@ import {
   wholeNumber,
 } from "../../harness/support/input/quantities.ts";
 import { customStepEntries } from "../faults/custom.ts";
-import { span } from "../faults/fault.ts";
+import { optionalSpan, span } from "../faults/fault.ts";
 import {
   type AnyFault,
   type BuiltInFault,
@@ -140,8 +140,12 @@ const planFaultTiming = {
   intoWriteUs: v.nullable(countSchema),
 };
 
-type WithSpan<Fields, Span> = {
-  readonly [Field in keyof Fields]: Fields[Field] extends typeof span ? Span : Fields[Field];
+type WithSpan<Fields, Span extends v.GenericSchema> = {
+  readonly [Field in keyof Fields]: Fields[Field] extends typeof span
+    ? Span
+    : Fields[Field] extends typeof optionalSpan
+      ? v.OptionalSchema<Span, 0>
+      : Fields[Field];
 };
 
 /** The types know only the built-in faults. A user's fault has the timing fields and `on`. */
@@ -167,10 +171,12 @@ function faultSchema<Timing extends v.ObjectEntries, Span extends v.GenericSchem
   duration: Span,
   faults: readonly AnyFault[] = FAULTS,
 ) {
+  const spans = new Map<unknown, v.GenericSchema>([
+    [span, duration],
+    [optionalSpan, v.optional(duration, 0)],
+  ]);
   const schemas: unknown[] = faults.map(({ name, fields }) => {
-    const own = Object.entries(fields).map(
-      ([key, it]) => [key, it === span ? duration : it] as const,
-    );
+    const own = Object.entries(fields).map(([key, it]) => [key, spans.get(it) ?? it] as const);
     return v.strictObject({ ...timing, fault: v.literal(name), ...Object.fromEntries(own) });
   });
   return v.variant("fault", schemas as StepSchema<Timing, Span>[]);

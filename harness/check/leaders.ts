@@ -23,7 +23,8 @@ export function leadersIn(events: readonly RunEvent[], lines: readonly HistoryLi
     ({ at }) => at > from && at < to,
   ).length;
   const hit = faultsOf(events).find(
-    ({ at, target }) => target === promotions.findLast((it) => it.at <= at)?.host,
+    ({ at, fault, target }) =>
+      fault !== "jump-clock" && target === promotions.findLast((it) => it.at <= at)?.host,
   );
   if (hit === undefined || promotions.some(({ at }) => at > hit.at)) return { changes };
   const warning = `no other node took over after ${hit.fault} of the primary, so the run does not show that a failover is safe`;

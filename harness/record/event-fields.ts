@@ -54,6 +54,8 @@ interface HarnessEvents {
     isOnTmpfs: boolean;
     /** Present if the data nodes are on block devices. */
     mount?: "loop" | "fuse2fs";
+    /** A power loss cannot undo the renames whose folder was not synced. */
+    hidesFolderSyncs?: boolean;
     /** It has one node, and so no links between nodes. */
     isSingle?: boolean;
   };
@@ -65,6 +67,8 @@ interface HarnessEvents {
   "re-elected": { host: string };
   /** `leader` led at the start, so it changed sites with the first node. */
   placed: { leader: string; first: string };
+  /** What a power loss did to a node's disk besides dropping writes. */
+  torn: { process: string; changes: readonly string[] };
   "ping-unanswered": { ports: readonly number[] };
   "no-baseline": { why: string };
   /** Output of an adapter's node, stamped when the harness read it. Its source is `server a`. */

@@ -34,6 +34,8 @@ export interface FaultScope {
     readonly fault: string;
     readonly [field: string]: unknown;
   }) => Promise<Required<CustomInjection>>;
+  /** A number from 0 to below 1. The run's seed decides the sequence. */
+  readonly random: () => number;
   readonly hosts: () => readonly HostView[];
   readonly events: () => readonly RunEvent[];
   /** Run clock. Unit: microseconds. */

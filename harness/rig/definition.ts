@@ -177,6 +177,8 @@ export interface StartContext {
   readonly diskFaults?: readonly string[];
   /** Such faults may come. Devices are then used if this machine can provide them. */
   readonly mayBreakDisks?: boolean;
+  /** The plan has `jump-clock`. A random plan only wants it, and skips the step if need be. */
+  readonly clockJumps?: "needed" | "wanted" | undefined;
   /** The share of simulated kills that wait for the middle of a host's next step. */
   readonly killAtEffectPerMille?: number;
   /** The cluster number to try first. It decides the addresses. */

@@ -4,6 +4,7 @@ import type { OperatorCommand as HostCommand } from "../../node/core/pair/contra
 import type { Checker } from "../check/checker.ts";
 import type { DrStatus } from "../record/dr.ts";
 import type { Micros } from "../record/types.ts";
+import type { Hardware } from "./bed.ts";
 import type { Geography, SiteName } from "./spec.ts";
 
 export interface System {
@@ -52,6 +53,10 @@ export interface System {
    * as expected. Does not wait for the exit.
    */
   readonly terminate?: (...processes: readonly string[]) => Promise<Micros>;
+  /** Present for servers whose time of day can be set from outside. */
+  readonly clocks?: WallClocks;
+  /** Present for servers whose files can be reached. */
+  readonly dataFiles?: DataFiles;
   /** Present where nodes keep data in the machine's own page cache, which no fault can drop. */
   readonly withoutDevices?: MissingDevices;
   /** Absent for a system that no adapter runs. Throws for an unknown name. */
@@ -66,6 +71,27 @@ export interface Examination {
   /** Those with an `ask`. */
   readonly checkers: readonly Checker[];
   dirOf(node: string): string | undefined;
+}
+
+/** They ignore the `rate` of a clock fault. */
+export interface WallClocks extends Pick<Hardware, "setClock" | "clockError"> {
+  /** Throws BAD_SCENARIO if the host's clock is out of reach. */
+  requireClock(host: string): void;
+}
+
+export interface DataFiles {
+  /** The hosts that were ever damaged. Nothing shows when a server has repaired a file. */
+  readonly damaged: ReadonlySet<string>;
+  /** The host must be dead. Says what was done, or null if no such file holds data. */
+  damage(host: string, damage: FileDamage): Promise<string | null>;
+}
+
+export interface FileDamage {
+  readonly how: "flip" | "zero" | "truncate";
+  /** A glob. Default: the files that the server has written. */
+  readonly file?: string | undefined;
+  /** The position in the data of those files, from 0 to below 1. */
+  readonly share: number;
 }
 
 /** Why the nodes are not on block devices, and what to do about it. */

@@ -1,10 +1,27 @@
 /** etcd with three members, or one. Every member serves clients. */
+import type { CustomFault } from "../rig/custom-fault.ts";
 import type { Adapter, AdapterCluster, AdapterNode } from "./adapter/adapter.ts";
 import { etcd as protocol } from "./external/protocols/etcd.ts";
 
 const CLIENT_PORT = 7_479;
 const PEER_PORT = 7_480;
 const MEMBERS = ["a", "b", "c"];
+
+const DEFRAGMENT_MS = 2_000;
+
+/** Before 3.5.6, the member then applies entries twice: https://github.com/etcd-io/etcd/pull/14685 */
+const crashInDefrag: CustomFault = {
+  name: "crash-in-defrag",
+  summary: "defragments a member and kills it before its next commit; healing restarts it",
+  async inject({ node, target, inject }) {
+    const url = `http://${node().address}:${CLIENT_PORT}/v3/maintenance/defragment`;
+    const signal = AbortSignal.timeout(DEFRAGMENT_MS);
+    const reply = await fetch(url, { method: "POST", body: "{}", signal }).catch(() => null);
+    if (reply?.ok !== true)
+      return { proof: () => ({ hasBitten: false, why: `${target} did not defragment` }) };
+    return inject({ fault: "restart-host", on: target });
+  },
+};
 
 export const etcd: Adapter = {
   name: "etcd",
@@ -24,6 +41,7 @@ export const etcd: Adapter = {
     preVote: ["on", "off"],
     members: ["3", "1"],
   },
+  faults: [crashInDefrag],
   tolerates: { overlap: true },
   requires: {
     programs: ["etcd"],

@@ -17,18 +17,24 @@ const SYSTEM_CALLS: Partial<Record<NodeJS.Architecture, string>> = {
 
 export const HAS_SYNC_RELAY = process.arch in SYSTEM_CALLS;
 
-const RELAY = `
+/**
+ * A Perl program that runs the rest of its arguments under a relay.
+ * @param setUp defines `@tests`, filter instructions that fall through to pass a call, or skip one
+ *   more to hold it
+ * @param serve runs for each held call, and may set `$error`
+ */
+export const relayOf = (setUp: string, serve: string): string => `
   my ($clone, $prctl, $seccomp, $ppoll, $ioctl, @syncs) = (${SYSTEM_CALLS[process.arch]});
   my ($fsync, undef, $syncfs, $sync) = @syncs;
   my ($CLONE_FILES, $NO_NEW_PRIVS, $SET_FILTER, $LISTENER, $KILLABLE) = (0x400, 38, 1, 8, 32);
   my ($ALLOW, $NOTIFY, $RECEIVE, $SEND) = (0x7fff0000, 0x7fc00000, 0xc0502100, 0xc0182101);
-  open(my $file, "+<", shift) && pipe(my $from, my $to) or die "sync relay: $!\\n";
+  ${setUp}
+  pipe(my $from, my $to) or die "sync relay: $!\\n";
   my $child = syscall($clone, $CLONE_FILES, 0, 0, 0, 0);
   $child >= 0 or die "sync relay: $!\\n";
   if ($child) {
-    my @tests = map { (0x15, 4 - $_, 0, $syncs[$_]) } 0 .. 3;
     my $filter = pack("(SCCL)*", 0x20, 0, 0, 0, @tests, 6, 0, 0, $ALLOW, 6, 0, 0, $NOTIFY);
-    my $program = pack("S x6 P", 7, $filter);
+    my $program = pack("S x6 P", length($filter) / 8, $filter);
     syscall($prctl, $NO_NEW_PRIVS, 1, 0, 0, 0);
     my $listener = syscall($seccomp, $SET_FILTER, $LISTENER | $KILLABLE, $program);
     $listener = syscall($seccomp, $SET_FILTER, $LISTENER, $program) if $listener < 0;
@@ -41,22 +47,29 @@ const RELAY = `
   $0 = "faultline sync relay";
   $SIG{$_} = "IGNORE" for qw(HUP INT QUIT TERM);
   sysread($from, my $bytes, 4) or exit;
-  my ($listener, $volume) = (unpack("l", $bytes), (stat $file)[0]);
+  my $listener = unpack("l", $bytes);
   for (;;) {
     my ($poll, $notice) = (pack("lss", $listener, 1, 0), "\\0" x 80);
     syscall($ppoll, $poll, 1, 0, 0, 0) > 0 or next;
     (unpack("lss", $poll))[2] & ~9 and exit;
     syscall($ioctl, $listener, $RECEIVE, $notice) == 0 or next;
-    my ($id, $pid, $call, $fd) = unpack("a8 L x4 l x12 l", $notice);
-    my $link = "/proc/$pid/fd/$fd";
-    my $isHonoured = $call != $syncfs && (lstat $link)[2] & 0200;
-    my $isNeeded = $call == $sync || !$isHonoured && ((stat $link)[0] // $volume) == $volume;
-    my $error = $isNeeded && syscall($fsync, fileno $file) < 0 ? 0 + $! : 0;
+    my ($id, $pid, $call, $fd, @args) = unpack("a8 L x4 l x12 l X4 q6", $notice);
+    my $error = 0;
+    ${serve}
     my $reply = pack("a8 q l L", $id, 0, -$error, $error ? 0 : 1);
     syscall($ioctl, $listener, $SEND, $reply);
   }`;
 
+const SYNC_RELAY = relayOf(
+  `open(my $file, "+<", shift) or die "sync relay: $!\\n";
+  my ($volume, @tests) = ((stat $file)[0], map { (0x15, 4 - $_, 0, $syncs[$_]) } 0 .. 3);`,
+  `my $link = "/proc/$pid/fd/$fd";
+  my $isHonoured = $call != $syncfs && (lstat $link)[2] & 0200;
+  my $isNeeded = $call == $sync || !$isHonoured && ((stat $link)[0] // $volume) == $volume;
+  $error = 0 + $! if $isNeeded && syscall($fsync, fileno $file) < 0;`,
+);
+
 /** @param file any writable file on the volume */
 export function withSyncRelay(file: string, command: readonly string[]): readonly string[] {
-  return ["perl", "-e", RELAY, "--", file, ...command];
+  return ["perl", "-e", SYNC_RELAY, "--", file, ...command];
 }

@@ -6,6 +6,7 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import type { InjectionFields } from "../../../harness/record/event-fields.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
+import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import type { ActiveFault, Proof } from "../../faults/fault.ts";
 import { type AnyFault, FAULTS, faultOf, inject } from "../../faults/registry.ts";
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
@@ -36,6 +37,8 @@ export interface InjectOptions {
   readonly images?: readonly SavedDisk[];
   /** False schedules no heal, whatever the step's durations are. Default true. */
   readonly isTimed?: boolean;
+  /** Decides the fault's random choices. */
+  readonly seed?: number | undefined;
 }
 
 interface Entry extends Injection {
@@ -77,9 +80,12 @@ export class Injections {
 
   /** @throws HarnessError BAD_SCENARIO for a target that does not exist */
   async inject(step: PlanStep, options: InjectOptions = {}): Promise<Injection> {
-    const { number, images = [], isTimed = true } = options;
+    const { number, images = [], isTimed = true, seed = 1 } = options;
+    // Steps of other kinds do not shift the stream, so a shrink can remove them.
+    const before = this.#entries.filter((it) => nameOfStep(it.step) === nameOfStep(step)).length;
+    const random = forkRandom(seed, `${nameOfStep(step)} ${before}`);
     const active = isFaultStep(step)
-      ? await inject(step, this.#rig, { images }, this.faults)
+      ? await inject(step, this.#rig, { images, random }, this.faults)
       : await commandHost(step, this.#rig);
     const entry = this.#add(step, active, number);
     if (isTimed) entry.due = this.#scheduleOf(entry);

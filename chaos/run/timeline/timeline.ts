@@ -34,7 +34,8 @@ export interface MissedStep {
 
 export interface TimelineRun {
   readonly rig: Rig;
-  readonly plan: Pick<Plan, "steps" | "topology" | "deadlineMs" | "swarm" | "waitAfterMs">;
+  readonly plan: Pick<Plan, "steps" | "topology" | "deadlineMs" | "swarm" | "waitAfterMs"> &
+    Partial<Pick<Plan, "seed">>;
   readonly injections: Injections;
   readonly onProgress: (line: string) => void;
 }
@@ -162,7 +163,8 @@ class Timeline {
     const images = this.#images.get(image) ?? [];
     let taken: Injection;
     try {
-      taken = await this.#injections.inject(this.#withTargets(step), { number, images });
+      const { seed } = this.#plan;
+      taken = await this.#injections.inject(this.#withTargets(step), { number, images, seed });
     } catch (error: unknown) {
       const hasNoTarget = error instanceof HarnessError && error.code === "BAD_SCENARIO";
       if (hasNoTarget && this.#skip(step, number, error.message)) return;

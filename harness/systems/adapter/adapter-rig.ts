@@ -26,6 +26,8 @@ import { forkRandom } from "../../workload/forked-random.ts";
 import { ExternalClients, type Servers } from "../external/clients.ts";
 import { isServing, POLL_MS, RoleWatch } from "../external/watch.ts";
 import type { Adapter, AdapterNode, AdapterOptions, Driver, NodeClient } from "./adapter.ts";
+import type { Clocks } from "./clocks.ts";
+import { dataFilesOf } from "./damage.ts";
 import type { Devices } from "./devices/devices.ts";
 import { causeIn, LogTail } from "./logs.ts";
 import { clientsAt, membersOfAdapter, operationsOfAdapter } from "./members.ts";
@@ -45,6 +47,7 @@ interface Settings extends Pick<StartContext, "scenario" | "env" | "isKept" | "p
   readonly version: string | undefined;
   readonly dataDir: string;
   readonly devices: Devices;
+  readonly clocks: Clocks;
 }
 
 export class AdapterSystem implements Launcher {
@@ -60,6 +63,7 @@ export class AdapterSystem implements Launcher {
   /** The node at site a, if that is not the first. */
   #firstLeader: string | undefined;
   #isEnding = false;
+  #openedAt = 0;
 
   constructor(bed: RealBed, settings: Settings) {
     this.#bed = bed;
@@ -99,6 +103,8 @@ export class AdapterSystem implements Launcher {
       roundTrips: (link: string, count: number) => this.#roundTrips(link, count),
       teardown: () => this.teardown(),
       terminate: (...names: readonly string[]) => terminate(names, this.#bed),
+      clocks: this.#settings.clocks.of(this.#bed),
+      dataFiles: dataFilesOf((name) => this.#node(name), this.#settings.devices, this.#openedAt),
       ...this.#settings.devices.membersOf(this.#bed),
     });
   }
@@ -118,6 +124,7 @@ export class AdapterSystem implements Launcher {
         await this.#bed.start(name);
       },
     });
+    this.#openedAt = Date.now();
   }
 
   /** A node counts as ready once `untilRedundant` sees its role. */
@@ -292,8 +299,9 @@ export class AdapterSystem implements Launcher {
   }
 
   async #spawn(node: AdapterNode): Promise<void> {
-    const { adapter, devices, env } = this.#settings;
-    const build = (): readonly string[] => inFolder(this.#driver.command(node), node, adapter, env);
+    const { adapter, devices, clocks, env } = this.#settings;
+    const how = { env, prefix: clocks.prefixOf(node.name) };
+    const build = (): readonly string[] => inFolder(this.#driver.command(node), node, adapter, how);
     await this.#bed.processes.spawn({
       name: node.name,
       command: await devices.commandOf(node, this.#bed, build),

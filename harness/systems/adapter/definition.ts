@@ -20,10 +20,13 @@ import { importUserModule, wordSchema } from "../../support/user-module.ts";
 import { CLIENT_OPTIONS } from "../external/options.ts";
 import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
 import type { Adapter, AdapterOptions } from "./adapter.ts";
-import { chooseStorage, DEVICE_OPTIONS, storageNotes } from "./devices/choice.ts";
+import { chooseStorage, DEVICE_OPTIONS, storageNotes, tearNotes } from "./devices/choice.ts";
 import { membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { installedVersion } from "./programs.ts";
 import { failoverMsOfAdapter } from "./settings.ts";
+
+/** Without `libfaketime`, the planned faults decide. */
+const FAULT_OPTIONS = { ...DEVICE_OPTIONS, libfaketime: v.optional(v.picklist(["on", "off"])) };
 
 export function defineSystem(adapter: Adapter): SystemDefinition {
   const { name, summary = name, options = {}, variants = {} } = adapter;
@@ -37,7 +40,7 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
     ...recordedSystem(name),
     summary,
     operations: operationsOfAdapter(adapter),
-    options: { ...CLIENT_OPTIONS, ...optionSchemasOf(options), ...DEVICE_OPTIONS },
+    options: { ...CLIENT_OPTIONS, ...optionSchemasOf(options), ...FAULT_OPTIONS },
     topology: (spec) => topologyOf(membersOfAdapter(sized(adapter, spec), spec)),
     start: {
       local: async (spec, context) =>
@@ -96,6 +99,7 @@ function check({ events, lines }: SystemRecord): SystemFindings {
     ...(warnings.length === 0 ? {} : { warnings }),
     notes: [
       ...storageNotes(system),
+      ...tearNotes(eventsNamed(events, "torn")),
       ...eventsNamed(events, "placed").map(
         ({ leader, first }) =>
           `Node ${leader} led at the start, so it changed sites with ${first}.`,

@@ -1,6 +1,7 @@
 /** The addresses, folders and command lines of an adapter's nodes. */
 
-import { chmodSync, lchownSync, mkdirSync, readdirSync } from "node:fs";
+import { execFileSync } from "node:child_process";
+import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import type { AddressPlan } from "../../bed/local/address-plan.ts";
 import type { StartContext } from "../../rig/definition.ts";
@@ -38,20 +39,24 @@ export function createNodes(plan: AddressPlan, dataDir: string): readonly Adapte
   });
 }
 
-/** Makes `command` run in the node's folder, and hands that folder to `nobody` if need be. */
+/**
+ * Makes `command` run in the node's folder, and hands all of that folder to `nobody` if need be.
+ * @param by `prefix` goes before the program
+ */
 export function inFolder(
   command: unknown,
   { dir }: AdapterNode,
   adapter: Adapter,
-  env: StartContext["env"],
+  { env, prefix = [] }: Pick<StartContext, "env"> & { readonly prefix?: readonly string[] },
 ): readonly string[] {
   if (!Array.isArray(command) || command.length === 0) {
     throw new Error("command() must return a list: the program and its arguments");
   }
   const [first = "", ...rest] = command.map(String);
   const program = resolveProgram(first, adapter, env);
-  const words = ["/bin/sh", "-c", 'cd "$0" && exec "$@"', dir, program, ...rest];
+  const words = ["/bin/sh", "-c", 'cd "$0" && exec "$@"', dir, ...prefix, program, ...rest];
   if (adapter.unprivileged !== true || process.getuid?.() !== 0) return words;
-  for (const entry of ["", ...readdirSync(dir)]) lchownSync(join(dir, entry), NOBODY, NOBODY);
+  // The dot leads through the link to a block device. Links inside the folder are not followed.
+  execFileSync("/bin/chown", ["-hR", "--from=0", `${NOBODY}:${NOBODY}`, `${dir}/.`]);
   return ["setpriv", `--reuid=${NOBODY}`, `--regid=${NOBODY}`, "--clear-groups", ...words];
 }

@@ -4,12 +4,12 @@ import { mkdtempSync, realpathSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { openLocalBed, requireLinux } from "../../bed/local/open.ts";
-import { mounterHere } from "../../bed/process/mount-tools.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { Rig, SystemSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { Adapter } from "./adapter.ts";
 import { AdapterSystem } from "./adapter-rig.ts";
+import { Clocks, choosePreload } from "./clocks.ts";
 import { chooseStorage } from "./devices/choice.ts";
 import { Devices } from "./devices/devices.ts";
 import { membersOfAdapter } from "./members.ts";
@@ -36,8 +36,11 @@ export async function startAdapter(
   await requireEnterable(adapter, realpathSync(tmpdir()));
   const storage = chooseStorage(spec, context);
   const isUnprivileged = adapter.unprivileged === true;
-  const devices = new Devices({ storage, isUnprivileged, path: context.env["PATH"] });
+  const preload = await choosePreload(adapter, spec, context);
+  const tearSeed = spec.options?.["tornWrites"] === "off" ? null : spec.seed;
+  const devices = new Devices({ storage, isUnprivileged, tearSeed, path: context.env["PATH"] });
   const dataDir = mkdtempSync(join(tmpdir(), `faultline-${name}-`));
+  const clocks = new Clocks(preload, dataDir);
   const greetings = new Map<number, string | null>();
   const bed = await openLocalBed({
     ...context,
@@ -45,7 +48,7 @@ export async function startAdapter(
     geography: spec,
     ping,
     greetings,
-    supervise: (base) => devices.supervise(treeSupervisor(base)),
+    supervise: (base) => clocks.supervise(devices.supervise(treeSupervisor(base))),
     trash: dataDir,
     waitsForLinks: true,
   }).catch((error: unknown) => {
@@ -54,11 +57,19 @@ export async function startAdapter(
   });
   let system: AdapterSystem | undefined;
   try {
-    system = new AdapterSystem(bed, { ...context, adapter, spec, version, dataDir, devices });
+    system = new AdapterSystem(bed, {
+      ...context,
+      adapter,
+      spec,
+      version,
+      dataDir,
+      devices,
+      clocks,
+    });
     const isOnTmpfs = statfsSync(dataDir).type === TMPFS_MAGIC;
     const isSingle = bed.plan.control.size === 1;
     const facts = { name, version: version ?? null, isOnTmpfs, isSingle };
-    bed.report("system", devices.isUsed ? { ...facts, mount: mounterHere() } : facts);
+    bed.report("system", { ...facts, ...devices.facts });
     context.onProgress?.(`cluster ${bed.plan.number}: starting ${name} in ${dataDir}`);
     await bed.bringUp(system);
     await system.untilRedundant(context.signal);
@@ -69,6 +80,7 @@ export async function startAdapter(
       await bed.links.calibrate();
     }
     await system.placeLeader();
+    devices.settleNames();
     return { ...system.toRig(), ...proofsWith(idle, bed) };
   } catch (error: unknown) {
     await (system ?? bed).teardown();

@@ -68,3 +68,41 @@ await t.test("only a flush that was performed makes a write durable", async (t) 
   );
   t.equal(outcome(lie), "acknowledged, lost");
 });
+
+/** A disk whose journal is in blocks 2 and 3, with every byte overwritten since its last flush. */
+function overwritten(t: Test, meanwhile: (disk: VolatileDisk) => void = ignore) {
+  const disk = open(t);
+  const before = Buffer.alloc(SIZE, 1);
+  before.write("c03b399800000004000000000000100000000002", 2 * 4_096, "hex");
+  disk.write(0, before, ignore);
+  disk.flush(ignore);
+  disk.write(0, Buffer.alloc(SIZE, 2), ignore);
+  meanwhile(disk);
+  const [kept] = disk.tear(forkRandom(1, "tear"));
+  disk.beginPowerLoss();
+  disk.write(0, Buffer.alloc(SIZE, 3), ignore);
+  disk.flush(ignore);
+  disk.losePower();
+  const sectors = Array.from({ length: SIZE / 512 }, (_, index) => {
+    const sector = disk.read(512 * index, 512);
+    if (sector.equals(Buffer.alloc(512, 2))) return "n";
+    return sector.equals(before.subarray(512 * index, 512 * (index + 1))) ? "o" : "?";
+  });
+  return { kept, sectors: sectors.join("") };
+}
+
+await t.test("a tear keeps a seeded subset of whole sectors, outside the journal", async (t) => {
+  const { kept, sectors } = overwritten(t);
+  t.match(sectors, /^o{8}[on]{8}o{16}[on]+$/);
+  t.match(sectors.slice(32), /on+o/, "a later sector can stay without an earlier one");
+  t.equal(sectors.replaceAll("o", "").length, kept);
+  t.equal(overwritten(t).sectors, sectors);
+});
+
+await t.test("a disk that skipped a flush is not torn", async (t) => {
+  const { sectors } = overwritten(t, (disk) => {
+    disk.setFault({ kind: "lost-flushes" });
+    disk.flush(ignore);
+  });
+  t.match(sectors, /^o+$/);
+});

@@ -11,7 +11,11 @@ import type { MissingDevices } from "../../../rig/system.ts";
 import { HarnessError } from "../../../support/errors.ts";
 
 /** Options that every adapter has. Without `blockDevice`, the faults decide. */
-export const DEVICE_OPTIONS = { blockDevice: v.optional(v.picklist(["on", "off"])) };
+export const DEVICE_OPTIONS = {
+  blockDevice: v.optional(v.picklist(["on", "off"])),
+  /** Default `on`. With `off`, a power loss returns a disk to its last flush. */
+  tornWrites: v.optional(v.picklist(["on", "off"])),
+};
 
 export type Storage = { readonly kind: "device" } | ({ readonly kind: "folder" } & MissingDevices);
 
@@ -54,10 +58,24 @@ const NOTES = {
   device:
     "Its data was on simulated disks: a power fault drops unflushed writes, a kill does not. Latencies are not those of a real disk.",
   fuse2fs:
-    "Without root they are mounted with fuse2fs, where syncing one file syncs all. That can hide a missing fsync.",
+    "Without root they are mounted with fuse2fs, where syncing one file syncs all. That can hide a missing fsync. It has no journal, so a power loss tears only appends.",
+  names: "A missing fsync of a folder can go unnoticed here: that check needs Perl and seccomp.",
 } as const;
 
 export function storageNotes(system: Partial<EventFields["system"]> = {}): readonly string[] {
   if (system.mount === undefined) return [NOTES.folder, ...(system.isOnTmpfs ? [NOTES.tmpfs] : [])];
-  return [NOTES.device, ...(system.mount === "fuse2fs" ? [NOTES.fuse2fs] : [])];
+  if (system.mount === "fuse2fs") return [NOTES.device, NOTES.fuse2fs];
+  return [NOTES.device, ...(system.hidesFolderSyncs === true ? [NOTES.names] : [])];
+}
+
+/** Names what is most likely to explain a failure: a lost name, or else a torn file. */
+export function tearNotes(losses: readonly Partial<EventFields["torn"]>[]): readonly string[] {
+  const all = losses.flatMap(({ process, changes = [] }) =>
+    changes.map((it) => `${process} ${it}`),
+  );
+  const example = all.findLast((it) => it.includes(" undid ")) ?? all.at(-1);
+  if (example === undefined) return [];
+  return [
+    `Power losses tore or reordered writes ${losses.length} times; for example, the disk of ${example}.`,
+  ];
 }

@@ -3,13 +3,15 @@ import { join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { RealBed } from "../../../bed/local/real-bed.ts";
 import { pause } from "../../../bed/process/deadline.ts";
-import { withSystemFolders } from "../../../bed/process/mount-tools.ts";
+import { mounterHere, withSystemFolders } from "../../../bed/process/mount-tools.ts";
 import type { Supervisor } from "../../../bed/process/supervisor.ts";
+import type { EventFields } from "../../../record/event-fields.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { Drives } from "../../../rig/bed.ts";
 import type { System } from "../../../rig/system.ts";
 import { noHost } from "../../../rig/targets.ts";
 import type { Storage } from "./choice.ts";
+import { canRelayNames } from "./name-relay.ts";
 import { NodeDisk } from "./node-disk.ts";
 
 /**
@@ -18,17 +20,25 @@ import { NodeDisk } from "./node-disk.ts";
  * whatever the speed of the disk.
  */
 const LAST_FLUSH_MS = 50;
+/** A power loss waits this long for a write that it can tear. */
+const AIM_MS = 300;
 
 interface Settings {
   readonly storage: Storage;
   readonly isUnprivileged: boolean;
   readonly path: string | undefined;
+  /** Null if writes are not torn. */
+  readonly tearSeed: number | null;
 }
 
 type Members = Partial<Drives> & Pick<System, "cutPower" | "withoutDevices">;
 
 export class Devices {
   readonly isUsed: boolean;
+  /** A power loss undoes the renames whose folder was not synced. */
+  readonly relaysNames: boolean;
+  /** Nodes with a damaged file. Refusing to run is a correct response to that. */
+  readonly damaged = new Set<string>();
   readonly #settings: Settings;
   readonly #disks = new Map<string, NodeDisk>();
   #isClosed = false;
@@ -36,6 +46,28 @@ export class Devices {
   constructor(settings: Settings) {
     this.#settings = settings;
     this.isUsed = settings.storage.kind === "device";
+    this.relaysNames = this.#tearsSectors && canRelayNames(withSystemFolders(settings.path));
+  }
+
+  get #tearsSectors(): boolean {
+    return this.isUsed && this.#settings.tearSeed !== null && mounterHere() === "loop";
+  }
+
+  /** What the event `system` says about the devices. */
+  get facts(): Partial<EventFields["system"]> {
+    if (!this.isUsed) return {};
+    const isHiding = this.#tearsSectors && !this.relaysNames;
+    return { mount: mounterHere(), ...(isHiding ? { hidesFolderSyncs: true } : {}) };
+  }
+
+  /** Call it once the cluster is ready. No power loss then undoes the names of its first start. */
+  settleNames(): void {
+    for (const disk of this.#disks.values()) disk.settleNames();
+  }
+
+  /** Lets `act` use the folder of a dead node, whatever fault its disk has. */
+  whileMounted<Result>(name: string, act: () => Promise<Result>): Promise<Result> {
+    return this.#disks.get(name)?.whileMounted(act) ?? act();
   }
 
   /** A process that waits for a flush takes no signal, so its disk works until it has done so. */
@@ -49,7 +81,8 @@ export class Devices {
       ...base,
       spawn: async (launch) => {
         const child = await base.spawn(launch);
-        if (this.#disks.get(child.name)?.fault.kind === "error") child.expectEnd();
+        const isFailing = this.#disks.get(child.name)?.fault.kind === "error";
+        if (isFailing || this.damaged.has(child.name)) child.expectEnd();
         const kill = (): void => {
           child.kill();
           if (child.exit() === null) unblock(child.name, child.ended);
@@ -86,6 +119,9 @@ export class Devices {
         name,
         dir,
         isUnprivileged: this.#settings.isUnprivileged,
+        tearSeed: this.#settings.tearSeed,
+        relaysNames: this.relaysNames,
+        onTorn: (changes) => bed.report("torn", { process: name, changes }),
         path: withSystemFolders(this.#settings.path),
         logFile: join(bed.real.runDir, `${name}.disk.log`),
         onError: (error) => bed.breakBy(error),
@@ -130,6 +166,12 @@ export class Devices {
 
   async #cutPower(names: readonly string[], bed: RealBed): Promise<Micros> {
     const disks = names.flatMap((name) => this.#disks.get(name) ?? []);
+    const writing = names
+      .flatMap((name) => (this.#tearsSectors && bed.alive(name) && this.#disks.get(name)) || [])
+      .filter(({ fault }) => fault.kind === "none");
+    if (writing.length > 0) await Promise.race([pause(AIM_MS), ...writing.map((it) => it.aim())]);
+    // The other nodes are about to write the same record.
+    if (writing.length > 1) await pause(LAST_FLUSH_MS / 2);
     await Promise.all(disks.map((disk) => disk.hold()));
     await pause(LAST_FLUSH_MS);
     // The signals go first, or a node could see I/O errors. It ends only once its disk is gone.

@@ -4,15 +4,19 @@
  * time.
  */
 import { openSync, rmSync } from "node:fs";
+import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
 import { type Sandbox, startSandbox } from "../../../../node/block/sandbox.ts";
 import type { DiskFault } from "../../../rig/bed.ts";
 import { unreachable } from "../../../support/errors.ts";
+import { forkRandom } from "../../../workload/forked-random.ts";
 import type { DiskMessage, DiskRequest, DiskSetup } from "./protocol.ts";
+import { type CachedFile, cachedFiles, tearTail } from "./torn-tails.ts";
+import { UnsyncedNames } from "./unsynced-names.ts";
 import { VolatileDisk } from "./volatile-disk.ts";
 
 const DISK_BYTES = 8 * 2 ** 30;
-const INSTALL = 'cp -dR --preserve=mode "$0/." . && chown -hR --reference=. .';
+const INSTALL = 'cp -dR --preserve=mode,timestamps "$0/." . && chown -hR --reference=. .';
 /** Nodes join the mount namespace but not the PID namespace, so they need the machine's /proc. */
 const HOLD_MOUNT = `mount --bind .. "$0"
   umount -l /proc
@@ -20,24 +24,57 @@ const HOLD_MOUNT = `mount --bind .. "$0"
   echo "holder $pid"
   exec sleep infinity`;
 
-const { mountPoint, seed, isUnprivileged } = JSON.parse(process.argv[2] ?? "") as DiskSetup;
+const setup = JSON.parse(process.argv[2] ?? "") as DiskSetup;
+const { mountPoint, seed, isUnprivileged, tearSeed } = setup;
 const send = (message: DiskMessage): void =>
   void process.stdout.write(`${JSON.stringify(message)}\n`);
 
 const file = `${mountPoint}.disk`;
 let affected = 0;
-const disk = new VolatileDisk(openSync(file, "wx+", 0o600), DISK_BYTES, () => {
+const disk: VolatileDisk = new VolatileDisk(openSync(file, "wx+", 0o600), DISK_BYTES, () => {
   affected += 1;
-  send({ affected });
+  send({ affected, hasFailed: disk.hasFailed });
 });
 // The space is then freed however this process ends.
 rmSync(file);
 let fault: DiskFault = { kind: "none" };
 let sandbox: Sandbox | null = null;
+/** The mounted file system. Blocking calls on it would deadlock, since this process serves it. */
+let volume = "";
+const names = new UnsyncedNames(setup.names);
+const random = forkRandom(tearSeed ?? 0, `torn writes of ${basename(mountPoint)}`);
+/** What the last power loss tore, and the files that it has yet to tear. */
+let loss: { readonly torn: readonly string[]; readonly files: readonly CachedFile[] } | null = null;
 
-/** Faults do not apply until the file system is mounted. */
-function mount(): Promise<number> {
+/** Faults do not apply until the file system is mounted and has the state that the loss left. */
+async function mount(): Promise<number> {
   disk.setFault({ kind: "none" });
+  const holder = await startHolder();
+  volume = `/proc/${holder}/root${mountPoint}`;
+  if (loss !== null) {
+    const torn = [...loss.torn];
+    for (const it of loss.files) {
+      const what = await tearTail(join(volume, "data"), it, random);
+      if (what !== null) torn.push(what);
+    }
+    torn.push(...(await names.undo(volume)));
+    if (torn.length > 0) send({ torn });
+    loss = null;
+  }
+  disk.setFault(fault);
+  return holder;
+}
+
+/** The node has been killed. After an I/O error the page cache may not hold what it wrote. */
+async function tear(): Promise<void> {
+  const [kept, lost] = setup.isJournaled ? disk.tear(random) : [0, 0];
+  disk.beginPowerLoss();
+  const files = disk.hasFailed ? [] : await cachedFiles(join(volume, "data")).catch(() => []);
+  names.take(files);
+  loss = { torn: kept > 0 ? [`kept ${kept} of ${kept + lost} unflushed sectors`] : [], files };
+}
+
+function startHolder(): Promise<number> {
   return new Promise((resolve) => {
     sandbox = startSandbox({
       device: disk,
@@ -50,7 +87,6 @@ function mount(): Promise<number> {
       onOutput(line) {
         const pid = /^holder (\d+)$/.exec(line)?.[1];
         if (pid === undefined) return void process.stderr.write(`${line}\n`);
-        disk.setFault(fault);
         return resolve(Number(pid));
       },
       onExit: () => process.exit(1),
@@ -72,10 +108,14 @@ async function perform(request: DiskRequest): Promise<number> {
       fault = request.fault;
       disk.setFault(fault);
       return 0;
+    case "aim":
+      disk.aim(() => send({ isHeld: true }));
+      return 0;
     case "hold":
       disk.hold();
       return 0;
     case "cut":
+      if (tearSeed !== null && !request.isErased) await tear();
       await cut();
       return request.isErased ? disk.erase() : 0;
     default:

@@ -25,7 +25,9 @@ import { readLines } from "../../../bed/process/lines.ts";
 import { mounterHere } from "../../../bed/process/mount-tools.ts";
 import type { DiskFault } from "../../../rig/bed.ts";
 import { HarnessError } from "../../../support/errors.ts";
+import { withNameRelay } from "./name-relay.ts";
 import type { DiskMessage, DiskRequest, DiskSetup } from "./protocol.ts";
+import { settleNames } from "./unsynced-names.ts";
 
 const MAIN = fileURLToPath(new URL("./main.js", import.meta.url));
 const REPLY_MS = 60_000;
@@ -37,6 +39,9 @@ export interface DiskOptions {
   /** The node's folder. Its files are put on the disk, and again on a blank one. */
   readonly dir: string;
   readonly isUnprivileged: boolean;
+  readonly tearSeed: DiskSetup["tearSeed"];
+  readonly relaysNames: boolean;
+  readonly onTorn: (changes: readonly string[]) => void;
   /** The PATH of the tools. */
   readonly path: string;
   readonly logFile: string;
@@ -58,13 +63,21 @@ export class NodeDisk {
   #needsRemount = false;
   #suspensions = 0;
   #isCutting = false;
+  #onHeld = (): void => undefined;
 
   constructor(options: DiskOptions) {
-    const { name, dir, isUnprivileged, path, logFile } = options;
+    const { name, dir, isUnprivileged, tearSeed, path, logFile } = options;
     this.#options = options;
     const mountPoint = join(realpathSync(dirname(dir)), `.${name}`);
     this.#mountPoint = mountPoint;
-    const setup: DiskSetup = { mountPoint, seed: `${mountPoint}.seed`, isUnprivileged };
+    const setup: DiskSetup = {
+      mountPoint,
+      seed: `${mountPoint}.seed`,
+      isUnprivileged,
+      tearSeed,
+      isJournaled: mounterHere() === "loop",
+      names: this.#names,
+    };
     renameSync(dir, setup.seed);
     mkdirSync(mountPoint);
     symlinkSync(this.#link, dir);
@@ -87,11 +100,9 @@ export class NodeDisk {
 
   /** Calls `build` while the folder is usable, and makes its command run with the disk mounted. */
   async commandOf(build: () => readonly string[]): Promise<readonly string[]> {
-    if (this.#needsRemount) await this.cut();
-    const holder = await this.#holder;
     const isLoop = mounterHere() === "loop";
     const installed = join(this.#mountPoint, INSTALLED);
-    const command = await this.whileWorking(async () => {
+    return this.whileMounted(async (holder) => {
       const words = build();
       // Files that the adapter has moved or removed must not return after a power loss.
       const synced = isLoop
@@ -99,15 +110,38 @@ export class NodeDisk {
         : openSync(`/proc/${holder}/root${installed}`, "r+");
       fsyncSync(synced);
       closeSync(synced);
-      return isLoop ? words : withSyncRelay(installed, words);
+      const enter = ["nsenter", `--target=${holder}`, "--mount", "--ipc"];
+      if (!isLoop)
+        return [
+          ...enter,
+          "--user",
+          "--preserve-credentials",
+          "--",
+          ...withSyncRelay(installed, words),
+        ];
+      const { relaysNames } = this.#options;
+      return [
+        ...enter,
+        "--",
+        ...(relaysNames ? withNameRelay(this.#mountPoint, this.#names, words) : words),
+      ];
     });
-    const user = isLoop ? [] : ["--user", "--preserve-credentials"];
-    return ["nsenter", `--target=${holder}`, ...user, "--mount", "--ipc", "--", ...command];
+  }
+
+  /** Lets `act` use the folder of a dead node. */
+  async whileMounted<Result>(act: (holder: number) => Promise<Result>): Promise<Result> {
+    await this.#holder;
+    if (this.#needsRemount) await this.cut();
+    const holder = await this.#holder;
+    return this.whileWorking(() => act(holder));
+  }
+
+  settleNames(): void {
+    settleNames(this.#names);
   }
 
   async setFault(fault: DiskFault): Promise<void> {
     this.fault = fault;
-    this.#needsRemount ||= fault.kind === "error";
     if (this.#suspensions === 0) await this.#ask({ op: "fault", fault });
   }
 
@@ -124,6 +158,15 @@ export class NodeDisk {
     }
   }
 
+  /** Resolves once the disk holds a flush that can be torn, or after `hold`. */
+  async aim(): Promise<void> {
+    const held = new Promise<void>((resolve) => {
+      this.#onHeld = resolve;
+    });
+    await this.#ask({ op: "aim" });
+    return held;
+  }
+
   /** No flush completes until the next `cut`. */
   async hold(): Promise<void> {
     this.#isCutting = true;
@@ -133,8 +176,9 @@ export class NodeDisk {
   /** Drops what was not flushed, and starts to mount the disk again. Returns the blocks erased. */
   cut(isErased = false): Promise<number> {
     this.#isCutting = false;
-    this.#needsRemount = this.fault.kind === "error";
-    const erased = this.#ask({ op: "cut", isErased });
+    const erased = this.#ask({ op: "cut", isErased }).finally(() => {
+      this.#needsRemount = false;
+    });
     this.#holder = this.#mount();
     return erased;
   }
@@ -146,6 +190,10 @@ export class NodeDisk {
     if (child === null || (await waitForEnd(child, END_MS))) return [];
     child.kill();
     return [child.name];
+  }
+
+  get #names(): string {
+    return `${this.#mountPoint}.names`;
   }
 
   get #link(): string {
@@ -171,7 +219,11 @@ export class NodeDisk {
   }
 
   #take(message: DiskMessage): void {
-    if ("affected" in message) this.affected = message.affected;
+    if ("affected" in message) {
+      this.affected = message.affected;
+      this.#needsRemount = message.hasFailed;
+    } else if ("isHeld" in message) this.#onHeld();
+    else if ("torn" in message) this.#options.onTorn(message.torn);
     else this.#replies.shift()?.(message.reply);
   }
 

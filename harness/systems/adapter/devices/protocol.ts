@@ -8,12 +8,20 @@ export interface DiskSetup {
   /** The files that a new file system starts with. */
   readonly seed: string;
   readonly isUnprivileged: boolean;
+  /** Decides which unflushed writes a power loss keeps. Null: none. */
+  readonly tearSeed: number | null;
+  /** The file system has a journal, so it recovers from torn sectors. */
+  readonly isJournaled: boolean;
+  /** The log of the name relay. */
+  readonly names: string;
 }
 
 export type DiskRequest =
   /** Replies with the id of a process in the namespaces that hold the mount. */
   | { readonly op: "mount" }
   | { readonly op: "fault"; readonly fault: DiskFault }
+  /** Holds the next flush that can be torn, and then sends `isHeld`. */
+  | { readonly op: "aim" }
   /** No flush completes until the next `cut`. */
   | { readonly op: "hold" }
   /** Drops the mount, its page cache and unflushed writes. Replies with the blocks erased. */
@@ -22,4 +30,7 @@ export type DiskRequest =
 export type DiskMessage =
   | { readonly reply: number }
   /** The number of requests that faults have affected so far. */
-  | { readonly affected: number };
+  | { readonly affected: number; readonly hasFailed: boolean }
+  | { readonly isHeld: true }
+  /** What a power loss did besides dropping writes. */
+  | { readonly torn: readonly string[] };
