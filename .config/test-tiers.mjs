@@ -9,6 +9,7 @@ const SLOW = [
   /^chaos\/(batch\/(commands|campaigns)|grey-links|partial-outages|scenarios|faults\/hardware-faults|verdict\/gates)\./,
   /^harness\/(adapter|systems)\//,
   /^(harness\/sim\/(sim|sites)|chaos\/faults\/damage-disk|node\/machine\/kv-memory)\./,
+  /^harness\/workload\/requests\/verdicts\./,
   /^node\/core\/pair\/operator\/commands\./,
   /^reports\/(browser|limits\/page)\./,
   /^tools\/(docs\/tutorial|mutants\/(few|scripted))\./,

@@ -18,7 +18,7 @@ async function listOrders() {
 
 /** Sends one command on a new connection, so that the example needs no library. */
 async function redis(...words) {
-  const socket = connect(6379, "db").setTimeout(1000, () => socket.destroy(new Error("timeout")));
+  const socket = connect(6379, "db").setTimeout(2000, () => socket.destroy(new Error("timeout")));
   const command = words.map((word) => `$${Buffer.byteLength(word)}\r\n${word}\r\n`).join("");
   socket.write(`*${words.length}\r\n${command}QUIT\r\n`);
   const reply = await text(socket);

@@ -6,7 +6,8 @@ import { entriesOf, parseJson } from "./json.ts";
  * Ten digits that fit a 32-bit column, and are no Unix time since 2017. The random start keeps runs
  * on the same data apart, so an id does not depend on the seed.
  */
-let lastId = randomInt(1_000_000_000, 1_400_000_000);
+const START = randomInt(1_000_000_000, 1_400_000_000);
+let lastId = START;
 
 export function nextId(): number {
   lastId += 1;
@@ -16,9 +17,9 @@ export function nextId(): number {
 /** The digits of an escape, such as `%20`, are not part of a number that follows it. */
 const NUMBER = /\\u[\da-f]{4}|%[\da-f]{2}|\d+/gi;
 
-/** Every whole number in the text that could be an id, with repeats. */
+/** Every whole number in the text that this process has given out as an id, with repeats. */
 export function idsIn(text: string): number[] {
-  return (text.match(NUMBER) ?? []).filter((it) => /^1[0-4]\d{8}$/.test(it)).map(Number);
+  return (text.match(NUMBER) ?? []).map(Number).filter((it) => it > START && it <= lastId);
 }
 
 export interface Listing {

@@ -19,6 +19,7 @@ const STEP = /\.?\[(?:(\d+)|'([^']*)'|"([^"]*)")\]|\.([^\s.[\]*()]+)/gy;
 
 /** The keys of a JSONPath that names one value, such as `$.items[0].id`. Null for any other. */
 export function keysOf(path: string): readonly string[] | null {
+  if (path.startsWith("/")) return null;
   const steps = path.startsWith("$") ? path.slice(1) : `.${path}`;
   const matches = [...steps.matchAll(STEP)];
   if (matches.map(([step]) => step).join("") !== steps) return null;

@@ -8,14 +8,12 @@ import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
 import type { WorkloadOptions } from "../contract.ts";
 import type { Slot } from "../recorder.ts";
 import { Application, type Write } from "./application.ts";
-import type { Request, RequestFile } from "./file.ts";
+import type { RequestFile } from "./file.ts";
 import { type Listing, nextId } from "./ids.ts";
 import { prove } from "./proof.ts";
-import { type Reader, Search } from "./search.ts";
+import { READ_TIMEOUT_MS, type Reader, Search } from "./search.ts";
 
 export const DRAIN_MS = 10_000;
-/** The proof and the read-back measure nothing, and a long listing is slow. */
-const READ_TIMEOUT_MS = 10_000;
 const CAPPED = "the listing seems to have a size limit: ask for a larger page, or read by id";
 const BLIND = "the read finds nothing, not even a write made after the faults";
 
@@ -89,7 +87,7 @@ export class RequestLoad {
     if (application.mayLogInAgain) await application.logIn(via);
     const search = new Search(this.#reader, read);
     await search.drain(this.#acknowledged);
-    const doubt = await this.#doubt(search, read);
+    const doubt = await this.#doubt(search);
     if (this.#isClosed) return;
     const failureOf = ({ id }: Write): Ending | undefined => {
       const error = search.counts.has(id) ? undefined : (search.errors.get(id) ?? doubt);
@@ -120,25 +118,14 @@ export class RequestLoad {
     this.#reader.via.close();
   }
 
-  /**
-   * Tests the read again with one more write, and returns why a missing write may not be lost.
-   * In a queue, that write also comes after any second copies.
-   */
-  async #doubt(search: Search, read: Request): Promise<string | undefined> {
-    const { application, via } = this.#reader;
-    const { isListing } = application.file;
-    if (!isListing && search.counts.size > 0) return undefined;
-    const [before, later] = [search.listing, new Search(this.#reader, read)];
-    const write = await application.write(via, nextId());
-    await later.drain([write], write.failure === null ? this.#reader.drainMs : 0);
-    for (const [id, count] of later.counts)
-      search.counts.set(id, Math.max(count, search.counts.get(id) ?? 0));
+  /** Why a missing write may not be lost. */
+  async #doubt(search: Search): Promise<string | undefined> {
+    if (!this.#reader.application.file.isListing && search.counts.size > 0) return undefined;
+    const before = search.listing;
+    const outcome = await search.addOne();
     if (search.counts.size === 0) return BLIND;
-    if (!later.counts.has(write.id)) return mayBeFull(before) ? CAPPED : undefined;
-    const isPushedOut = [...before.counts].some(
-      ([id, count]) => (later.listing.counts.get(id) ?? 0) < count,
-    );
-    return isPushedOut ? CAPPED : undefined;
+    const isCapped = outcome === "displaces" || (outcome === "missing" && mayBeFull(before));
+    return isCapped ? CAPPED : undefined;
   }
 }
 

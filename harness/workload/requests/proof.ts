@@ -9,12 +9,14 @@ import { inParallel, type Reader, Search } from "./search.ts";
 import { SEE_REFERENCE } from "./syntax.ts";
 import { render } from "./variables.ts";
 
-/** More than the usual sizes of a page. The read-back looks for larger ones. */
-const LISTED_MIN = 101;
-const RETRY_MS = 250;
+/** With one more write, this exceeds the usual sizes of a page. The read-back looks for larger ones. */
+const BURST = 100;
+const RETRY_MS = 500;
 /** A 4xx is rarely a sign of an application that is still starting. */
 const REFUSED_FOR_MS = 2_000;
 const SHOWN_MAX = 400;
+/** JSON has no spaces at which a terminal report could wrap it. */
+const LONG_WORD = /\S{60}(?=\S)/g;
 
 /**
  * @returns how many rows of a listing one write has
@@ -53,19 +55,24 @@ export async function prove(reader: Reader, readyMs: number): Promise<number> {
   const [again, repeated] = [await application.logIn(via), new Search(reader, read)];
   if (again?.failure === null) await repeated.drain([write], 0);
   application.mayLogInAgain = repeated.counts.has(write.id);
-  return isListing ? proveListing(reader, read) : 1;
+  return isListing ? proveListing(reader, read, readyMs) : 1;
 }
 
-async function proveListing(reader: Reader, read: Request): Promise<number> {
-  const writes: Exchange[] = [];
-  await inParallel(Array.from({ length: LISTED_MIN }, nextId), async (id) => {
-    const write = await reader.application.write(reader.via, id);
+async function proveListing(reader: Reader, read: Request, readyMs: number): Promise<number> {
+  const { application, via } = reader;
+  // The count of rows must come from at least one write, even if a rate limit refuses the others.
+  const next = () => application.write(via, nextId());
+  const writes = [(await untilServed(reader, readyMs, "second write", next)) ?? []].flat();
+  await inParallel(Array.from({ length: BURST }, nextId), async (id) => {
+    const write = await application.write(via, id);
     if (write.failure === null) writes.push(write);
   });
   const search = new Search(reader, read);
   await search.drain(writes);
   const counts = writes.flatMap(({ id }) => search.listing.counts.get(id) ?? []);
-  if (counts.length === writes.length) return counts.sort((a, b) => a - b)[counts.length >> 1] ?? 1;
+  // An application that loses writes under a burst is for the run to report.
+  if (counts.length === writes.length || (await search.addOne()) === "found")
+    return counts.sort((a, b) => a - b)[counts.length >> 1] ?? 1;
   const why = `${read.at}: without any fault, the read lists only ${counts.length} of ${writes.length} writes`;
   const hint = "If it has pages, ask for a larger one, or read one write by its id.";
   throw failed(reader, why, [search.last], hint);
@@ -128,5 +135,6 @@ function linesOf({ request, id, values, reply, failure }: Exchange, isSetup: boo
   return lines
     .map((it) => hideSecrets(it).replace(/\s+/g, " ").trim())
     .filter(({ length }) => length > 1)
-    .map((it) => (it.length > SHOWN_MAX ? `${it.slice(0, SHOWN_MAX)}…` : it));
+    .map((it) => (it.length > SHOWN_MAX ? `${it.slice(0, SHOWN_MAX)}…` : it))
+    .map((it) => it.replace(LONG_WORD, "$&\n"));
 }

@@ -2,7 +2,7 @@
 import type { HttpSender } from "../clients/http.ts";
 import { type Application, type Exchange, lacking, type Write } from "./application.ts";
 import type { Request } from "./file.ts";
-import { idsIn, type Listing, listingOf } from "./ids.ts";
+import { idsIn, type Listing, listingOf, nextId } from "./ids.ts";
 
 export interface Reader {
   readonly application: Application;
@@ -16,6 +16,8 @@ export interface Reader {
   isClosed(): boolean;
 }
 
+/** The proof and the read-back measure nothing, and a long listing is slow. */
+export const READ_TIMEOUT_MS = 10_000;
 /** The longest drain, as a multiple of `drainMs`. */
 const DRAINS_MAX = 12;
 const PAUSE_MS = { first: 50, max: 1_000 } as const;
@@ -72,13 +74,27 @@ export class Search {
     for (const { id } of pending) this.errors.set(id, late);
   }
 
+  /**
+   * Tests the read with one more write. A full listing omits that write or drops another for it.
+   * In a queue, it also comes after any second copies of the others.
+   */
+  async addOne(): Promise<"found" | "missing" | "displaces"> {
+    const { application, via, drainMs } = this.#reader;
+    const before = this.listing.counts;
+    const write = await application.write(via, nextId());
+    await this.drain([write], write.failure === null ? drainMs : 0);
+    if (!this.counts.has(write.id)) return "missing";
+    const isShorter = [...before].some(([id, rows]) => (this.listing.counts.get(id) ?? 0) < rows);
+    return isShorter ? "displaces" : "found";
+  }
+
   async #round(writes: readonly Write[]): Promise<void> {
     const reader = this.#reader;
     if (reader.application.file.isListing) return this.#ask(writes);
     this.#answeredAt = reader.now();
     await inParallel(writes, async (write) => {
       // Waiting for every read of a silent application to time out could take hours.
-      const isSilent = reader.isClosed() || reader.now() > this.#answeredAt + reader.drainMs;
+      const isSilent = reader.isClosed() || reader.now() > this.#answeredAt + READ_TIMEOUT_MS;
       if (isSilent) this.errors.set(write.id, this.last?.failure?.error ?? "no reply");
       else await this.#ask([write]);
     });

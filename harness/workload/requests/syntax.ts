@@ -40,7 +40,8 @@ const FLAGS = ["no-redirect", "no-cookie-jar", "no-log", "note"];
 const VARIABLE = /^\s*@([^\s=]+)\s*=(.*)/;
 const METHOD = /^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)\s+/i;
 const HEADER = /^\s*([\w!$%&'*+.^`|~-]+)\s*:(.*)/;
-const SCRIPT = /^\s*(?:[<>]\s*\{%|>\s+\S+\.js\s*$)/;
+/** The last two forms are those of httpYac. */
+const SCRIPT = /^\s*(?:[<>]\s*\{%|>\s+\S+\.js\s*$|\{\{[@\w]*\s*$|\?\? )/;
 const OUTPUT = /^(?:>>!?|<>)\s/;
 
 /** @throws HarnessError BAD_SCENARIO with the line of what is not supported */
@@ -98,7 +99,7 @@ function requestOf(start: Line, rest: Line[]): Omit<RawRequest, "name" | "flags"
   let target = start.text.trim();
   while (/^\s*[?&]|^\s+\//.test(rest[0]?.text ?? "")) target += rest.shift()?.text.trim();
   const [prefix = "", method = "GET"] = METHOD.exec(target) ?? [];
-  if (prefix === "" && /^[a-z]+(\s|$)/i.test(target))
+  if (prefix === "" && /^([a-z]+|<)(\s|$)/i.test(target))
     throw mistake(start, "expected a request such as POST http://shop:8080/orders");
   if (/\sHTTP\/[23]/i.test(target)) throw mistake(start, "only HTTP/1.1 is supported");
   const url = {

@@ -5,6 +5,7 @@ import t from "tap";
 import { startCluster } from "../../../chaos/index.ts";
 import { allOperationsOf } from "../../../harness/check/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
+import { figuresOf } from "../../../reports/model/figures.ts";
 import { exampleIn } from "../../support/guide.ts";
 import { commandHere } from "./here.ts";
 
@@ -39,7 +40,13 @@ await t.test("its checker fails a counter that loses updates, also in TypeScript
   const workload = join(t.testdir({ "racy.ts": racy }), "racy.ts");
   const cluster = await startCluster({ bed: "sim", seed: 1, workload, out: t.testdirName });
   await cluster.load();
-  const { checks } = await cluster.finish();
+  const verdict = await cluster.finish();
+  const { checks, notJudged } = verdict;
+  t.equal(figuresOf(verdict).lostWrites, null, "no lost probe write is not shown as no loss");
+  t.match(
+    notJudged?.find(({ name }) => name === "durability"),
+    { why: /see the check counter/ },
+  );
   t.match(
     checks.find(({ name }) => name === "counter"),
     { verdict: "fail", why: /read \d+, expected/ },
@@ -95,6 +102,8 @@ await t.test("what cannot be honoured gets exit 4, and nothing starts", async (t
     "taken.mjs": module(`${reading}, checkers: [{ name: "durability", check() {} }]`),
     "own.mjs": module(`${reading}, connect() {}, ${checkers}`),
     "syntax.ts": "export default {",
+    "good.http": "GET http://cluster/",
+    "blank.http": "\ufeff# A comment\r\nGET http://cluster/{{FILL_IN}}",
   });
   for (const [flags, message] of [
     ["./none.mjs", /none\.mjs: generator is missing/],
@@ -107,6 +116,10 @@ await t.test("what cannot be honoured gets exit 4, and nothing starts", async (t
     ["./absent.mjs", /no such workload file/],
     ["./own.mjs", /opens real connections/],
     ["http://127.0.0.1:9/", /opens real connections/],
+    ["./good.http", /opens real connections/],
+    ["./good.http --workload-option drainMs=soon", /drainMs: must be/],
+    ["./blank.http", /blank\.http:2: {{FILL_IN}} is not defined/],
+    ["./absent.http", /cannot read .*absent\.http/],
     ["ftp://127.0.0.1/", /must be http or https/],
     ["bank", /needs sql, which the guest kv does not offer/],
     ["bank --guest sqlite --workload-option isolation=none", /isolation: must be/],

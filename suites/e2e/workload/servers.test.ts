@@ -2,8 +2,10 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
+import { fileOf, Shop } from "../../harness/workload/requests/shop.ts";
 import { exampleIn } from "../../support/guide.ts";
 import { BIN, needs, nodeIn, problemsOf, runIn, userProject } from "../../support/servers.ts";
+import { inProject } from "../../support/stacks.ts";
 
 t.setTimeout(300_000);
 // These runs mostly wait for timeouts, and none of their times is asserted.
@@ -12,6 +14,16 @@ t.jobs = 2;
 const COUNTER = exampleIn("extending", 'name: "counter"');
 const LATEST = ".faultline/runs/latest";
 const BANK = "any/kill-primary --system postgres --workload bank";
+/** Ten digits and two letters are valid base64. */
+const ETCD_REQUESTS = `### write
+POST http://cluster/v3/kv/put
+
+{"key": "{{id}}AA", "value": "AAAA"}
+
+### read
+POST http://cluster/v3/kv/range
+
+{"key": "{{id}}AA"}`;
 
 await Promise.all([
   t.test(
@@ -42,6 +54,23 @@ await Promise.all([
     t.same(problemsOf(run), []);
     t.ok((run.recovery[0]?.measuredMs ?? 0) > 500, "an election takes a second");
     t.match(run.notJudged, [{ name: "linearizability" }, { name: "durability", why: /no data/ }]);
+  }),
+
+  t.test("a request file reads an adapter's writes back", needs("etcd"), async (t) => {
+    const cwd = userProject(t);
+    writeFileSync(join(cwd, "etcd.http"), ETCD_REQUESTS);
+    const run = await runIn(cwd, "any/kill-primary --system etcd --workload ./etcd.http --rate 20");
+    t.same(problemsOf(run), []);
+    t.ok(run.checks.some(({ name }) => name === "durability"));
+  }),
+
+  t.test("the pair's client process proves a request file", { timeout: 180_000 }, async (t) => {
+    const cwd = userProject(t);
+    const file = fileOf("/orders/{{write.response.body.$.none}}");
+    const host = `127.0.0.1:${await new Shop().listen(t)}`;
+    writeFileSync(join(cwd, "a.http"), file.replaceAll("cluster", host));
+    const { status, out } = await inProject(cwd, "run any/kill-primary --workload ./a.http");
+    t.match({ status, out }, { status: 4, out: /BAD_REQUESTS +a.http:8: [\s\S]*{"number":0}/ });
   }),
 
   t.test("PostgreSQL keeps the bank's total only if serializable", needs("postgres"), async (t) => {

@@ -1,0 +1,142 @@
+/** The `.http` format: what is sent for each construct, and the line of each refusal. */
+import { join } from "node:path";
+import t from "tap";
+import { isRequestFile, parseRequestFile } from "../../../../harness/workload/requests/file.ts";
+import { listingOf, nextId } from "../../../../harness/workload/requests/ids.ts";
+import { keysOf, parseJson, textAt } from "../../../../harness/workload/requests/json.ts";
+import { render, type Template } from "../../../../harness/workload/requests/variables.ts";
+
+const dir = t.testdir({
+  ".env": "FROM_FILE='dot env value'\n",
+  "order.json": '{"n": {{id}}}',
+  "image.png": Buffer.from([0x89, 0x50, 0, 0xff]),
+});
+const parse = (text: string) => parseRequestFile(text, join(dir, "a.http"), { KEY: "k&y=1234" });
+const textOf = (template: Template): string => render(template, 7, new Map());
+
+/** The only request of a file. */
+function sent(text: string): readonly string[] {
+  const { method, url, headers, body } = parse(text).write;
+  const lines = headers.map(([name, value]) => `${name}: ${textOf(value)}`);
+  return [`${method} ${textOf(url)}`, ...lines, ...(body.length === 0 ? [] : [textOf(body)])];
+}
+
+const WRITE = "# @name write\nPOST http://shop/{{id}}\n";
+const withRead = (read: string): string => `${WRITE}###\n# @name read\n${read}`;
+
+await t.test("requests are read as the editors read them", (t) => {
+  const FORM = "content-type: application/x-www-form-urlencoded";
+  const cases: Record<string, readonly string[]> = {
+    "http://shop/a": ["GET http://shop/a"],
+    "post shop:80/a HTTP/1.1\r\nA: b:c\r\n\r\n\r\n{\r\n}\r\n\r\n": [
+      "POST shop:80/a",
+      "a: b:c",
+      "{\n}",
+    ],
+    "GET http://shop\n  /a\n  ?b=1\n# &c=2\n  &d={{ id }} HTTP/1.1": ["GET http://shop/a?b=1&d=7"],
+    "GET /a\nHost: shop:81": ["GET shop:81/a", "host: shop:81"],
+    "@a = {{b}}/x\n### A title\n// text\nGET {{a}}\n\n@b=http://shop": ["GET http://shop/x"],
+    "# @old = 1\n@id = 1\nGET http://shop/{{id}}": ["GET http://shop/7"],
+    "@k = {{$env.KEY}}\nGET http://shop/?{{%k}}": ["GET http://shop/?k%26y%3D1234"],
+    "PUT http://shop\n\n{{$processEnv KEY}} {{$dotenv FROM_FILE}}": [
+      "PUT http://shop",
+      "k&y=1234 dot env value",
+    ],
+    'PUT http://shop\n\n{"a":{"b":{{id}}}}': ["PUT http://shop", '{"a":{"b":7}}'],
+    "PUT http://shop\n\n< ./order.json": ["PUT http://shop", '{"n": 7}'],
+    "PUT http://shop\n\n<a>\n</a>": ["PUT http://shop", "<a>\n</a>"],
+    [`PUT http://shop\n${FORM}\n\na = 1 &\nb=2\n&c=3`]: ["PUT http://shop", FORM, "a=1&b=2&c=3"],
+    "PUT http://shop\nContent-Type: multipart/x\n\n--b\n\nv\n--b--": [
+      "PUT http://shop",
+      "content-type: multipart/x",
+      "--b\r\n\r\nv\r\n--b--\r\n",
+    ],
+    "GET http://shop/{{$randomInt 5 6}}/{{$random.integer(0, 1)}}": ["GET http://shop/5/0"],
+  };
+  for (const [text, expected] of Object.entries(cases)) t.same(sent(text), expected, text);
+  t.match(sent("http://shop/{{$guid}}/{{$timestamp}}")[0], /shop\/[\da-f-]{36}\/\d{10}$/);
+  t.end();
+});
+
+await t.test("a read is a listing only if it uses nothing of a write", (t) => {
+  t.equal(parse(withRead("GET http://shop/")).isListing, true);
+  t.equal(parse(withRead("GET http://shop/{{id}}")).isListing, false);
+  t.equal(parse(withRead("GET {{write.response.headers.Location}}")).isListing, false);
+  t.equal(parse("### Write\nPUT http://a/{{id}}\n### @name read\nhttp://a").isListing, true);
+  t.match(parse("// @name = setup\nhttp://a\n###\nhttp://b"), {
+    setup: {},
+    origins: { length: 2 },
+  });
+  t.same(["a.http", "./b.REST", "http://c.rest", "d.mjs"].map(isRequestFile), [
+    true,
+    true,
+    false,
+    false,
+  ]);
+  t.end();
+});
+
+await t.test("what is not supported is refused with its line", (t) => {
+  const cases: Record<string, string> = {
+    "# nothing": "1: the file has no request",
+    "\nGET http://shop/{{FILL_IN_PATH}}": "2: {{FILL_IN_PATH}} is not defined",
+    "@a = {{$processEnv NONE}}\nGET http://shop/{{a}}": "1: NONE is not set in the environment",
+    "GET http://shop/{{$dotenv KEY}}": "1: KEY is not set in the file .env",
+    "GET http://shop/{{$aadToken}}": "1: {{$aadToken}} is not supported",
+    "GET http://shop/{{$randomInt 2 1}}": "1: {{$randomInt 2 1}} is not supported",
+    "@a = {{a}}\nGET http://shop/{{a}}": "1: @a is defined by itself",
+    "@a = 1\n@a = 2\nGET http://shop/": "2: @a already has another value",
+    "GET http://shop/\n\n> {% client.log(1) %}": "3: scripts",
+    "< {%\n%}\nGET http://shop/": "1: scripts",
+    "GET http://shop/\n\n> ./check.js": "3: scripts",
+    "< ./before.js\nGET http://shop/": "1: expected a request",
+    "GET http://shop/\n\n>> out.json": "3: response files",
+    "# @prompt code\nGET http://shop/": "1: @prompt is not supported",
+    "curl http://shop/": "1: expected a request",
+    "GET http://shop/ HTTP/2": "1: only HTTP/1.1",
+    "GET ftp://shop/": "1: the URL must start",
+    "GET /a": "1: the URL must start",
+    'POST http://shop/\n{"a": 1}': "2: expected a header",
+    "GET http://shop/\n\nGET http://shop/b": "3: a line with ###",
+    "GET http://shop/\nAuthorization: Digest a b": "2: of the editors' logins",
+    "POST http://shop/\nX-REQUEST-TYPE: GraphQL": "2: GraphQL",
+    "POST http://shop/\n\n< ./none.json": "3: cannot read",
+    "POST http://shop/\n\n< ./image.png": "3: only files of UTF-8 text",
+    [`${WRITE}###\n# @name raed\nGET http://shop/`]: '4: "raed" is not setup, write or read',
+    [`${WRITE}###\nGET http://shop/`]: "4: the request has no name",
+    [`${WRITE}###\n${WRITE}`]: "4: there is already a request named write",
+    [withRead("GET http://shop/{{login.response.body.$.a}}")]:
+      '5: {{login.response.body.$.a}} names "login"',
+    [withRead("GET http://shop/{{setup.response.body.$.a}}")]:
+      "5: {{setup.response.body.$.a}} needs an earlier",
+    [withRead("GET http://shop/{{write.response.body.$..a}}")]: "5: the path $..a is not supported",
+    [withRead("GET http://shop/{{write.response.body.//a}}")]: "5: the path //a is not supported",
+    [withRead("GET http://shop/").replace("{{id}}", "1")]: "2: the write must send {{id}}",
+  };
+  for (const [text, why] of Object.entries(cases))
+    t.throws(() => parse(text), { code: "BAD_SCENARIO", message: `a.http:${why}` }, text);
+  t.end();
+});
+
+await t.test("a path gives one value, with all the digits of a 64-bit key", (t) => {
+  const json = parseJson('{"a": [{"b c": 9007199254740993}, 0], "n": null, "s": "1 \\" 2"}');
+  const at = (path: string) => textAt(json, keysOf(path) ?? []);
+  t.same(["$.a[0]['b c']", "a.[1]", "$.s"].map(at), ["9007199254740993", "0", '1 " 2']);
+  t.strictSame(["$.n", "$.a.length", "$.constructor"].map(at), [undefined, undefined, undefined]);
+  t.end();
+});
+
+await t.test("a listing counts rows, not the places where a row shows its id", (t) => {
+  const [a, b, c] = [nextId(), nextId(), nextId()];
+  const counts = (body: unknown) => {
+    const listing = listingOf(typeof body === "string" ? body : JSON.stringify(body));
+    return [a, b, c].map((id) => listing.counts.get(id) ?? 0);
+  };
+  const row = (id: number) => ({ id, item: `tea-${id}`, tags: [id, `${id}`] });
+  t.same(counts({ rows: [a, b, b].map(row), newest: row(b), next: a }), [1, 2, 0]);
+  t.same(counts([row(a)]), [1, 0, 0]);
+  t.same(counts({ w: row(a), x: row(b), y: row(c), z: row(a) }), [2, 1, 1]);
+  t.same(counts(`${a}0 9${b} ${c}123`), [0, 0, 0], "an id inside a longer number is not found");
+  t.same(counts(`a%20${a} \\u0022${b} ${b}`), [1, 2, 0]);
+  t.end();
+});

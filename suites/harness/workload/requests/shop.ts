@@ -1,0 +1,89 @@
+/** A shop on loopback that a test can damage, and a request file's load on it. */
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type OutgoingHttpHeaders } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text } from "node:stream/consumers";
+import type { Test } from "tap";
+import { checkDuplicates } from "../../../../harness/check/durability/duplicates.ts";
+import { checkDurability } from "../../../../harness/check/durability/durability.ts";
+import { operationsOf } from "../../../../harness/check/operations.ts";
+import type { Ending } from "../../../../harness/rig/connection.ts";
+import { realClock } from "../../../../harness/workload/real-clock.ts";
+import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";
+import { RequestLoad } from "../../../../harness/workload/requests/load.ts";
+import { bench, endpointOf } from "../bench.ts";
+
+export const PASSWORD = "open sesame/42";
+/** Null drops the connection. */
+export type Reply = readonly [status: number, body?: unknown, headers?: OutgoingHttpHeaders] | null;
+type Request = Pick<IncomingMessage, "headers"> & { line: string; body: string };
+
+export class Shop {
+  /** An order's number is its place here, so numbers are used again after a loss. */
+  orders: string[] = [];
+  readonly seen: Request[] = [];
+  /** Replaces or changes a reply. */
+  handle = (_request: Request, usual: () => Reply): Reply => usual();
+
+  /** @returns the port */
+  async listen(t: Test): Promise<number> {
+    const server = createServer((request, response) => {
+      void text(request).then((body) => {
+        const seen = { line: `${request.method} ${request.url}`, headers: request.headers, body };
+        this.seen.push(seen);
+        const [status, content = "", headers] = this.handle(seen, () => this.#reply(seen)) ?? [];
+        const isRaw = typeof content === "string" || Buffer.isBuffer(content);
+        if (status === undefined) response.destroy();
+        else response.writeHead(status, headers).end(isRaw ? content : JSON.stringify(content));
+      });
+    });
+    await once(server.listen(0, "127.0.0.1"), "listening");
+    t.teardown(() => void server.close().closeAllConnections());
+    return (server.address() as AddressInfo).port;
+  }
+
+  #reply({ line, body }: Request): Reply {
+    if (line === "POST /orders") return [201, { number: this.orders.push(body) - 1 }];
+    if (line === "GET /orders") return [200, this.orders.map((item) => ({ item }))];
+    const item = this.orders[Number(line.split("/")[2])];
+    return item === undefined ? [404] : [200, { item }];
+  }
+}
+
+export const BY_NUMBER = "/orders/{{write.response.body.$.number}}";
+export const LOGIN = "# @name setup\nPOST http://cluster/login\n\n{{$processEnv PASSWORD}}\n###\n";
+
+export function fileOf(read: string, header = "A: b"): string {
+  const write = `# @name write\nPOST http://cluster/orders\n${header}\n\ntea-{{id}}\n`;
+  return `${write}###\n# @name read\nGET http://cluster${read}\n${header}\n`;
+}
+
+/** The load after its proof. */
+export async function proved(t: Test, shop: Shop, text: string, drainMs = 20) {
+  const { history, recorder, now } = bench();
+  const target = endpointOf(await shop.listen(t));
+  const file = parseRequestFile(text, "/a.http", { PASSWORD });
+  const load = new RequestLoad(file, { clock: realClock(now), target, options: { drainMs } });
+  const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
+  t.teardown(() => [load, session].forEach((it) => void it.close()));
+  await load.prove(0);
+  const write = () =>
+    new Promise<Ending>((done) => recorder.slot().start(load.choose(), session, done));
+  return {
+    history,
+    async write(count: number): Promise<readonly Ending[]> {
+      const endings: Ending[] = [];
+      while (endings.length < count) endings.push(await write());
+      return endings;
+    },
+    /** Each check as `verdict: why`. */
+    async judge() {
+      await load.readBack(recorder.slot());
+      const operations = operationsOf(history.lines);
+      const { check, lost } = checkDurability(operations, []);
+      const { verdict, why } = checkDuplicates(operations);
+      const durability = `${check.verdict}: ${check.why}`;
+      return { lost: lost.acknowledged, durability, duplicates: `${verdict}: ${why}` };
+    },
+  };
+}
