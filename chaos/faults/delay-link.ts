@@ -19,8 +19,8 @@ export const delayLink = defineFault({
   summary: "adds latency, jitter, packet loss or a bandwidth limit to links, one way or both",
   effect: {
     local:
-      "`latency` toxics, with the round trip rounded to whole milliseconds, and `bandwidth` per connection. Loss is a model: that share of the messages stalls for 0 to 400 ms",
-    sim: "the same, with exact delays. Messages keep their order",
+      "`latency` toxics, with the round trip rounded to whole milliseconds, and `bandwidth` per connection. Loss is a model of TCP's retransmissions in the embedded proxy; under Toxiproxy that share of the messages stalls for 0 to 400 ms. For a compose file, a firewall drops real packets",
+    sim: "the same, with exact delays and the model of TCP. Messages keep their order",
   },
   proves:
     "on every link a probe took at least the added latency, or timed out behind a long delay. Probes do not detect a bandwidth limit or loss",
@@ -32,7 +32,7 @@ export const delayLink = defineFault({
     jitterMs: v.optional(milliseconds, 0),
     /** Bandwidth per connection and direction, in 1,000 bytes per second. 0: no limit. */
     rateKBps: v.optional(wholeNumber(), 0),
-    /** Share of the messages that stall as if they were retransmitted. */
+    /** Share of the packets that are lost, and so retransmitted. */
     lossPercent: v.optional(percentage),
   },
   flags: {
@@ -46,7 +46,7 @@ export const delayLink = defineFault({
     },
     lossPercent: {
       flag: "--loss <percent>",
-      help: "share of messages that stall",
+      help: "share of packets that are lost",
       parse: "percent",
     },
   },

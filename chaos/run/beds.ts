@@ -1,3 +1,4 @@
+import { preferringEmbedded } from "../../harness/bed/proxy/find-proxy.ts";
 import type { DeviceNeeds, StartContext } from "../../harness/rig/definition.ts";
 import { startSystem, systemOf } from "../../harness/systems/registry.ts";
 import { faultOf } from "../faults/registry.ts";
@@ -12,7 +13,11 @@ export function bedStarter(
 ): StartBed {
   return (spec, { plan, ...run }) => {
     const { probePeriodMs } = plan.workload;
-    return startSystem(bed, spec, { ...run, ...given, ...diskNeedsOf(plan), probePeriodMs });
+    // A random plan only needs stalls. A written one gets the proxy that can recover as TCP does.
+    const isLossy = plan.steps.some((step) => "lossPercent" in step && (step.lossPercent ?? 0) > 0);
+    const env =
+      bed === "local" && isLossy && !plan.swarm ? preferringEmbedded(given.env) : given.env;
+    return startSystem(bed, spec, { ...run, ...given, env, ...diskNeedsOf(plan), probePeriodMs });
   };
 }
 

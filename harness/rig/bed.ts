@@ -49,6 +49,11 @@ export interface RealFacilities {
   move(geography: Geography): Promise<void>;
   /** Adjusts the proxy's delays until the links have the round trips of their distances. */
   calibrate(): Promise<void>;
+  /**
+   * The most bytes that a connection has sent within one round trip since the last call, on links
+   * with `hasHandshake`.
+   */
+  takeLargestBurst?(): Promise<number>;
 }
 
 /** A virtual clock moves only inside `until` and `waitFor`. */
@@ -150,8 +155,12 @@ export interface LinkDelay {
   readonly jitterMs: number;
   /** Limit for each connection and direction, in whole 1,000 bytes a second; 0 for none. */
   readonly rateKBps: number;
-  /** Share of the messages that stall, as for a retransmission. Later messages wait behind them. */
+  /** Share of the packets that are lost. Their messages are late, and later ones wait behind them. */
   readonly lossPercent?: number | undefined;
+  /** The tail of the delay: each holds back its share of the messages for 0 to `maxMs`. */
+  readonly spikes?: readonly { readonly percent: number; readonly maxMs: number }[] | undefined;
+  /** New connections wait for their handshake. Only the embedded proxy can do that. */
+  readonly hasHandshake?: boolean | undefined;
 }
 
 /** A disk snapshot, valid only in the rig that took it. */

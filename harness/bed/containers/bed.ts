@@ -70,6 +70,7 @@ export class ContainerBed extends RealTime implements Bed {
       geography: () => this.links.geography,
       move: (to) => this.links.move(to),
       calibrate: () => this.links.calibrate(),
+      takeLargestBurst: () => this.network.takeLargestBurst(),
     };
   }
 

@@ -1,9 +1,11 @@
 /** Creates the containers, and starts the holders and then the services. */
+
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { HarnessError } from "../../support/errors.ts";
 import { builtFile } from "../../support/package-paths.ts";
+import { asksForEmbedded } from "../proxy/find-proxy.ts";
 import { PROXY_VERSION } from "../proxy/install-proxy.ts";
 import type { ContainerBed } from "./bed.ts";
 import { refusePodman } from "./deployment.ts";
@@ -57,7 +59,8 @@ export async function bringUp(
     `${PORTS.gateway}`,
   );
   const port = Number(/\d+$/.exec(published)?.[0]);
-  bed.proxy = `toxiproxy ${await network.wire(port, clients, (error) => bed.breakBy(error))}`;
+  const isEmbedded = asksForEmbedded(setup.env);
+  bed.proxy = `toxiproxy ${await network.wire(port, clients, (error) => bed.breakBy(error), isEmbedded)}`;
   await bed.links.applyDistances();
   onProgress(`starting ${topology.hosts.join(", ")}`);
   const deadline = bed.now() + 1_000 * setup.startMs;

@@ -98,6 +98,7 @@ export class RealBed extends RealTime implements Bed {
       geography: () => this.links.geography,
       move: (to) => this.links.move(to),
       calibrate: () => this.links.calibrate(),
+      takeLargestBurst: async () => (await this.#server?.links.takeLargestBurst()) ?? 0,
     };
     process.once("exit", this.#killAll);
   }

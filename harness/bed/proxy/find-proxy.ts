@@ -62,6 +62,15 @@ export async function findProxy(options: FindProxyOptions): Promise<ProxySource>
   return embedded();
 }
 
+/** The environment of a run that needs the embedded proxy. The user's own choice comes first. */
+export function preferringEmbedded(env: FindProxyOptions["env"]): FindProxyOptions["env"] {
+  return { ...env, FAULTLINE_TOXIPROXY: env["FAULTLINE_TOXIPROXY"] || EMBEDDED };
+}
+
+export function asksForEmbedded(env: FindProxyOptions["env"]): boolean {
+  return env["FAULTLINE_TOXIPROXY"] === EMBEDDED;
+}
+
 function embedded(): ProxySource {
   return { kind: "embedded", path: builtFile("harness/bed/proxy/embedded/main.js") };
 }

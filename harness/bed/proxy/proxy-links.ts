@@ -4,7 +4,7 @@ import type { Endpoint } from "../../../node/ports/process-file.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
 import { ProxyHttp } from "./proxy-http.ts";
 import { ToxicChain } from "./toxic-chain.ts";
-import { cutToxics, delayToxics } from "./toxics.ts";
+import { cutToxics, delayToxics, isEmbeddedProxy, needsTcp } from "./toxics.ts";
 
 type Proxies = Readonly<Record<string, LinkProxy>>;
 
@@ -56,6 +56,8 @@ export interface ProxyLinks {
    * connections; removing one would also hang while it dials a container that is down.
    */
   takeOver(links: readonly ProxyLink[]): Promise<void>;
+  /** As `RealFacilities.takeLargestBurst`. Toxiproxy cannot tell, and gives 0. */
+  takeLargestBurst(): Promise<number>;
   /** Recreates the links that a restarted server has lost, with their cuts and delays. */
   restore(): Promise<void>;
   /** Removes all links of this run, and nothing else. */
@@ -75,6 +77,7 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
     invariant(chain !== undefined, "a link is created before it is used");
     return chain;
   };
+  const isEmbedded = async (): Promise<boolean> => isEmbeddedProxy(await readProxyVersion(url));
   // Toxiproxy answers an empty list with null, which its client cannot read.
   const populate = async (links: readonly ProxyLink[]): Promise<Proxies> =>
     links.length === 0 ? {} : server.populate(links.map((it) => bodyOf(it, it.delayMs === 0)));
@@ -118,8 +121,12 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
         cuts: kind === "refuse" ? [] : cutToxics(kind, direction),
       }),
     mend: (name) => chainOf(name).change({ isEnabled: true, cuts: [] }),
-    delay: (name, forward, backward) =>
-      chainOf(name).change({ delays: delayToxics(forward, backward) }),
+    async delay(name, forward, backward) {
+      const hasTcp = [forward, backward].some(needsTcp) && (await isEmbedded());
+      await chainOf(name).change({ delays: delayToxics(forward, backward, hasTcp) });
+    },
+    takeLargestBurst: async () =>
+      (await isEmbedded()) ? (await server.api.post<number>(`${url}/burst`)).data : 0,
     async restore() {
       const names = Object.keys(await server.getAll());
       await Promise.all([...chains.values()].map((chain) => chain.restore(names)));

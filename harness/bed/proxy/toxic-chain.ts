@@ -140,7 +140,7 @@ export class ToxicChain {
     this.#isEnabled = false;
     this.#applied.clear();
     for (const toxic of [...this.#wanted.delays, ...this.#wanted.cuts]) {
-      await this.#proxy.addToxic({ ...toxic, toxicity: 1 });
+      await this.#server.api.post(`${this.#proxy.getPath()}/toxics`, { ...toxic, toxicity: 1 });
       this.#applied.set(toxic.name, toxic);
     }
   }

@@ -6,7 +6,7 @@ export type Stream = "upstream" | "downstream";
 export interface ToxicSpec {
   readonly name: string;
   readonly stream: Stream;
-  readonly type: "latency" | "bandwidth" | "timeout";
+  readonly type: "latency" | "bandwidth" | "timeout" | "tcp";
   readonly attributes: Readonly<Record<string, number>>;
 }
 
@@ -37,21 +37,30 @@ export function isCut({ name }: ToxicSpec): boolean {
 /**
  * In the order in which bytes pass them. Toxiproxy takes whole milliseconds, so the round trip
  * is rounded once and split, unequally if need be.
+ *
+ * @param isEmbedded the server has the toxic `tcp`
  */
-export function delayToxics(forward: LinkDelay, backward: LinkDelay): readonly ToxicSpec[] {
+export function delayToxics(
+  forward: LinkDelay,
+  backward: LinkDelay,
+  isEmbedded = false,
+): readonly ToxicSpec[] {
   // It draws jitter from -j to j - 1, which is half a millisecond short on average.
   const meanOf = ({ latencyMs, jitterMs }: LinkDelay): number =>
     latencyMs + (jitterMs > 0 ? 0.5 : 0);
   const out = Math.round(meanOf(forward));
   const back = Math.round(meanOf(forward) + meanOf(backward)) - out;
   return [
-    ...streamToxics("upstream", { ...forward, latencyMs: out }),
-    ...streamToxics("downstream", { ...backward, latencyMs: back }),
+    ...streamToxics("upstream", { ...forward, latencyMs: out }, isEmbedded),
+    ...streamToxics("downstream", { ...backward, latencyMs: back }, isEmbedded),
   ];
 }
 
-function streamToxics(stream: Stream, delay: LinkDelay): readonly ToxicSpec[] {
+function streamToxics(stream: Stream, delay: LinkDelay, isEmbedded: boolean): readonly ToxicSpec[] {
   const { latencyMs: latency, jitterMs, rateKBps: rate, lossPercent = 0 } = delay;
+  const stalls =
+    isEmbedded || lossPercent === 0 ? [] : [{ percent: lossPercent, maxMs: LOSS_STALL_MAX_MS }];
+  const spikes = [...stalls, ...(delay.spikes ?? [])];
   const toxics: ToxicSpec[] = [];
   const add = (
     name: string,
@@ -60,15 +69,29 @@ function streamToxics(stream: Stream, delay: LinkDelay): readonly ToxicSpec[] {
   ): void => {
     toxics.push({ name: `${name}-${stream}`, stream, type, attributes });
   };
-  // Loss shifts a chunk's timestamp, which would cancel a latency toxic added behind it later.
-  if (latency + jitterMs + lossPercent > 0)
+  // A spike shifts a chunk's timestamp, which would cancel a latency toxic added behind it later.
+  if (latency + jitterMs + spikes.length > 0)
     add("latency", "latency", { latency, jitter: Math.ceil(jitterMs) });
-  if (lossPercent > 0) {
+  for (const [index, { percent, maxMs }] of spikes.entries()) {
     // Each chunk waits latency ± jitter, and not at all where that is negative. With this
-    // negative mean, `lossPercent` of the draws are positive, up to the longest stall.
-    const jitter = Math.round((50 * LOSS_STALL_MAX_MS) / Math.max(lossPercent, 1e-6));
-    add("loss", "latency", { latency: LOSS_STALL_MAX_MS - jitter, jitter });
+    // negative mean, `percent` of the draws are positive, up to `maxMs`.
+    const jitter = Math.round((50 * maxMs) / Math.max(percent, 1e-6));
+    add(`spike${index}`, "latency", { latency: Math.ceil(maxMs) - jitter, jitter });
+  }
+  if (isEmbedded && needsTcp(delay)) {
+    const handshake = Number(delay.hasHandshake === true);
+    add("tcp", "tcp", { lossPerMillion: Math.ceil(1e4 * lossPercent), handshake });
   }
   if (rate > 0) add("bandwidth", "bandwidth", { rate });
   return toxics;
+}
+
+/** Whether the delay has a part that only the embedded proxy can apply as TCP would. */
+export function needsTcp({ lossPercent = 0, hasHandshake = false }: Partial<LinkDelay>): boolean {
+  return lossPercent > 0 || hasHandshake;
+}
+
+/** @param name a server's version, or its name in a record */
+export function isEmbeddedProxy(name: string): boolean {
+  return name.includes("embedded");
 }

@@ -39,6 +39,12 @@ export interface LaneOptions<Frame> {
   readonly delay: () => Micros;
   /** How long the item keeps the next one from being sent. */
   readonly sending: (item: Item<Frame>) => Micros;
+  /** Absent where no packet can be lost. */
+  readonly loss?: {
+    isActive(): boolean;
+    /** Calls `release`, in order, once TCP has got these bytes through. */
+    transmit(bytes: number, release: () => void): void;
+  };
   readonly arrive: (item: Item<Frame>) => void;
   /** An item was dropped or held. */
   readonly stopped: () => void;
@@ -49,16 +55,42 @@ interface Queued<Frame> {
   readonly at: Micros;
 }
 
+/** The items that wait for a retransmission. They are younger than all that are in flight. */
+function createUnsent<Frame>(loss: LaneOptions<Frame>["loss"], leave: (item: Item<Frame>) => void) {
+  let waiting: { readonly item: Item<Frame> }[] = [];
+  return {
+    pass(item: Item<Frame>): void {
+      if (loss?.isActive() !== true) {
+        leave(item);
+        return;
+      }
+      const entry = { item };
+      waiting.push(entry);
+      loss.transmit(item.kind === "frame" ? item.parcel.size() : 1, () => {
+        if (waiting[0] !== entry) return;
+        waiting.shift();
+        leave(item);
+      });
+    },
+    take(): typeof waiting {
+      const taken = waiting;
+      waiting = [];
+      return taken;
+    },
+  };
+}
+
 export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
   const { clock, draws, delay, sending, arrive, stopped } = options;
   let queue: Queued<Frame>[] = [];
+  const unsent = createUnsent(options.loss, leave);
   let held: Item<Frame>[] = [];
   let flow: Flow = "pass";
   let lastAt: Micros = 0;
   /** When the last item finishes sending. */
   let sentAt: Micros = 0;
 
-  function pass(item: Item<Frame>): void {
+  function leave(item: Item<Frame>): void {
     const now = clock.now();
     const span = sending(item);
     sentAt = span === 0 ? now : Math.max(now, sentAt) + span;
@@ -82,7 +114,7 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
   /** Removes and returns a random number of the newest items. */
   function takeYoungest(): readonly Item<Frame>[] {
     const kept = queue.length === 0 ? 0 : draws.below(queue.length + 1);
-    const taken = queue.slice(kept).map(({ item }) => item);
+    const taken = [...queue.slice(kept), ...unsent.take()].map(({ item }) => item);
     queue = queue.slice(0, kept);
     return taken;
   }
@@ -96,7 +128,7 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
 
   return {
     send(item) {
-      if (flow === "pass") pass(item);
+      if (flow === "pass") unsent.pass(item);
       else stop([item]);
     },
     setFlow(next) {
@@ -106,7 +138,7 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
       if (next === "pass") {
         const released = held;
         held = [];
-        for (const item of released) pass(item);
+        for (const item of released) unsent.pass(item);
         return;
       }
       if (next === "drop") held = [];
@@ -124,10 +156,11 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
       if (sentAt <= clock.now()) return;
       const waiting = queue;
       [queue, lastAt, sentAt] = [[], 0, 0];
-      for (const { item } of waiting) pass(item);
+      for (const { item } of waiting) leave(item);
     },
     clear() {
       queue = [];
+      unsent.take();
       held = [];
     },
   };

@@ -4,6 +4,7 @@
  */
 import type { Micros } from "../../record/types.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
+import type { LossyConnection } from "../tcp/connection.ts";
 import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
 import { createLane, type Flow, type Item, type Lane, type Parcel } from "./lane.ts";
@@ -64,6 +65,7 @@ interface Connection<Forward, Backward> {
   readonly id: number;
   readonly forward: Lane<Forward>;
   readonly backward: Lane<Backward>;
+  readonly tcp: LossyConnection;
   dialler: EndState;
   listener: EndState;
 }
@@ -157,13 +159,15 @@ export class SimLink<Forward, Backward> implements AnyLink {
 
   delay(by: LinkDelay, direction: Direction): void {
     this.#slow.set(by, direction);
+    if (!this.#slow.isLossy()) for (const { tcp } of this.#connections) tcp.flush();
   }
 
   undelay(): void {
     this.#slow.clear();
-    for (const { forward, backward } of this.#connections) {
+    for (const { forward, backward, tcp } of this.#connections) {
       forward.reschedule();
       backward.reschedule();
+      tcp.flush();
     }
   }
 
@@ -249,12 +253,17 @@ export class SimLink<Forward, Backward> implements AnyLink {
   }
 
   #open(): Connection<Forward, Backward> {
+    const tcp = this.#slow.connection(this.#clock, this.#baseUs);
     const lane = <Frame>(way: Way, arrive: (item: Item<Frame>) => void): Lane<Frame> =>
       createLane({
         clock: this.#clock,
         draws: this.#draws,
         delay: () => this.#delay(way),
         sending: (item) => this.#slow.sending(way, item),
+        loss: {
+          isActive: this.#slow.isLossy,
+          transmit: (bytes, release) => tcp.send(way, bytes, release),
+        },
         stopped: () => {
           this.#stopped += 1;
         },
@@ -265,6 +274,7 @@ export class SimLink<Forward, Backward> implements AnyLink {
       dialledAt: this.#clock.now(),
       forward: lane("forward", (item) => this.#arriveForward(connection, item)),
       backward: lane("backward", (item) => this.#arriveBackward(connection, item)),
+      tcp,
       dialler: "waiting",
       listener: "waiting",
     };

@@ -1,6 +1,8 @@
 /** The delay and rate limit injected into each direction of a link. */
 import type { Micros } from "../../record/types.ts";
-import { type Direction, type LinkDelay, LOSS_STALL_MAX_MS } from "../../rig/rig.ts";
+import type { Direction, LinkDelay } from "../../rig/rig.ts";
+import { LossyConnection } from "../tcp/connection.ts";
+import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
 import type { Item } from "./lane.ts";
 
@@ -16,15 +18,21 @@ export interface Slowness {
   added(way: Way): Micros;
   /** The time to serialize an item. Only frames have a size. */
   sending(way: Way, item: Item<unknown>): Micros;
+  /** Whether packets are lost in either direction. */
+  isLossy(): boolean;
+  /** @param baseUs the link's one-way delay without faults */
+  connection(clock: SimClock, baseUs: Micros): LossyConnection;
 }
 
-/** Resolution of the loss draw. */
-const PER_PERCENT = 1_000_000;
+/** Resolution of a chance. */
+const DRAWS = 100_000_000;
 
 /** @param distanceUs the link's own one-way delay, which jitter can shorten to zero */
 export function createSlowness(draws: Draws, distanceUs: Micros): Slowness {
   const put = new Map<Way, LinkDelay>();
   let felt = 0;
+  const random = (): number => draws.below(DRAWS) / DRAWS;
+  const lossOf = (way: Way): number => put.get(way)?.lossPercent ?? 0;
   return {
     set(by, direction) {
       const ways: readonly Way[] = direction === "both" ? ["forward", "backward"] : [direction];
@@ -36,13 +44,25 @@ export function createSlowness(draws: Draws, distanceUs: Micros): Slowness {
       const by = put.size === 0 ? undefined : put.get(way);
       if (by === undefined) return 0;
       felt += 1;
-      const { latencyMs, jitterMs, lossPercent = 0 } = by;
+      const { latencyMs, jitterMs, spikes = [] } = by;
       const jitterUs = Math.round(1_000 * jitterMs);
       const jitter = jitterUs === 0 ? 0 : draws.between(-jitterUs, jitterUs);
-      const isLost = lossPercent > 0 && draws.below(100 * PER_PERCENT) < lossPercent * PER_PERCENT;
-      const stall = isLost ? draws.below(1_000 * LOSS_STALL_MAX_MS) : 0;
+      let stall = 0;
+      for (const { percent, maxMs } of spikes)
+        if (100 * random() < percent) stall += Math.round(1_000 * maxMs * random());
       return Math.max(-distanceUs, Math.round(1_000 * latencyMs) + jitter) + stall;
     },
+    isLossy: () => put.size > 0 && lossOf("forward") + lossOf("backward") > 0,
+    connection: (clock, baseUs) =>
+      new LossyConnection({
+        now: () => clock.now() / 1_000,
+        after: (ms, act) => clock.after(Math.ceil(1_000 * ms), act),
+        random,
+        pathOf: (way) => ({
+          delayMs: baseUs / 1_000 + (put.get(way)?.latencyMs ?? 0),
+          lossPercent: lossOf(way),
+        }),
+      }),
     sending(way, item) {
       const rateKBps = put.size === 0 ? 0 : (put.get(way)?.rateKBps ?? 0);
       if (rateKBps === 0 || item.kind !== "frame") return 0;

@@ -203,7 +203,7 @@ for (const [title, source] of SOURCES) {
 
   await t.test(`${title}: loss stalls some messages and drops none`, async (t) => {
     const { links, name, open } = await setUp(t, source, 1);
-    await links.delay(name, { ...by(0), lossPercent: 30 }, by(0));
+    await links.delay(name, { ...by(0), lossPercent: 15 }, by(0));
     const live = await open();
     const seen = new Set<string>();
     for (let nth = 0; nth < 200 && seen.size < 2; nth += 1) {
@@ -213,6 +213,22 @@ for (const [title, source] of SOURCES) {
     }
     t.same([...seen].sort(), ["prompt", "stalled"]);
   });
+
+  if (source.kind === "embedded") {
+    await t.test(`${title}: a new connection waits for its handshake`, async (t) => {
+      const { links, name, open } = await setUp(t, source, 1);
+      const far = { ...by(100), hasHandshake: true };
+      await links.delay(name, far, far);
+      const start = performance.now();
+      const live = await open();
+      t.ok(await echoes(live, "first"));
+      t.ok(performance.now() - start > 390, "two round trips");
+      t.ok(await isFaster(live, 390), "and later requests take one");
+      t.ok((await links.takeLargestBurst()) < 100);
+      t.ok(await echoes(live, "x".repeat(20_000)));
+      t.ok((await links.takeLargestBurst()) >= 20_000, "a large message is noticed");
+    });
+  }
 
   await t.test(`${title}: a cut of another kind replaces the first`, async (t) => {
     const { links, name, open, echo } = await setUp(t, source, 101);

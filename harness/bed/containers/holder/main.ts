@@ -3,11 +3,14 @@
  * harness's calls. It decides nothing itself.
  */
 import { execFile, spawn } from "node:child_process";
+import type { EventEmitter } from "node:events";
 import { get } from "node:http";
 import { connect, createServer, type Socket } from "node:net";
 import { text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
+import { isMainThread, Worker } from "node:worker_threads";
 import { connectRpc } from "../../compose/rpc.ts";
+import { createEmbeddedServer } from "../../proxy/embedded/server.ts";
 import {
   activity,
   addresses,
@@ -47,11 +50,14 @@ function iptables(program: string, args: readonly string[], input = ""): Promise
   });
 }
 
-async function startProxy(): Promise<string> {
+async function startProxy(isEmbedded: boolean): Promise<string> {
   const env = { LOG_LEVEL: "fatal", GOMAXPROCS: "2" };
-  spawn("/toxiproxy", ["-host=127.0.0.1", `-port=${PORTS.api}`], { env, stdio: "inherit" })
-    // Without its proxy the node is unreachable, which must not look like a finding.
-    .once("exit", () => process.exit(1));
+  // On a thread of its own, the embedded proxy does not wait for scans.
+  const proxy: EventEmitter = isEmbedded
+    ? new Worker(new URL(import.meta.url))
+    : spawn("/toxiproxy", ["-host=127.0.0.1", `-port=${PORTS.api}`], { env, stdio: "inherit" });
+  // Without its proxy the node is unreachable, which must not look like a finding.
+  proxy.once("exit", () => process.exit(1));
   for (; ; await sleep(20)) {
     const body = await new Promise<string | null>((resolve) => {
       get(`http://127.0.0.1:${PORTS.api}/version`, (reply) => resolve(text(reply))).on(
@@ -78,8 +84,8 @@ function serve(socket: Socket): void {
   };
   const calls: HolderCalls = {
     addresses,
-    async watch() {
-      const version = await startProxy();
+    async watch(isEmbedded) {
+      const version = await startProxy(isEmbedded);
       // The harness reports its own failure.
       scan().catch(() => undefined);
       return version;
@@ -134,13 +140,18 @@ function accept(socket: Socket): void {
   socket.on("data", take).on("error", () => socket.destroy());
 }
 
-createServer({ noDelay: true }, (socket) => {
-  socket.on("error", () => socket.destroy()).pipe(socket);
-}).listen(PORTS.echo, "0.0.0.0");
-onKnock((message) => {
-  const [to, from = ""] = message.split(" ");
-  if (to === name) knocks.push(from);
-});
-createServer(SERVER, accept).listen(`${SOCKETS}/${name}.sock`);
-if (role === "gateway") createServer(SERVER, accept).listen(PORTS.gateway, "0.0.0.0");
-process.on("SIGTERM", () => process.exit(0));
+function listen(): void {
+  createServer({ noDelay: true }, (socket) => {
+    socket.on("error", () => socket.destroy()).pipe(socket);
+  }).listen(PORTS.echo, "0.0.0.0");
+  onKnock((message) => {
+    const [to, from = ""] = message.split(" ");
+    if (to === name) knocks.push(from);
+  });
+  createServer(SERVER, accept).listen(`${SOCKETS}/${name}.sock`);
+  if (role === "gateway") createServer(SERVER, accept).listen(PORTS.gateway, "0.0.0.0");
+  process.on("SIGTERM", () => process.exit(0));
+}
+
+if (isMainThread) listen();
+else createEmbeddedServer().listen(PORTS.api, "127.0.0.1");

@@ -15,8 +15,8 @@ export interface Preamble {
 export interface HolderCalls {
   /** Its addresses with their prefix lengths, without loopback. */
   addresses(): readonly string[];
-  /** Starts the calls of `listening`. Returns Toxiproxy's version once its API answers. */
-  watch(): Promise<string>;
+  /** Starts the calls of `listening`. Returns the proxy's version once its API answers. */
+  watch(isEmbedded: boolean): Promise<string>;
   /** Adds rules in the format of `iptables-restore`. A chain that they declare is replaced. */
   restore(rules: string): Promise<void>;
   /** The filter rules with their counters. */

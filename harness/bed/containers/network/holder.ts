@@ -13,6 +13,7 @@ import {
   type Counters,
   countersIn,
   cutRules,
+  lossRules,
   type Route,
   redirectRules,
 } from "./rules.ts";
@@ -32,6 +33,7 @@ export class Holder {
   readonly #proxies: { readonly name: string; readonly peer: string; readonly listen: number }[] =
     [];
   readonly #delays = new Map<string, Delays>();
+  readonly #losses = new Map<string, number>();
   #links: ProxyLinks | null = null;
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -65,11 +67,11 @@ export class Holder {
     await this.calls.blockIPv6().catch((cause: unknown) => this.#failRules(cause));
   }
 
-  /** From now on every port of the node gets proxies. Returns Toxiproxy's version. */
-  async startProxy(): Promise<string> {
+  /** From now on every port of the node gets proxies. Returns the proxy's version. */
+  async startProxy(isEmbedded: boolean): Promise<string> {
     const api = await this.#gateway.forward(this.name, { address: "127.0.0.1", port: PORTS.api });
     this.#links = createProxyLinks(`http://${api.address}:${api.port}`);
-    const version = await this.calls.watch();
+    const version = await this.calls.watch(isEmbedded);
     await this.#inTurn(() => this.#addProxies([PORTS.echo]));
     return version;
   }
@@ -86,9 +88,23 @@ export class Holder {
     return this.calls.knock(peer.name, [...ipv6, ...shared]);
   }
 
-  setDelay(peer: string, delays: Delays): Promise<void> {
-    this.#delays.set(peer, delays);
-    return this.#inTurn(() => this.#applyDelays(this.#proxies.filter((it) => it.peer === peer)));
+  /** The firewall loses packets from the peer, and the peer's firewall those to it. */
+  setDelay(peer: string, [from, to]: Delays): Promise<void> {
+    const { lossPercent = 0 } = from;
+    const isLossChanged = lossPercent !== (this.#losses.get(peer) ?? 0);
+    this.#losses.set(peer, lossPercent);
+    this.#delays.set(peer, [
+      { ...from, lossPercent: 0 },
+      { ...to, lossPercent: 0 },
+    ]);
+    return this.#inTurn(async () => {
+      if (isLossChanged) await this.#restore(lossRules(this.routes, this.#losses));
+      await this.#applyDelays(this.#proxies.filter((it) => it.peer === peer));
+    });
+  }
+
+  async takeLargestBurst(): Promise<number> {
+    return (await this.#links?.takeLargestBurst()) ?? 0;
   }
 
   /** @param cuts by the peer whose packets are stopped */
@@ -144,7 +160,8 @@ export class Holder {
   #failRules(cause: unknown): never {
     if (cause instanceof HarnessError) throw cause;
     const message = `cannot set the firewall rules of ${this.name}: ${messageOf(cause)}`;
-    const hint = "The engine's kernel needs nf_tables with NAT, xt_conntrack and xt_socket.";
+    const hint =
+      "The engine's kernel needs nf_tables with NAT, xt_conntrack, xt_socket and xt_statistic.";
     throw new HarnessError("COMPOSE_FAILED", message, { hint, cause });
   }
 

@@ -32,11 +32,12 @@ export class HolderNetwork {
     this.#deployment = deployment;
   }
 
-  /** Connects to the holders, and installs their rules and proxies. Returns Toxiproxy's version. */
+  /** Connects to the holders, and installs their rules and proxies. Returns their version. */
   async wire(
     port: number,
     clients: readonly string[],
     onError: (error: unknown) => void,
+    isEmbedded = false,
   ): Promise<string> {
     this.#gateway.port = port;
     const held = this.#deployment.nodes.filter(({ networks }) => networks.length > 0);
@@ -48,7 +49,7 @@ export class HolderNetwork {
         const node = held.find(({ name }) => name === holder.name);
         await holder.wire(holders, node?.mayGoOutside ?? false);
         // Nothing connects to a client.
-        return node === undefined ? "" : holder.startProxy();
+        return node === undefined ? "" : holder.startProxy(isEmbedded);
       }),
     );
     return versions[0] ?? "";
@@ -108,6 +109,11 @@ export class HolderNetwork {
       ],
       blocked: of("blocked").map(({ name }) => name),
     };
+  }
+
+  async takeLargestBurst(): Promise<number> {
+    const taking = [...this.#holders.values()].map((holder) => holder.takeLargestBurst());
+    return Math.max(0, ...(await Promise.all(taking)));
   }
 
   close(): void {

@@ -57,9 +57,11 @@ export function baseRules(routes: readonly Route[], mayGoOutside: boolean): stri
   ];
   const filter = [
     ":CUT - [0:0]",
+    ":LOSS - [0:0]",
     ":PROXIED - [0:0]",
     "-A INPUT -i lo -j ACCEPT",
     "-A INPUT -j CUT",
+    "-A INPUT -j LOSS",
     "-A INPUT -p tcp --syn -m conntrack --ctstate DNAT -j PROXIED",
     "-A INPUT -m conntrack --ctstate DNAT,RELATED,INVALID -j ACCEPT",
     "-A INPUT -m conntrack --ctdir REPLY -j ACCEPT",
@@ -96,6 +98,16 @@ export function cutRules(routes: readonly Route[], cuts: ReadonlyMap<string, Cut
     ];
   });
   return table("filter", [":CUT - [0:0]", ...rules]);
+}
+
+/** Replaces all packet loss. @param percents by the peer whose packets are dropped */
+export function lossRules(routes: readonly Route[], percents: ReadonlyMap<string, number>): string {
+  const rules = routes.flatMap(({ peer, from }) => {
+    const chance = (percents.get(peer) ?? 0) / 100;
+    const random = `-m statistic --mode random --probability ${chance.toFixed(9)}`;
+    return chance === 0 ? [] : `-A LOSS -s ${from} ${random} ${counted("lost", peer)} -j DROP`;
+  });
+  return table("filter", [":LOSS - [0:0]", ...rules]);
 }
 
 /** @param saved the output of `iptables-save -c` */

@@ -11,6 +11,9 @@ import type { Toxic } from "./toxic.ts";
  */
 const HELD_MAX = { plain: 64 * 1_024, delayed: 32 * 1_024 * 1_024 };
 
+/** Passes each read, and then the end of the stream as 0 bytes, to `release`, in order. */
+export type Gate = (bytes: number, release: (at: number) => void) => void;
+
 /** A toxic's position in the chain. The first position has no toxic and passes everything. */
 class Place implements Sink {
   readonly toxic: Toxic | null;
@@ -59,12 +62,14 @@ export class Chain {
   readonly #first: Place;
   readonly #writer: Sink;
   readonly #places: Place[];
+  /** Bytes that wait at the gate. */
+  #gated = 0;
 
   /**
    * @param close closes the target once its writes have drained. It closes both directions, since
    * half-open connections are not kept.
    */
-  constructor(source: Socket, target: Socket, close: (socket: Socket) => void) {
+  constructor(source: Socket, target: Socket, close: (socket: Socket) => void, gate: Gate) {
     this.#source = source;
     this.#target = target;
     this.#writer = {
@@ -81,11 +86,15 @@ export class Chain {
     this.#first = new Place(null, this.#writer);
     this.#places = [this.#first];
     source.on("data", (data: Buffer) => {
-      this.#first.take({ data, at: performance.now() });
+      this.#gated += data.length;
+      gate(data.length, (at) => {
+        this.#gated -= data.length;
+        this.#first.take({ data, at });
+      });
       this.#balance();
     });
-    source.once("end", () => this.#first.finish());
-    source.once("close", () => this.#first.finish());
+    const finish = (): void => gate(0, () => this.#first.finish());
+    source.once("end", finish).once("close", finish);
     target.on("drain", () => this.#balance());
   }
 
@@ -120,7 +129,7 @@ export class Chain {
 
   #balance(): void {
     const isDelayed = this.#places.some(({ toxic }) => toxic?.type === "latency");
-    const inStages = this.#places.reduce((sum, { stage }) => sum + stage.held, 0);
+    const inStages = this.#places.reduce((sum, { stage }) => sum + stage.held, this.#gated);
     const isFull =
       inStages + this.#target.writableLength > HELD_MAX[isDelayed ? "delayed" : "plain"];
     if (isFull) this.#source.pause();

@@ -8,6 +8,7 @@ import { connect, createServer, type Server, type Socket } from "node:net";
 import { messageOf } from "../../../support/errors.ts";
 import { Chain } from "./chain.ts";
 import { ApiError, changeToxic, type Stream, type Toxic } from "./toxic.ts";
+import { Transport } from "./transport.ts";
 
 /** Addresses are `host:port`; port 0 listens on a free one. */
 export interface ProxySettings {
@@ -26,6 +27,8 @@ export class LinkProxy {
   readonly #toxics: Record<Stream, Toxic[]> = { upstream: [], downstream: [] };
   readonly #chains: Record<Stream, Set<Chain>> = { upstream: new Set(), downstream: new Set() };
   readonly #sockets = new Set<Socket>();
+  readonly #transports = new Set<Transport>();
+  #largestBurst = 0;
 
   constructor(settings: ProxySettings) {
     this.#settings = settings;
@@ -38,6 +41,12 @@ export class LinkProxy {
 
   toxics(): readonly Toxic[] {
     return STREAMS.flatMap((stream) => this.#toxics[stream]);
+  }
+
+  takeLargestBurst(): number {
+    const bytes = this.#largestBurst;
+    this.#largestBurst = 0;
+    return bytes;
   }
 
   isAt({ listen, upstream }: ProxySettings): boolean {
@@ -111,6 +120,7 @@ export class LinkProxy {
     const toxic = this.toxic(name);
     changeToxic(toxic, body);
     for (const chain of this.#chains[toxic.stream]) chain.update(toxic);
+    for (const transport of this.#transports) transport.update();
     return toxic;
   }
 
@@ -120,6 +130,7 @@ export class LinkProxy {
     const list = this.#toxics[toxic.stream];
     list.splice(list.indexOf(toxic), 1);
     for (const chain of this.#chains[toxic.stream]) chain.remove(toxic);
+    for (const transport of this.#transports) transport.update();
   }
 
   #accept(client: Socket): void {
@@ -151,11 +162,22 @@ export class LinkProxy {
       if (isReset) socket.resetAndDestroy();
       else socket.destroySoon();
     };
+    const transport = new Transport(this.#toxics, (bytes) => {
+      this.#largestBurst = Math.max(this.#largestBurst, bytes);
+    });
+    this.#transports.add(transport);
+    let open = STREAMS.length;
     const begin = (stream: Stream, source: Socket, target: Socket): void => {
-      const chain = new Chain(source, target, close);
+      const chain = new Chain(source, target, close, transport.gateOf(stream));
       for (const toxic of this.#toxics[stream]) chain.add(toxic);
       this.#chains[stream].add(chain);
-      target.once("close", () => this.#chains[stream].delete(chain));
+      target.once("close", () => {
+        this.#chains[stream].delete(chain);
+        open -= 1;
+        if (open > 0) return;
+        this.#transports.delete(transport);
+        transport.close();
+      });
     };
     begin("upstream", client, upstream);
     begin("downstream", upstream, client);

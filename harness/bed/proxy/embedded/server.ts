@@ -89,6 +89,8 @@ async function route(
       return createOne(proxies, readProxy(body(), ""));
     case "POST populate":
       return populate(proxies, parse(v.array(v.unknown()), body()));
+    case "POST burst":
+      return done(Math.max(0, ...[...proxies.values()].map((it) => it.takeLargestBurst())));
     case "POST reset":
       return reset(proxies);
     case "GET proxies/{}":

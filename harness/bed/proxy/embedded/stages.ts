@@ -42,6 +42,8 @@ const KINDS = {
   },
   reset_peer: { attributes: ["timeout"], stage: (next, ms) => swallowing(next, "first", ms) },
   slow_close: { attributes: ["delay"], stage: slowClose },
+  // Not in Toxiproxy. It acts on both directions together, in `Transport`.
+  tcp: { attributes: ["lossPerMillion", "handshake"], stage: passing },
   timeout: { attributes: ["timeout"], stage: (next, ms) => swallowing(next, "quiet", ms) },
 } as const satisfies Record<string, ToxicKind>;
 

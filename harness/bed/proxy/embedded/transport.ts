@@ -1,0 +1,85 @@
+/**
+ * The toxic `tcp`. A proxy ends the TCP connection, and so hides what a distant peer costs beyond
+ * its delay. This charges one connection for its handshake and for lost packets.
+ */
+import { LossyConnection } from "../../tcp/connection.ts";
+import type { Gate } from "./chain.ts";
+import type { Stream, Toxic } from "./toxic.ts";
+
+export class Transport {
+  readonly #toxics: Readonly<Record<Stream, readonly Toxic[]>>;
+  readonly #onBurst: (bytes: number) => void;
+  readonly #lossy = new LossyConnection({
+    now: () => performance.now(),
+    after: (ms, act) => void setTimeout(act, Math.ceil(ms)),
+    random: Math.random,
+    pathOf: (way) => {
+      const stream = way === "forward" ? "upstream" : "downstream";
+      return { delayMs: this.#delayMs(stream), lossPercent: this.#lossPercent(stream) };
+    },
+  });
+
+  /** @param onBurst gets the bytes sent within one round trip, as they grow */
+  constructor(
+    toxics: Readonly<Record<Stream, readonly Toxic[]>>,
+    onBurst: (bytes: number) => void,
+  ) {
+    this.#toxics = toxics;
+    this.#onBurst = onBurst;
+  }
+
+  /** Call it when the connection opens. */
+  gateOf(stream: Stream): Gate {
+    // The client may send once the SYN is answered, and the server once that answer is confirmed.
+    const waitMs = this.#roundTripMs() + (stream === "upstream" ? 0 : this.#delayMs("upstream"));
+    const openAt = this.#hasHandshake() ? performance.now() + waitMs : 0;
+    const way = stream === "upstream" ? "forward" : "backward";
+    let burst = { endsAt: 0, bytes: 0 };
+    return (bytes, release) => {
+      const now = performance.now();
+      if (this.#hasHandshake() && this.#roundTripMs() > 0) {
+        if (now > burst.endsAt) burst = { endsAt: now + this.#roundTripMs(), bytes: 0 };
+        burst.bytes += bytes;
+        this.#onBurst(burst.bytes);
+      }
+      // The stream's `latency` toxic counts from the time that is passed on.
+      const pass = (at: number): void => release(Math.max(at, openAt));
+      if (this.#isLossy()) this.#lossy.send(way, bytes, pass);
+      else pass(now);
+    };
+  }
+
+  /** A toxic has changed. */
+  update(): void {
+    if (!this.#isLossy()) this.close();
+  }
+
+  close(): void {
+    this.#lossy.flush();
+  }
+
+  #attribute(stream: Stream, type: Toxic["type"], name: string): number {
+    const toxic = this.#toxics[stream].find((it) => it.type === type && it.toxicity > 0);
+    return toxic?.attributes[name] ?? 0;
+  }
+
+  #delayMs(stream: Stream): number {
+    return Math.max(0, this.#attribute(stream, "latency", "latency"));
+  }
+
+  #roundTripMs(): number {
+    return this.#delayMs("upstream") + this.#delayMs("downstream");
+  }
+
+  #lossPercent(stream: Stream): number {
+    return this.#attribute(stream, "tcp", "lossPerMillion") / 1e4;
+  }
+
+  #isLossy(): boolean {
+    return this.#lossPercent("upstream") + this.#lossPercent("downstream") > 0;
+  }
+
+  #hasHandshake(): boolean {
+    return this.#attribute("upstream", "tcp", "handshake") > 0;
+  }
+}
