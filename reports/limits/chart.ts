@@ -6,7 +6,7 @@ import { describeAsGiven, describeDistance, distanceOfRtt } from "./answer.ts";
 import type { Findings } from "./curves.ts";
 import { drPanel } from "./dr-chart.ts";
 import { type Estimate, estimateOf, type Metric, nameOf, type Objective } from "./objective.ts";
-import { askedRtt, isUsable, measuredRtt, type Sweep } from "./sweep.ts";
+import { askedRtt, isUsable, measuredRtt, type Sweep, scaledRtt } from "./sweep.ts";
 
 export const PANEL_HEIGHT = 420;
 const WIDTH = 760;
@@ -58,11 +58,12 @@ export function renderChart(findings: Findings): string {
   );
 }
 
-function seriesOf({ measurements }: Sweep, level: number, metric: Metric): readonly Datum[] {
-  return measurements.flatMap((point) => {
+function seriesOf(sweep: Sweep, level: number, metric: Metric): readonly Datum[] {
+  return sweep.measurements.flatMap((point) => {
     const estimate = point.level === level ? estimateOf(metric, point) : null;
     const usable = isUsable(point) && point.falseFailovers === 0;
-    return estimate === null ? [] : { ...estimate, rtt: measuredRtt(point), usable };
+    const rtt = askedRtt(sweep) === null ? measuredRtt(point) : point.setRttMs;
+    return estimate === null ? [] : { ...estimate, rtt, usable };
   });
 }
 
@@ -84,7 +85,11 @@ export function panel(of: Panel): Plot.PlotOptions {
     x: { domain: [0, xMax] },
     y: { domain: [0, yMax], grid: true, label: `${nameOf(metric)} (${unit})`, ...axis },
     marks: [
-      Plot.axisX({ label: "measured round trip (ms)", labelOffset: 36, ...axis }),
+      Plot.axisX({
+        label: `${askedRtt(sweep) === null ? "measured " : ""}round trip (ms)`,
+        labelOffset: 36,
+        ...axis,
+      }),
       Plot.axisX(
         roundTicks(xMax * perMs).map((distance) => distance / perMs),
         {
@@ -175,8 +180,10 @@ function levelMarks({ findings, objective, colours }: Panel, level: number): Plo
   const usable = { ...at, filter: "usable", sort: "rtt" };
   const series = seriesOf(sweep, level, metric);
   const medians = hasMedian(metric) ? seriesOf(sweep, level, { ...metric, percentile: 50 }) : [];
-  const limits = curves.flatMap((curve) =>
-    curve.level === level && curve.breaksFirst === text ? (curve.limit ?? []) : [],
+  const limits = curves.flatMap(({ level: own, breaksFirst, limit }) =>
+    own === level && breaksFirst === text && limit !== null
+      ? scaledRtt(limit.rttMs, sweep, level)
+      : [],
   );
   return [
     Plot.line(medians, { ...usable, strokeDasharray: "4 3", strokeWidth: 1 }),
@@ -188,7 +195,7 @@ function levelMarks({ findings, objective, colours }: Panel, level: number): Plo
       symbol: level < 3 ? "circle" : "square",
       fill: (datum: Datum) => (datum.usable ? stroke : colours.background),
     }),
-    limits.map(({ rttMs: x }) => [
+    limits.map((x) => [
       Plot.ruleX([x], { y1: 0, y2: bound, stroke }),
       Plot.text([describeDistance(x, sweep)], {
         x,

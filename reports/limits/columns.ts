@@ -1,7 +1,7 @@
 /** The table of a curve, shared by the terminal and the page. */
 import { distanceOfRtt } from "./answer.ts";
 import type { Point } from "./curves.ts";
-import type { Sweep } from "./sweep.ts";
+import { askedRtt, type Sweep } from "./sweep.ts";
 
 export interface ColumnGroup {
   readonly title: string;
@@ -9,7 +9,7 @@ export interface ColumnGroup {
 }
 
 export const LEGEND =
-  "The answer uses the measured round trip. Clients are at the active site. " +
+  "Limits use the measured round trip. Clients are at the active site. " +
   "Resync: from the lost site's restart to redundancy. A dash: not measured.";
 
 export const whole = (value: number | null): string => value?.toFixed(0) ?? "-";
@@ -19,8 +19,8 @@ export function group(title: string, cells: Record<string, (point: Point) => str
   return { title, columns: Object.entries(cells).map(([head, cell]) => ({ head, cell })) };
 }
 
-function resultOf({ usable, answer, violations }: Point): string {
-  return !usable && violations.length === 0 ? "busy" : (answer ?? "-");
+function resultOf({ usable, answer }: Point): string {
+  return !usable && answer === "undecided" ? "busy" : (answer ?? "-");
 }
 
 function placeOf(sweep: Sweep): ColumnGroup {
@@ -38,8 +38,13 @@ export function columnsOf(sweep: Sweep): readonly ColumnGroup[] {
     "1 client": (it) => whole(it.writesPerSecond.at1),
     "32 clients": (it) => whole(it.writesPerSecond.at32),
   });
+  // A range's limit and chart are in measured distances.
+  const places = group(sweep.unit, {
+    set: (it) => whole(distanceOfRtt(it.setRttMs, sweep)),
+    measured: (it) => whole(distanceOfRtt(it.rttMs, sweep)),
+  });
   return [
-    placeOf(sweep),
+    askedRtt(sweep) === null ? places : placeOf(sweep),
     group("round trip ms", { set: (it) => ms(it.setRttMs), measured: (it) => ms(it.rttMs) }),
     ...(sweep.request === undefined
       ? [latency("write"), latency("read"), rates]

@@ -12,15 +12,17 @@ export interface Estimate {
   readonly isBounded: boolean;
 }
 
-/** For each bound. A point is judged at most three times, so the total stays below 5 %. */
+/** For each bound, each time that a point is judged. */
 const RISK = 0.01;
+/** For taking the slowest sample as the upper bound. With two later looks, the total is 5 %. */
+const FIRST_RISK = 0.03;
 const BATCHES = 20;
 /** Independent samples seldom seem to come in larger bursts than this. */
 const CHANCE_BURST = 2.5;
 
 /** The fewest independent samples that can bound a percentile from above. */
 export function samplesToBound(share: number): number {
-  return Math.ceil(Math.log(RISK) / Math.log(share));
+  return Math.ceil(Math.log(FIRST_RISK) / Math.log(share));
 }
 
 /**
@@ -48,7 +50,7 @@ export function estimatePercentile(
     value: at(share),
     low: at(Math.min(share, below / count)),
     high: above === 0 ? at(1) : at(Math.max(share, 1 - (above - 1) / count)),
-    isBounded: above > 0,
+    isBounded: count >= samplesToBound(share),
   };
 }
 

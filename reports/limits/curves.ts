@@ -23,6 +23,8 @@ export const DOUBTS = {
   single: "one measurement, within 10 % of the bound",
   short: "the test link was shorter than requested",
   busy: "the machine was busy",
+  stalls: "Toxiproxy makes a lost packet cost more than TCP does; try --bed sim or local",
+  firewall: "lost packets cost more across the distance than this bed can show",
   missing: "not measured",
 } as const;
 

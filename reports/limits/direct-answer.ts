@@ -2,7 +2,7 @@
 import { describeAsGiven, describeDistance, describeLimits } from "./answer.ts";
 import type { Answer, Curve, Decision, Findings } from "./curves.ts";
 import { nameOf, type Objective } from "./objective.ts";
-import { askedRtt, subjectOf } from "./sweep.ts";
+import { askedRtt, scaledRtt, subjectOf } from "./sweep.ts";
 
 export function answerAt({ decision }: Curve): Answer {
   return decision?.answer ?? "undecided";
@@ -65,18 +65,21 @@ export function amountOf(value: number, { metric }: Objective): string {
 function describeReach(curve: Curve, { sweep, objectives }: Findings): string {
   const { decision, limit, outcome, range, breaksFirst } = curve;
   const holds = decision?.holdsUpToRttMs ?? null;
+  const distance = (rttMs: number): string =>
+    describeDistance(scaledRtt(rttMs, sweep, curve.level), sweep);
   if (holds !== null) {
     const rtt = `${(Math.floor(10 * holds) / 10).toFixed(1)} ms`;
-    if (limit === null) return `It holds up to a measured round trip of at least ${rtt}.`;
+    const reach = (sweep.given ?? "distance") === "distance" ? `${distance(holds)}, a` : "a";
+    if (limit === null) return `It holds at least up to ${reach} measured round trip of ${rtt}.`;
     const isObvious = objectives.every(({ text }) => text === breaksFirst);
     const cause = isObvious ? "" : `; beyond that, "${breaksFirst}" breaks first`;
-    return `It holds up to a measured round trip of ${rtt}${cause}.`;
+    return `It holds up to ${reach} measured round trip of ${rtt}${cause}.`;
   }
   const asked = askedRtt(sweep) ?? 0;
   if (decision?.answer === "yes" || range === null || range.from >= asked) return "";
-  const hasYes = curve.points.some(({ answer }) => answer === "yes");
+  const hasYes = curve.points.some(({ meets }) => meets === true);
   if (limit !== null && limit.rttMs < range.to && hasYes)
-    return `The limit is near ${limit.rttMs.toFixed(1)} ms round trip (${describeDistance(limit.rttMs, sweep)}).`;
+    return `The limit is near ${distance(limit.rttMs)}, a measured round trip of ${limit.rttMs.toFixed(1)} ms.`;
   const nearest = curve.points.find(({ rttMs }) => rttMs === range.from);
   if (outcome !== "below" || nearest?.answer !== "no" || nearest.setRttMs > 0) return "";
   return "It also fails at zero distance, so moving the sites closer does not help.";

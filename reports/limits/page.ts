@@ -11,7 +11,7 @@ import type { Curve, Findings, Point } from "./curves.ts";
 import { answerAt, answerOf, reasonOf } from "./direct-answer.ts";
 import { drPanel } from "./dr-chart.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
-import { notMeasured, questionOf, siteLossOf } from "./sheet.ts";
+import { notMeasured, originOf, questionOf, siteLossOf } from "./sheet.ts";
 import { askedRtt, subjectOf } from "./sweep.ts";
 import { warningsOf } from "./warnings.ts";
 
@@ -39,7 +39,10 @@ export function renderLimitsPage(findings: Findings): string {
   const hidden = warnings.slice(WARNINGS_MAX);
   const more = hidden.length === 0 ? [] : [`${hidden.length} more in the details of report.html.`];
   const sheet = [
-    header(isDirect ? answerOf(findings) : TITLE, questionOf(findings)),
+    header(
+      isDirect ? answerOf(findings) : TITLE,
+      html`${questionOf(findings)}<br>${originOf(sweep)}`,
+    ),
     !isDirect && html`<p>${answerOf(findings)}</p>`,
     cards(curves.map((curve) => cardOf(curve, findings))),
     warnings.length > 0 && list([...warnings.slice(0, WARNINGS_MAX), ...more], "callout unknown"),
@@ -62,7 +65,7 @@ function chartOf(findings: Findings): Content {
   const deciding = curves.map(({ decision, breaksFirst }) => decision?.objective ?? breaksFirst);
   const objective = objectives.find(({ text }) => deciding.includes(text)) ?? objectives[0];
   if (objective === undefined) return null;
-  const drawing = chart(`${objective.text} against the measured round trip`, (width) => ({
+  const drawing = chart(`${objective.text} against the round trip`, (width) => ({
     ...panel({ findings, objective, colours: THEME }),
     width: Math.min(width, CHART.widthMax),
     height: CHART.height,

@@ -9,12 +9,24 @@ const OPTIONS = { 2: "Level 2: mirrored disk, VM restarts", 3: "Level 3: lockste
 export function questionOf({ sweep, objectives }: Findings): string {
   const asked = askedRtt(sweep);
   const goals = objectives.map(({ text }) => text).join(" and ");
-  const link = sweep.isImpaired === true ? ` With ${sweep.conditions.join(", ")}.` : "";
+  const given = sweep.isImpaired === true ? ` With ${sweep.conditions.join(", ")}.` : "";
+  const link = sweep.understood === undefined ? given : ` ${sweep.understood}`;
   const request = (sweep.request === undefined ? "" : ` A request is: ${sweep.request}.`) + link;
   const rate = sweep.measurements[0]?.openLoop?.perSecond;
   const load = rate === undefined ? "" : ` at ${rate} a second`;
   if (asked === null) return `How far apart can two sites be and meet ${goals}${load}?${request}`;
   return `Can two sites ${describeAsGiven(asked, sweep)} apart meet ${goals}${load}?${request}`;
+}
+
+/** The application, the bed and the date. Older sweeps have no date. */
+export function originOf({ system, guest, conditions, bed, startedAt }: Sweep): string {
+  const named = conditions.find((it) => it.startsWith("--guest "))?.replace("--guest ", "");
+  const inVm = named ?? `the built-in store${guest === undefined ? "" : ` (${guest.name})`}`;
+  const application =
+    system === undefined ? `${inVm}, on the mirrored pair` : (conditions[0] ?? system);
+  const date =
+    startedAt === undefined ? "" : ` on ${startedAt.slice(0, 16).replace("T", " at ")} UTC`;
+  return `Application: ${application}. ${isSimulated(bed) ? "Simulated" : "Measured"}${date} in bed ${bed}.`;
 }
 
 export interface SiteLoss {
@@ -32,7 +44,9 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     const point = points.find(({ setRttMs }) => setRttMs === rtt);
     return [name, ...(point === undefined ? [`not measured${flag}`, "", ""] : cellsOf(point))];
   };
-  const levels = ([2, 3] as const).map((level) =>
+  const isNative = sweep.guest?.isNative === true;
+  const advice = sweep.canDr === true ? " (add --with-dr)" : "";
+  const levels = (isNative ? ([2] as const) : ([2, 3] as const)).map((level) =>
     row(OPTIONS[level], curves.find((curve) => curve.level === level)?.points),
   );
   return {
@@ -45,7 +59,7 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     ],
     rows:
       sweep.system === undefined
-        ? [...levels, row("Asynchronous copy", dr, " (add --with-dr)")]
+        ? [...levels, ...(isNative ? [] : [row("Asynchronous copy", dr, advice)])]
         : [row(subjectOf(0, sweep), curves[0]?.points)],
   };
 }

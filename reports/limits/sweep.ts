@@ -33,6 +33,12 @@ const measurementSchema = v.object({
   requests: v.optional(v.object({ ms: samples, ownMs: amount, failed: amount })),
   /** Applies to the requests, or without them to the writes and reads. */
   openLoop: v.optional(v.object({ perSecond: amount, meanStallMs: amount })),
+  /** The most bytes that one connection sent across the distance within a round trip. */
+  largestBurst: v.optional(amount),
+  /** The loss was not that of the TCP model, so the answer allows for the difference. */
+  inexactLoss: v.optional(v.object({ by: v.picklist(["stalls", "firewall"]), percent: amount })),
+  /** The proxy could not make new connections wait. */
+  hasFreeHandshakes: v.optional(v.boolean()),
   writesPerSecondAt32: v.nullable(amount),
   downtimeMs: v.nullable(amount),
   resyncMs: v.nullable(amount),
@@ -51,6 +57,13 @@ export const sweepSchema = v.object({
   schema: v.literal(1),
   commit: v.string(),
   environment: v.record(v.string(), v.unknown()),
+  startedAt: v.optional(v.string()),
+  /** What the pair's VM runs. A native program has no Level 3 and no recovery site. */
+  guest: v.optional(v.object({ name: v.string(), isNative: v.boolean() })),
+  /** `--with-dr` would be accepted. */
+  canDr: v.optional(v.boolean()),
+  /** What the file of `--ping` says. */
+  understood: v.optional(v.string()),
   /** Absent for the pair. */
   system: v.optional(v.string()),
   bed: v.string(),
@@ -98,6 +111,25 @@ export function askedRtt({ rttsMs: [only, other] }: Sweep): number | null {
 
 export function measuredRtt({ rttBeforeMs, rttAfterMs }: Measurement): number {
   return (rttBeforeMs + rttAfterMs) / 2;
+}
+
+/**
+ * A measured round trip on the scale of distances. The answer for one distance holds for the round
+ * trip that was set, so there the bed's own excess is taken out, by interpolation.
+ */
+export function scaledRtt(rttMs: number, sweep: Sweep, level: number): number {
+  if (askedRtt(sweep) === null) return rttMs;
+  const points = sweep.measurements
+    .filter((point) => point.level === level)
+    .sort((left, right) => measuredRtt(left) - measuredRtt(right));
+  const after = points.find((point) => measuredRtt(point) >= rttMs) ?? points.at(-1);
+  const before = points.findLast((point) => measuredRtt(point) <= rttMs) ?? after;
+  if (before === undefined || after === undefined) return rttMs;
+  const share = (rttMs - measuredRtt(before)) / (measuredRtt(after) - measuredRtt(before));
+  return (
+    before.setRttMs +
+    (before === after || Number.isNaN(share) ? 0 : share * (after.setRttMs - before.setRttMs))
+  );
 }
 
 export function isUsable({ overload }: Measurement): boolean {

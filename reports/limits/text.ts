@@ -9,13 +9,18 @@ import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.t
 import { subjectOf } from "./sweep.ts";
 import { warningsOf } from "./warnings.ts";
 
+/** The first line, which is printed as soon as it is known. */
+export function renderAnswer(findings: Findings, screen: Screen): string {
+  return `${painter(screen)("bold", wrap(plainText(answerOf(findings)), screen.width).join("\n"))}\n`;
+}
+
+/** All that follows the answer. */
 export function renderLimits(findings: Findings, screen: Screen): string {
   const paint = painter(screen);
   const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
+  const reasons = reasonsOf(findings).map((reason) => `${paragraph(reason)}\n`);
   const blocks = [
-    [paint("bold", paragraph(answerOf(findings))), ...reasonsOf(findings).map(paragraph)].join(
-      "\n",
-    ),
+    paragraph(findings.sweep.understood ?? ""),
     warningsOf(findings)
       .map((warning) => paint("yellow", paragraph(warning)))
       .join("\n"),
@@ -28,7 +33,7 @@ export function renderLimits(findings: Findings, screen: Screen): string {
         ]),
     paint("dim", paragraph(`${LEGEND} ${describeSetup(findings.sweep)}`)),
   ];
-  return `${blocks.filter((block) => block !== "").join("\n\n")}\n`;
+  return `${reasons.join("")}\n${blocks.filter((block) => block !== "").join("\n\n")}\n`;
 }
 
 function tablesOf(curve: Curve, findings: Findings, screen: Screen): readonly string[] {

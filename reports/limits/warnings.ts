@@ -1,5 +1,6 @@
 /** What a reader must know before trusting the answer of a sweep. */
 import { isExternal } from "../../harness/record/level.ts";
+import { INITIAL_WINDOW, SEGMENT_BYTES } from "../../harness/rig/rig.ts";
 import { describeDistance } from "./answer.ts";
 import { samplesToBound } from "./confidence.ts";
 import { type Curve, crossesLink, DOUBTS, type Findings, type Point } from "./curves.ts";
@@ -22,6 +23,7 @@ export function warningsOf(findings: Findings): readonly string[] {
       ...ofCurve(curve, findings),
     ]),
     ...ofSamples(findings),
+    ...ofLinks(findings),
     ...(sweep.cautions ?? []),
     ...(sweep.given === "distance" ? [OPTIMISTIC] : []),
   ];
@@ -42,9 +44,38 @@ function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly 
       `${where}: ${requestMs.failed} of ${requestMs.n} requests failed. Each counts as ${FAILED_REQUEST_MS / 1_000} s.`,
     );
   }
+  const isDecided = setRttMs === askedRtt(sweep) && point.answer !== "undecided";
+  const effect = isDecided ? "is decided only by its wide margin" : "is left out";
   if (overload.length > 0)
-    warnings.push(`${where} is left out, machine overloaded: ${overload.join("; ")}.`);
+    warnings.push(`${where} ${effect}, machine overloaded: ${overload.join("; ")}.`);
   return warnings;
+}
+
+const INEXACT_LOSS = {
+  stalls:
+    "Toxiproxy stalls a lost packet for up to 400 ms, which is too long on a busy connection. A limit may be too short.",
+  firewall:
+    "Lost packets are real, but are resent as on a LAN. A yes allows two more round trips for each; the figures and a limit do not.",
+} as const;
+
+/** What the proxy hides of a real link. */
+function ofLinks({ sweep: { measurements } }: Findings): readonly string[] {
+  const bytes = Math.max(0, ...measurements.map(({ largestBurst = 0 }) => largestBurst));
+  // Slow start doubles the window in each round trip.
+  const trips = Math.ceil(Math.log2(1 + bytes / (INITIAL_WINDOW * SEGMENT_BYTES))) - 1;
+  const warnings: string[] = measurements.flatMap(({ inexactLoss }) =>
+    inexactLoss === undefined ? [] : INEXACT_LOSS[inexactLoss.by],
+  );
+  if (trips > 0) {
+    warnings.push(
+      `Up to ${Math.round(bytes / 1_000)} kB crossed the link at once. On a new or idle connection TCP needs ${trips} more round trip${trips === 1 ? "" : "s"} for that, which the figures leave out.`,
+    );
+  }
+  if (measurements.some(({ hasFreeHandshakes }) => hasFreeHandshakes))
+    warnings.push(
+      "This proxy does not delay handshakes. Add a round trip for each new connection.",
+    );
+  return [...new Set(warnings)];
 }
 
 function ofCurve(curve: Curve, { sweep }: Findings): readonly string[] {

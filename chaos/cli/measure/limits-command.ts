@@ -2,6 +2,7 @@
 
 import { join, resolve } from "node:path";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
@@ -14,9 +15,10 @@ import {
 } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
-import { answerAt } from "../../../reports/limits/direct-answer.ts";
+import { answerAt, reasonsOf } from "../../../reports/limits/direct-answer.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
-import { renderLimits } from "../../../reports/limits/text.ts";
+import { renderAnswer, renderLimits } from "../../../reports/limits/text.ts";
+import { plainText } from "../../../reports/support/escape.ts";
 import { pointReplay } from "../../experiments/limits/failed-point.ts";
 import { findingsOf } from "../../experiments/limits/findings.ts";
 import { badFlag, flagOf, type SweepFlags } from "../../experiments/limits/flags.ts";
@@ -27,7 +29,7 @@ import {
   saveSweep,
   writeReports,
 } from "../../experiments/limits/folder.ts";
-import { withLink } from "../../experiments/limits/ping.ts";
+import { withLink } from "../../experiments/limits/ping/link.ts";
 import { runSweep } from "../../experiments/limits/run-sweep.ts";
 import { objectivesOf, requireMeasured, settingsOf } from "../../experiments/limits/settings.ts";
 import type { WorkloadChoice } from "../../experiments/limits/workload-requests.ts";
@@ -51,12 +53,14 @@ interface Obtained {
   readonly failure: unknown;
   /** Commands that trace and replay each failed point. */
   readonly commands: string;
+  /** The answer, if it was printed before the sweep ended. */
+  readonly printed?: string;
 }
 
 export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise<number> {
   const options = expandSystemFlags(given);
   const { from } = options;
-  const { sweep, folder, failure, commands } =
+  const { sweep, folder, failure, commands, printed } =
     from === undefined ? await measure(options, shell) : load({ ...options, from }, shell);
   if (failure !== null && sweep.measurements.length === 0) return reportFailure(failure, shell);
   const findings = findingsOf(sweep, objectivesOf(sweep.objectives));
@@ -68,10 +72,13 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   const paths = (["chart", "csv", "page"] as const).map(
     (name) => `${name.padEnd(6)} ${shortPath(join(folder, SWEEP_FILES[name]), shell.cwd)}\n`,
   );
+  // A later point that fails a safety check changes the answer.
+  const answer = renderAnswer(findings, shell.outScreen);
+  const report = (answer === printed ? "" : answer) + renderLimits(findings, shell.outScreen);
   shell.out(
     options.json
       ? `${JSON.stringify(documentOf(findings, folder, shell.cwd), null, 2)}\n`
-      : `${renderLimits(findings, shell.outScreen)}\n${commands}${isDrawn ? paths.join("") : redraw}`,
+      : `${report}\n${commands}${isDrawn ? paths.join("") : redraw}`,
   );
   if (failure !== null) return reportFailure(failure, shell);
   if (shell.signal.aborted) return STATUS.interrupted;
@@ -91,12 +98,14 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
   const guest = await loadGuest(options.guest, shell.cwd);
   const { seed = 1 } = options;
   const bed = bedFor({ system }, options.bed ?? "local");
-  const { flags, cautions } = withLink(options, shell.cwd);
+  const { flags, cautions, understood } = withLink(options, shell.cwd);
   const workload = await workloadFrom({ ...options, system, guest }, bed, shell.cwd);
   const settings = settingsOf({ ...flags, system, guest }, workload);
   settings.description.cautions?.push(...cautions);
+  if (understood !== undefined) settings.description.understood = understood;
   starterOf({ system, guest }, bed);
-  const origin = { bed, seed, commit: commitOf(shell.packageRoot), environment: factsOfMachine() };
+  const [commit, startedAt] = [commitOf(shell.packageRoot), new Date().toISOString()];
+  const origin = { bed, seed, commit, startedAt, environment: factsOfMachine() };
   const folder = newFolder(origin, resolve(shell.cwd, options.out));
   const onProgress = progressTo(shell, { isQuiet: options.json });
   const { env, signal } = shell;
@@ -105,9 +114,18 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
     const path = quoted(shortPath(runDir, shell.cwd));
     commands += `trace  ${FAULTLINE} trace ${path}\nreplay ${replay}\n\n`;
   };
-  const run = { settings, origin, folder, env, signal, onProgress, onFailed };
+  let printed = "";
+  const onAnswer = (sweep: Sweep): void => {
+    if (options.json) return;
+    const findings = findingsOf(sweep, settings.method.objectives);
+    printed = renderAnswer(findings, shell.outScreen);
+    shell.out(printed);
+    if (settings.isSearch && !isSimulated(bed)) reasonsOf(findings).forEach(onProgress);
+  };
+  if (understood !== undefined && !isSimulated(bed)) onProgress(plainText(understood));
+  const run = { settings, origin, folder, env, signal, onProgress, onFailed, onAnswer };
   const swept = await runSweep({ ...run, replayOf: (spec) => pointReplay(flags, spec) });
-  return { ...swept, folder, commands };
+  return { ...swept, folder, commands, printed };
 }
 
 /** @throws HarnessError BAD_SCENARIO if the workload does not fit the system, guest or bed */

@@ -1,4 +1,6 @@
 /** Whether one point meets the objectives: yes and no need confidence, all else is undecided. */
+import { median, min, probit } from "simple-statistics";
+import { SEGMENT_BYTES } from "../../../harness/rig/rig.ts";
 import { type Answer, DOUBTS, type Judgement } from "../../../reports/limits/curves.ts";
 import { brokenRequirement } from "../../../reports/limits/limit.ts";
 import { estimateOf, latenciesOf, type Objective } from "../../../reports/limits/objective.ts";
@@ -11,6 +13,8 @@ import {
 
 /** Downtime and throughput have one sample a point, and so no interval. */
 const SINGLE_SPREAD = 0.1;
+/** On a busy machine a bound must be this share away, and calibration can be this far off. */
+const BUSY = { share: 0.25, roundTripMs: 2 } as const;
 const ORDER: readonly Answer[] = ["no", "undecided", "yes"];
 
 /** The judgement that decides the point: the worst answer, then the smallest margin. */
@@ -29,7 +33,10 @@ export function decide(point: Measurement, objectives: readonly Objective[]): Ju
       ORDER.indexOf(left.answer) - ORDER.indexOf(right.answer) ||
       (left.margin ?? -1e9) - (right.margin ?? -1e9),
   );
-  return isUsable(point) ? worst : { ...worst, answer: "undecided", why: DOUBTS.busy };
+  if (isUsable(point)) return worst;
+  // Load alone can cause a false failover, so a broken requirement proves nothing here.
+  const isClear = requirement === null && worst.answer !== "undecided";
+  return isClear ? worst : { ...worst, answer: "undecided", why: DOUBTS.busy };
 }
 
 export function judge(point: Measurement, objective: Objective): Judgement {
@@ -46,7 +53,10 @@ export function judge(point: Measurement, objective: Objective): Judgement {
   const isSampled = "percentile" in metric;
   const spread = isSampled ? 0 : sign * SINGLE_SPREAD * estimate.value;
   const [best, worst] = [estimate.low - spread, estimate.high + spread];
-  if (!isMet(best)) return result("no");
+  if (!isMet(best)) {
+    const doubt = doubtOfNo(point, objective);
+    return doubt === null ? result("no") : result("undecided", doubt);
+  }
   if (!isMet(worst)) return result("undecided", isSampled ? DOUBTS.close : DOUBTS.single);
   if (!estimate.isBounded) return result("undecided", DOUBTS.few);
   // A proxy delays in whole milliseconds. At worst, all but the application's time is distance.
@@ -56,5 +66,41 @@ export function judge(point: Measurement, objective: Objective): Judgement {
       latenciesOf(metric.kind, point).ownMs
     : sign * estimate.value;
   const extra = metric.kind === "downtime" ? 0 : shortfall * typical;
-  return isMet(worst + extra) ? result("yes") : result("undecided", DOUBTS.short);
+  if (!isMet(worst + extra)) return result("undecided", DOUBTS.short);
+  const unseen = metric.kind === "downtime" ? 0 : unseenByFirewall(point, objective, typical);
+  if (!isMet(worst + extra + unseen)) return result("undecided", DOUBTS.firewall);
+  // Other work only slows a run, but it can make calibration shorten the link.
+  const share = Math.max(BUSY.share, Math.min(1, BUSY.roundTripMs / point.setRttMs));
+  const noise = isUsable(point) ? 0 : share * typical;
+  return isMet(worst + extra + unseen + noise) ? result("yes") : result("undecided", DOUBTS.busy);
+}
+
+/** Null if the miss is larger than a busy machine, or Toxiproxy's long stalls, could explain. */
+function doubtOfNo(point: Measurement, { metric, bound }: Objective): string | null {
+  if (isUsable(point) && point.inexactLoss?.by !== "stalls") return null;
+  const doubt = isUsable(point) ? DOUBTS.stalls : DOUBTS.busy;
+  if (!("percentile" in metric)) return doubt;
+  // Neither touches the fastest samples much.
+  const { ms } = latenciesOf(metric.kind, point);
+  const fastest = min([...ms]);
+  const noise = Math.max(BUSY.share * bound, 2 * (median([...ms]) - fastest));
+  return fastest - (isUsable(point) ? 0 : noise) > bound ? null : doubt;
+}
+
+/**
+ * A firewall drops real packets, but the proxy behind it ends the connection, so the kernel resends
+ * them as on a LAN. Across the distance each would cost up to two more round trips: one to find the
+ * gap, and one for the smaller window.
+ *
+ * @param typical the median without the application's time, or minus the throughput
+ */
+function unseenByFirewall(point: Measurement, { metric }: Objective, typical: number): number {
+  if (point.inexactLoss?.by !== "firewall" || point.setRttMs === 0) return 0;
+  const segments = Math.max(1, (point.largestBurst ?? 0) / SEGMENT_BYTES);
+  const perTrip = ((1 + segments) * point.inexactLoss.percent) / 100;
+  if (!("percentile" in metric)) return -typical * Math.min(1, 2 * perTrip);
+  const mean = (perTrip * typical) / point.setRttMs;
+  // The normal approximation of that percentile of a Poisson count, rounded up.
+  const losses = Math.ceil(mean + Math.max(0, probit(metric.percentile / 100)) * Math.sqrt(mean));
+  return 2 * point.setRttMs * losses;
 }

@@ -28,4 +28,5 @@ export interface Experiment extends Method {
   readonly bed: Testbed;
   readonly load: Load;
   readonly session: ScriptedSession;
+  readonly onStep?: ((line: string) => void) | undefined;
 }

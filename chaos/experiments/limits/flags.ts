@@ -24,6 +24,17 @@ const KM: Reader = (text) => {
   if (length === null || !/[a-z]/i.test(text)) return length;
   return Number((length * KM_PER_MILE).toPrecision(14));
 };
+/** `50 rps`, `1k`, `3000/min`, `20 requests per second`. */
+const PER_SECOND: Reader = (text) => {
+  const [, amount, kilo, per = "s"] =
+    /^(\d*\.?\d+) ?(k)? ?(?:[rtq]p([smh])|hz|(?:req|requests?|ops?|tx|writes)? ?(?:(?:\/|per |a )\s*([a-z]+))?)$/i
+      .exec(text)
+      ?.filter((group, index) => index < 3 || group !== undefined) ?? [];
+  const seconds = readDuration(`1${per}`, "s");
+  return amount === undefined || seconds === null
+    ? null
+    : (Number(amount) * (kilo ? 1e3 : 1)) / seconds;
+};
 /** In kilobytes per second. A bare number is refused: it could mean bits or bytes. */
 const RATES: Units = {
   kbit: 0.125,
@@ -48,6 +59,7 @@ const RATES: Units = {
   GBps: 1_000_000,
 };
 const POINTS_MAX = 40;
+const SPIKES_MAX = 12;
 
 interface Quantity {
   readonly example: string;
@@ -68,7 +80,7 @@ const QUANTITIES = {
   routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
   level: { example: "2,3", min: 2, max: 3 },
   samples: { example: "2000", min: 20, max: 200_000 },
-  rate: { example: "200", min: 1, max: 10_000, unit: "/s", units: { "": 1, "/s": 1 } },
+  rate: { example: "200", min: 1, max: 10_000, unit: "/s", units: PER_SECOND },
   bootMs: { example: "30s", max: 600_000, unit: "ms", units: MS },
   jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
   loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
@@ -142,17 +154,27 @@ function withTrailingUnit(text: string, separator: string): readonly string[] {
 }
 
 export function impairmentOf(flags: SweepFlags): LinkDelay | null {
-  const [jitterMs = 0, lossPercent = 0, rate = 0] = LINK_FLAGS.map((name) =>
-    flags[name] === undefined ? 0 : read(name, flags[name]),
+  const terms = (flags.jitter ?? "0").split(/,\s+/).map((term) => term.split(/\s+up to\s+/));
+  const [[jitter = "0"] = [], second] = terms.filter(({ length }) => length !== 2);
+  if (second !== undefined || terms.length > SPIKES_MAX)
+    throw badFlag("--jitter takes one time, and then spikes", '--jitter "1ms, 0.5% up to 80ms"');
+  const spikes = terms.flatMap(([percent = "", max]) =>
+    max === undefined
+      ? []
+      : { percent: read("loss", percent, "jitter"), maxMs: read("bootMs", max, "jitter") },
   );
-  if (jitterMs + lossPercent + rate === 0) return null;
-  return { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate) };
+  const [jitterMs, lossPercent] = [read("jitter", jitter), read("loss", flags.loss ?? "0")];
+  const rate = flags.bandwidth === undefined ? 0 : read("bandwidth", flags.bandwidth);
+  if (jitterMs + lossPercent + rate + spikes.length === 0) return null;
+  return { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate), spikes };
 }
 
-export function read(name: Flag, text: string): number {
-  const { example, min = 0, max, unit = "", units }: Quantity = QUANTITIES[name];
+/** @param name the kind of quantity, and unless `flag` is given the flag that has it */
+export function read(name: Flag, text: string, flag = name): number {
+  const { example } = QUANTITIES[flag];
+  const { min = 0, max, unit = "", units }: Quantity = QUANTITIES[name];
   const refuse = (why: string): UsageError =>
-    badFlag(`${flagOf(name)} ${why}, got ${JSON.stringify(text)}`, `${flagOf(name)} ${example}`);
+    badFlag(`${flagOf(flag)} ${why}, got ${JSON.stringify(text)}`, `${flagOf(flag)} ${example}`);
   const value = typeof units === "function" ? units(text.trim()) : readIn(units ?? { "": 1 }, text);
   if (value === null) {
     if (/^\s*\d*\.?\d+\s*$/.test(text)) throw refuse("needs a unit");
@@ -195,6 +217,12 @@ export const REQUEST_EXAMPLE =
 
 const OPERATIONS_MAX = 1_000;
 const OWN_MAX_MS = 30_000;
+const WRITES = "write|commit|transaction|txn?|insert|update|delete|upsert";
+const OPERATION = new RegExp(
+  `^(\\d+)\\s*(?:x )?(?:(${WRITES})s?|(?:read|select|lookup)s?|quer(?:y|ies))$`,
+);
+/** Terms are separated by punctuation, by "and", or just by the space before the next number. */
+const SEPARATOR = /,\s*and\b|[,;+]|\band\b|(?<=[a-z])\s+(?=\.?\d)/;
 
 /** @throws UsageError */
 export function parseRequest(text: string): RequestShape {
@@ -206,12 +234,12 @@ export function parseRequest(text: string): RequestShape {
   if (/\d,\d/.test(text)) throw refuse("a comma between digits is ambiguous");
   const operations: ("write" | "read")[] = [];
   let ownMs = 0;
-  for (const part of text.toLowerCase().split(/,\s*and\b|[,;+]|\band\b/)) {
+  for (const part of text.toLowerCase().split(SEPARATOR)) {
     const term = part.trim();
-    const [, count, kind] = /^(\d+)\s*(write|commit|read)s?$/.exec(term) ?? [];
+    const [, count, write] = OPERATION.exec(term) ?? [];
     const ms = readDurationWithUnit(term);
     if (ms !== null) ownMs += ms;
-    else if (kind === undefined)
+    else if (count === undefined)
       throw refuse(
         `${JSON.stringify(term)} is not a number of writes or reads, or a time with a unit`,
       );
@@ -219,7 +247,7 @@ export function parseRequest(text: string): RequestShape {
       throw refuse(`it has more than ${OPERATIONS_MAX} operations`);
     else
       operations.push(
-        ...(Array(Number(count)).fill(kind === "read" ? "read" : "write") as typeof operations),
+        ...(Array(Number(count)).fill(write === undefined ? "read" : "write") as typeof operations),
       );
   }
   if (operations.length === 0) throw refuse("it has no write and no read");

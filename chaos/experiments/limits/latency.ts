@@ -1,7 +1,8 @@
 /** The timed phases of a point: writes, reads and whole requests. */
-import { LOSS_STALL_MAX_MS } from "../../../harness/rig/rig.ts";
+import { RTO_MIN_MS } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import type { Timed } from "../../../reports/limits/objective.ts";
+import { samplesToBound } from "../../../reports/limits/confidence.ts";
+import type { Objective, Timed } from "../../../reports/limits/objective.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
 import { judge } from "./decision.ts";
 import type { Experiment } from "./experiment.ts";
@@ -19,6 +20,7 @@ const TRIAL_REQUESTS = 4;
 const WARM_UP_REQUESTS = 50;
 /** A queue needs time to build up. */
 const OPEN_LOOP_MIN_S = 3;
+const PROGRESS = { firstMs: 3_000, everyMs: 10_000 } as const;
 
 /**
  * Null without `--request` and `--workload`. Sets a workload up and tries its requests.
@@ -74,8 +76,12 @@ export async function measureRequests(
   point: Measurement,
   source: RequestSource,
 ): Promise<void> {
+  const { real } = experiment.bed.rig;
   try {
+    await real?.takeLargestBurst?.();
     await sample(experiment, point, "request", { ...source, rate: experiment.rate });
+    const bytes = (await real?.takeLargestBurst?.()) ?? 0;
+    if (bytes > 0) point.largestBurst = bytes;
   } finally {
     source.throwIfMisused?.();
   }
@@ -95,24 +101,59 @@ async function sample(
   const full = Math.max(samples, isAdaptive ? Math.ceil(OPEN_LOOP_MIN_S * (rate ?? 0)) : 0);
   const total = isAdaptive && own.length === 0 ? FEW_SAMPLES : full;
   if (rate !== undefined) {
-    const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? LOSS_STALL_MAX_MS / 2 : 0;
+    const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
     point.openLoop = { perSecond: rate, meanStallMs };
   }
   const timed = new TimedRequests(bed.rig, { ...source, seed: session.plan.seed });
   const ownMs = request?.ownMs ?? 0;
   // A pause would let an open loop's queue drain.
   const looks = isAdaptive && rate === undefined && total > FIRST_LOOK ? [FIRST_LOOK] : [];
+  // Real time is dear, so there a yes ends the sampling as soon as it is possible.
+  const yesAt = looks.length > 0 && bed.isRealTime ? earliestYes(own, total) : total;
+  const stopReporting = reportProgress(experiment, kind, timed, [yesAt, total]);
   try {
-    for (const count of [...looks, total]) {
+    for (const count of new Set([...looks, yesAt, total])) {
       await timed.runTo(count);
       // The application's time needs no connection, so it is added instead of waited for.
       const withOwn = (ms: number): number => Number((ms + ownMs).toFixed(3));
       if (kind === "request")
         point.requests = { ms: timed.latencies.map(withOwn), ownMs, failed: timed.failed };
       else point[`${kind}sMs`] = [...timed.latencies];
-      if (own.length > 0 && own.every((it) => judge(point, it).answer === "no")) return;
+      const answers = new Set(own.map((it) => judge(point, it).answer));
+      if (answers.size === 1 && (answers.has("no") || (answers.has("yes") && count >= yesAt)))
+        return;
     }
   } finally {
+    stopReporting();
     timed.close();
   }
+}
+
+function earliestYes(objectives: readonly Objective[], total: number): number {
+  const counts = objectives.map(({ metric }) =>
+    "percentile" in metric ? samplesToBound(metric.percentile / 100) : total,
+  );
+  return Math.min(total, Math.max(FIRST_LOOK, ...counts));
+}
+
+/** @param goals the counts at which the sampling may end */
+function reportProgress(
+  { onStep }: Experiment,
+  kind: Timed,
+  timed: TimedRequests,
+  goals: readonly number[],
+): () => void {
+  if (onStep === undefined) return () => undefined;
+  const began = performance.now();
+  const report = (): void => {
+    const { ended } = timed;
+    const goal = goals.find((count) => count > ended) ?? ended;
+    const leftS = ((performance.now() - began) * (goal - ended)) / ended / 1_000;
+    onStep(
+      `${kind}s: ${ended} of ${goal}${ended === 0 ? "" : `, about ${Math.ceil(leftS)} s left`}`,
+    );
+    timer = setTimeout(report, PROGRESS.everyMs);
+  };
+  let timer = setTimeout(report, PROGRESS.firstMs);
+  return () => clearTimeout(timer);
 }

@@ -1,5 +1,6 @@
 /** The experiment at one distance and level (docs/internals/limits-method.md). */
 import { median } from "simple-statistics";
+import { isEmbeddedProxy } from "../../../harness/bed/proxy/toxics.ts";
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
@@ -50,10 +51,14 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
     overload: [],
     violations: [],
     incomplete: null,
+    ...flawsOf(experiment),
   };
   try {
     await measureSteadyState(experiment, point);
     const isSiteLost = experiment.isLatencyOnly !== true && systemOf(spec).hasTakeover !== false;
+    experiment.onStep?.(
+      isSiteLost ? "losing the active site, then checking the data" : "checking the data",
+    );
     await impaired(experiment, async () => {
       if (spec.dr !== undefined) await losePrimarySite(session);
       else if (isSiteLost) point.resyncMs = await loseActiveSite(session);
@@ -69,6 +74,20 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
   }
   addFigures(point, await session.judge(spec.dr === undefined ? "redundant" : "served"), session);
   return point;
+}
+
+/** Where this bed's links are known to differ from real ones. */
+function flawsOf({
+  bed,
+  impairment,
+}: Experiment): Pick<Measurement, "inexactLoss" | "hasFreeHandshakes"> {
+  const { lossPercent: percent = 0, hasHandshake = false } = impairment ?? {};
+  const isModelled = !bed.isRealTime || isEmbeddedProxy(bed.rig.proxy);
+  const by = bed.rig.bed === "containers" ? "firewall" : "stalls";
+  return {
+    ...(percent > 0 && (by === "firewall" || !isModelled) && { inexactLoss: { by, percent } }),
+    ...(hasHandshake && !isModelled && { hasFreeHandshakes: true }),
+  };
 }
 
 async function measureSteadyState(experiment: Experiment, point: Measurement): Promise<void> {
@@ -90,6 +109,8 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
     // The start-up, during which the links were first calibrated, is the busiest time.
     await rig.real?.calibrate();
     before = await roundTrip();
+    point.rttBeforeMs = before;
+    point.rttAfterMs = before;
     await impaired(experiment, async () => {
       await machine.whileMeasuring(async () => {
         if (canWrite(experiment)) await measureOperations(experiment, point);

@@ -1,5 +1,7 @@
 /** Starts a cluster and measures one point on it. The point's folder is a run record. */
 import { join } from "node:path";
+import { preferringEmbedded } from "../../../harness/bed/proxy/find-proxy.ts";
+import { needsTcp } from "../../../harness/bed/proxy/toxics.ts";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { openHistory } from "../../../harness/record/writer.ts";
@@ -53,7 +55,9 @@ export async function runPoint(
 ): Promise<PointResult> {
   makeFolder(runDir);
   const plan = planOfPoint(job.bed, job.spec, job);
-  const started = await startTestbed(plan, { ...context, runDir });
+  const isModelled = job.bed !== "compose" && needsTcp(job.impairment ?? {});
+  const env = isModelled ? preferringEmbedded(context.env) : context.env;
+  const started = await startTestbed(plan, { ...context, env, runDir });
   let session: ScriptedSession;
   try {
     const record = recordIn(runDir, { plan, startedAt: new Date(), environment: factsOfMachine() });
@@ -65,8 +69,9 @@ export async function runPoint(
   }
   const bed = { ...started, rig: session.rig };
   const load = new Load(bed);
+  const onStep = bed.isRealTime ? (context.onStep ?? context.onProgress) : undefined;
   try {
-    const measurement = await measurePoint({ ...job, session, bed, load });
+    const measurement = await measurePoint({ ...job, session, bed, load, onStep });
     const { rig, isRealTime } = started;
     if (measurement.violations.length > 0 && !isRealTime && has(rig, "disks"))
       writeDisks(rig.disks(), join(runDir, "disks"));

@@ -2,12 +2,13 @@
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { usesContainers } from "../../../harness/record/beds.ts";
+import { isSimulated, usesContainers } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
 import { DOUBTS } from "../../../reports/limits/curves.ts";
 import { brokenRequirement } from "../../../reports/limits/limit.ts";
+import { samplesNeeded } from "../../../reports/limits/objective.ts";
 import {
   askedRtt,
   isUsable,
@@ -29,9 +30,12 @@ import type { Context } from "./testbed.ts";
 
 export interface SweepRun extends Context {
   readonly settings: Settings;
-  readonly origin: Pick<Sweep, "commit" | "environment" | "seed"> & Pick<PointJob, "bed">;
+  readonly origin: Pick<Sweep, "commit" | "environment" | "seed" | "startedAt"> &
+    Pick<PointJob, "bed">;
   readonly folder: string;
   readonly replayOf: (spec: ClusterSpec) => string;
+  /** Called once the distance that was asked about is measured, before any other point. */
+  readonly onAnswer: (sweep: Sweep) => void;
   /** Called for each point that fails a safety check. */
   readonly onFailed: (runDir: string, replay: string) => void;
 }
@@ -40,6 +44,7 @@ export interface SweepRun extends Context {
 const FUTILE_REPEATS_MAX = 2;
 /** Bounds the time that an undecided point gets without `--samples`. */
 const MORE_OPERATIONS_MAX = 60_000;
+const BRIEF_SAMPLES = 100;
 
 /** Saves the sweep after each point. An interruption or a `failure` keeps the points so far. */
 export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: unknown }> {
@@ -107,6 +112,9 @@ class Sweeper {
       const samples = spec.dr === undefined ? this.#moreSamples(point) : null;
       if (samples !== null)
         await this.#addUndisturbed(spec, { ...own, samples }, `undecided, so ${samples} samples`);
+      // A URL is known to cross the link only after a second distance.
+      const isAnswered = sites.length === 1 && index + 1 === levels.length;
+      if (isAnswered && this.#sweep.isExternal !== true) this.#run.onAnswer(this.#sweep);
     }
   }
 
@@ -114,6 +122,10 @@ class Sweeper {
     const { method, sitesAt } = this.#run.settings;
     const sweep = this.#sweep;
     const isLatency = method.objectives.every(({ metric }) => "percentile" in metric);
+    const isBrief =
+      askedRtt(sweep) !== null && !isSimulated(sweep.bed) && method.isAdaptive === true;
+    const needed = method.objectives.map(({ metric }) => samplesNeeded(metric));
+    const samples = isBrief ? Math.max(BRIEF_SAMPLES, ...needed) : method.samples;
     const searching = new Set(sweep.levels);
     while (searching.size > 0) {
       for (const level of searching) {
@@ -129,12 +141,13 @@ class Sweeper {
             it.level === level && it.setRttMs > 2 * sites.linkDelayMs && it.downtimeMs !== null,
         );
         const isSound = sweep.measurements.every((it) => brokenRequirement(it) === null);
-        const isLatencyOnly = isLatency && isCovered && isSound;
-        await this.#addUndisturbed(
-          this.#specOf(level, sites),
-          { ...method, isLatencyOnly },
-          "search",
-        );
+        const own = {
+          ...method,
+          samples,
+          isLatencyOnly: isLatency && isSound && (isCovered || isBrief),
+        };
+        if (isBrief) await this.#add(this.#specOf(level, sites), own, "a brief look for the limit");
+        else await this.#addUndisturbed(this.#specOf(level, sites), own, "search");
       }
     }
   }
@@ -161,7 +174,11 @@ class Sweeper {
   /** Measures a point, and once more if other work on the machine disturbed it. */
   async #addUndisturbed(spec: ClusterSpec, method: Method, label: string): Promise<Measurement> {
     const first = await this.#add(spec, method, label);
-    const isFinal = isUsable(first) || first.violations.length > 0;
+    // The limit needs undisturbed points, but the answer for one distance may not.
+    const isDecided =
+      askedRtt(this.#sweep) !== null &&
+      decide(first, method.objectives ?? []).answer !== "undecided";
+    const isFinal = isUsable(first) || first.violations.length > 0 || isDecided;
     if (isFinal || this.#futileRepeats >= FUTILE_REPEATS_MAX) return first;
     const second = await this.#add(spec, method, "the machine was busy, so again");
     this.#futileRepeats = isUsable(second) ? 0 : this.#futileRepeats + 1;
@@ -183,7 +200,8 @@ class Sweeper {
     rmSync(runDir, { recursive: true, force: true });
     const job = { ...method, bed: run.origin.bed, spec, replay: run.replayOf(spec) };
     // Only the first start has news, such as the installation of Toxiproxy.
-    const context = sweep.measurements.length === 0 ? run : { ...run, onProgress: () => undefined };
+    const onProgress = sweep.measurements.length === 0 ? run.onProgress : () => undefined;
+    const context = { ...run, onProgress, onStep: run.onProgress };
     const measure = usesContainers(job.bed) ? runPointInCompose : runPoint;
     const { measurement, proxy } = await measure(job, runDir, context);
     const isOther = (it: Measurement): boolean =>

@@ -5,7 +5,8 @@ import type { Objective } from "../../../reports/limits/objective.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import { curveOf } from "./findings.ts";
 
-const ADDED_MAX = { range: 6, single: 2 } as const;
+/** For one distance the limit is an aside, for which nobody should wait minutes. */
+const ADDED_MAX = { range: 6, simulated: 2, real: 1 } as const;
 /** An interval is tight at this share of the range. */
 const TIGHT = 0.05;
 /** Toxiproxy delays in whole milliseconds. */
@@ -21,10 +22,11 @@ export function nextRtt(
   const { points } = curve;
   const asked = askedRtt(sweep);
   const added = points.length - sweep.rttsMs.length;
-  if (added >= ADDED_MAX[asked === null ? "range" : "single"]) return null;
+  const time = isSimulated(sweep.bed) ? "simulated" : "real";
+  if (added >= ADDED_MAX[asked === null ? "range" : time]) return null;
   if (curve.outcome === "unknown" || points.some(({ violations }) => violations.length > 0))
     return null;
-  const resolution = RESOLUTION_MS[isSimulated(sweep.bed) ? "simulated" : "real"];
+  const resolution = RESOLUTION_MS[time];
   // The bed adds to the round trip that is set, but limits are in measured round trips.
   const excess = points.reduce((sum, it) => sum + it.rttMs - it.setRttMs, 0) / points.length;
   const toSet = (rttMs: number): number => Math.max(0, rttMs - excess);

@@ -1,7 +1,8 @@
 /** The flags of `faultline limits`, checked before anything starts. */
 
+import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
 import { ROUTE_FACTOR } from "../../../harness/record/fibre.ts";
-import { LOSS_STALL_MAX_MS } from "../../../harness/rig/rig.ts";
+import { RTO_MIN_MS } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -57,6 +58,9 @@ export interface Settings {
     | "bootMs"
     | "isImpaired"
     | "cautions"
+    | "understood"
+    | "guest"
+    | "canDr"
   >;
 }
 
@@ -81,7 +85,7 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"]): Se
   const isRange = (rangeOf(flags) ?? "..").includes("..");
   // The page of a planner's question compares all three options.
   const isQuestion = rtts.length === 1 && (hasRequest || flags.ping !== undefined);
-  const canDr = hasCapability(system, "pair") && !isNative && (rtts[0] ?? 0) <= DR_RTT_MAX_MS;
+  const canDr = hasCapability(system, "pair") && !isNative && (rtts.at(-1) ?? 0) <= DR_RTT_MAX_MS;
   return {
     system,
     sites: rtts.map((rtt) => sitesAt(rtt, flags)),
@@ -99,7 +103,7 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"]): Se
     levels: ([2, 3] as const).filter((level) => levels.includes(level)),
     hasDr: flags.withDr === true || (isQuestion && canDr && flags.level === undefined),
     method,
-    description,
+    description: { ...description, canDr },
   };
 }
 
@@ -123,7 +127,10 @@ function methodOf(flags: SweepFlags, workload: Method["workload"]): Settings["me
     request,
     workload,
     rate,
-    impairment: impairmentOf(flags),
+    // A VM's links keep their connections, and its clients are at its site.
+    impairment: hasCapability(flags, "vm")
+      ? impairmentOf(flags)
+      : { ...NO_DELAY, ...impairmentOf(flags), hasHandshake: true },
   };
 }
 
@@ -136,7 +143,7 @@ function descriptionOf(
   const request = flags.request ?? flags.workload;
   const hasLoss = (impairment?.lossPercent ?? 0) > 0;
   const timeoutMs = readDuration(flags.failureTimeout ?? "0") ?? 0;
-  const isHasty = hasLoss && hasCapability(flags, "vm") && timeoutMs <= LOSS_STALL_MAX_MS;
+  const isHasty = hasLoss && hasCapability(flags, "vm") && timeoutMs <= 2 * RTO_MIN_MS;
   const shown = ["ping", "rate", "bootMs", ...LINK_FLAGS, ...SITE_FLAGS] as const;
   const url = workload !== undefined && isUrl(workload.name) ? new URL(workload.name) : null;
   const given = flags.rtt === undefined ? "distance" : "rtt";
@@ -155,12 +162,15 @@ function descriptionOf(
       ? {}
       : { isExternal: true }),
     bootMs: Math.round(read("bootMs", flags.bootMs ?? "0")),
-    isImpaired: hasLoss || (impairment?.jitterMs ?? 0) > 0,
+    isImpaired: hasLoss || (impairment?.jitterMs ?? 0) + (impairment?.spikes?.length ?? 0) > 0,
+    ...(hasCapability(flags, "vm") && {
+      guest: { name: guestOf(flags).name, isNative: guestOf(flags).program !== undefined },
+    }),
     cautions: isHasty ? [HASTY] : [],
   };
 }
 
-const HASTY = `A lost packet can stall for ${LOSS_STALL_MAX_MS} ms, and so cause false failovers that a short test misses. Try --failure-timeout 1s.`;
+const HASTY = `A lost packet can stall a connection for over ${RTO_MIN_MS} ms, and so cause false failovers that a short test misses. Try --failure-timeout 1s.`;
 
 function requireMeasurable(
   { objectives, request, workload, rate }: Settings["method"],

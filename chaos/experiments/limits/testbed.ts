@@ -27,7 +27,10 @@ function spanOf({ topology }: Rig): string {
 export interface Context {
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly signal: AbortSignal;
+  /** Receives the lines of a cluster's start. */
   readonly onProgress: (line: string) => void;
+  /** Receives the progress of a measurement in real time. */
+  readonly onStep?: (line: string) => void;
 }
 
 export async function startTestbed(

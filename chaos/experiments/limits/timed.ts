@@ -82,6 +82,10 @@ export class TimedRequests {
     if (isBehind()) throw new Incomplete(`it cannot serve ${this.#options.rate} requests a second`);
   }
 
+  get ended(): number {
+    return this.#ended;
+  }
+
   close(): void {
     this.#isClosed = true;
     for (const { session } of this.#lanes) session.close();

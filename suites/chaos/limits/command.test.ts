@@ -74,7 +74,7 @@ await t.test("packet loss lengthens the tail, and a thin link lowers throughput"
     return parse(out).curves[0]?.points[0];
   };
   const lossy = await pointWith("--loss=2%", "--failure-timeout=2s");
-  t.ok((lossy?.writeMs.p99 ?? 0) > 50);
+  t.ok((lossy?.writeMs.p99 ?? 0) > 2 * 4 + 1, "a lost segment takes another round trip");
   t.equal(lossy?.falseFailovers, 0);
   t.ok(((await pointWith("--bandwidth=2Mbit"))?.writesPerSecond.at1 ?? Infinity) < 62);
   t.ok(((await pointWith("--loss=30%"))?.falseFailovers ?? 0) > 0);

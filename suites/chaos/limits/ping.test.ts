@@ -1,6 +1,9 @@
 /** `--ping` reads the ping of every system. The samples were written for this test. */
 import t from "tap";
-import { parsePing, withLink } from "../../../chaos/experiments/limits/ping.ts";
+import { impairmentOf } from "../../../chaos/experiments/limits/flags.ts";
+import { distributionOf } from "../../../chaos/experiments/limits/ping/distribution.ts";
+import { withLink } from "../../../chaos/experiments/limits/ping/link.ts";
+import { parsePing } from "../../../chaos/experiments/limits/ping/output.ts";
 
 const LINUX = `PING 192.0.2.7 (192.0.2.7) 56(84) bytes of data.
 64 bytes from 192.0.2.7: icmp_seq=1 ttl=57 time=10.0 ms
@@ -76,27 +79,115 @@ const SAMPLES = {
   "Russian, in its code page": RUSSIAN.replace(/[А-я]/g, "\ufffd"),
 };
 
+const MTR = `HOST: site-a        Loss%   Snt   Last   Avg  Best  Wrst StDev
+  1.|-- 192.0.2.1  75.0%     4   90.0  90.0  90.0  90.0   0.0
+  2.|-- 192.0.2.7  25.0%     4   12.0  11.0  10.0  12.0   0.8`;
+const FPING = [10, null, 11, 12]
+  .map(
+    (ms, index) =>
+      `b : [${index}], ${ms === null ? "timed out" : `64 bytes, ${ms}.0 ms`} (11.0 avg, 0% loss)`,
+  )
+  .join("\n");
+const TCPING = [10, 11, 12]
+  .map((ms) => `Probing 192.0.2.7:80/tcp - Port is open - time=${ms}.000ms\n`)
+  .join("")
+  .concat("Probing 192.0.2.7:80/tcp - No response - time=2001.204ms\n");
+
+const OTHER_SAMPLES = {
+  "Linux, Chinese": `已发送 4 个包， 已接收 3 个包, 25% 包丢失, 耗时 3004 毫秒\n${LINUX.split("\n").at(-2)}`,
+  "Linux, Japanese":
+    "送信パケット数 4, 受信パケット数 3, パケット損失 25%, 時間 3004ミリ秒\nrtt 最小/平均/最大/mdev = 10.000/11.000/12.000/0.816ミリ秒",
+  "Windows, Chinese summary":
+    "数据包: 已发送 = 4，已接收 = 3，丢失 = 1 (25% 丢失)，\n最短 = 10ms，最长 = 12ms，平均 = 11ms",
+  "Windows, Russian summary": RUSSIAN.slice(RUSSIAN.indexOf("Пакетов")),
+  busybox:
+    "4 packets transmitted, 3 packets received, 25% packet loss\nround-trip min/avg/max = 10/11/12 ms",
+  "Windows, only its summary": ENGLISH,
+  "Windows, with lines left out": `${REPLY.replace("#", "10")}\n...\n${ENGLISH}`,
+  tcping: `${TCPING}4 probes sent.\n3 successful, 1 failed.  (25.00% fail)`,
+  "tcping, without its summary": TCPING,
+  mtr: MTR,
+  "mtr --csv":
+    "Host,Hop,Ip,Loss%,Snt, ,Last,Avg,Best,Wrst,StDev,\nMTR.0.95,1,OK,b,1,b,25.00,4,1,12,11,10,12,0.8",
+  "mtr --json": JSON.stringify({
+    hubs: [90, 11].map((Avg) => ({ "Loss%": 25, Snt: 4, Avg, Best: 10, Wrst: 12, StDev: 0.8 })),
+  }),
+  WinMTR:
+    "| Host - % | Sent | Recv | Best | Avrg | Wrst | Last |\n| b - 25 | 4 | 3 | 10 | 11 | 12 | 12 |\n|____|",
+  "fping -c": FPING,
+  "fping -c -q": "b : xmt/rcv/%loss = 4/3/25%, min/avg/max = 10.0/11.0/12.0",
+  "fping -C": `${FPING}\n\nb : 10.0 - 11.0 12.0`,
+};
+
+const parse = (text: string) =>
+  parsePing(text, (why) => {
+    throw new Error(why);
+  });
+
 await t.test("every form gives the same link", async (t) => {
-  for (const [name, text] of Object.entries(SAMPLES)) {
-    const { deviationMs, ...rest } = parsePing(text, name);
-    t.same(rest, { sent: 4, received: 3, meanMs: 11, maxMs: 12 }, name);
-    t.equal(deviationMs.toFixed(3), "0.816", name);
+  for (const [name, text] of Object.entries({ ...SAMPLES, ...OTHER_SAMPLES })) {
+    const run = parse(text);
+    const { typicalMs, maxMs, deviationMs, tail, outliers } = distributionOf(run);
+    t.same([run.sent, run.received, typicalMs, maxMs, tail, outliers], [4, 3, 11, 12, [], 0], name);
+    t.ok(deviationMs > 0.5 && deviationMs < 0.9, name);
   }
-  t.equal(parsePing(REPLY.replace("=#", "<1"), "").meanMs, 1);
+});
+
+await t.test("without a summary, failures count wherever they are", async (t) => {
+  const [reply, lost] = [`${REPLY.replace("#", "4")}\n`, "Zeitüberschreitung der Anforderung.\n"];
+  const text = `Site b.\nPing 192.0.2.7, 32 Bytes:\n${lost}${reply.repeat(6)}${lost.repeat(3)}^C\nC:\\>`;
+  t.has(parse(text), { sent: 10, received: 6 });
+  const spanish = "Respuesta desde 192.0.2.7: bytes=32 tiempo<1m TTL=57\n";
+  t.has(parse(spanish.repeat(3)), { sent: 3, received: 3, times: [1, 1, 1] });
+  const numbered = (numbers: number[]) =>
+    parse(numbers.map((it) => `64 bytes from b: icmp_seq=${it} ttl=60 time=4.2 ms`).join("\n"));
+  t.has(numbered([65_534, 65_535, 0, 2]), { sent: 5, received: 4 });
+  t.has(numbered([65_534, 0, 65_535, 1]), { sent: 4, received: 4 });
 });
 
 await t.test("a file without replies, or with several runs, is refused", async (t) => {
   const dead = "4 packets transmitted, 0 received, 100% packet loss, time 3060ms";
-  for (const text of ["", "ping: unknown host", dead, `Request timed out.\n${ENGLISH}`])
-    t.throws(() => parsePing(text, "ping.txt"), /ping.txt has no ping replies/);
-  t.throws(() => parsePing(LINUX + MACOS, "ping.txt"), /2 ping summaries/);
-  t.throws(() => parsePing(`${LINUX.split("---")[0]}`.repeat(2), "ping.txt"), /one whole run/);
+  for (const text of ["", "ping: unknown host", dead, "Request timed out."])
+    t.throws(() => parse(text), /has no ping replies/);
+  t.throws(() => parse(LINUX + MACOS), /2 ping summaries/);
+  t.throws(() => parse(`${LINUX.split("---")[0]}`.repeat(2)), /one whole run/);
+  t.throws(() => parse("a : 1.0 2.0\nb : 3.0 -"), /2 targets/);
+  for (const hop of [" 3.|-- ??? 100.0 4 0.0 0.0 0.0 0.0 0.0", " 3. (waiting for reply)"])
+    t.throws(() => parse(`${MTR}\n${hop}`), /did not reach/);
 });
 
+const replies = (...runs: [count: number, ms: number][]): string =>
+  runs.map(([count, ms]) => `${REPLY.replace("#", String(ms))}\n`.repeat(count)).join("");
+const summary = (times: string): string =>
+  `3000 packets transmitted, 3000 received, 0% packet loss\nrtt min/avg/max/mdev = ${times} ms`;
+
 await t.test("the link is split into two directions, and its blind spots are named", async (t) => {
-  const calm = `${REPLY.replace("#", "11")}\n`.repeat(99) + REPLY.replace("#", "80");
-  const dir = t.testdir({ utf16: Buffer.from(`\ufeff${SAMPLES.Windows}`, "utf16le"), calm });
-  t.has(withLink({ ping: "utf16" }, dir).flags, { rtt: "11ms", jitter: "1ms", loss: "13.3975%" });
-  t.match(withLink({ ping: "calm" }, dir).cautions, [/miss a loss of 3 %/, /spikes of up to 80/]);
+  const utf16 = Buffer.from(`\ufeff${SAMPLES.Windows}`, "utf16le");
+  const dir = t.testdir({ utf16, calm: replies([99, 11], [1, 80]) });
+  t.has(withLink({ ping: "utf16" }, dir), {
+    flags: { rtt: "11ms", jitter: "1ms", loss: "13.3975%" },
+    understood:
+      "utf16: 4 pings, 1 lost (25 %). The median round trip is 11 ms ± 0.82, and the longest 12 ms.",
+  });
+  t.match(withLink({ ping: "calm" }, dir).cautions, [/miss a loss of 3 %/, /a reply of 80 ms/]);
   t.equal(withLink({ ping: "calm", loss: "1%" }, dir).flags.loss, "1%");
+});
+
+await t.test("one late reply is a caution, and frequent ones are spikes", async (t) => {
+  const dir = t.testdir({
+    one: replies([2_999, 4], [1, 1_200]),
+    oneInSummary: summary("4.000/4.599/1200.000/21.829"),
+    many: replies([2_850, 4], [150, 104]),
+    manyInSummary: summary("4.000/9.000/104.000/21.794"),
+  });
+  for (const ping of ["one", "oneInSummary"]) {
+    const { flags, cautions } = withLink({ ping }, dir);
+    t.ok(Number.parseFloat(flags.rtt ?? "") < 4.3, ping);
+    t.match(flags.jitter, /^0[.\d]*ms$/, ping);
+    t.match(cautions[0], /a reply of 1200 ms/, ping);
+  }
+  const { flags } = withLink({ ping: "many" }, dir);
+  t.has(flags, { rtt: "4ms", jitter: "0ms, 2.5% up to 200ms" });
+  t.same(impairmentOf(flags)?.spikes, [{ percent: 2.5, maxMs: 200 }]);
+  t.match(withLink({ ping: "manyInSummary" }, dir).flags.jitter, /^0ms, 3\.\d+% up to 1[45]\dms$/);
 });

@@ -1,8 +1,9 @@
 /** Whole requests, load and workloads, in simulated time. */
 import t from "tap";
-import { parseRequest } from "../../../chaos/experiments/limits/flags.ts";
+import { runProgram } from "../../../chaos/cli/program.ts";
+import { parseRequest, read } from "../../../chaos/experiments/limits/flags.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
-import { commandHere } from "../cli/here.ts";
+import { commandHere, inShell } from "../cli/here.ts";
 
 async function ask(dir: string, flags: string, ...more: string[]) {
   const line = `limits --bed sim --level 2 --json ${flags}`.split(" ");
@@ -18,13 +19,40 @@ await t.test("a request is read in the order given", async (t) => {
   });
 });
 
-await t.test("a request fails on a lossy link although its typical time passes", async (t) => {
-  const flags = "--km 365 --points 2 --loss 0.1% --failure-timeout 1s --request";
-  const { status, answer, point } = await ask(t.testdir({}), flags, "12 writes, 3 reads, 40ms");
-  t.same([status, answer], [0, "365 km: no"]);
-  const { p50 = null, p99 = null } = point?.requestMs ?? {};
-  t.ok(p50 !== null && p50 > 40 + 12 * 5.4 && p50 < 140);
-  t.ok(p99 !== null && p99 > 200);
+await t.test("requests and rates are read as people write them", async (t) => {
+  const shapeOf = (text: string): string => {
+    const { operations, ownMs } = parseRequest(text);
+    return `${operations.map((kind) => kind[0]).join("")} ${ownMs}`;
+  };
+  t.same(["2 writes 3 reads 40ms", "2 transactions", "2 inserts, 1 select"].map(shapeOf), [
+    "wwrrr 40",
+    "ww 0",
+    "wwr 0",
+  ]);
+  const rates = ["50", "50/s", "50 rps", "0.05k", "3000/min", "3k rpm", "50 requests per second"];
+  t.same(new Set(rates.map((text) => read("rate", text))), new Set([50]));
+  for (const text of ["50ms", "50/parsec", "1,000"]) t.throws(() => read("rate", text), /--rate/);
+});
+
+await t.test("loss costs a request a few round trips, which can decide it", async (t) => {
+  const request = "12 writes, 3 reads, 40ms";
+  const flags = "--km 365 --points 2 --failure-timeout 1s --loss";
+  const rare = await ask(t.testdir({}), `${flags} 0.1% --request`, request);
+  t.same([rare.status, rare.answer], [0, "365 km: yes"]);
+  const { answer, point } = await ask(t.testdir({}), `${flags} 3% --request`, request);
+  t.equal(answer, "365 km: no");
+  t.ok((point?.requestMs?.p50 ?? Infinity) < 200, "although its typical time passes");
+});
+
+await t.test("the answer is printed before the search for the limit", async (t) => {
+  const lines: string[] = [];
+  const write = (text: string) => void lines.push(text);
+  const words = "limits --bed sim --level 2 --km 100".split(" ");
+  await inShell(t.testdir({}), (shell) =>
+    runProgram(words, "0", { ...shell, out: write, err: write }),
+  );
+  t.match(lines.slice(0, 3), [/point 1 of 1/, /^100 km: yes\n$/, /search/]);
+  t.equal(lines.join("").split("100 km: yes").length, 2, "and only once");
 });
 
 await t.test("a ping file sets the link, and a workload shows its round trips", async (t) => {

@@ -8,6 +8,7 @@ import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { DOUBTS } from "../../../reports/limits/curves.ts";
 import { answerOf, reasonsOf } from "../../../reports/limits/direct-answer.ts";
 import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";
+import { warningsOf } from "../../../reports/limits/warnings.ts";
 import { point, sweepOf } from "./support.ts";
 
 const P99 = objectivesOf(["write p99 < 15ms"]);
@@ -16,9 +17,9 @@ const series = (length: number, isSlow: (index: number) => boolean = () => false
 const decided = (more: Partial<Measurement>, objectives = P99) =>
   decide(point(5, more), objectives);
 
-await t.test("a p99 needs 459 samples for a yes, but few for a no", async (t) => {
-  t.has(decided({ writesMs: series(458) }), { answer: "undecided", why: DOUBTS.few });
-  t.has(decided({ writesMs: series(459) }), { answer: "yes", margin: 8 / 15 });
+await t.test("a p99 needs 349 samples for a yes, but few for a no", async (t) => {
+  t.has(decided({ writesMs: series(348) }), { answer: "undecided", why: DOUBTS.few });
+  t.has(decided({ writesMs: series(349) }), { answer: "yes", margin: 8 / 15 });
   t.has(decided({ writesMs: series(500, (it) => it === 9) }), { why: DOUBTS.close });
   t.has(decided({ writesMs: series(100, (it) => it % 10 === 0) }), { answer: "no" });
 });
@@ -52,7 +53,7 @@ await t.test(
     const close = objectivesOf(["write p99 < 7.5ms"]);
     t.equal(decided({ setRttMs: 5 }, close).answer, "yes");
     t.equal(decided({ setRttMs: 5.5 }, close).why, DOUBTS.short);
-    t.equal(decided({ overload: ["busy"] }).why, DOUBTS.busy);
+    t.equal(decided({ overload: ["busy"] }, close).why, DOUBTS.busy);
     t.equal(decided({ downtimeMs: 250 }, objectivesOf(["downtime < 260ms"])).why, DOUBTS.single);
     t.equal(decided({ falseFailovers: 1 }).answer, "no");
     t.equal(
@@ -62,11 +63,43 @@ await t.test(
   },
 );
 
+await t.test("a busy machine answers where the margin is far larger than its noise", async (t) => {
+  const overload = ["busy"];
+  const spread = (from: number, to: number): number[] =>
+    Array.from({ length: 500 }, (_, index) => from + ((to - from) * ((37 * index) % 100)) / 100);
+  t.equal(decided({ overload, writesMs: spread(7, 10) }).answer, "yes");
+  t.equal(decided({ overload, writesMs: spread(7, 14) }).why, DOUBTS.busy);
+  t.equal(decided({ overload, writesMs: spread(20, 60) }).why, DOUBTS.busy);
+  t.equal(decided({ overload, writesMs: spread(60, 70) }).answer, "no");
+  t.equal(decided({ overload, falseFailovers: 1 }).why, DOUBTS.busy);
+});
+
+await t.test(
+  "a bed whose loss is inexact gives only answers that its error cannot turn",
+  async (t) => {
+    const firewall = { inexactLoss: { by: "firewall", percent: 1 } } as const;
+    t.equal(decided(firewall).why, DOUBTS.firewall);
+    t.equal(decided(firewall, objectivesOf(["write p99 < 20ms"])).answer, "yes");
+    const writesMs = series(500, (it) => it % 10 === 0);
+    t.equal(decided({ ...firewall, writesMs }).answer, "no");
+    const stalls = { inexactLoss: { by: "stalls", percent: 1 } } as const;
+    t.equal(decided({ ...stalls, writesMs }).why, DOUBTS.stalls);
+    t.equal(decided(stalls, objectivesOf(["write p99 < 5ms"])).answer, "no");
+  },
+);
+
+await t.test("replies larger than TCP's first window get a warning", async (t) => {
+  const warningsAt = (largestBurst: number) =>
+    warningsOf(findingsOf(sweepOf([point(5, { largestBurst })], { rttsMs: [4] }), P99));
+  t.same(warningsAt(14_000), []);
+  t.match(warningsAt(300_000), [/300 kB .* 4 more round trips/]);
+});
+
 await t.test("one distance gets a direct answer, and how far it holds", async (t) => {
   const asked = { rttsMs: [4], unit: "km" } satisfies Partial<Sweep>;
   const findings = findingsOf(sweepOf([point(5), point(20)], asked), P99);
   t.equal(answerOf(findings), "272 km: yes");
-  t.match(reasonsOf(findings), [/8 ms \(53%\) under .* measured round trip of 13.0 ms/]);
+  t.match(reasonsOf(findings), [/8 ms \(53%\) under .* 816 km, a measured round trip of 13.0 ms/]);
   const slow = point(5, { level: 3, writesMs: series(500, () => true) });
   const both = sweepOf([point(5), slow], { ...asked, levels: [2, 3] });
   t.equal(answerOf(findingsOf(both, P99)), "272 km: yes at Level 2, no at Level 3");

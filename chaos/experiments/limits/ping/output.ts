@@ -1,0 +1,125 @@
+/**
+ * Reads the output of ping and tcping. Windows and iputils translate every word, and Windows uses
+ * the console's code page, so lines are recognised by their shape.
+ */
+import { stripVTControlCharacters } from "node:util";
+import {
+  NUMBER,
+  numberOf,
+  type PingRun,
+  type Refuse,
+  readFping,
+  readMtr,
+  type Summary,
+} from "./reports.ts";
+
+type Counts = Pick<PingRun, "sent" | "received">;
+
+/** The unit is `ms`, the Spanish `m`, or a word in another script or encoding. */
+const TIME = new RegExp(
+  String.raw`(?<!ttl ?|bytes ?|seq|hlim)[=<] ?${NUMBER} ?(?:ms|m\b|[^\x00-\x7f\s]+(?=\s+ttl|\s*$))`,
+  "gi",
+);
+/** tcping prints how long it waited in vain. */
+const FAILURE = /no (?:response|reply)|port is closed|timed? ?out/i;
+const SEQUENCE = /(?:seq[= ]|icmp_req=)(\d+)/;
+const SEQUENCE_WRAP = 65_536;
+const UNIX_COUNTS = /^[^\d=]*(\d+) ?[^\d,、=.]*[,、] ?[^\d=]*(\d+)(?![\d.])[^=]*?[,、][^=]*%[^=]*$/;
+const UNIX_TIMES = new RegExp(`[=:] ?${NUMBER}/${NUMBER}/${NUMBER}(?:/${NUMBER})?`);
+/** Sent, received and lost, and then a bracket. Some languages put the percentage on the next line. */
+const WINDOWS_COUNTS = /= ?(\d+)[^\d=]+= ?(\d+)[^\d=]+= ?(\d+)[,.]?\s*(?:\(.*)?$/;
+const TCPING_COUNTS = /^(\d+) successful, (\d+) failed/;
+/** Windows counts "destination unreachable" as received. It comes from an address, without a time. */
+const ICMP_ERROR = /\d\.\d+\.\d+\.\d[^:=]*: ?[^\d=]+$/;
+/** No tool prints a longer line, except for fping's list of times. */
+const LINE_MAX = 400;
+
+export function parsePing(text: string, refuse: Refuse): PingRun {
+  const all = stripVTControlCharacters(text)
+    .split(/[\r\n]+/)
+    .map((line) => line.normalize("NFKC").replace(/\s+/g, " ").trim())
+    .filter((line) => line !== "" && !/DUP!|duplicate for/.test(line));
+  const lines = all.filter(({ length }) => length <= LINE_MAX);
+  const run = readFping(all, refuse) ?? readMtr(all, refuse) ?? readPing(lines, refuse);
+  const { sent, received, times, summary } = run;
+  if (received <= 0 || (times.length === 0 && summary === null)) refuse("has no ping replies");
+  if (Math.max(received, times.length) > sent)
+    refuse(`has ${Math.max(received, times.length)} replies to ${sent} pings: keep one whole run`);
+  if (summary !== null && (summary.mean < summary.min || summary.mean > summary.max))
+    refuse("has a mean outside of its shortest and longest time");
+  return run;
+}
+
+function readPing(lines: readonly string[], refuse: Refuse): PingRun {
+  const totals = lines.flatMap((line) => countsIn(line) ?? []);
+  if (totals.length > 1) refuse(`holds ${totals.length} ping summaries: keep one run`);
+  const times = lines.flatMap((line) => timeIn(line) ?? []);
+  const summary = lines.map(summaryIn).find((found) => found !== null) ?? null;
+  const [total] = totals;
+  const isNumbered = lines.some((line) => SEQUENCE.test(line));
+  if (total === undefined) {
+    const sent = isNumbered ? countBySequence(lines) : times.length + countFailures(lines);
+    return { sent, received: times.length, times, summary };
+  }
+  const isWindows = !isNumbered && lines.some((line) => WINDOWS_COUNTS.test(line));
+  const errors = isWindows ? lines.filter((line) => ICMP_ERROR.test(line)).length : 0;
+  const received = Math.max(Math.min(times.length, total.received), total.received - errors);
+  return { sent: total.sent, received, times, summary };
+}
+
+/** A reply has one time. The summary of Windows has three. */
+function timeIn(line: string): number | null {
+  const [found, other] = line.matchAll(TIME);
+  const isReply = /:|tcp_conn/i.test(line) && !FAILURE.test(line) && countsIn(line) === null;
+  return found !== undefined && other === undefined && isReply ? numberOf(found[1]) : null;
+}
+
+function countsIn(line: string): Counts | null {
+  const [, good, bad] = (TCPING_COUNTS.exec(line) ?? []).map(Number);
+  if (good !== undefined) return { sent: good + (bad ?? 0), received: good };
+  const [, sent, received = 0] = (line.includes("%") ? (UNIX_COUNTS.exec(line) ?? []) : []).map(
+    Number,
+  );
+  if (sent !== undefined) return { sent, received };
+  const [, all = 0, answered = 0, lost = -1] = (WINDOWS_COUNTS.exec(line) ?? []).map(Number);
+  return all === answered + lost && !/ttl/i.test(line) ? { sent: all, received: answered } : null;
+}
+
+function summaryIn(line: string): Summary | null {
+  const unix = /[^\d/]\/.*[^\d/]\/.*[=:]/.test(line) ? UNIX_TIMES.exec(line) : null;
+  if (unix !== null) {
+    const [, min = 0, mean = 0, max = 0] = unix.map(numberOf);
+    return { min, mean, max, deviation: unix[4] === undefined ? undefined : numberOf(unix[4]) };
+  }
+  const times = [...line.matchAll(new RegExp(`= ?${NUMBER} ?(?:ms|[^\\x00-\\x7f、])`, "g"))];
+  if (times.length !== 3 || /ttl/i.test(line) || countsIn(line) !== null) return null;
+  const [min = 0, mean = 0, max = 0] = times.map(([, ms]) => numberOf(ms)).sort((a, b) => a - b);
+  return { min, mean, max };
+}
+
+/** The numbers have 16 bits, and a late reply comes after its successors. */
+function countBySequence(lines: readonly string[]): number {
+  const numbers = lines.flatMap((line) => SEQUENCE.exec(line)?.slice(1).map(Number) ?? []);
+  let [at, first, last] = [0, 0, 0];
+  for (const [index, number] of numbers.entries()) {
+    const step = number - (numbers[index - 1] ?? number);
+    at += step < -SEQUENCE_WRAP / 2 ? step + SEQUENCE_WRAP : step;
+    if (step > SEQUENCE_WRAP / 2 && at >= SEQUENCE_WRAP - 1) at -= SEQUENCE_WRAP;
+    [first, last] = [Math.min(first, at), Math.max(last, at)];
+  }
+  return last - first + 1;
+}
+
+/**
+ * Windows prints one line for each ping, and that of a failure is a sentence. The pings follow a
+ * heading that ends with a colon.
+ */
+function countFailures(lines: readonly string[]): number {
+  const firstReply = lines.findIndex((line) => timeIn(line) !== null);
+  const lastReply = lines.findLastIndex((line) => timeIn(line) !== null);
+  const heading = lines.slice(0, firstReply).findLastIndex((line) => line.endsWith(":"));
+  const isFailure = (line: string, index: number): boolean =>
+    FAILURE.test(line) || /[.。\ufffd]$/.test(line) || (index > firstReply && index < lastReply);
+  return lines.filter((line, at) => at > heading && timeIn(line) === null && isFailure(line, at))
+    .length;
+}
