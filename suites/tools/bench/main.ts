@@ -8,6 +8,7 @@ import { execFileSync } from "node:child_process";
 import { cpus, loadavg, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { locateProxy } from "../../../harness/bed/proxy/find-proxy.ts";
+import { accuracy } from "./accuracy/accuracy.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { compose } from "./compose.ts";
@@ -18,7 +19,7 @@ import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { migrations } from "./lockstep.ts";
 import { native, nativeKills, nativeSizes } from "./native.ts";
-import { planning } from "./planning.ts";
+import { answerTime, planning } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
 import { falseAlarms, knownBugs } from "./random-plans.ts";
 import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
@@ -70,6 +71,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
   stacks: { title: "Your own compose file", measure: stacks },
   limits: { title: "Distance sweeps", measure: limits },
   planning: { title: "A planner's question", measure: planning },
+  accuracy: { title: "The links of the beds against real packets", measure: accuracy },
+  "answer-time": { title: "Time to a planner's answer, `local`", measure: answerTime },
   simulator: { title: "Simulator speed", measure: simulator },
 };
 

@@ -1,0 +1,158 @@
+/**
+ * Holds the beds' links against real packets. Needs root, cc, iproute2, iptables and PostgreSQL.
+ *
+ * A cell makes single writes, one after another, and every 12 in a row are one request. A bed's own
+ * offset is its request p50 at zero distance, and is replaced by that of the packet link.
+ */
+import { chmodSync, mkdirSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import { quantile, sum } from "simple-statistics";
+import { packageRoot } from "../../../../harness/support/package-paths.ts";
+import type { Measurement } from "../../../../reports/limits/sweep.ts";
+import type { Bench } from "../bench.ts";
+import { fact, type Row } from "../row.ts";
+import { withRecords } from "../scenario-batch.ts";
+import type { Cell } from "./cell.ts";
+
+const HERE = "suites/tools/bench/accuracy";
+const WRITES_PER_REQUEST = 12;
+const LOSSES = [0, 0.1, 1];
+const TOLERANCE = { p50: 10, p99: 30 } as const;
+const CELLS_WANTED = 8;
+/** Short links keep the processors busy, so fewer of their cells run side by side. */
+const DISTANCES = [
+  { rttMs: 2, atOnce: 3 },
+  { rttMs: 5, atOnce: 4 },
+  { rttMs: 20, atOnce: 12 },
+];
+/** Without loss there is no tail to wait for. */
+const WRITES = { clean: 1_500, lossy: 7_200, simulated: 24_000 } as const;
+
+const BEDS = { pair: ["packets", "sim", "local"], postgres: ["packets", "local"] } as const;
+const NAMES = { pair: "Level 2", postgres: "PostgreSQL" } as const;
+const SYSTEMS = ["pair", "postgres"] as const;
+
+export const ACCURACY_COLUMNS = [
+  "System, round trip, loss",
+  "Packets: p50, p99",
+  "`sim`",
+  "`local`",
+];
+
+type Place = Omit<Cell, "writes">;
+type Figures = Readonly<Record<keyof typeof TOLERANCE, number>>;
+type Table = ReadonlyMap<string, Figures>;
+
+const UNKNOWN: Figures = { p50: Number.NaN, p99: Number.NaN };
+const keyOf = ({ system, bed, rttMs, lossPercent }: Place): string =>
+  `${system} ${bed} ${rttMs} ms ${lossPercent} %`;
+
+function placesAt(rttMs: number, losses: readonly number[]): Place[] {
+  return losses.flatMap((lossPercent) =>
+    SYSTEMS.flatMap((system) => BEDS[system].map((bed) => ({ system, bed, rttMs, lossPercent }))),
+  );
+}
+
+export async function accuracy(bench: Bench): Promise<readonly Row[]> {
+  const table = await withRecords((folder) => measureAll(folder, bench));
+  return SYSTEMS.flatMap((system) => rowsOf(system, table));
+}
+
+async function measureAll(folder: string, bench: Bench): Promise<Table> {
+  const program = join(folder, "packet-link");
+  await execa("cc", ["-O2", "-o", program, join(packageRoot(), HERE, "packet-link.c")]);
+  // PostgreSQL runs as another user.
+  chmodSync(folder, 0o755);
+  mkdirSync(join(folder, "cell"));
+  const table = new Map<string, Figures>();
+  const measure = async (place: Place): Promise<void> => {
+    const usual = place.lossPercent === 0 ? WRITES.clean : WRITES.lossy;
+    const writes = place.bed === "sim" && place.lossPercent > 0 ? WRITES.simulated : usual;
+    const cell = JSON.stringify({ ...place, writes: bench.count(writes, 4 * writes) });
+    const script = join(packageRoot(), "dist", HERE, "cell.js");
+    const command = [
+      "--net",
+      "--mount",
+      process.execPath,
+      script,
+      cell,
+      program,
+      join(folder, "cell"),
+    ];
+    try {
+      const { stdout } = await execa("unshare", command);
+      const figures = figuresOf(JSON.parse(stdout) as Measurement);
+      table.set(keyOf(place), figures);
+      bench.say(
+        `accuracy: ${keyOf(place)}: ${figures.p50.toFixed(1)}, ${figures.p99.toFixed(1)} ms`,
+      );
+    } catch (error: unknown) {
+      bench.say(`accuracy: ${keyOf(place)} was not measured: ${String(error)}`);
+    }
+  };
+  const inTurns = async (places: Place[], atOnce: number): Promise<void> => {
+    const work = async (): Promise<void> => {
+      for (let next = places.pop(); next !== undefined; next = places.pop()) await measure(next);
+    };
+    await Promise.all(Array.from({ length: atOnce }, work));
+  };
+  const isReal = ({ bed }: Place): boolean => bed !== "sim";
+  const all = [...placesAt(0, [0]), ...DISTANCES.flatMap(({ rttMs }) => placesAt(rttMs, LOSSES))];
+  await inTurns(
+    all.filter((place) => !isReal(place)),
+    2,
+  );
+  await inTurns(placesAt(0, [0]).filter(isReal), 1);
+  for (const { rttMs, atOnce } of DISTANCES) {
+    // A cell's start would disturb the tail of a clean link, which has no other.
+    await inTurns(placesAt(rttMs, [0]).filter(isReal), rttMs < 20 ? 1 : 2);
+    await inTurns(placesAt(rttMs, LOSSES.slice(1)).filter(isReal), atOnce);
+  }
+  return table;
+}
+
+/** @throws Error unless every write was replicated */
+function figuresOf({ requests, incomplete, falseFailovers }: Measurement): Figures {
+  if (incomplete !== null || falseFailovers > 0) throw new Error(incomplete ?? "a false failover");
+  const writes = requests?.ms ?? [];
+  const times = writes
+    .slice(WRITES_PER_REQUEST - 1)
+    .map((_, index) => sum(writes.slice(index, index + WRITES_PER_REQUEST)));
+  return { p50: quantile(times, 0.5), p99: quantile(times, 0.99) };
+}
+
+function rowsOf(system: Cell["system"], table: Table): readonly Row[] {
+  const at = (bed: Cell["bed"], rttMs = 0, lossPercent = 0): Figures =>
+    table.get(keyOf({ system, bed, rttMs, lossPercent })) ?? UNKNOWN;
+  const agreeing = { sim: 0, local: 0 };
+  const rows = DISTANCES.flatMap(({ rttMs }) =>
+    LOSSES.map((loss): Row => {
+      const real = at("packets", rttMs, loss);
+      const beds = (["sim", "local"] as const).map((bed) => {
+        if (!BEDS[system].some((it) => it === bed)) return "–";
+        const ranks = (["p50", "p99"] as const).map((rank) => {
+          const ms = at(bed, rttMs, loss)[rank] - at(bed).p50 + at("packets").p50;
+          const error = Math.round(100 * (ms / real[rank] - 1));
+          const text = `${ms.toFixed(0)} (${error > 0 ? "+" : ""}${error} %)`;
+          return { text, agrees: Math.abs(error) <= TOLERANCE[rank] };
+        });
+        agreeing[bed] += Number(ranks.every(({ agrees }) => agrees));
+        return ranks.map(({ text }) => text).join(", ");
+      });
+      const cells = [`${real.p50.toFixed(0)}, ${real.p99.toFixed(0)} ms`, ...beds];
+      const found = `packets ${cells[0]}; sim ${cells[1]}; local ${cells[2]}`;
+      return { ...fact(`${NAMES[system]}, ${rttMs} ms, ${loss} %`, found), cells };
+    }),
+  );
+  const verdicts = BEDS[system].flatMap((bed) =>
+    bed === "packets"
+      ? []
+      : fact(
+          `Cells of ${NAMES[system]} in \`${bed}\` with p50 within ${TOLERANCE.p50} % and p99 within ${TOLERANCE.p99} %`,
+          `${agreeing[bed]} of ${rows.length}`,
+          { target: `≥ ${CELLS_WANTED}`, isMet: agreeing[bed] >= CELLS_WANTED },
+        ),
+  );
+  return [...rows, ...verdicts];
+}

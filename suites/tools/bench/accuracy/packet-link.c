@@ -1,0 +1,128 @@
+/*
+ * Delays and drops real packets on the TUN device `wan`, for kernels without netem.
+ *
+ * It forwards what is sent to a link's address to that link's upstream, and the replies back. Only
+ * addresses are rewritten, so one TCP connection runs from end to end. Each line on stdin adds or
+ * changes a link:
+ *
+ *     <address> <port> <upstream address> <delay out, us> <delay back, us> <loss out, ppm> <loss back, ppm>
+ */
+#define _GNU_SOURCE
+#include <arpa/inet.h>
+#include <fcntl.h>
+#include <linux/if.h>
+#include <linux/if_tun.h>
+#include <netinet/ip.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/prctl.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { LINKS_MAX = 64, MTU = 1500, OUT = 0, BACK = 1 };
+
+struct link {
+  in_addr_t address, upstream, clients[65536]; /* the last by the client's port */
+  unsigned short port;
+  long delay_us[2], loss_ppm[2];
+};
+
+struct packet {
+  struct packet *next;
+  long due_us, length;
+  unsigned char bytes[MTU];
+};
+
+static struct link links[LINKS_MAX];
+static int link_count;
+static struct packet *queue; /* by due time */
+
+static long now_us(void) {
+  struct timespec now;
+  clock_gettime(CLOCK_MONOTONIC, &now);
+  return now.tv_sec * 1000000 + now.tv_nsec / 1000;
+}
+
+static struct link *link_at(in_addr_t address) {
+  for (int i = 0; i < link_count; i++)
+    if (links[i].address == address) return &links[i];
+  return NULL;
+}
+
+static void configure(void) {
+  char address[16], upstream[16];
+  long port, delay[2], loss[2];
+  if (scanf("%15s %ld %15s %ld %ld %ld %ld", address, &port, upstream, delay, delay + 1, loss,
+            loss + 1) != 7)
+    exit(0);
+  struct link *link = link_at(inet_addr(address));
+  if (link == NULL && link_count == LINKS_MAX) exit(1);
+  if (link == NULL) link = &links[link_count++];
+  link->address = inet_addr(address);
+  link->upstream = inet_addr(upstream);
+  link->port = htons(port);
+  memcpy(link->delay_us, delay, sizeof delay);
+  memcpy(link->loss_ppm, loss, sizeof loss);
+}
+
+/* RFC 1624: the checksum after an address has changed. */
+static unsigned short patched(unsigned short checksum, in_addr_t old, in_addr_t new) {
+  unsigned long sum = (unsigned short)~checksum;
+  sum += (~old & 0xffff) + (~old >> 16) + (new & 0xffff) + (new >> 16);
+  while (sum >> 16) sum = (sum & 0xffff) + (sum >> 16);
+  return ~sum;
+}
+
+/* Returns 0 if the packet is dropped. */
+static int admit(struct packet *packet) {
+  struct iphdr *ip = (struct iphdr *)packet->bytes;
+  struct tcphdr *tcp = (struct tcphdr *)(packet->bytes + 4 * ip->ihl);
+  struct link *link = ip->version == 4 && ip->protocol == IPPROTO_TCP ? link_at(ip->daddr) : NULL;
+  if (link == NULL) return 0;
+  int way = tcp->dest == link->port ? OUT : BACK;
+  if (random() % 1000000 < link->loss_ppm[way]) return 0;
+  if (way == OUT) link->clients[tcp->source] = ip->saddr;
+  /* The old destination becomes the source, so the sums change by one address only. */
+  in_addr_t to = way == OUT ? link->upstream : link->clients[tcp->dest];
+  ip->check = patched(ip->check, ip->saddr, to);
+  tcp->check = patched(tcp->check, ip->saddr, to);
+  ip->saddr = link->address;
+  ip->daddr = to;
+  packet->due_us = now_us() + link->delay_us[way];
+  struct packet **place = &queue;
+  while (*place != NULL && (*place)->due_us <= packet->due_us) place = &(*place)->next;
+  packet->next = *place;
+  *place = packet;
+  return 1;
+}
+
+int main(void) {
+  struct ifreq device = {.ifr_name = "wan", .ifr_flags = IFF_TUN | IFF_NO_PI};
+  int tun = open("/dev/net/tun", O_RDWR | O_NONBLOCK);
+  if (tun < 0 || ioctl(tun, TUNSETIFF, &device) < 0) return perror("wan"), 1;
+  prctl(PR_SET_TIMERSLACK, 1);
+  srandom(now_us());
+  setvbuf(stdin, NULL, _IONBF, 0);
+  struct packet *spare = malloc(sizeof *spare);
+  for (;;) {
+    long wait_us = queue == NULL ? 1000000 : queue->due_us - now_us();
+    if (wait_us < 0) wait_us = 0;
+    struct timespec wait = {wait_us / 1000000, wait_us % 1000000 * 1000};
+    struct pollfd ready[] = {{STDIN_FILENO, POLLIN, 0}, {tun, POLLIN, 0}};
+    ppoll(ready, 2, &wait, NULL);
+    /* The newline of a line is left unread, and must not start a blocking read of the next. */
+    if (ready[0].revents != 0) configure(), getchar();
+    while (ready[1].revents != 0 && (spare->length = read(tun, spare->bytes, MTU)) > 0)
+      if (admit(spare)) spare = malloc(sizeof *spare);
+    while (queue != NULL && queue->due_us <= now_us()) {
+      struct packet *packet = queue;
+      queue = packet->next;
+      if (write(tun, packet->bytes, packet->length) < 0) perror("wan");
+      free(packet);
+    }
+  }
+}
