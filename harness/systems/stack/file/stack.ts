@@ -53,8 +53,9 @@ export async function readStack(system: string, cwd: string, env: Env): Promise<
   const refused = Object.keys(config.services).filter((name) =>
     refusals.some((it) => it.startsWith(`${name}: `)),
   );
+  const canLeaveOut = refused.length > 0 && nodes.some((it) => !refused.includes(it.service));
   const hint = [
-    ...(refused.length === 0 ? [] : [`If the test can do without: --without ${refused.join(",")}`]),
+    ...(canLeaveOut ? [`If the test can do without: --without ${refused.join(",")}`] : []),
     "To change a service, add a second file: --system compose.yml,test.yml",
     "There, a list such as volumes is replaced only with `!override` or `!reset`.",
   ].join("\n");

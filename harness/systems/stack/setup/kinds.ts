@@ -10,8 +10,8 @@ export function wordsIn(words: string): RegExp {
 /** In the order in which they are tried: `redis-commander` is no store. */
 const KINDS = {
   /** It only shows or copies what a store holds. */
-  viewer: wordsIn(`adminer pgadmin pgweb phpmyadmin pma mongo-?express redis-?commander
-    redis-?insight dbgate cloudbeaver exporter backups? kafka-?ui kafdrop akhq etcdkeeper`),
+  viewer: wordsIn(`adminer pg(admin|web|hero|badger) pev phpmyadmin pma mongo-?express dbgate
+    redis-?(commander|insight) cloudbeaver exporter backups? kafka-?ui kafdrop akhq etcdkeeper`),
   tool: wordsIn(`mail(hog|pit|dev|catcher|crab|slurper|server)? smtp(4dev)? postfix inbucket
     prometheus grafana alertmanager loki promtail tempo jaeger(tracing)? zipkin otel opentelemetry
     kibana logstash filebeat fluent(d|-bit) telegraf cadvisor netdata dozzle portainer watchtower
