@@ -26,7 +26,8 @@ export async function untilJobsEnd(
     const container = bed.containers.of(node.name);
     const ports = node.networks.length === 0 ? [] : bed.network.holderOf(node.name).ports;
     const isKnown = (): boolean =>
-      !container.isRunning ||
+      container.isFinished ||
+      (!container.isRunning && !container.isRestarted) ||
       container.check !== null ||
       [...ports].some((it) => it !== PORTS.echo);
     const limitMs = Math.min(bed.setup.startMs, isTask(node) ? Infinity : GRACE_MS);

@@ -110,6 +110,10 @@ const CASES: Readonly<Record<string, readonly [services: string, url: string | u
     "dcs: { image: patroni, command: etcd --name a } | haproxy: { image: patroni, ports: [5000] } | pg1: { image: patroni } | pg2: { image: patroni }",
     "postgres://pg1,pg2",
   ],
+  "an application in a web server's image": [
+    `site: { image: x/php-nginx, ports: [8080], needs: [db] } | ${DB}`,
+    "http://site:8080",
+  ],
   "a worker's metrics": [`worker: { image: x/app, ports: [8000], needs: [db] } | ${DB}`, undefined],
   "a database with its viewer": [`ui: { image: adminer, ports: [8080] } | ${DB}`, "postgres://db"],
   "a built replica": [`${DB} | copy: { stage: db, needs: [db] }`, "postgres://db,copy"],

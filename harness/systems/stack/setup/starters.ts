@@ -64,8 +64,11 @@ function candidatesOf(
   const isAside = (it: StackNode): boolean =>
     WORKER.test(it.service) || (hasBackEnd && SECONDARY.test(it.service) && !hasStore(it));
   const ofKind = (kind: Kind) => services.filter((it) => kindOf(it) === kind && !isAside(it));
-  // Without an application, a web server serves its own files, unless it balances a store.
-  if (ofKind("app").length === 0) return ofKind("store").length === 0 ? ofKind("proxy") : [];
+  // Then a web server is the application, but the balancer of a store is not.
+  if (ofKind("app").length === 0)
+    return ofKind("proxy").filter(
+      (it) => ofKind("store").length === 0 || (isWebServer(it) && hasStore(it)),
+    );
   const scoreOf = (node: StackNode): number =>
     4 * Number(hasStore(node)) +
     2 * Number(node.config.build !== undefined) +
@@ -83,6 +86,11 @@ function candidatesOf(
   return [...new Set([...ordered, ...proxies])];
 }
 
+/** Its image may also hold the application, as `php-nginx` does. */
+function isWebServer(node: StackNode): boolean {
+  return /nginx|openresty|caddy|kong/.test(imageNameOf(node));
+}
+
 function uses(node: StackNode, other: StackNode): boolean {
   const words = settingsOf(node).split(/[^\w.-]+/);
   const isNamed = words.some((it) => nodesNamed({ nodes: [other] }, it).length > 0);
@@ -91,7 +99,9 @@ function uses(node: StackNode, other: StackNode): boolean {
 
 /** The client's URL, if the stack is one database with its proxies and viewers. */
 function clusterOf(services: readonly StackNode[]): string | null {
-  const stores = services.filter((it) => !["viewer", "proxy"].includes(kindOf(it)));
+  const stores = services.filter(
+    (it) => isWebServer(it) || !["viewer", "proxy"].includes(kindOf(it)),
+  );
   // Beside another database, as under Patroni, etcd only coordinates.
   const isEtcd = (node: StackNode): boolean => protocolOf(node) === "etcd";
   const servers = stores.every(isEtcd) ? stores : stores.filter((it) => !isEtcd(it));
