@@ -59,6 +59,19 @@ await t.test("equal copies pass at once", async (t) => {
   });
 });
 
+await t.test("keys are read in batches, and again only if they differ", async (t) => {
+  const sizes: number[] = [];
+  const late: Fake = (now) => ({
+    async readCopy(keys) {
+      sizes.push(keys.length);
+      return keys.map((key) => valueIn(key, (index, ms) => index !== 5 || ms >= 200, now()));
+    },
+  });
+  const many = Array.from({ length: 80 * 256 }, (_, index) => write(index));
+  t.match((await compare({ a: own(), b: late }, many)).divergence, { way: "none" });
+  t.same(sizes, [...Array.from({ length: 80 }, () => 256), 1]);
+});
+
 await t.test("a gap in a copy is divergence, whichever node has it", async (t) => {
   const holed = own((index) => index < 100 || index >= 143);
   for (const nodes of [
@@ -68,7 +81,7 @@ await t.test("a gap in a copy is divergence, whichever node has it", async (t) =
     const { divergence, catchUp } = await compare(nodes);
     const why = /^c has diverged from a in 43 keys, such as p100 \(c has nothing, a has "v100"\)/;
     t.match(divergence, { verdict: "fail", why, unit: "key", silentBlocks: 43, knownBlocks: 0 });
-    t.match(JSON.stringify(divergence?.maps), /=s+=/);
+    t.match(JSON.stringify(divergence?.maps), /=s{14}"/);
     t.equal(catchUp?.verdict, "pass");
   }
 });
@@ -112,7 +125,7 @@ await t.test("lists are compared in their order", async (t) => {
   const appends = ["x", "y", "z"].map((value, at) => write(at, { f: "append", key: "l", value }));
   const list =
     (...items: string[]): Fake =>
-    () => ({ readCopy: async () => [], list: async () => items });
+    () => ({ read: refuse, readCopy: async () => [], list: async () => items });
   const against = async (b: Fake) => compare({ a: list("x", "y", "z"), b }, appends);
   t.match(await against(list("y", "x", "z")), { divergence: { verdict: "fail" } });
   t.match(await against(list("x")), { divergence: { way: "one" }, catchUp: { verdict: "fail" } });

@@ -27,6 +27,7 @@ await t.test("etcd stays linearizable when its leader is cut off", options, asyn
   t.match(checksOf(verdict), {
     linearizability: /^pass/,
     durability: /^pass/,
+    divergence: /^pass.*keys and the digests compared on etcd1, etcd2, etcd3/,
     proxied: /^pass/,
     faults: /^pass.*isolate-host of etcd1: 2 links cut/,
   });

@@ -8,8 +8,6 @@ import { BIN, nodeIn, problemsOf, runIn } from "../../support/servers.ts";
 import { mockProject } from "./mock/project.ts";
 
 t.setTimeout(240_000);
-// These runs mostly wait, and none of their times is asserted.
-t.jobs = 3;
 
 const LATEST = ".faultline/runs/latest";
 const RUN = "case.json --system ./mock.ts";
