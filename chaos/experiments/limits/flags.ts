@@ -222,7 +222,7 @@ const OPERATION = new RegExp(
   `^(\\d+)\\s*(?:x )?(?:(${WRITES})s?|(?:read|select|lookup)s?|quer(?:y|ies))$`,
 );
 /** Terms are separated by punctuation, by "and", or just by the space before the next number. */
-const SEPARATOR = /,\s*and\b|[,;+]|\band\b|(?<=[a-z])\s+(?=\.?\d)/;
+const SEPARATOR = /(?:,\s*)?\band\b\s*|[,;+]|(?<=[a-z])\s+(?=\.?\d)/;
 
 /** @throws UsageError */
 export function parseRequest(text: string): RequestShape {

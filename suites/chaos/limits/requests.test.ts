@@ -37,9 +37,13 @@ await t.test("requests and rates are read as people write them", async (t) => {
 await t.test("loss costs a request a few round trips, which can decide it", async (t) => {
   const request = "12 writes, 3 reads, 40ms";
   const flags = "--km 365 --points 2 --failure-timeout 1s --loss";
-  const rare = await ask(t.testdir({}), `${flags} 0.1% --request`, request);
+  const rare = await ask(t.testdir({}), `${flags} 0.1% --samples 350 --request`, request);
   t.same([rare.status, rare.answer], [0, "365 km: yes"]);
-  const { answer, point } = await ask(t.testdir({}), `${flags} 3% --request`, request);
+  const { answer, point } = await ask(
+    t.testdir({}),
+    `${flags} 3% --samples 100 --request`,
+    request,
+  );
   t.equal(answer, "365 km: no");
   t.ok((point?.requestMs?.p50 ?? Infinity) < 200, "although its typical time passes");
 });

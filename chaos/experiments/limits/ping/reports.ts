@@ -23,6 +23,8 @@ export const NUMBER = String.raw`(\d+(?:[.,]\d+)?)`;
 export const numberOf = (text = ""): number => Number.parseFloat(text.replace(",", "."));
 
 const MTR_HEAD = /\b(?:Snt|Sent)\b.*\b(?:Avg|Avrg)\b/;
+/** The head up to its last column. */
+const MTR_COLUMNS = /^.*\b(?:StDev|Wrst|Best|Avg|Last|Gmean|J[a-z]{3}|Drop|Rcv|Snt)\b/;
 const MTR_FIELD = /["<](Loss|Snt|Avg|Best|Wrst|StDev)%?(?:" ?:|>) ?"?([\d.]+)/g;
 /** A numbered hop, a row of WinMTR, or one of `--csv`. */
 const MTR_ROW = /^(?:\d+\.(?!\d)|\|.*\d|"?MTR\.)/;
@@ -45,7 +47,8 @@ export function readMtr(lines: readonly string[], refuse: Refuse): PingRun | nul
         .split(separator)
         .reverse();
     const row = cells(lines.findLast((line) => MTR_ROW.test(line)));
-    for (const [index, name] of cells(head).entries()) fields.set(name, row[index] ?? "");
+    for (const [index, name] of cells(MTR_COLUMNS.exec(head)?.[0]).entries())
+      fields.set(name, row[index] ?? "");
   }
   const field = (...names: string[]): number =>
     numberOf(names.map((it) => fields.get(it)).find(Boolean));
