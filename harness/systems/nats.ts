@@ -24,7 +24,7 @@ export const nats: Adapter = {
     syncInterval: ["always", "2m"],
     reads: ["confirmed", "leader"],
   },
-  tolerates: { overlap: true },
+  tolerates: { overlap: true, "damage-disk": true },
   requires: {
     programs: ["nats-server"],
     minVersion: "2.10",
@@ -36,11 +36,10 @@ export const nats: Adapter = {
     await protocol.load();
     const settings = { reads: String(cluster.options["reads"]) };
     const port = CLIENT_PORT;
+    for (const node of cluster.nodes)
+      writeFileSync(join(node.dir, "nats.conf"), JSON.stringify(configOf(node, cluster)));
     return {
-      command(node) {
-        writeFileSync(join(node.dir, "nats.conf"), JSON.stringify(configOf(node, cluster)));
-        return ["nats-server", "--config", "nats.conf"];
-      },
+      command: () => ["nats-server", "--config", "nats.conf"],
       connect: (node, address = node.address) => protocol.connect({ address, port }, settings),
       isRefusal: protocol.isRefusal,
       // Only here: creating the stream again would hide that it had vanished.

@@ -111,7 +111,9 @@ export function staleReadsIn(seen: Observed): readonly Incident[] {
   const regressions = [...operationsByKey(seen.operations).values()]
     .flatMap(regressionsOf)
     .sort((left, right) => left.read.invokedAt - right.read.invokedAt);
-  const promotions = eventsNamed(seen.events, "promoted");
+  // Among peers, a promotion only moves the probe.
+  const hasPeers = eventsNamed(seen.events, "state").some(({ derived }) => derived === "peer");
+  const promotions = hasPeers ? [] : eventsNamed(seen.events, "promoted");
   const incidents: (Incident & { operations: Operation[]; to: Micros })[] = [];
   const duplicated = new Set<Operation | undefined>();
   for (const regression of regressions) {

@@ -32,7 +32,7 @@ export const galera: Adapter = {
   unprivileged: true,
   requires: {
     programs: ["mariadbd", "mariadb-install-db", "wsrep_sst_rsync", "rsync", "socat", "bash"],
-    minVersion: "10.11",
+    minVersion: "10.11.8",
     folders: () => ["/usr/sbin", "/usr/libexec"],
     install: "Run apt install mariadb-server galera-4.",
   },
@@ -46,19 +46,17 @@ export const galera: Adapter = {
     const dial = ({ address }: AdapterNode) => new MysqlPool({ address, port: CLIENT_PORT }, login);
     const operator = new Operator(cluster.nodes, dial);
     const { address, port } = await operator.listen();
-    const filesOf = (node: AdapterNode) => ({
-      "my.cnf": configOf(node, cluster),
-      "node.sh": NODE_SCRIPT,
-      "transfer.sh": transferScriptOf(node, cluster),
-      "login.sql": `FLUSH PRIVILEGES;\nGRANT ALL ON *.* TO ${USER} IDENTIFIED BY '${login.password}';\n`,
-    });
+    for (const node of cluster.nodes) {
+      const write = (name: string, text: string) => writeFileSync(join(node.dir, name), text);
+      write("my.cnf", configOf(node, cluster));
+      write("node.sh", NODE_SCRIPT);
+      write("transfer.sh", transferScriptOf(node, cluster));
+      const grant = `GRANT ALL ON *.* TO ${USER} IDENTIFIED BY '${login.password}'`;
+      write("login.sql", `FLUSH PRIVILEGES;\n${grant};\n`);
+    }
+    const sync = cluster.hasDevices ? "sync -f ." : ":";
     return {
-      command(node) {
-        for (const [name, text] of Object.entries(filesOf(node)))
-          writeFileSync(join(node.dir, name), text);
-        const sync = cluster.hasDevices ? "sync -f ." : ":";
-        return ["bash", "node.sh", node.name, `${address}/${port}`, sync];
-      },
+      command: ({ name }) => ["bash", "node.sh", name, `${address}/${port}`, sync],
       connect: (node, address = node.address) =>
         protocol.connect({ address, port: CLIENT_PORT }, login),
       isRefusal: protocol.isRefusal,
@@ -85,6 +83,7 @@ provider=$(ls "$base"/lib{,64}/galera{,-4}/libgalera_smm.so 2>/dev/null | head -
 server=(mariadbd --defaults-file="$PWD/my.cnf" --basedir="$base" --wsrep-provider="$provider")
 while :; do
   position=-1 start=()
+  [ ! -e data/grastate.dat ] || cat data/grastate.dat >/dev/null
   if has_state && run "\${server[@]}" --wsrep-recover 2>recovery.log; then
     recovered=$(sed -n 's/.*Recovered position: \\([-0-9a-f]*:[-0-9]*\\).*/\\1/p' recovery.log)
     position=\${recovered#*:} start=(--wsrep-start-position="$recovered")

@@ -118,8 +118,12 @@ const CASES: Readonly<Record<string, readonly [services: string, url: string | u
   "a database with its viewer": [`ui: { image: adminer, ports: [8080] } | ${DB}`, "postgres://db"],
   "a built replica": [`${DB} | copy: { stage: db, needs: [db] }`, "postgres://db,copy"],
   "a balancer of databases without a client": [
-    "lb: { image: haproxy, ports: [5000], needs: [one] } | one: { image: mariadb }",
+    "lb: { image: haproxy, ports: [5000], needs: [one] } | one: { image: mongo }",
     undefined,
+  ],
+  "MariaDB, and its client as a task": [
+    "db: { image: mariadb } | dump: { image: mariadb, command: mariadb-dump -h db, needs: [db] }",
+    "mysql://db",
   ],
 };
 

@@ -52,18 +52,8 @@ export const mysql = {
   port: 3_306,
   operations: ["cas", "append", "list", "sql", "transaction"],
   load,
-  async connect(at, settings = {}) {
-    const pool = new MysqlPool(at, settings);
-    try {
-      await createTables(pool);
-      const isGalera = (await galeraStatus(pool)).size > 0;
-      return { ...clientOf(pool), ...(isGalera ? { digest: () => digestOf(pool) } : {}) };
-    } catch (error: unknown) {
-      pool.close();
-      throw error;
-    }
-  },
-  observe: async (at, settings = {}) => clientOf(new MysqlPool(at, settings)),
+  connect: (at, settings = {}) => open(new MysqlPool(at, settings), createTables),
+  observe: (at, settings = {}) => open(new MysqlPool(at, settings)),
   isRefusal: isRolledBack,
   // Only root may create a database in the official images. A replica has its source's users.
   settingsOf({ url: { user = "root", path }, env, shared }) {
@@ -101,8 +91,8 @@ export class MysqlPool {
       try {
         return await act(connection);
       } catch (error: unknown) {
-        // Some errors undo only their statement. A connection that breaks ends its transaction.
-        await connection.rollback().catch(() => undefined);
+        // Some errors undo only their statement, and no later call may find the transaction open.
+        await connection.query("ROLLBACK").catch(() => connection.destroy());
         throw error;
       } finally {
         if (connection.isValid()) this.#idle.push(connection);
@@ -141,6 +131,17 @@ export class MysqlPool {
     });
     // Each pending query rejects too.
     return connection.on("error", () => undefined);
+  }
+}
+
+async function open(pool: MysqlPool, prepare?: typeof createTables): Promise<NodeClient> {
+  try {
+    await prepare?.(pool);
+    const isGalera = (await galeraStatus(pool)).size > 0;
+    return { ...clientOf(pool), ...(isGalera ? { digest: () => digestOf(pool) } : {}) };
+  } catch (error: unknown) {
+    pool.close();
+    throw error;
   }
 }
 

@@ -21,7 +21,9 @@ const REQUEST_MS = 30_000;
 /** A stream without a leader leaves most requests unanswered. */
 const ROLE_MS = 1_000;
 /** A follower under load is seldom `current`. It is ready if it is this close, and replies. */
-const READY = { lag: 256, activeNs: 2e9 };
+const READY = { lag: 1_000, activeNs: 2e9 };
+/** Below the shortest election timeout. */
+const STEADY_MS = 3_000;
 
 const NO_MESSAGE = 10_037;
 const NO_STREAM = 10_059;
@@ -131,13 +133,23 @@ function clientOf(
     return value;
   };
   return {
-    role: () => roleOf(nc, settings),
+    role: steady(() => roleOf(nc, settings)),
     read: settings["reads"] === "leader" ? fromLeader : confirmed,
     readBack: fromLeader,
     write: async (key, value) => checked(await publish(key, value)),
     readCopy: (keys) => copy.read(keys),
     digest: () => copy.digest(),
     close: () => nc.close(),
+  };
+}
+
+/** A slow reply or a burst of lag is no loss of redundancy, so a role outlasts it. */
+function steady(ask: () => Promise<Role>): () => Promise<Role> {
+  let last = { role: "waiting" as Role, at: 0 };
+  return async () => {
+    const role = await ask();
+    if (role !== "waiting") last = { role, at: performance.now() };
+    return performance.now() - last.at < STEADY_MS ? last.role : role;
   };
 }
 

@@ -58,6 +58,8 @@ const SERVERS = {
   etcd: /^etcd/,
   redis: /^(redis|valkey)(-stack(-server)?|-sentinel)?$/,
   postgres: /^(postgres|postgresql|postgis|timescaledb(-ha)?|pgvector|spilo.*|patroni)$/,
+  mysql: /^(mysql(-server)?|mariadb(-galera)?|percona(-server|-xtradb-cluster)?)$/,
+  nats: /^nats$/,
 } as const;
 
 /** The built-in protocol of the server in the node's image. */
@@ -84,7 +86,8 @@ export function serversBehind(
   return servers.length > 0 || kindOf(node) === "proxy" ? servers : null;
 }
 
-const CLIENT = /\b(psql|pg_dump(all)?|pg_restore|pgbench|(redis|valkey)-cli|etcdctl)\b/;
+const CLIENT =
+  /\b(psql|pg_dump(all)?|pg_restore|pgbench|(redis|valkey)-cli|etcdctl|(mysql|mariadb)(-?dump)?(?= -))\b/;
 const SERVER = /(redis|valkey)-(server|sentinel)|docker-entrypoint|pg_ctl|exec (postgres|etcd)\b/;
 const TASK = wordsIn(String.raw`set-?up init(iali[sz]er?|db)? migrat\w+ seed(er|s)? bootstrap
   create\w* provision\w* fixtures? install(er)? flyway liquibase`);

@@ -116,7 +116,8 @@ const URL_PATTERN = new RegExp(
 export function parseClientUrl(text: string): ClientUrl | { readonly problem: string } {
   if (/^[^/]*\/\/[^@]*:.*@/s.test(text))
     return {
-      problem: "must hold no password: it is read from the service, PGPASSWORD or REDISCLI_AUTH",
+      problem:
+        "must hold no password: it is read from the service, PGPASSWORD, MYSQL_PWD, REDISCLI_AUTH or NATS_PASSWORD",
     };
   const [, given = "", user, list = "", path] = URL_PATTERN.exec(text) ?? [];
   const scheme = given === "postgresql" ? "postgres" : given;
