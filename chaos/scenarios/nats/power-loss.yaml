@@ -8,4 +8,4 @@ calmMs: 1s
 steps:
   - { atMs: { from: 0, to: 500 }, fault: cut-power, forMs: 100ms, secondAfterMs: 0 }
 converge: redundant
-deadlineMs: 90s
+deadlineMs: 60s

@@ -1,0 +1,12 @@
+/** The rows of docs/guides/gallery.md that are too long for CI, and the recovery of Galera. */
+import t from "tap";
+import { runGallery, testGallery } from "../support/gallery.ts";
+import { needs, problemsOf } from "../support/servers.ts";
+
+t.setTimeout(1_800_000);
+await testGallery(t, "long");
+
+const galera = { ...needs("galera"), timeout: 300_000 };
+await t.test("Galera keeps every commit when it loses its quorum", galera, async (t) => {
+  t.same(problemsOf(await runGallery(t, "galera/lost-quorum")), []);
+});
