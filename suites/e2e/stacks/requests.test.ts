@@ -11,7 +11,7 @@ t.setTimeout(900_000);
 const options = { skip, timeout: 600_000 };
 const SHOP = "docs/examples/shop";
 const ORDERS = "suites/e2e/stacks/files/orders";
-const RUN = "run any/restart-primary --rate 5 --client-timeout 10s";
+const RUN = "run any/restart-primary --rate 5 --client-timeout 10s --deadline 90s";
 
 /** Runs a copy with the bug beside a copy without it. Only the first waits for missing writes. */
 async function runBoth(
