@@ -69,6 +69,28 @@ export const restartHost = defineFault({
   },
 });
 
+/** Docker takes the other kills for an operator's command, and restarts nothing after them. */
+export const crashHost = defineFault({
+  name: "crash-host",
+  needs: ["signals"],
+  summary: "crashes a server and lets its restart policy act; without one, healing restarts it",
+  effect: {
+    local: "SIGKILL of the main process, which Docker sees as a crash",
+    sim: "not available",
+  },
+  proves: restartHost.proves,
+  fields: restartHost.fields,
+  targets: PROCESSES,
+  impairs: itsTarget,
+  disrupts: "stops",
+  async inject({ on }, rig) {
+    const targets = resolveProcesses(on, rig);
+    const heal = returnOfAll(targets, rig);
+    const { at, proof } = await killProcesses(targets, rig, rig.crash);
+    return { target: targets.join(", "), at, heal, proof };
+  },
+});
+
 /** An orderly stop, as in a deployment. No other step or heal runs until the hosts have ended. */
 export const stopHost = defineFault({
   name: "stop-host",

@@ -18,6 +18,7 @@ import { blackholeLink, flapLink, isolateHost, jamLink, refuseLink } from "./lin
 import { crashGuest, memoryBitflip, pauseMachine } from "./machine-faults.ts";
 import { partition } from "./partition.ts";
 import {
+  crashHost,
   cutPower,
   killHost,
   killQuorum,
@@ -32,6 +33,7 @@ import { checkVmTarget } from "./vm-target.ts";
 const BUILT_IN = [
   killHost,
   restartHost,
+  crashHost,
   stopHost,
   pauseHost,
   pauseMachine,

@@ -162,7 +162,10 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   const { valueBytes: _drawn, ...unsized } = scenario.load;
   const kept = scenario.swarm ? unsized : scenario.load;
   const own = isReplaced ? { ...kept, options: {} } : scenario.load;
-  return withLoad(scaled(plan, scenario), mergeLoads(own, options.load));
+  const timed = scaled(plan, scenario);
+  const allowedMs = scenario.setsDeadline ? 0 : systemOf(topology).recoverMs?.(topology);
+  const deadlineMs = Math.max(timed.deadlineMs, allowedMs ?? 0);
+  return withLoad({ ...timed, deadlineMs }, mergeLoads(own, options.load));
 }
 
 /** A fault that ends before the system has noticed it tests no failover. */

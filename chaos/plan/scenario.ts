@@ -109,7 +109,7 @@ export const scenarioFields = v.strictObject({
   /** `inside`: the pair must tolerate these faults. `outside`: it must only stay safe. */
   budget: v.optional(budgetSchema),
   /** Longest time from the last fault to convergence. */
-  deadlineMs: v.optional(deadlineSchema, DEADLINE_MS),
+  deadlineMs: v.optional(deadlineSchema),
   /** The times above suit this failover time. On a slower system they grow in proportion. */
   scaleFromFailoverMs: v.optional(duration({ min: 1 })),
   checks: v.optional(checksSchemaOf()),
@@ -155,6 +155,8 @@ const scenarioSchema = v.pipe(
   v.transform((given) => ({
     ...given,
     beds: given.beds ?? BEDS.filter((bed) => bed in systemOf(given).start),
+    setsDeadline: given.deadlineMs !== undefined,
+    deadlineMs: given.deadlineMs ?? DEADLINE_MS,
     listsChecks: given.checks !== undefined,
     checks: given.checks ?? defaultChecks(systemOf(given)),
     converge: given.converge ?? (given.budget === "outside" ? "safety-only" : "service"),

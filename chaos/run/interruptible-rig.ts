@@ -49,6 +49,7 @@ const REFUSED = [
   "kill",
   "cutPower",
   "terminate",
+  "crash",
   "start",
   "pause",
   "cut",

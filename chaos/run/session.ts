@@ -21,6 +21,7 @@ import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
 import { Injections } from "./timeline/injections.ts";
+import { awaitLateRecovery } from "./timeline/late.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/evidence.ts";
 
@@ -168,7 +169,13 @@ export class RunSession {
     const convergedAt = await waitForConvergence(rig, plan, deadline);
     if (convergedAt !== null && this.#workload !== null)
       await untilAnswering(rig, convergedAt, mayServeLate(plan) ? deadline : 0);
+    const late = await awaitLateRecovery(rig, plan, { convergedAt, last });
     const found = { converge: plan.converge, hosts: describeHosts(rig) };
+    if (late !== null) {
+      rig.report("converged", { ...found, ...late });
+      this.onProgress("recovered after the deadline");
+      return true;
+    }
     if (convergedAt === null) rig.report("not-converged", found);
     else rig.report("converged", { ...found, convergedAtUs: convergedAt });
     this.onProgress(convergedAt === null ? "the cluster did not converge in time" : "converged");

@@ -46,6 +46,10 @@ const stateSchema = v.strictObject({
   marks: v.record(v.string(), count),
   /** For random plans on a server: how often each fault took effect, or why it never did. */
   faults: v.optional(v.record(v.string(), v.union([count, v.string()]))),
+  /** The kinds of fault and the checks of the seeds that passed. */
+  tested: v.exactOptional(
+    v.object({ exercised: v.array(v.string()), checked: v.array(v.string()) }),
+  ),
   /** Simulated time. */
   simulatedUs: count,
   steps: count,

@@ -23,15 +23,48 @@ export interface InjectionFields {
   atInjectUs: number;
 }
 
+/** What one container sent to another that it called, and got back. */
+export interface Flow {
+  from: string;
+  to: string;
+  connections: number;
+  /** Packets that end a message. */
+  calls: number;
+  replies: number;
+  bytes: number;
+}
+
+/** The flows of a stack without load, and with load before the first fault. */
+export interface Traffic {
+  idleUs: number;
+  idle: readonly Flow[];
+  fromUs: number;
+  toUs: number;
+  loaded: readonly Flow[];
+}
+
+/** What a fault acted on. A part is a node, or the two ends of a link. */
+export interface Hit {
+  at: number;
+  parts: readonly (readonly string[])[];
+}
+
 interface HarnessEvents {
   fault: InjectionFields & { state: "injected" | "healed" };
   proof: InjectionFields & { hasBitten: boolean; why: string };
   /** The result of a checker of a user's workload. */
   "workload-check": { name: string; verdict: "pass" | "fail" | "unknown"; why: string };
-  exit: { process: string; status: number | null; signal: string | null; expected: boolean };
+  exit: {
+    process: string;
+    status: number | null;
+    signal: string | null;
+    expected: boolean;
+    /** It ended by itself, but a restart policy covers that. */
+    isCrash?: boolean;
+  };
   asked: { op: string; on: string; keep: string | undefined };
   audit: AuditFields;
-  converged: { converge: string; hosts: string; convergedAtUs: number };
+  converged: { converge: string; hosts: string; convergedAtUs: number; lateAfterMs?: number };
   "not-converged": { converge: string; hosts: string };
   "not-redundant": { hosts: string };
   "not-reached": { step: number; name: string; after: string | null };
@@ -81,6 +114,15 @@ interface HarnessEvents {
     direct: readonly string[];
     warnings: readonly string[];
     notes: readonly string[];
+    hits?: readonly Hit[];
+    withoutPolicy?: readonly string[];
+  };
+  traffic: Traffic;
+  stability: {
+    stableMs: number;
+    restarted: readonly string[];
+    crashing: readonly { service: string; crashes: number; status: number | null }[];
+    isCutShort: boolean;
   };
   connections: { samples: number; proxied: number; direct: readonly string[] };
 }

@@ -251,6 +251,35 @@ export interface VmVerdict
   readonly level: number | null;
 }
 
+/** A link between two services, or from the clients, that carried traffic before the faults. */
+export interface Call {
+  readonly from: string;
+  readonly to: string;
+  /** False: it had only background traffic. */
+  readonly isExercised: boolean;
+  /** That one request adds. */
+  readonly roundTrips: number;
+}
+
+/** What a system in containers adds to a verdict. */
+export interface StackFigures {
+  readonly calls?: readonly Call[];
+  /** The failed requests from the first fault on, the commonest first. */
+  readonly failures?: readonly { readonly status: string; readonly count: number }[];
+  /** The faults on which no request depended, such as `crash-host of cron`. */
+  readonly notExercised?: readonly string[];
+  /** The services that the harness started after a crash, because Docker would not. */
+  readonly withoutPolicy?: readonly string[];
+}
+
+export interface Tested {
+  /** The faults that took effect, such as `kill-host of a`. */
+  readonly exercised: readonly string[];
+  readonly checked: readonly string[];
+  /** Both in one line. */
+  readonly summary: string;
+}
+
 /** `verdict.json`, and what `run --json` prints. */
 export interface VerdictDocument {
   readonly schema: number;
@@ -261,7 +290,7 @@ export interface VerdictDocument {
   /** 0 for a system without protection levels. */
   readonly level: number;
   /** Absent for the pair. */
-  readonly system?: {
+  readonly system?: StackFigures & {
     readonly name: string;
     readonly version?: string;
     readonly figures?: Readonly<Record<string, number | null>>;
@@ -269,6 +298,8 @@ export interface VerdictDocument {
     /** What the run does not show, such as a failover. */
     readonly warnings?: readonly string[];
   };
+  /** Present if the run passed. */
+  readonly tested?: Tested;
   /** Which proxy ran: `toxiproxy 2.12.0`, `none (sim)`. */
   readonly proxy: string;
   readonly commit: string;

@@ -92,7 +92,16 @@ const verdict = v.looseObject({
       figures: v.exactOptional(v.record(text, figure)),
       notes: v.exactOptional(v.array(text)),
       warnings: v.exactOptional(v.array(text)),
+      calls: v.exactOptional(
+        v.array(v.object({ from: text, to: text, isExercised: v.boolean(), roundTrips: number })),
+      ),
+      failures: v.exactOptional(v.array(v.object({ status: text, count: number }))),
+      notExercised: v.exactOptional(v.array(text)),
+      withoutPolicy: v.exactOptional(v.array(text)),
     }),
+  ),
+  tested: v.exactOptional(
+    v.object({ exercised: v.array(text), checked: v.array(text), summary: text }),
   ),
   proxy: text,
   commit: text,

@@ -13,6 +13,7 @@ import type {
   Micros,
   Outage,
   RunEvent,
+  StackFigures,
   VerdictDocument,
 } from "../record/types.ts";
 import type { Extensions } from "./custom-fault.ts";
@@ -60,6 +61,13 @@ export interface SystemDefinition extends Extensions {
   starters?(): readonly StarterTarget[];
   /** Where `faultline init` suggests that clients connect, the likeliest first. */
   entrances?(env: StartContext["env"]): Promise<readonly Entrance[]>;
+  /** The rows of the table that `run` prints if no scenario is named. */
+  readonly services?: readonly ServiceFacts[];
+  /**
+   * How long the system itself allows for a recovery. It raises a scenario's default deadline, and
+   * a recovery after the deadline is still awaited and reported.
+   */
+  recoverMs?(spec: ClusterSpec): number;
   /** The coverage points that a campaign of random plans at this level must reach. */
   coveragePoints?(level: number): readonly string[];
   /** Operator steps that the rig's `command` handles. */
@@ -136,6 +144,22 @@ export interface Entrance {
   readonly evidence: string;
 }
 
+export interface ServiceFacts {
+  readonly name: string;
+  /** How long it may take to stop. Undefined: the default. */
+  readonly graceMs: number | undefined;
+  readonly hasLinks: boolean;
+}
+
+/** Passes a running system from one run to the next. Its owner must tear down what is parked. */
+export interface Spare {
+  parked: {
+    /** The nodes that completed during the start. */
+    readonly finished: readonly string[];
+    teardown(): Promise<readonly string[]>;
+  } | null;
+}
+
 export interface SystemFlags {
   readonly system?: string | undefined;
   readonly option?: Readonly<Record<string, string>> | undefined;
@@ -181,6 +205,8 @@ export interface StartContext {
   readonly clockJumps?: "needed" | "wanted" | undefined;
   /** The share of simulated kills that wait for the middle of a host's next step. */
   readonly killAtEffectPerMille?: number;
+  /** A system that can be reused starts from here, and is parked here by its teardown. */
+  readonly spare?: Spare | undefined;
   /** The cluster number to try first. It decides the addresses. */
   readonly number?: number | undefined;
 }
@@ -197,7 +223,7 @@ export interface SystemRecord {
   readonly disruptionOf: (fault: string) => Disruption | undefined;
 }
 
-export interface SystemFindings {
+export interface SystemFindings extends StackFigures {
   readonly checks: readonly CheckResult[];
   /** Outages from which the system does not claim to protect. */
   readonly unavailableByDesign?: readonly Outage[];

@@ -53,6 +53,8 @@ export interface System {
    * as expected. Does not wait for the exit.
    */
   readonly terminate?: (...processes: readonly string[]) => Promise<Micros>;
+  /** As `kill`, but a restart policy acts on it. Absent where nodes have no supervisor. */
+  readonly crash?: (...processes: readonly string[]) => Promise<Micros>;
   /** Present for servers whose time of day can be set from outside. */
   readonly clocks?: WallClocks;
   /** Present for servers whose files can be reached. */

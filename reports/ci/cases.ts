@@ -2,9 +2,10 @@
 
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
+import { cellOf } from "../../harness/record/cells.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
 import { scenarioOf } from "../model/campaign.ts";
-import { figuresOf } from "../model/figures.ts";
+import { figuresOf, isIdle } from "../model/figures.ts";
 import type { Results, RunEntry, RunSummary, TestCase } from "./summary.ts";
 
 const NOTHING_COMPARED = "no passing run has a baseline run of the same scenario, bed and seed";
@@ -51,13 +52,24 @@ export function isTrouble({ status }: TestCase): boolean {
   return status !== "pass" && status !== "skipped";
 }
 
+/** Leaves out the cells of a service table that were not exercised, unless none was. */
+export function decisive<Run extends Pick<RunEntry, "verdict">>(
+  runs: readonly Run[],
+): readonly Run[] {
+  const kept = runs.filter(({ verdict }) => cellOf(verdict) === null || !isIdle(verdict));
+  return kept.length > 0 ? kept : runs;
+}
+
 function plannedCases({ command, runs, tests, campaign, skipped }: Results): readonly TestCase[] {
   // A suite may expect a run to fail, so only its assertions count.
   if (command === "suite") return tests;
   if (campaign !== null) return campaign.parts.flatMap((part) => seedCases(part, runs));
+  const counted = new Set(decisive(runs));
   return [
     ...tests,
-    ...runs.map(runCase),
+    ...runs.map(
+      (run): TestCase => ({ ...runCase(run), ...(counted.has(run) ? {} : { status: "skipped" }) }),
+    ),
     ...skipped.map(({ scenario, why }): TestCase => {
       return { group: scenario, name: "all seeds", status: "skipped", why: [why] };
     }),

@@ -1,6 +1,6 @@
 /** JUnit XML with one `testsuite` for each scenario or tap file. */
 
-import { caveatText, figuresOf } from "../model/figures.ts";
+import { caveatText, failuresOf, figuresOf } from "../model/figures.ts";
 import { formatMs } from "../model/format.ts";
 import { groupBy } from "../model/lists.ts";
 import { plainText, xmlText } from "../support/escape.ts";
@@ -71,10 +71,18 @@ function testCase(test: TestCase): readonly string[] {
   }
   if (run !== undefined) {
     const { downtimeMs, caveats } = figuresOf(run.verdict);
-    const downtime = `downtime: ${formatMs(downtimeMs)}`;
-    const text = [run.title, downtime, ...caveats.map(caveatText), `record: ${run.record}`].map(
-      xmlText,
+    const [tested, failed] = [run.verdict.tested?.summary, failuresOf(run.verdict)?.join(", ")];
+    const own = [tested && `exercised: ${tested}`, failed && `failed requests: ${failed}`].flatMap(
+      (it) => it || [],
     );
+    const downtime = `downtime: ${formatMs(downtimeMs)}`;
+    const text = [
+      run.title,
+      downtime,
+      ...own,
+      ...caveats.map(caveatText),
+      `record: ${run.record}`,
+    ].map(xmlText);
     body.push(`<system-out>${text.join("\n")}</system-out>`);
   }
   return [

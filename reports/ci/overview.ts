@@ -5,6 +5,8 @@ import type { VerdictDocument } from "../../harness/record/types.ts";
 import { type Caveat, figuresOf, hasCaveat } from "../model/figures.ts";
 import { formatMs } from "../model/format.ts";
 import { groupBy, known, largest, sum } from "../model/lists.ts";
+import { gridOf, type ServiceTable, serviceTableOf } from "../model/service-table.ts";
+import { testedByAll } from "../model/tested.ts";
 import { casesOf } from "./cases.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
@@ -22,8 +24,20 @@ export function headline({ counts, baseline, shard }: RunSummary): string {
   return `${pass} passed${others.join("")}${part}`;
 }
 
+/** Null unless `run` ran only cells of the service table. */
+export function servicesIn({ command, campaign, runs, baseline }: RunSummary): ServiceTable | null {
+  if (command !== "run" || campaign !== null) return null;
+  const slower = baseline?.regressions.map(({ scenario }) => scenario);
+  return serviceTableOf(
+    runs.map(({ verdict }) => verdict),
+    slower,
+  );
+}
+
 /** A header, then one row for each scenario or tap file. Times are the worst of all its runs. */
 export function overviewTable(summary: RunSummary): readonly (readonly string[])[] {
+  const services = servicesIn(summary);
+  if (services !== null) return gridOf(services);
   const slower = new Set(summary.baseline?.regressions.map(({ scenario }) => scenario));
   const cases = casesOf({ ...summary, baseline: null, problems: [] });
   const rows = [...groupBy(cases, ({ group }) => group)].map(([name, group]) =>
@@ -60,6 +74,15 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
     shown.filter((run) => hasCaveat(figuresOf(run), kind));
   const names = (kind: Caveat["kind"]): readonly string[] =>
     runsWith(kind).map((it) => it.scenario);
+  const tested =
+    summary.verdict === "pass" ? testedByAll(runs.map(({ verdict }) => verdict)) : null;
+  const last = [
+    ...new Set(skipped.map(({ why }) => `Skipped: ${why}.`)),
+    ...baselineNotes(summary),
+    ...(tested === null ? [] : [`Exercised ${tested}.`]),
+  ];
+  const services = servicesIn(summary);
+  if (services !== null) return [...services.notes, ...last];
   return [
     ...(shown.length > 0
       ? [`Bed ${beds}. Times are each scenario's worst; "-" is not measured.`]
@@ -70,8 +93,7 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
       : []),
     ...listNote("Violated as expected", names("violated as expected")),
     ...listNote("Unavailable by design", names("unavailable by design")),
-    ...skipped.map(({ why }) => `Skipped: ${why}.`),
-    ...baselineNotes(summary),
+    ...last,
   ];
 }
 

@@ -7,11 +7,14 @@ import { figuresOf } from "../model/figures.ts";
 import { clipped, counted, formatMs, whole } from "../model/format.ts";
 import { groupBy, largest } from "../model/lists.ts";
 import { type Matrix, type MatrixCell, matrixOf } from "../model/matrix.ts";
+import { serviceTableOf } from "../model/service-table.ts";
 import { summaryView } from "../model/summary.ts";
+import { testedByAll } from "../model/tested.ts";
 import { caveatsOf, totalsOf, worstFirst } from "../model/totals.ts";
 import { decades, svg } from "./chart.ts";
 import { badge, callout, cards, header, note, searchable, section, table } from "./parts.ts";
 import { runPage } from "./run.ts";
+import { callMap, findingsOf, type LinkToRun, tableSection } from "./service-table.ts";
 import { type Content, type Html, html } from "./template.ts";
 
 /** How many runs, worst first, get each level of detail. These bound the size of the file. */
@@ -24,6 +27,8 @@ export interface Batch {
   readonly verdict: Verdict;
   readonly skipped: readonly ScenarioNote[];
   readonly notes: readonly string[];
+  /** The scenarios that regressed against a baseline. */
+  readonly slower: readonly string[];
 }
 
 export function manyRunsPage(unordered: readonly ReportedRun[], batch: Batch): Html {
@@ -41,7 +46,11 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
   const scenarios = counted(new Set(runs.map(({ scenario }) => scenario)).size, "scenario");
   const commits = [...new Set(runs.map(({ commit }) => commit))];
   const origin = commits.length === 1 ? `commit ${commits[0]}` : counted(commits.length, "commit");
-  const failed = runs.filter(({ verdict }) => verdict !== "pass").slice(0, SHOWN.callouts);
+  const services = serviceTableOf(runs, batch.slower);
+  const tested = batch.verdict === "pass" ? testedByAll(runs) : null;
+  const failed = runs
+    .filter(({ verdict }) => verdict !== "pass" && services === null)
+    .slice(0, SHOWN.callouts);
   const skipped = batch.skipped.map(({ scenario, why }) => [scenario, why]);
   return [
     header(
@@ -55,17 +64,24 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
     batch.notes.map((text) =>
       batch.verdict === "pass" ? note(text) : callout("unknown", "Note", text),
     ),
+    tested !== null && callout("pass", "Exercised", tested),
+    services !== null && [
+      findingsOf(services, link),
+      tableSection(services, link),
+      callMap(services.calls),
+    ],
     failed.map((run) =>
       callout(run.verdict, run.verdict, [
         link(run, `${run.scenario}, seed ${run.seed}`),
         `: ${reason(run)}`,
       ]),
     ),
-    runs.length > 0 && [
-      cards(totalsOf(runs)),
-      matrixSection(matrixOf(runs), link),
-      runList(runs, link),
-    ],
+    runs.length > 0 &&
+      services === null && [
+        cards(totalsOf(runs)),
+        matrixSection(matrixOf(runs), link),
+        runList(runs, link),
+      ],
     skipped.length > 0 && section("Skipped", table(["Scenario", "Reason"], skipped)),
   ];
 }
@@ -97,9 +113,6 @@ function linkedPage(run: ReportedRun, index: number): Html {
   const body = runPage(run, { hasCharts: index < SHOWN.charts, eventsMax: EVENTS_MAX });
   return html`<article class="run" id="run-${index + 1}"><p><a href="#">← All runs</a></p>${body}</article>`;
 }
-
-/** Wraps content in a link to a run's page, if it has one. */
-export type LinkToRun = (run: VerdictDocument | undefined, content: Content) => Content;
 
 const BINS_PER_DECADE = 12;
 

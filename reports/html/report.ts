@@ -1,6 +1,7 @@
 /** The HTML report of any number of runs. Import it lazily: the chart library is slow to load. */
 
 import { worstVerdict } from "../../harness/check/verdict.ts";
+import { decisive } from "../ci/cases.ts";
 import type { ReportedRun } from "../model/details.ts";
 import { counted } from "../model/format.ts";
 import { type Batch, manyRunsPage } from "./many-runs.ts";
@@ -11,8 +12,8 @@ import { runPage } from "./run.ts";
 const EVENTS_MAX = 2_000;
 
 export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch> = {}): string {
-  const { skipped = [], notes = [] } = batch;
-  const verdict = batch.verdict ?? worstVerdict(runs.map((run) => run.verdict.verdict));
+  const { skipped = [], notes = [], slower = [] } = batch;
+  const verdict = batch.verdict ?? worstVerdict(decisive(runs).map((run) => run.verdict.verdict));
   const word = verdict.toUpperCase();
   const [first] = runs;
   // A run that passed but regressed gets the overview, so that the page does not open with PASS.
@@ -26,6 +27,6 @@ export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch>
   }
   return page(
     `${word} ${counted(runs.length, "run")}`,
-    manyRunsPage(runs, { verdict, skipped, notes }),
+    manyRunsPage(runs, { verdict, skipped, notes, slower }),
   );
 }

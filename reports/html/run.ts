@@ -31,6 +31,7 @@ import {
   section,
   table,
 } from "./parts.ts";
+import { callMap } from "./service-table.ts";
 import { type Content, type Html, html } from "./template.ts";
 import { timeCharts } from "./time-charts.ts";
 
@@ -100,6 +101,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
         ],
     view.recoveries.length > 0 &&
       section("Faults", html`<div class="columns">${view.recoveries.map(recovery)}</div>`),
+    callMap(verdict.system?.calls),
     details !== null && [blockMaps(details.audits), eventLog(details.timeline, eventsMax)],
     checks.length > 0 &&
       section("Checks", table(["Result", "Check", "Finding"], checks, "unlabelled")),
@@ -130,6 +132,7 @@ function checkRows({ checks, notJudged = [] }: VerdictDocument): readonly Conten
 function headline(view: SummaryView): Content {
   const { problems, warnings, worst, worstLatency, headline: figures } = view;
   return [
+    view.tested.map((fact) => callout(fact.tone ?? "pass", fact.label, fact.value)),
     [...problems, ...warnings].map((fact) =>
       callout(fact.tone ?? "unknown", fact.label, factText(fact)),
     ),

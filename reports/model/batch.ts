@@ -10,6 +10,7 @@ import {
 import { type Caveat, figuresOf, hasCaveat } from "./figures.ts";
 import { known, sum } from "./lists.ts";
 import { stageKeys, stageMs } from "./stages.ts";
+import { testedByAll } from "./tested.ts";
 
 export interface BatchResult {
   readonly verdict: VerdictDocument;
@@ -41,6 +42,8 @@ export interface BatchSummary extends Timings {
   readonly commit: string;
   readonly proxy: string;
   readonly verdict: Verdict;
+  /** If every run passed: what they exercised and checked. */
+  readonly tested?: string;
   readonly n: number;
   readonly counts: Readonly<Record<Verdict, number>>;
   /** A remote active host adds a round trip, so its runs are summarized separately. */
@@ -83,6 +86,7 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
     figures.filter((run) => hasCaveat(run, kind)).length;
   const lost = known(figures.map(({ lostWrites }) => lostWrites));
   const silent = known(figures.map(({ silentBlocks }) => silentBlocks));
+  const tested = counts.pass === verdicts.length ? testedByAll(verdicts) : null;
   const sites = new Set(results.flatMap(({ activeSite }) => activeSite ?? []));
   return {
     schema: RECORD_SCHEMA,
@@ -92,6 +96,7 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
     commit: first?.commit ?? "",
     proxy: first?.proxy ?? "",
     verdict: worstVerdict(verdicts.map(({ verdict }) => verdict)),
+    ...(tested === null ? {} : { tested }),
     n: results.length,
     counts,
     ...timingsOf(results),

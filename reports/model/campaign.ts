@@ -4,6 +4,7 @@ import type { FaultTally } from "../../harness/check/fault-tally.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { CampaignFailure, CampaignState } from "../../harness/record/campaign-file.ts";
 import { RECORD_SCHEMA, type Verdict } from "../../harness/record/types.ts";
+import { testedLine } from "./tested.ts";
 
 /** What `sim --json` prints. */
 export interface CampaignSummary {
@@ -32,6 +33,8 @@ export interface CampaignSummary {
   readonly marksMissed: readonly string[];
   /** For random plans on a server: how often each fault took effect, or why it never did. */
   readonly faults?: FaultTally;
+  /** What the seeds that passed have exercised and checked. */
+  readonly tested?: string;
   readonly speed: {
     readonly jobs: number;
     /** Over all parts of the campaign. */
@@ -112,6 +115,7 @@ export function summarizeCampaign(
     marks,
     marksMissed,
     ...(state.faults && { faults: state.faults }),
+    ...(state.tested && { tested: testedLine(state.tested) }),
     speed: {
       jobs: by.jobs,
       tookSeconds: rounded(tookMs / 1_000),

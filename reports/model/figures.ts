@@ -1,6 +1,7 @@
 /** The figures of one run. Every report format, batch, baseline and comparison reads them here. */
 import { EXPECTED_VIOLATION, WORST_FIRST } from "../../harness/check/verdict.ts";
 import type { CheckResult, Recovery, VerdictDocument } from "../../harness/record/types.ts";
+import { whole } from "./format.ts";
 import { largest } from "./lists.ts";
 
 /** A circumstance that changes how the figures should be read. */
@@ -62,6 +63,17 @@ export function figuresOf(run: VerdictDocument): RunFigures {
     ],
     caveats: caveatsOf(run),
   };
+}
+
+/** No request depended on what the faults hit, and nothing else is wrong with the run. */
+export function isIdle({ verdict, checks }: VerdictDocument): boolean {
+  const open = checks.filter((check) => check.verdict !== "pass");
+  return verdict === "unknown" && open.length === 1 && open[0]?.name === "exercised";
+}
+
+/** Such as `98 × 503`. Undefined if the system does not count them. */
+export function failuresOf({ system }: VerdictDocument): readonly string[] | undefined {
+  return system?.failures?.map(({ status, count }) => `${whole(count)} × ${status}`);
 }
 
 export function hasCaveat({ caveats }: RunFigures, wanted: Caveat["kind"]): boolean {

@@ -2,7 +2,7 @@
 import { type HostState, isState, stateName } from "../trace/columns.ts";
 
 const COLOURS: Readonly<Record<string, readonly HostState[]>> = {
-  green: ["duplex", "pre-elected", "standby", "peer", "member"],
+  green: ["duplex", "pre-elected", "standby", "peer", "member", "healthy"],
   amber: ["simplex", "unprotected", "fenced"],
   teal: ["redirect"],
   blue: ["joining", "resync-source", "resync-target", "primary"],

@@ -51,7 +51,7 @@ function latencies({ writeLatencyMs }: Recovery): readonly Fact[] {
 }
 
 function unsuccessful({ unanswered, failed }: Latency): readonly string[] {
-  return Object.entries({ unanswered, "refused or reset": failed })
+  return Object.entries({ unanswered, failed })
     .filter(([, count]) => count > 0)
     .map(([outcome, count]) => `${whole(count)} ${outcome}`);
 }

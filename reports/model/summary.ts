@@ -4,8 +4,9 @@ import { isExternal } from "../../harness/record/level.ts";
 import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
-import { figuresOf, isExpectedViolation } from "./figures.ts";
+import { failuresOf, figuresOf, isExpectedViolation } from "./figures.ts";
 import { counted, instant, labelOfKey, ms, whole } from "./format.ts";
+import { sum } from "./lists.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
 import { slowestRecoveries, vmFacts } from "./vms.ts";
 
@@ -14,6 +15,8 @@ export interface SummaryView {
   readonly replay: string;
   /** Why the run did not pass, most serious first. */
   readonly problems: readonly Fact[];
+  /** What a run that passed has exercised and checked, and what it has not. */
+  readonly tested: readonly Fact[];
   readonly recoveries: readonly RecoveryView[];
   /** The recovery with the longest downtime; null if none was measured. */
   readonly worst: RecoveryView | null;
@@ -39,6 +42,10 @@ export function summaryView(document: VerdictDocument): SummaryView {
     setting: `seed ${seed}, bed ${bed}, ${isExternal({ level }) ? `${system?.name} ${system?.version ?? ""}`.trim() : [`level ${level}`, ...(level > 1 && system?.version !== undefined ? [system.version] : [])].join(", ")}`,
     replay: storedCommand(document.replay),
     problems: problems(document, troubles),
+    tested: [
+      ...optional("exercised", document.tested?.summary),
+      ...optional("not exercised", document.tested && system?.notExercised?.join(", "), "unknown"),
+    ],
     recoveries: slowestRecoveries(document).map(recoveryView),
     vms: vmFacts(document),
     worst: view && { ...view, downtime: gated(view.downtime, "maxDowntimeMs") },
@@ -46,6 +53,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
       gated(lostWrites(document), "maxLostWrites", "maxRpoMs"),
       ...(isExternal({ level }) ? [copies(document)] : level < 2 ? [] : [divergence(document)]),
       gated(availability(document), "minAvailability"),
+      ...failedRequests(document),
     ],
     worstLatency: worstLatency(recovery).map((fact) => gated(fact, "maxWriteLatencyMs")),
     gates: gates(document),
@@ -77,6 +85,12 @@ export function summaryView(document: VerdictDocument): SummaryView {
       ...minor([...optional("proxy", proxy), ...optional("commit", commit)]),
     ],
   };
+}
+
+function failedRequests(document: VerdictDocument): readonly Fact[] {
+  const total = sum(document.system?.failures?.map(({ count }) => count) ?? []);
+  const detail = failuresOf(document)?.join(", ") ?? "";
+  return total === 0 ? [] : [{ label: "failed requests", value: whole(total), detail }];
 }
 
 /** Marks a figure whose gate did not pass. */

@@ -7,7 +7,7 @@ import type { BatchSummary, Timings } from "../model/batch.ts";
 import { clipped } from "../model/format.ts";
 import { stageKeys, stageLabel } from "../model/stages.ts";
 import { plainText } from "../support/escape.ts";
-import type { Screen } from "../support/screen.ts";
+import { type Screen, wrap } from "../support/screen.ts";
 import { seedLines, verdictWord } from "./verdict.ts";
 
 const LABEL_WIDTH = 24;
@@ -22,6 +22,11 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
   const bad = results.filter((run) => run.verdict !== "pass");
   const lines = [
     `${verdictWord(verdict, screen)}  ${plainText(scenario)}, bed ${bed}: n = ${n}: ${numbers}`,
+    ...(summary.tested === undefined
+      ? []
+      : wrap(plainText(`exercised ${summary.tested}`), screen.width - 2).map(
+          (line) => `  ${line}`,
+        )),
     "",
     ...(summary.byActiveSite.length === 0 ? timingTable("ms", summary) : []),
     ...summary.byActiveSite.flatMap((part) => timingTable(`ms, active site ${part.site}`, part)),

@@ -37,6 +37,7 @@ export function renderCampaign(summary: CampaignSummary, screen: Screen): string
     ...(marksMissed.length === 0 ? [] : row("missed", marksMissed.join(", "))),
     ...(faults ? row("faults", plainText(faults.ran)) : []),
     ...(faults?.missed ? row("never ran", plainText(faults.missed)) : []),
+    ...(verdict === "pass" && summary.tested ? row("exercised", plainText(summary.tested)) : []),
     ...row("commit", summary.commit),
     ...seedLines(bad, screen),
   ];

@@ -32,7 +32,7 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
   const gates = view.gates.filter(({ tone }) => brief === undefined || tone !== "fail");
   return paragraphs([
     ...reason(document, view, screen),
-    shown(view.warnings),
+    shown([...view.tested, ...view.warnings]),
     ...(isCut ? [worst] : recoveries).map(({ fault, facts }) =>
       shown([{ label: "fault", value: fault + among }, ...facts]),
     ),
@@ -68,7 +68,7 @@ function reason(
 }
 
 /** One line if it can be. Otherwise lines end with a backslash, so that they paste as one command. */
-function commandRow(label: string, stored: string, screen: Screen): Lines {
+export function commandRow(label: string, stored: string, screen: Screen): Lines {
   const command = plainText(stored.replace(FAULTLINE, screen.program ?? FAULTLINE));
   const margin = 2 * INDENT.length;
   const beside = rows([{ label, value: command }], screen);

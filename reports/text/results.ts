@@ -6,17 +6,24 @@ import {
   headline,
   overviewNotes,
   overviewTable,
+  servicesIn,
   TEXT_COLUMNS,
 } from "../ci/overview.ts";
 import type { RunEntry, RunSummary, TestCase } from "../ci/summary.ts";
-import { figuresOf } from "../model/figures.ts";
+import { figuresOf, isIdle } from "../model/figures.ts";
 import { formatMs } from "../model/format.ts";
-import { plainText } from "../support/escape.ts";
+import type { ServiceTable } from "../model/service-table.ts";
+import { plainLines, plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
+import { commandRow } from "./line.ts";
 
 const FAILURES_MAX = 10;
+/** Columns of the service table, which add up to 80 without the last gap. */
+const GRID = { label: 11, cell: 14 };
 
 export function renderSummary(summary: RunSummary, screen: Screen): string {
+  const services = servicesIn(summary);
+  if (services !== null) return renderServices(summary, services, screen);
   const failures = casesOf({ ...summary, baseline: null, problems: [] }).filter(isTrouble);
   const hidden = failures.length - FAILURES_MAX;
   return paragraphs([
@@ -27,6 +34,50 @@ export function renderSummary(summary: RunSummary, screen: Screen): string {
     ...batchCases(summary).map((test) => failureLines(test, screen)),
     [`${paintStatus(summary.verdict.toUpperCase(), screen)}  ${headline(summary)}`],
   ]);
+}
+
+/** Findings come first, worst first. */
+function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen): string {
+  const finding = (
+    status: string,
+    title: string,
+    why: readonly string[],
+    replay = "",
+  ): string[] => [
+    ...wrap(plainText(title), screen.width - status.length - 2).map((line, index) =>
+      index === 0 ? `${paintStatus(status.toUpperCase(), screen)}  ${line}` : `  ${line}`,
+    ),
+    ...why.flatMap((it) => wrap(plainLines(it), screen.width - 2)).map((line) => `  ${line}`),
+    ...(replay === "" ? [] : commandRow("repeat", replay, screen)),
+  ];
+  const replayOf = (scenario: string): string | undefined =>
+    summary.runs.find(({ verdict }) => verdict.scenario === scenario)?.verdict.replay;
+  return paragraphs([
+    ...table.findings.map(({ run, title }) => {
+      const hint = run.broken === null ? [] : [run.broken.hint];
+      return finding(run.verdict, title, [...figuresOf(run).reasons, ...hint], run.replay);
+    }),
+    ...[...summary.tests, ...batchCases(summary)].map(({ status, group, name, why, replay }) =>
+      finding(status, `${group}, ${name}`, why, replay ?? replayOf(group)),
+    ),
+    overviewTable(summary).flatMap((row) => gridLines(row.map(plainText), screen)),
+    overviewNotes(summary).flatMap((note) => wrap(plainText(note), screen.width)),
+    [`${paintStatus(summary.verdict.toUpperCase(), screen)}  ${headline(summary)}`],
+  ]);
+}
+
+/** A long name gets a line of its own. */
+function gridLines([label = "", ...cells]: readonly string[], screen: Screen): readonly string[] {
+  if (label.length >= GRID.label) return [label, ...gridLines(["", ...cells], screen)];
+  const painted = cells.map((cell) => {
+    const text = (cell.length < GRID.cell ? cell : cell.replace(" × ", " ")).slice(
+      0,
+      GRID.cell - 1,
+    );
+    const isResult = /^(pass|FAIL|BROKEN|unknown|slower)$/.test(text);
+    return (isResult ? paintStatus(text, screen) : text) + " ".repeat(GRID.cell - text.length);
+  });
+  return [(label.padEnd(GRID.label) + painted.join("")).trimEnd()];
 }
 
 /** The comparison with the baseline, to follow the output of a single scenario. */
@@ -41,6 +92,7 @@ export function renderComparison(summary: RunSummary, screen: Screen): string {
 /** One line of progress. */
 export function describeRun({ verdict: document }: Pick<RunEntry, "verdict">): string {
   const { scenario, seed, verdict } = document;
+  if (isIdle(document)) return plainText(`${scenario} seed ${seed}: not exercised`);
   const { downtimeMs: downtime, reasons } = figuresOf(document);
   const [detail = downtime === null ? null : `down ${formatMs(downtime)}`] = reasons;
   return plainText(`${scenario} seed ${seed}: ${verdict}${detail === null ? "" : `, ${detail}`}`);

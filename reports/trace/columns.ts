@@ -30,6 +30,7 @@ export const HOST_STATES = {
   standby: { letter: "b", meaning: "standby" },
   peer: { letter: "a", meaning: "serving as a peer" },
   waiting: { letter: "w", meaning: "waiting" },
+  healthy: { letter: "k", meaning: "healthy" },
   member: { letter: "m", meaning: "in the pool" },
   fenced: { letter: "n", meaning: "fenced" },
   paused: { letter: "z", meaning: "frozen" },

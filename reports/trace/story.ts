@@ -17,6 +17,7 @@ const FAULTS: Phrases = {
   "kill-host": "is killed",
   "kill-quorum": "is killed",
   "restart-host": "is killed, and will be started again",
+  "crash-host": "crashes",
   "pause-host": "is frozen",
   "isolate-host": "is cut off from the others",
   "isolate-site": "is cut off, with its whole site",

@@ -267,6 +267,7 @@ function describeExit(event: RunEvent): Description {
   const text = `${wordOf(event["process"])} ended ${how}`;
   if (event["status"] === INVARIANT_STATUS) return trouble(`${text}: A RULE IS BROKEN`);
   if (event["expected"] !== true) return trouble(`${text}, unexpectedly`);
+  if (event["isCrash"] === true) return trouble(`${text}: a crash, left to its restart policy`);
   return { text: `${text}, as planned`, mark: null };
 }
 

@@ -37,7 +37,7 @@ export const HARDWARE_FAULTS = [
 ] as const;
 
 /** Only for servers: server-faults.test.ts covers these. */
-export const SERVER_FAULTS = ["stop-host"] as const;
+export const SERVER_FAULTS = ["crash-host", "stop-host"] as const;
 
 /**
  * One case for each kind of fault: the calls that it makes to the bed, and when it has no effect.

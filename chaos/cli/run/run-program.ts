@@ -47,10 +47,12 @@ function parseShard(text: string): Shard {
 }
 
 const RUN_HELP = `
+With a compose file and no scenario, it tests every service and prints a table.
 Each run writes its plan, history, events, verdict and logs to <out>/runs/.
 The results of all runs go to <out>/summary.json. See docs/guides/ci.md.
 
 Examples:
+  faultline run --system ./docker-compose.yml --workload ./requests.http
   faultline run level2/kill-active
   faultline run level2/kill-active --bed sim --seeds 1..200
   faultline run any/kill-primary --system etcd --option electionMs=500

@@ -15,12 +15,14 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import { coveragePointsAt } from "../../../harness/systems/registry.ts";
 import type { Results } from "../../../reports/ci/summary.ts";
 import { needsFullCoverage, seedsDone } from "../../../reports/model/campaign.ts";
+import { joinTested, type TestedLists } from "../../../reports/model/tested.ts";
 import type { RunOutcome } from "../../run/run.ts";
 
 /** What a campaign needs of a run's outcome. */
 interface SeedOutcome extends Pick<RunOutcome, "folder" | "covered"> {
   readonly verdict: Pick<RunOutcome["verdict"], "verdict" | "broken" | "replay"> & {
     readonly checks: readonly Pick<CheckResult, "name" | "verdict" | "why">[];
+    readonly tested?: TestedLists;
   };
 }
 
@@ -115,6 +117,7 @@ export class Campaign {
       ...state,
       marks,
       ...(covered.faults && { faults: sumOfTallies([state.faults ?? {}, covered.faults]) }),
+      ...(verdict.tested && { tested: joinTested([state.tested, verdict.tested]) }),
       failures,
       done: state.done + 1,
       ...advance(state, seed),

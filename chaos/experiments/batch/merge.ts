@@ -44,7 +44,7 @@ export function mergeShards(paths: readonly string[], cwd: string): Results {
     command: first.command,
     commit: first.commit,
     runs: inRunOrder(parts.flatMap(({ runs }) => runs)),
-    tests: [],
+    tests: parts.flatMap(({ tests }) => tests),
     campaign,
     skipped: first.skipped,
     problems: [...unreadable, ...problems, ...inherited, ...coverageProblems(campaign)],

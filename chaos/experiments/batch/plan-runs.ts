@@ -2,6 +2,7 @@
 import { resolve } from "node:path";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import { factsOfMachine } from "../../../harness/record/origin.ts";
+import type { StartContext } from "../../../harness/rig/definition.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunSettings } from "../../plan/settings.ts";
 import { bedStarter } from "../../run/beds.ts";
@@ -20,15 +21,17 @@ export interface PlanRunsAsked
 export type RunPlan = (
   plan: Plan,
   how: Pick<RunOptions, "replayOf" | "onProgress" | "keep" | "isRecorded"> &
-    Partial<Pick<RunOptions, "startBed">>,
+    Partial<Pick<RunOptions, "startBed">> &
+    Pick<StartContext, "spare">,
 ) => Promise<RunOutcome>;
 
 /** The run rejects with HarnessError RUN_FOLDER; anything else becomes a verdict. */
 export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
   const environment = factsOfMachine();
-  return async (plan, how) => {
+  return async (plan, { spare, ...how }) => {
+    const given = { env: place.env, hostCommand: asked.hostCommand, spare };
     const options: RunOptions = {
-      startBed: bedStarter(plan.bed, { env: place.env, hostCommand: asked.hostCommand }),
+      startBed: bedStarter(plan.bed, given),
       runRoot: resolve(place.cwd, asked.out),
       startedAt: new Date(),
       commit: asked.commit,

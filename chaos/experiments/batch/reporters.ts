@@ -147,9 +147,10 @@ async function renderHtml(summary: RunSummary): Promise<string> {
     ...baselineNotes(summary),
     ...casesOf(summary)
       .filter((test) => isTrouble(test) && test.run === undefined)
-      .map(({ group, name, why }) => `${group}, ${name}: ${why[0] ?? ""}`),
+      .map(({ group, name, why }) => `${group}, ${name}: ${why.join(" ")}`),
   ];
-  return renderReport(runs, { verdict, skipped, notes });
+  const slower = summary.baseline?.regressions.map(({ scenario }) => scenario) ?? [];
+  return renderReport(runs, { verdict, skipped, notes, slower });
 }
 
 function whyUnwritable(path: string): string | null {

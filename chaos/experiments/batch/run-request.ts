@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import { isSimulated, usesChildProcesses, usesServices } from "../../../harness/record/beds.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
+import type { SystemFlags } from "../../../harness/rig/definition.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import {
@@ -14,6 +15,7 @@ import {
 import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { applyGates } from "../../plan/apply-settings.ts";
+import { cellsOf } from "../../plan/cells.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
@@ -56,6 +58,8 @@ export interface RunFlags extends RunSettings, ReportOptions {
 export interface RunRequest extends Selection {
   /** One scenario was named, so the output is that scenario's and not the summary table. */
   readonly isSingle: boolean;
+  /** Every scenario is a cell of the service table. */
+  readonly isTable: boolean;
   readonly commit: string;
   readonly baseline: Baseline | null;
   readonly options: RunFlags;
@@ -81,8 +85,11 @@ export async function readRequest(
     workload: await loadWorkload(flags.workload, place.cwd),
     guest: await loadGuest(flags.guest, place.cwd),
   };
-  const names = patterns.flatMap((pattern) => expandPattern(pattern, place.cwd));
+  const cells = [...cellsOf(system).keys()];
+  const names = patterns.flatMap((pattern) => expandPattern(pattern, place.cwd, cells));
   if (options.all === true) names.push(...allScenarios(options.system));
+  if (names.length === 0) names.push(...cells);
+  const isTable = names.every((it) => cells.includes(it));
   const [name] = names;
   if (name === undefined) {
     throw new UsageError(
@@ -101,17 +108,27 @@ export async function readRequest(
   const commit = commitOf(place.packageRoot);
   const isSimulating = options.command === "sim" && "sim" in systemOf(options).start;
   const bed = options.bed ?? (isSimulating ? "sim" : undefined);
-  const settings = { ...options, bed, commit, isLean: isCampaign(options) };
-  const selection = isSingle
-    ? { scenarios: [prepareRuns({ ...settings, name }, place)], skipped: [] }
-    : loadSelection(names, settings, place);
+  const words = isTable ? { typed: typedWords(typed, flags) } : {};
+  const settings = { ...options, ...words, bed, commit, isLean: isCampaign(options) };
+  // What prevents one cell prevents all, and is an error rather than a reason to skip them.
+  const prepare = (it: string): ScenarioRuns => prepareRuns({ ...settings, name: it }, place);
+  const selection =
+    isSingle || isTable
+      ? { scenarios: [...new Set(names)].sort().map(prepare), skipped: [] }
+      : loadSelection(names, settings, place);
   for (const scenario of selection.scenarios) {
-    if (isSingle) refuseJobs(scenario, options);
+    if (isSingle || isTable) refuseJobs(scenario, options);
     refuseOutsideLocal(scenario, options);
   }
   const file = options.baseline;
   const baseline = file === undefined ? null : readIntactSummary(resolve(place.cwd, file));
-  return { ...selection, isSingle, commit, baseline, options };
+  return { ...selection, isSingle, isTable, commit, baseline, options };
+}
+
+/** With paths as they were typed, and without the options that shorthand flags stand for. */
+function typedWords(typed: RunFlags & SystemFlags, { system }: RunFlags): readonly string[] {
+  const sites = (typed.site ?? []).flatMap((site) => ["--site", site]);
+  return [...givenIn({ ...typed, system }).flatMap(wordsOf), ...sites];
 }
 
 function refuseInCampaign(options: RunFlags, isSingle: boolean): void {

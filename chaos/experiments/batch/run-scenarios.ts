@@ -12,6 +12,7 @@ import { prepareReports, type ReportFile } from "./reporters.ts";
 import { type BatchOptions, canBePinned, clustersFor, entryOf, runBatch } from "./run-batch.ts";
 import { type CampaignContext, runCampaign } from "./run-campaign.ts";
 import { isCampaign, type RunRequest, readPlan } from "./run-request.ts";
+import { runTable } from "./run-table.ts";
 import type { ScenarioRuns } from "./scenario-runs.ts";
 
 /** Fixed, so that shards and baselines run the same plans. */
@@ -52,9 +53,10 @@ async function runOne(
 ): Promise<RunResults> {
   const { options, commit } = request;
   const earlier = request.baseline?.runs.find(({ verdict }) => verdict.scenario === scenario.name);
+  const usual = request.isTable ? BATCH_SEED : randomInt(RANDOM_SEED_BELOW);
   const plan =
     options.plan === undefined
-      ? scenario.planFor(options.seed ?? earlier?.verdict.seed ?? randomInt(RANDOM_SEED_BELOW))
+      ? scenario.planFor(options.seed ?? earlier?.verdict.seed ?? usual)
       : readPlan(options.plan, scenario, options, context);
   const files = prepareReports(options, context);
   context.progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
@@ -81,7 +83,7 @@ async function runPlanned(
     return runElsewhere([task], { onResult: () => undefined }, context);
   const plan = task.scenario.planFor(task.seed);
   const began = performance.now();
-  const outcome = await task.scenario.run(plan, progress, isKept ? keep : undefined);
+  const outcome = await task.scenario.run(plan, progress, isKept ? { keep } : {});
   return [entryOf(task.scenario.title, plan, outcome, began)];
 }
 
@@ -102,13 +104,17 @@ async function runMany(request: RunRequest, context: RunContext): Promise<RunRes
   };
   const { length } = tasks.filter(({ scenario }) => canBePinned(scenario));
   const clusters = runElsewhere === undefined ? clustersFor(length, jobs, context.progress) : [];
-  const runs = await (runElsewhere ?? runBatch)(tasks, { jobs, clusters, onResult }, context);
+  const isShared = request.isTable && !request.isSingle && runElsewhere === undefined;
+  const table = isShared ? await runTable(tasks, { ...context, onResult }) : null;
+  const runs =
+    table?.runs ?? (await (runElsewhere ?? runBatch)(tasks, { jobs, clusters, onResult }, context));
   campaign?.save();
-  const problems = tasks.length === 0 ? ["every scenario was skipped"] : [];
+  const problems =
+    tasks.length === 0 ? ["every scenario was skipped"] : [...(table?.problems ?? [])];
   if (context.signal.aborted)
     problems.push(`interrupted after ${runs.length} of ${tasks.length} runs`);
   const baseline = await compare(runs, request, context);
-  const results = { commit, runs, skipped, problems, baseline, shard };
+  const results = { commit, runs, skipped, ...table, problems, baseline, shard };
   return { summary: summarizeResults({ command: "run", ...results }), files, only: null };
 }
 

@@ -3,7 +3,8 @@
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { isSimulated, usesChildProcesses, usesContainers } from "../../../harness/record/beds.ts";
-import type { SystemDefinition } from "../../../harness/rig/definition.ts";
+import { cellOf } from "../../../harness/record/cells.ts";
+import type { StartContext, SystemDefinition } from "../../../harness/rig/definition.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -12,6 +13,7 @@ import { bedFor, hasCapability, SYSTEMS, systemOf } from "../../../harness/syste
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { applyGates, applyToRandomPlan, onGuest, onSystem } from "../../plan/apply-settings.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
+import { cellScenario } from "../../plan/cells.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { UnfitWorkload } from "../../plan/load.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
@@ -35,6 +37,8 @@ export interface RunsAsked extends RunSettings, PlanRunsAsked {
   readonly isLean?: boolean;
   /** Workers do the runs, so this machine need not be able to. */
   readonly queue?: string | true | undefined;
+  /** The flags of the settings, as the user typed them. */
+  readonly typed?: readonly string[];
 }
 
 export interface ScenarioRuns {
@@ -48,7 +52,7 @@ export interface ScenarioRuns {
   run(
     plan: Plan,
     onProgress: (line: string) => void,
-    keep?: RunOptions["keep"],
+    how?: Pick<RunOptions, "keep"> & Pick<StartContext, "spare">,
   ): Promise<RunOutcome>;
 }
 
@@ -74,10 +78,10 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
     asked,
     ...plans,
     planFor: (seed) => applyGates(plans.planFor(seed), asked),
-    run: (plan, onProgress, keep) => {
+    run: (plan, onProgress, how) => {
       const run = (isRecorded: boolean): Promise<RunOutcome> =>
         runPlan(plan, {
-          ...(keep === undefined ? {} : { keep }),
+          ...how,
           isRecorded,
           replayOf: (folder) => replayCommand(asked, plan, shortPath(folder, cwd)),
           onProgress,
@@ -189,6 +193,8 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
 
 function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario {
   const { system, options, guest } = choice;
+  const cell = guest === undefined ? cellScenario(name, choice) : null;
+  if (cell !== null) return cell;
   const nameOrPath = /\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name;
   const scenario = loadScenario(nameOrPath, system, options);
   if ((system ?? options ?? guest) === undefined) return scenario;
@@ -235,7 +241,13 @@ function refuseLevel(
 }
 
 /** A simulated run repeats from its seed. A real-time run, or one of `--plan`, needs its plan. */
-export function replayCommand(asked: RunsAsked, { seed, bed }: Plan, folder: string): string {
+export function replayCommand(asked: RunsAsked, plan: Plan, folder: string): string {
+  const { seed, bed } = plan;
+  // The name of a cell decides its plan.
+  if (asked.name === plan.scenario && cellOf(plan) !== null && asked.plan === undefined) {
+    const flags = [...(asked.typed ?? []), ...(seed === 1 ? [] : ["--seed", String(seed)])];
+    return [FAULTLINE, ...["run", asked.name, ...flags].map(quoted)].join(" ");
+  }
   const isStored = !isSimulated(bed) || asked.plan !== undefined;
   const settings = givenIn({ ...asked, bed }).filter((it) => !isStored || isBesidePlan(it));
   const words = ["run", asked.name, "--seed", String(seed), ...settings.flatMap(wordsOf)];

@@ -12,10 +12,21 @@ const SCENARIO_FILE = /\.(ya?ml|json)$/;
 /**
  * A plain name or file is returned as it is; loading it reports whether it exists.
  *
+ * @param cells the scenarios of the system's service table
  * @throws UsageError if a glob or folder holds no scenario
  */
-export function expandPattern(pattern: string, cwd: string): readonly string[] {
-  const found = matches(pattern, cwd);
+export function expandPattern(
+  pattern: string,
+  cwd: string,
+  cells: readonly string[] = [],
+): readonly string[] {
+  // Only with a slash, so that `*` still means the built-in scenarios.
+  const own = pattern.includes("/") ? minimatch.match([...cells], pattern) : [];
+  const found = own.length > 0 ? own : matches(pattern, cwd);
+  const [fault = ""] = pattern.split("/");
+  const alike = cells.filter((it) => it.startsWith(`${fault}/`));
+  if (alike.length > 0 && own.length === 0 && kindOf(resolve(cwd, fault)) === null)
+    throw new UsageError(`there is no cell ${JSON.stringify(pattern)}`, `Use ${alike.join(", ")}.`);
   if (found.length > 0) return found;
   throw new UsageError(
     `no scenario matches ${JSON.stringify(pattern)}`,

@@ -59,6 +59,9 @@ export const resultsSchema = v.array(
       ),
       broken: v.nullable(v.object({ code: v.string(), message: v.string(), hint: v.string() })),
       replay: v.string(),
+      tested: v.exactOptional(
+        v.object({ exercised: v.array(v.string()), checked: v.array(v.string()) }),
+      ),
     }),
     /** The run folder of a seed that did not pass. */
     files: filesSchema,

@@ -26,10 +26,10 @@ export function isServed(rig: Rig): boolean {
 }
 
 /** How hosts are named in a message when they did not get where they should. */
-export function describeViews(views: readonly HostView[]): string {
+export function describeViews(views: readonly HostView[], hasVm = true): string {
   const describe = ({ host, alive, derived, right, runs }: HostView): string =>
     alive
-      ? `${host} ${derived ?? "silent"}${right === null ? "" : `, right ${right}`}${runs && derived !== "primary" ? ", runs the VM" : ""}`
+      ? `${host} ${derived ?? "silent"}${right === null ? "" : `, right ${right}`}${hasVm && runs && derived !== "primary" ? ", runs the VM" : ""}`
       : `${host} down`;
   return views.map(describe).join("; ");
 }
@@ -37,7 +37,7 @@ export function describeViews(views: readonly HostView[]): string {
 /** As `describeViews`. Of several VMs it lists those that lack redundancy. */
 export function describeHosts(rig: Rig): string {
   const vms = eachVm(rig);
-  if (vms.length === 1) return describeViews(rig.hosts());
+  if (vms.length === 1) return describeViews(rig.hosts(), rig.runsVms === true);
   const degraded = vms.filter((vm) => !vm.isRedundant());
   if (degraded.length === 0) return `all ${vms.length} VMs are protected as requested`;
   return degraded.map((vm) => `${vmOfView(vm)}: ${describeViews(vm.hosts())}`).join("; ");

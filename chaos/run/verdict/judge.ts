@@ -12,10 +12,12 @@ import { type Evidence, evidenceOf } from "./evidence.ts";
 import { factsOf, type Judged } from "./facts.ts";
 import { checkersFor, gatesOf } from "./registry.ts";
 import { checkSystem } from "./system.ts";
+import { testedBy } from "./tested.ts";
 
 export function judge(evidence: Evidence): Judged {
   const judged = judgeByVm(evidence);
-  return { ...judged, ...splitSkipped(judged.checks) };
+  const whole = { ...judged, ...splitSkipped(judged.checks) };
+  return whole.verdict === "pass" ? { ...whole, tested: testedBy(evidence, whole) } : whole;
 }
 
 function judgeOneVm(evidence: Evidence): Judged {

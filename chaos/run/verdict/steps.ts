@@ -1,7 +1,7 @@
 /** Checks that a plan's steps ran and took effect, and that the system converged after them. */
 import type { Operation } from "../../../harness/check/operations.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
-import { isSimulated } from "../../../harness/record/beds.ts";
+import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../../harness/record/types.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
@@ -78,7 +78,7 @@ function isWriteUnderWay({ f, invokedAt, end }: Operation, at: Micros): boolean 
 }
 
 export function checkConvergence(evidence: Evidence): CheckResult {
-  const { plan, injected, missed, convergedAt } = evidence;
+  const { plan, injected, missed, convergedAt, events } = evidence;
   const name = "convergence";
   if (isBeyondPromises(evidence)) {
     const why =
@@ -103,7 +103,15 @@ export function checkConvergence(evidence: Evidence): CheckResult {
   }
   const last = Math.max(0, ...injected.map(({ at }) => at));
   if (convergedAt === null) {
-    const why = `no ${converge} within ${deadlineMs} ms of the last fault`;
+    const { hosts = "" } = eventsNamed(events, "not-converged")[0] ?? {};
+    const states = usesServices(plan.bed) ? ` (${hosts})` : "";
+    const why = `no ${converge} within ${deadlineMs} ms of the last fault${states}`;
+    return { name, verdict: "fail", why };
+  }
+  const lateMs = eventsNamed(events, "converged")[0]?.lateAfterMs;
+  if (lateMs !== undefined) {
+    const advice = `to allow that, give --deadline ${Math.ceil((1.25 * lateMs) / 1_000)}s`;
+    const why = `recovered ${(lateMs / 1_000).toFixed(1)} s after the last fault, but the deadline is ${deadlineMs / 1_000} s; ${advice}`;
     return { name, verdict: "fail", why };
   }
   const span = ((convergedAt - last) / 1_000).toFixed(0);

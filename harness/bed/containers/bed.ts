@@ -1,5 +1,6 @@
 /** The bed `containers`: each node is a container, whose network belongs to a holder. */
 import { join } from "node:path";
+import type { Hit, Traffic } from "../../record/event-fields.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Bed, RealFacilities } from "../../rig/bed.ts";
 import type { Address } from "../../rig/connection.ts";
@@ -16,6 +17,7 @@ import { RealTime } from "../local/real-time.ts";
 import type { Deployment, Env } from "./deployment.ts";
 import { Containers } from "./engine/containers.ts";
 import { RunProject } from "./engine/project.ts";
+import { flowsBetween } from "./network/flows.ts";
 import { HolderLinks } from "./network/links.ts";
 import { HolderNetwork } from "./network/network.ts";
 
@@ -34,6 +36,9 @@ export interface ContainerSetup {
   readonly control: Address;
 }
 
+/** Long enough to see chatter that comes once a second. */
+const IDLE_US = 1_500_000;
+
 export class ContainerBed extends RealTime implements Bed {
   readonly bed = "containers";
   readonly setup: ContainerSetup;
@@ -43,20 +48,42 @@ export class ContainerBed extends RealTime implements Bed {
   readonly links: HolderLinks;
   readonly real: RealFacilities;
   proxy = "";
+  /** What the faults acted on. */
+  readonly hits: Hit[] = [];
+  /** The nodes that a fault killed as a command, stopped or crashed. */
+  readonly ended = {
+    killed: new Set<string>(),
+    stopped: new Set<string>(),
+    crashed: new Set<string>(),
+  };
+  /** The traffic without load. Null until `measureIdle`. */
+  idle: Pick<Traffic, "idle" | "idleUs"> | null;
+  /** The bed that the containers and holders report to: the last to take them over. */
+  readonly #owner: { bed: ContainerBed };
+  #isParked = false;
 
-  /** The caller must `bringUp` the bed, and tear it down even if that fails. */
-  constructor(setup: ContainerSetup) {
+  /**
+   * The caller must `bringUp` the bed, and tear it down even if that fails.
+   * @param parked a bed whose running containers this one takes over, in place of `bringUp`
+   */
+  constructor(setup: ContainerSetup, parked?: ContainerBed) {
     super();
     const { deployment, topology, geography, runDir, env, control } = setup;
-    const project = new RunProject(deployment, env);
+    const project = parked?.project ?? new RunProject(deployment, env);
+    const owner = Object.assign(parked === undefined ? {} : parked.#owner, { bed: this });
+    this.#owner = owner;
+    this.proxy = parked?.proxy ?? "";
+    this.idle = parked?.idle ?? null;
     this.setup = setup;
     this.project = project;
-    this.network = new HolderNetwork(deployment);
-    this.containers = new Containers(project, {
-      onExit: (exit) => this.report("exit", { ...exit }),
-      onStart: (process, life) => this.report("started", { process, life }),
-      onBroken: (error) => this.breakBy(error),
-    });
+    this.network = parked?.network ?? new HolderNetwork(deployment);
+    this.containers =
+      parked?.containers ??
+      new Containers(project, {
+        onExit: (exit) => owner.bed.report("exit", { ...exit }),
+        onStart: (process, life) => owner.bed.report("started", { process, life }),
+        onBroken: (error) => this.breakBy(error),
+      });
     this.links = new HolderLinks(topology, geography, {
       holderOf: (node) => this.network.holderOf(node),
       now: () => this.now(),
@@ -74,8 +101,37 @@ export class ContainerBed extends RealTime implements Bed {
     };
   }
 
+  override breakBy(error: unknown): void {
+    if (this.#owner.bed === this) super.breakBy(error);
+    else this.#owner.bed.breakBy(error);
+  }
+
+  /** Call it before any client starts. */
+  async measureIdle(): Promise<void> {
+    const [before, from] = [await this.network.flows(), this.now()];
+    await this.until(from + IDLE_US);
+    const idle = flowsBetween(before, await this.network.flows());
+    this.idle = { idle, idleUs: this.now() - from };
+  }
+
   kill(...nodes: readonly string[]): Promise<Micros> {
-    return this.#inject(() => this.containers.kill(nodes));
+    for (const node of nodes) if (!this.containers.of(node).isKilled) this.ended.killed.add(node);
+    return this.#inject(() => this.containers.kill(nodes), nodes);
+  }
+
+  terminate(...nodes: readonly string[]): Promise<Micros> {
+    return this.#inject(async () => {
+      for (const node of nodes) this.ended.stopped.add(node);
+      for (const node of nodes) this.containers.terminate(node);
+    }, nodes);
+  }
+
+  crash(...nodes: readonly string[]): Promise<Micros> {
+    const holder = this.project.holderOf(this.setup.clients[0] ?? "");
+    for (const node of nodes) this.ended.crashed.add(node);
+    return this.#inject(async () => {
+      await Promise.all(nodes.map((node) => this.containers.crash(node, holder)));
+    }, nodes);
   }
 
   alive(node: string): boolean {
@@ -89,7 +145,7 @@ export class ContainerBed extends RealTime implements Bed {
   pause(node: string): Promise<Micros> {
     return this.containers.whenIdle(node, async () => {
       requireAlive(this, node);
-      return this.#inject(() => this.containers.setPaused(node, true));
+      return this.#inject(() => this.containers.setPaused(node, true), [node]);
     });
   }
 
@@ -106,8 +162,7 @@ export class ContainerBed extends RealTime implements Bed {
   }
 
   override cut(links: readonly string[], kind: CutKind, direction: Direction): Promise<Micros> {
-    this.containers.hasFault = true;
-    return super.cut(links, kind, direction);
+    return this.#onLinks(links, () => super.cut(links, kind, direction));
   }
 
   override async mend(links: readonly string[]): Promise<void> {
@@ -116,23 +171,37 @@ export class ContainerBed extends RealTime implements Bed {
   }
 
   override delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros> {
-    this.containers.hasFault = true;
-    return super.delay(links, by, direction);
+    return this.#onLinks(links, () => super.delay(links, by, direction));
+  }
+
+  /** Ends the run, and leaves the containers running for another bed. */
+  async park(): Promise<void> {
+    this.#isParked = true;
+    await this.containers.endRun(this.real.runDir);
   }
 
   teardown(): Promise<readonly string[]> {
     this.ending ??= (async () => {
-      await this.containers.close(this.real.runDir);
+      await this.containers.close(this.#isParked ? null : this.real.runDir);
       this.network.close();
       return this.project.remove();
     })();
     return this.ending;
   }
 
-  async #inject(act: () => Promise<void>): Promise<Micros> {
+  async #onLinks(links: readonly string[], act: () => Promise<Micros>): Promise<Micros> {
+    this.containers.hasFault = true;
+    const at = await act();
+    const names = links.map((id) => this.links.of(id).name);
+    this.hits.push({ at, parts: names.map(({ dialler, listener }) => [dialler, listener]) });
+    return at;
+  }
+
+  async #inject(act: () => Promise<void>, nodes: readonly string[] = []): Promise<Micros> {
     this.throwIfBroken();
     const at = this.now();
     this.containers.hasFault = true;
+    if (nodes.length > 0) this.hits.push({ at, parts: nodes.map((node) => [node]) });
     await act();
     return at;
   }

@@ -8,6 +8,7 @@ import { findingsOf } from "./findings.ts";
 import { OPTIONS, operationsOfStack, optionsOf, withStackFlags } from "./setup/options.ts";
 import { entrancesOf, startersOf } from "./setup/starters.ts";
 import { refuseDiskFaults, topologyOf, validate, validateRun } from "./setup/topology.ts";
+import { composeMs, healthAllowanceMs, STABILITY_OPTIONS } from "./stability.ts";
 
 /** Enough to check the record of a run without the compose file. */
 export function recordedStack(path: string): SystemDefinition {
@@ -15,9 +16,9 @@ export function recordedStack(path: string): SystemDefinition {
     name: parse(path).name,
     summary: path,
     level: 0,
-    capabilities: [],
+    capabilities: ["signals"],
     settings: ["switches", "linkDelayMs", "quorumRtt"],
-    options: OPTIONS,
+    options: { ...OPTIONS, ...STABILITY_OPTIONS },
     hasContainers: true,
     expandFlags: withStackFlags,
     operationsFor: operationsOfStack,
@@ -39,6 +40,12 @@ export function defineStack(stack: Stack, clients: readonly string[] = []): Syst
     name: stack.name,
     starters: () => startersOf(stack.nodes),
     entrances: (env) => entrancesOf(stack.nodes, env),
+    services: stack.nodes.flatMap(({ name, isJob, networks, config }) => {
+      const given = composeMs(config["stop_grace_period"]);
+      const graceMs = given === undefined ? given : Math.min(600_000, Math.ceil(given) || 1);
+      return isJob ? [] : { name, graceMs, hasLinks: networks.length > 0 };
+    }),
+    recoverMs: (spec) => Math.min(optionsOf(spec).startMs, healthAllowanceMs(stack)),
     requireDevices: (_spec, needs) => refuseDiskFaults(needs),
     validate: (spec) => validate(stack, spec),
     validateRun: (spec, run) => validateRun(stack, spec, run),

@@ -6,8 +6,10 @@ import { counted } from "../../check/wording.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
+import { exerciseOf } from "./exercised.ts";
 import { JOB_HINT, type Stack } from "./file/stack.ts";
 import { operationsOfStack } from "./setup/options.ts";
+import { checkStability } from "./stability.ts";
 
 const SIGKILL_NOTE =
   "A kill is not a power loss: data that a service wrote but did not sync survives.";
@@ -38,9 +40,18 @@ export async function reportFindings(
   );
   const listed = (names: readonly string[], say: (list: string) => string): readonly string[] =>
     names.length === 0 ? [] : [say([...new Set(names)].join(", "))];
-  const ended = containers.exits.flatMap(({ process, status }) => (status === 0 ? process : []));
+  const ended = containers.exits.flatMap(({ process, status }) =>
+    status === 0 && !bed.ended.stopped.has(process) ? process : [],
+  );
+  const hasPolicy = (node: string): boolean => containers.of(node).isRestarted;
+  const withoutPolicy = [...bed.ended.crashed].filter((node) => !hasPolicy(node));
   const warnings = [
     ...doubts,
+    ...listed(containers.stoppedLate, (it) => `${it} outlasted the grace period and was killed`),
+    ...listed(
+      containers.imitated,
+      (it) => `Docker allowed no real crash of ${it}, so Faultline killed and started it`,
+    ),
     ...listed(ended, (it) => `exited with status 0 after a fault: ${it}. ${JOB_HINT}`),
     ...listed(containers.crashes, (it) => `crashed, and restarted by Docker: ${it}`),
     ...listed(
@@ -50,6 +61,11 @@ export async function reportFindings(
     ...sharersOf(stack).map((names) => `${names} share a volume, which no fault cuts or delays`),
   ];
   const notes = [
+    ...listed(withoutPolicy, (it) => `No restart policy, so Docker would leave it down: ${it}.`),
+    ...listed(
+      [...bed.ended.killed].filter(hasPolicy),
+      (it) => `The restart policy of ${it} acts on crash-host, but not on this kill.`,
+    ),
     ...listed(unchecked, (it) => `Without a health check, and so counted as ready: ${it}.`),
     ...listed(containers.finished, (it) => `Completed before any fault, and not tested: ${it}.`),
     ...listed(blocked, (it) => `Connections to the outside were blocked for ${it}.`),
@@ -63,6 +79,8 @@ export async function reportFindings(
     direct: [...leaks, ...direct],
     warnings,
     notes,
+    hits: [...bed.hits],
+    withoutPolicy,
   });
 }
 
@@ -77,7 +95,13 @@ function checkProxied(events: readonly RunEvent[]): CheckResult {
 }
 
 export function findingsOf({ spec, events, lines }: SystemRecord): SystemFindings {
-  const { name, warnings = [], notes = [] } = eventsNamed(events, "stack").at(-1) ?? {};
+  const {
+    name,
+    warnings = [],
+    notes = [],
+    withoutPolicy = [],
+  } = eventsNamed(events, "stack").at(-1) ?? {};
+  const exercise = exerciseOf({ events, lines });
   const { changes, warning } = leadersIn(events, lines);
   const has = (test: (line: (typeof lines)[number]) => boolean): boolean => lines.some(test);
   const hasData =
@@ -93,7 +117,9 @@ export function findingsOf({ spec, events, lines }: SystemRecord): SystemFinding
     ...warnings,
   ];
   return {
-    checks: [checkProxied(events)],
+    ...exercise,
+    ...(withoutPolicy.length === 0 ? {} : { withoutPolicy }),
+    checks: [checkProxied(events), ...exercise.checks, ...checkStability(events)],
     ...(name === undefined ? {} : { name }),
     ...(eventsNamed(events, "promoted").length === 0
       ? {}

@@ -5,10 +5,11 @@ import { type AddressInfo, createServer } from "node:net";
 import { ContainerBed } from "../../bed/containers/bed.ts";
 import { bringUp, notReady } from "../../bed/containers/bring-up.ts";
 import { networkOwner } from "../../bed/containers/deployment.ts";
+import { flowsBetween } from "../../bed/containers/network/flows.ts";
 import { makeFolder } from "../../record/make-folder.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Address } from "../../rig/connection.ts";
-import type { StartContext } from "../../rig/definition.ts";
+import type { Spare, StartContext } from "../../rig/definition.ts";
 import {
   type ClientAddress,
   createRig,
@@ -17,6 +18,8 @@ import {
   type SiteName,
   type SystemSpec,
   type Topology,
+  type Workload,
+  type WorkloadSpec,
 } from "../../rig/rig.ts";
 import { resolveTarget } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -40,12 +43,17 @@ import {
   topologyOf,
   validateRun,
 } from "./setup/topology.ts";
+import { watchStability } from "./stability.ts";
 
 const TICK_MS = 50;
 /** A primary that changes later than this after the start has been disturbed. */
 const STEADY_US = 500_000;
 
+/** The beds that are parked in a `Spare`. */
+const PARKED = new WeakMap<object, ContainerBed>();
+
 export class StackSystem {
+  readonly #context: StartContext;
   readonly #bed: ContainerBed;
   readonly #stack: Stack;
   readonly #spec: SystemSpec;
@@ -63,6 +71,7 @@ export class StackSystem {
     const { containers, setup } = bed;
     const options = optionsOf(spec);
     const { primary } = options;
+    this.#context = context;
     [this.#bed, this.#stack, this.#spec, this.#topology] = [bed, stack, spec, setup.topology];
     this.#named = primary === undefined ? null : (requireNodes(stack, primary)[0]?.name ?? null);
     this.#watch = new RoleWatch(bed, {
@@ -110,19 +119,48 @@ export class StackSystem {
       resolve: (target: string) => this.#resolve(target, random),
       ...this.#clients.rigMembers(),
       isServed: () => this.#isServed(),
-      audit: () => reportFindings(bed, this.#stack, this.#doubts()),
+      startWorkload: (load: WorkloadSpec) => this.#startLoad(load),
+      terminate: (...nodes: readonly string[]) => bed.terminate(...nodes),
+      crash: (...nodes: readonly string[]) => bed.crash(...nodes),
+      audit: async (name: string) => {
+        if (name === "divergence-at-end")
+          await watchStability(bed, this.#spec, this.#context.signal);
+        await reportFindings(bed, this.#stack, this.#doubts());
+      },
       withoutDevices: NO_DEVICES,
       clients: () => this.#addresses,
       tunnel: (site: SiteName, to: Address) => this.#servers.tunnel(site, to),
-      teardown: () => this.teardown(),
+      teardown: () => this.teardown(this.#context.spare),
     });
   }
 
-  teardown(): Promise<readonly string[]> {
+  /** @param spare gets the running containers, which are otherwise removed */
+  async teardown(spare?: Spare): Promise<readonly string[]> {
     clearInterval(this.#timer);
     this.#watch.close();
     this.#clients.close();
-    return this.#bed.teardown();
+    const bed = this.#bed;
+    if (spare === undefined) return bed.teardown();
+    spare.parked = { finished: bed.containers.finished, teardown: () => bed.teardown() };
+    PARKED.set(spare.parked, bed);
+    await bed.park();
+    return [];
+  }
+
+  /** Also records the traffic from the start of the load to the end of its baseline. */
+  async #startLoad(spec: WorkloadSpec): Promise<Workload> {
+    const bed = this.#bed;
+    const load = await this.#clients.rigMembers().startWorkload(spec);
+    const { idle, network } = bed;
+    if (idle === null) return load;
+    const [before, fromUs] = [await network.flows(), bed.now()];
+    const phase: Workload["phase"] = async (name) => {
+      await load.phase(name);
+      if (name !== "fault") return;
+      const loaded = flowsBetween(before, await network.flows());
+      bed.report("traffic", { ...idle, fromUs, toUs: bed.now(), loaded });
+    };
+    return { ...load, phase };
   }
 
   async #untilSteady(deadline: Micros, limit: string): Promise<void> {
@@ -260,7 +298,9 @@ export async function startStack(
   const clients = Object.values(CLIENT_NODES).filter((name) => topology.sites?.[name]);
   const { startMs, copyMB } = optionsOf(spec);
   const nodes = { deployment: stack, topology, geography: spec, clients };
-  const bed = new ContainerBed({ ...nodes, startMs, copyMB, runDir, env, control });
+  const parked = PARKED.get(context.spare?.parked ?? {});
+  const bed = new ContainerBed({ ...nodes, startMs, copyMB, runDir, env, control }, parked);
+  if (context.spare !== undefined) context.spare.parked = null;
   const system = new StackSystem(bed, stack, spec, context);
   // The teardown ends the Docker commands, and the broken bed ends the waits.
   const interrupt = (): void => {
@@ -269,10 +309,17 @@ export async function startStack(
   };
   signal?.addEventListener("abort", interrupt);
   try {
-    const deadline = await bringUp(bed, onProgress);
-    if (context.isKept === true) bed.containers.followLogs(runDir);
-    await system.untilReady(deadline + (await untilJobsEnd(bed, stack, onProgress)));
+    if (parked === undefined) {
+      const deadline = await bringUp(bed, onProgress);
+      if (context.isKept === true) bed.containers.followLogs(runDir);
+      await system.untilReady(deadline + (await untilJobsEnd(bed, stack, onProgress)));
+    } else {
+      parked.throwIfBroken();
+      await bed.links.applyDistances();
+      await system.untilReady(bed.now() + 1_000 * startMs);
+    }
     await bed.links.calibrate();
+    if (bed.idle === null && context.isKept !== true) await bed.measureIdle();
     bed.throwIfBroken();
     return system.toRig(spec.seed);
   } catch (error: unknown) {

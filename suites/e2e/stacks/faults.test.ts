@@ -41,7 +41,7 @@ await t.test("each kind of fault proves its effect on named services", options, 
   const ran = await inProject(
     dir,
     "run faults.yaml --system ./compose.yml --site b=far --workload short",
-    ...["--option", "client=redis://cache"],
+    ...["--option", "client=redis://cache", "--option", "stableMs=1s"],
   );
   t.equal(ran.status, 0, "passes", ran);
   t.match(ran.out, "Completed before any fault, and not tested: seed.");

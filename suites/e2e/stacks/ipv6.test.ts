@@ -58,7 +58,8 @@ await t.test("a file that enables IPv6 runs on IPv4, where the cut works", optio
   const ran = await runAfter(dir, async (project) => {
     t.equal(await docker("inspect", "-f", "{{.EnableIPv6}}", `${project}_default`), "false");
   });
-  t.match(ran, { status: 0, checks: { faults: /^pass/, proxied: /^pass/ } });
+  const exercised = /^unknown: not exercised/;
+  t.match(ran, { status: 2, checks: { faults: /^pass/, proxied: /^pass/, exercised } });
   t.notMatch(readFileSync(join(dir, ".faultline/runs/latest/back.log"), "utf8"), "heard");
 });
 

@@ -7,6 +7,7 @@ import { noProcess } from "../../../rig/targets.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { pause } from "../../process/deadline.ts";
 import type { ContainerNode } from "../deployment.ts";
+import { crashContainer } from "./crash.ts";
 import { PROJECT_LABEL } from "./leftovers.ts";
 import { followLog } from "./logs.ts";
 import type { RunProject } from "./project.ts";
@@ -21,6 +22,8 @@ const IDLE_WITHIN_MS = 3_000;
 const COMMAND_MS = 1_000;
 const LOG_LINES = "20000";
 const KILLED = 137;
+/** Longer than any grace period of a fault, which sends the SIGKILL itself. */
+const STOP_WITHIN_S = "3600";
 
 export interface Container {
   readonly node: ContainerNode;
@@ -35,6 +38,11 @@ export interface Container {
   lives: number;
   /** Docker restarts it after a crash. */
   isRestarted: boolean;
+  /** A fault has crashed it, and only Docker may start it. */
+  isLeftToDocker: boolean;
+  /** When it last started during this run, by `performance.now`. */
+  restartedAt: number | null;
+  crashesSinceFault: number;
   /** Its health check, from the file or the image. */
   check: readonly string[] | null;
   health: "unknown" | "healthy" | "unhealthy";
@@ -51,7 +59,7 @@ export interface Container {
 }
 
 interface Observer {
-  onExit(exit: ProcessExit): void;
+  onExit(exit: ProcessExit & { readonly isCrash?: boolean }): void;
   onStart(name: string, life: number): void;
   onBroken(error: HarnessError): void;
 }
@@ -68,7 +76,14 @@ export class Containers {
   readonly crashes: string[] = [];
   /** The nodes that stayed paused for seconds longer than planned. */
   readonly resumedLate: string[] = [];
+  /** The nodes that were killed because they outlasted their grace period. */
+  readonly stoppedLate: string[] = [];
+  /** The nodes whose restart policy the harness had to imitate. */
+  readonly imitated: string[] = [];
   hasFault = false;
+  readonly #stops = new Map<Container, Promise<unknown>>();
+  /** The start of this run's part of the logs, in seconds since 1970. */
+  #logsSince = 0;
   readonly #project: RunProject;
   readonly #observer: Observer;
   #phase: "starting" | "running" | "closed" = "starting";
@@ -86,6 +101,9 @@ export class Containers {
       isKilled: false,
       lives: 0,
       isRestarted: false,
+      isLeftToDocker: false,
+      restartedAt: null,
+      crashesSinceFault: 0,
       check: null,
       health: "unknown",
       doubtedAt: 0,
@@ -151,19 +169,54 @@ export class Containers {
     for (const container of this.all) {
       container.health = "unknown";
       container.doubtedAt = performance.now();
+      container.crashesSinceFault = 0;
     }
   }
 
   async kill(nodes: readonly string[]): Promise<void> {
     const running = nodes.map((node) => this.of(node)).filter(({ isRunning }) => isRunning);
-    for (const container of running) container.isKilled = true;
+    this.stoppedLate.push(...running.flatMap((it) => (this.#stops.has(it) ? it.node.name : [])));
+    for (const it of running) Object.assign(it, { isKilled: true, isLeftToDocker: false });
     await Promise.all(running.map((it) => this.#command("kill", it, () => !it.isRunning)));
+  }
+
+  /** Sends the stop signal of the file or the image, and does not wait for the exit. */
+  terminate(node: string): void {
+    const container = this.of(node);
+    if (!container.isRunning) return;
+    Object.assign(container, { isKilled: true, isLeftToDocker: false });
+    const stopping = this.#project.attempt(["docker", "stop", "-t", STOP_WITHIN_S, container.name]);
+    this.#stops.set(
+      container,
+      stopping.finally(() => this.#stops.delete(container)),
+    );
+    this.doubt();
+  }
+
+  /** @param holder the name of any holder's container */
+  async crash(node: string, holder: string): Promise<void> {
+    const container = this.of(node);
+    if (!container.isRunning || !container.isRestarted) return this.kill([node]);
+    const count = (): number => this.exits.filter(({ process }) => process === node).length;
+    const before = count();
+    container.isKilled = true;
+    if (await crashContainer(this.#project, container.name, holder)) {
+      const deadline = performance.now() + SETTLE_MS;
+      while (count() === before && performance.now() < deadline) await pause(2);
+      Object.assign(container, { isKilled: false, isLeftToDocker: true });
+      return this.doubt();
+    }
+    this.imitated.push(node);
+    await this.kill([node]);
+    await this.start(node);
   }
 
   async start(node: string): Promise<void> {
     const container = this.of(node);
-    const { lives, isRunning } = container;
-    if (!isRunning) await this.#command("start", container, () => container.lives > lives);
+    if (!container.isRunning) await this.#stops.get(container);
+    const { lives, isRunning, isLeftToDocker } = container;
+    if (!isRunning && !isLeftToDocker)
+      await this.#command("start", container, () => container.lives > lives);
   }
 
   /**
@@ -208,7 +261,14 @@ export class Containers {
 
   /** It may hold secrets. */
   async logOf(name: string): Promise<string> {
-    const command = ["docker", "logs", "--tail", LOG_LINES, name] as const;
+    const command = [
+      "docker",
+      "logs",
+      "--tail",
+      LOG_LINES,
+      `--since=${this.#logsSince}`,
+      name,
+    ] as const;
     return (await this.#project.attempt(command, { withinMs: SETTLE_MS })).all;
   }
 
@@ -222,8 +282,22 @@ export class Containers {
   }
 
   /** Stops following the containers, and writes the log of each that has run. */
-  async close(runDir: string): Promise<void> {
+  async close(runDir: string | null): Promise<void> {
     this.#phase = "closed";
+    if (runDir !== null) await this.#saveLogs(runDir);
+  }
+
+  /** Writes the logs and forgets the findings of a run, but keeps following the containers. */
+  async endRun(runDir: string): Promise<void> {
+    const { exits, crashes, resumedLate, stoppedLate, imitated } = this;
+    for (const list of [exits, crashes, resumedLate, stoppedLate, imitated]) list.length = 0;
+    for (const it of this.all) Object.assign(it, { restartedAt: null, isLeftToDocker: false });
+    const endedAt = Date.now() / 1_000;
+    await this.#saveLogs(runDir);
+    this.#logsSince = endedAt;
+  }
+
+  async #saveLogs(runDir: string): Promise<void> {
     const save = async ({ node, name }: Container): Promise<void> => {
       const log = this.#project.deployment.redact(await this.logOf(name));
       writeFileSync(join(runDir, `${node.name}.log`), log);
@@ -272,7 +346,9 @@ export class Containers {
     if (action !== "start") return;
     Object.assign(container, { isRunning: true, isFinished: false, isKilled: false });
     container.lives += 1;
-    if (this.#phase === "running") this.#observer.onStart(container.node.name, container.lives);
+    if (this.#phase !== "running") return;
+    container.restartedAt = performance.now();
+    this.#observer.onStart(container.node.name, container.lives);
   }
 
   #takeExit(container: Container, status: number): void {
@@ -281,11 +357,13 @@ export class Containers {
     Object.assign(container, { isRunning: false, isPaused: false, health: "unknown" });
     Object.assign(container, { status, isFinished });
     if (this.#phase !== "running" || isFinished) return;
-    if (!isKilled && isRestarted) this.crashes.push(node.name);
+    const isCrash = !isKilled && isRestarted;
+    if (isCrash) this.crashes.push(node.name);
+    container.crashesSinceFault += Number(isCrash);
     const how = status === KILLED ? { status: null, signal: "SIGKILL" } : { status, signal: null };
     const exit = { ...how, process: node.name, expected: isKilled || isRestarted };
     this.exits.push(exit);
-    this.#observer.onExit(exit);
+    this.#observer.onExit(isCrash ? { ...exit, isCrash } : exit);
   }
 
   #break(why: string): void {

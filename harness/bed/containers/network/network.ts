@@ -1,10 +1,12 @@
 /** The holders, and what their counters show. */
 import type { Socket } from "node:net";
+import type { Flow } from "../../../record/event-fields.ts";
 import type { Address } from "../../../rig/connection.ts";
 import type { LinkName } from "../../../rig/rig.ts";
 import { noProcess } from "../../../rig/targets.ts";
 import { pause } from "../../process/deadline.ts";
 import { type Deployment, networkOwner } from "../deployment.ts";
+import { flowsOf } from "./flows.ts";
 import { Gateway } from "./gateway.ts";
 import { Holder } from "./holder.ts";
 import { OUTSIDE } from "./rules.ts";
@@ -114,6 +116,10 @@ export class HolderNetwork {
   async takeLargestBurst(): Promise<number> {
     const taking = [...this.#holders.values()].map((holder) => holder.takeLargestBurst());
     return Math.max(0, ...(await Promise.all(taking)));
+  }
+
+  flows(): Promise<readonly Flow[]> {
+    return flowsOf([...this.#holders.values()]);
   }
 
   close(): void {

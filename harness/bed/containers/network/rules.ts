@@ -40,6 +40,13 @@ export function baseRules(routes: readonly Route[], mayGoOutside: boolean): stri
     ({ peer, from }) =>
       `-A PROXIED -s ${from} -m conntrack ! --ctorigdstport ${PORTS.echo} ${counted("proxied", peer)}`,
   );
+  // A sender sets PSH on the last packet of what it has written.
+  const messages = routes.flatMap(({ peer, from }) =>
+    Object.entries({ call: "ORIGINAL", reply: "REPLY" }).map(
+      ([what, way]) =>
+        `-A INPUT -s ${from} -p tcp --tcp-flags PSH PSH -m conntrack --ctdir ${way} ! --ctorigdstport ${PORTS.echo} ${counted(what, peer)}`,
+    ),
+  );
   const others = routes.flatMap(({ peer, from }) => [
     // The sender repeats its SYN, and by then the port has a proxy.
     `-A INPUT -s ${from} -p tcp --syn ${LISTENS} -j DROP`,
@@ -61,6 +68,7 @@ export function baseRules(routes: readonly Route[], mayGoOutside: boolean): stri
     ":PROXIED - [0:0]",
     "-A INPUT -i lo -j ACCEPT",
     "-A INPUT -j CUT",
+    ...messages,
     "-A INPUT -j LOSS",
     "-A INPUT -p tcp --syn -m conntrack --ctstate DNAT -j PROXIED",
     "-A INPUT -m conntrack --ctstate DNAT,RELATED,INVALID -j ACCEPT",
@@ -111,9 +119,11 @@ export function lossRules(routes: readonly Route[], percents: ReadonlyMap<string
 }
 
 /** @param saved the output of `iptables-save -c` */
-export function countersIn(saved: string): Counters {
+export function countersIn(saved: string, unit: "packets" | "bytes" = "packets"): Counters {
   const counters = new Map<string, number>();
-  for (const [, packets, name = ""] of saved.matchAll(/^\[(\d+):\d+\].*--comment "([^"]+)"/gm))
-    counters.set(name, (counters.get(name) ?? 0) + Number(packets));
+  for (const [, packets, bytes, name = ""] of saved.matchAll(
+    /^\[(\d+):(\d+)\].*--comment "([^"]+)"/gm,
+  ))
+    counters.set(name, (counters.get(name) ?? 0) + Number({ packets, bytes }[unit]));
   return counters;
 }

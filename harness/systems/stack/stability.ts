@@ -1,0 +1,86 @@
+/** Watches restarted services for a crash loop, and gives a recovery the time that it needs. */
+import * as v from "valibot";
+import type { ContainerBed } from "../../bed/containers/bed.ts";
+import type { ServiceConfig } from "../../bed/containers/deployment.ts";
+import type { Container } from "../../bed/containers/engine/containers.ts";
+import { eventsNamed } from "../../record/events.ts";
+import type { CheckResult, RunEvent } from "../../record/types.ts";
+import type { SystemSpec } from "../../rig/rig.ts";
+import { duration } from "../../support/input/quantities.ts";
+import type { Stack } from "./file/stack.ts";
+
+export const STABILITY_OPTIONS = { stableMs: v.optional(duration({ min: 1 })) };
+/** After this time Docker too counts a start as successful. */
+const STABLE_MS = 10_000;
+/** This many crashes after the last fault are a loop. */
+const LOOP_CRASHES = 3;
+/** For Docker's back-off between them. */
+const BACK_OFF_MS = 5_000;
+/** Docker's defaults. */
+const HEALTH = { intervalMs: 30_000, retries: 3 };
+const UNITS = { h: 3_600_000, m: 60_000, s: 1_000, ms: 1, us: 0.001, µs: 0.001, ns: 0 };
+
+/** Reads a duration as Compose prints it, such as `1m30s`. */
+export function composeMs(text: unknown): number | undefined {
+  if (typeof text !== "string") return undefined;
+  const parts = [...text.matchAll(/([\d.]+)(h|ms|m|s|us|µs|ns)/g)];
+  return parts.reduce(
+    (sum, [, count, unit]) => sum + Number(count) * UNITS[unit as keyof typeof UNITS],
+    0,
+  );
+}
+
+/** The longest that the file's health checks let a service take before it counts as unhealthy. */
+export function healthAllowanceMs({ nodes }: Pick<Stack, "nodes">): number {
+  const allowed = ({ healthcheck: check }: ServiceConfig): number => {
+    if (check === undefined || check.disable === true || check.test?.[0] === "NONE") return 0;
+    const intervalMs = composeMs(check["interval"]) || HEALTH.intervalMs;
+    const retries = Number(check["retries"]) || HEALTH.retries;
+    return (composeMs(check["start_period"]) ?? 0) + retries * intervalMs;
+  };
+  return Math.ceil(Math.max(0, ...nodes.map((it) => (it.isJob ? 0 : allowed(it.config)))));
+}
+
+/** Waits until each service that started during the run has stayed up, or keeps crashing. */
+export async function watchStability(
+  bed: ContainerBed,
+  { options }: SystemSpec,
+  signal: AbortSignal | undefined,
+): Promise<void> {
+  const stableMs = Number(options?.["stableMs"] ?? STABLE_MS);
+  const { all } = bed.containers;
+  const looping = new Set<Container>();
+  const isSettled = (it: Container): boolean => {
+    if (!it.isRunning && it.crashesSinceFault >= LOOP_CRASHES) looping.add(it);
+    if (it.isRunning) return performance.now() - (it.restartedAt ?? -stableMs) >= stableMs;
+    return it.isKilled || it.isFinished || !it.isRestarted;
+  };
+  const open = (): readonly Container[] => all.filter((it) => !isSettled(it) && !looping.has(it));
+  const deadline = bed.now() + 1_000 * (LOOP_CRASHES * stableMs + BACK_OFF_MS);
+  await bed.waitFor(() => open().length === 0 || signal?.aborted === true, deadline);
+  const isCutShort = signal?.aborted === true && open().length > 0;
+  const crashing = [...looping, ...(isCutShort ? [] : open())].map((it) => ({
+    service: it.node.name,
+    crashes: it.crashesSinceFault,
+    status: it.status,
+  }));
+  const restarted = all.flatMap((it) => (it.restartedAt === null ? [] : it.node.name));
+  if (restarted.length + crashing.length > 0)
+    bed.report("stability", { stableMs, restarted, crashing, isCutShort });
+}
+
+/** Empty if no service restarted. */
+export function checkStability(events: readonly RunEvent[]): readonly CheckResult[] {
+  const name = "stability";
+  return eventsNamed(events, name).map(({ stableMs = 0, restarted = [], crashing = [], ...it }) => {
+    const reasons = crashing.map(({ service, crashes, status }) =>
+      crashes > 1
+        ? `${service} keeps crashing: ${crashes} times after the last fault, with status ${status}`
+        : `${service} did not stay up after the last fault`,
+    );
+    if (reasons.length > 0) return { name, verdict: "fail", why: reasons.join("; ") };
+    if (it.isCutShort === true) return { name, verdict: "unknown", why: "the run was interrupted" };
+    const why = `no crash loop within ${stableMs / 1_000} s of the start of ${restarted.join(", ")}`;
+    return { name, verdict: "pass", why };
+  });
+}

@@ -1,0 +1,159 @@
+/** The table of a compose file's services against faults. Every report format draws this one. */
+import { WORST_FIRST } from "../../harness/check/verdict.ts";
+import { CELL_FAULTS, cellOf } from "../../harness/record/cells.ts";
+import type { Call, Verdict, VerdictDocument } from "../../harness/record/types.ts";
+import { failuresOf, figuresOf, isIdle } from "./figures.ts";
+import { counted, whole } from "./format.ts";
+import { groupBy } from "./lists.ts";
+
+export const MEASURES = ["downtime", "failed", "lost", "recovered", "p99"] as const;
+const LEGEND = "Failed: requests by status. Lost: acknowledged writes. p99: during the fault.";
+
+export interface TableCell {
+  /** Of several seeds, the worst. */
+  readonly run: VerdictDocument;
+  readonly result: Verdict | "not exercised" | "slower";
+  /** The lines of each measure. */
+  readonly measures: Readonly<Record<(typeof MEASURES)[number], readonly string[]>>;
+}
+
+export interface Finding {
+  readonly run: VerdictDocument;
+  /** Such as `db crash: 270 acknowledged writes lost`. */
+  readonly title: string;
+}
+
+export interface ServiceTable {
+  /** A cell for each of `CELL_FAULTS`; null if it did not run. */
+  readonly rows: readonly { readonly service: string; readonly cells: (TableCell | null)[] }[];
+  /** The runs that did not pass, worst first, without those that were only not exercised. */
+  readonly findings: readonly Finding[];
+  readonly notes: readonly string[];
+  readonly calls: readonly Call[];
+}
+
+/** Null unless every run is a cell. @param slower the scenarios that regressed */
+export function serviceTableOf(
+  runs: readonly VerdictDocument[],
+  slower: readonly string[] = [],
+): ServiceTable | null {
+  if (runs.length === 0 || runs.some((run) => cellOf(run) === null)) return null;
+  const ordered = runs.toSorted(bySeverity);
+  const groups = [...groupBy(ordered, (run) => cellOf(run)?.row ?? "")];
+  const rows = groups.map(([row, own]) => ({
+    service: own.find(({ recovery }) => recovery[0])?.recovery[0]?.target.split(" ")[0] ?? row,
+    cells: CELL_FAULTS.map((fault) => {
+      const run = own.find((it) => cellOf(it)?.fault === fault);
+      return run === undefined ? null : cellFor(run, slower);
+    }),
+  }));
+  const findings = ordered
+    .filter((run) => run.verdict !== "pass" && !isIdle(run))
+    .map((run) => ({ run, title: `${run.scenario}: ${damageOf(run)}` }));
+  rows.sort((left, right) => left.service.localeCompare(right.service, "en"));
+  return { rows, findings, notes: notesOf(rows), calls: callsOf(runs) };
+}
+
+function bySeverity(left: VerdictDocument, right: VerdictDocument): number {
+  const [one, other] = [left, right].map((run) => [
+    isIdle(run) ? -WORST_FIRST.length : -WORST_FIRST.indexOf(run.verdict),
+    run.lost.acknowledged,
+    Number(recoveredOf(run) === "no"),
+    Math.min(figuresOf(run).downtimeMs ?? 0, Number.MAX_VALUE),
+  ]);
+  return one?.map((it, index) => (other?.[index] ?? 0) - it).find((it) => it !== 0) ?? 0;
+}
+
+function damageOf(run: VerdictDocument): string {
+  const { acknowledged } = run.lost;
+  const parts = [
+    ...(acknowledged > 0 ? [`${counted(acknowledged, "acknowledged write")} lost`] : []),
+    ...(recoveredOf(run) === "no" ? ["did not recover"] : []),
+    ...(recoveredOf(run) === "late" ? ["recovered late"] : []),
+  ];
+  const checks = figuresOf(run).problems.map(({ name }) => name);
+  return parts.join(", ") || (run.broken?.code ?? `${checks.join(", ")} did not pass`);
+}
+
+function recoveredOf({ checks, system }: VerdictDocument): string {
+  const names = ["recovery", "convergence", "stability", "processes"];
+  const own = checks.filter(({ name }) => names.includes(name));
+  const failed = own.filter(({ verdict }) => verdict === "fail");
+  if (failed.length > 0) return failed.every(({ why }) => /^recovered /.test(why)) ? "late" : "no";
+  const isKnown = own.some(({ name }) => name === "convergence");
+  if (!isKnown || own.some(({ verdict }) => verdict === "unknown")) return "unknown";
+  return system?.withoutPolicy === undefined ? "yes" : "once started";
+}
+
+function time(ms: number | null): string {
+  if (ms === null) return "-";
+  if (!Number.isFinite(ms)) return "no end";
+  return ms < 999.5 ? `${whole(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`;
+}
+
+function cellFor(run: VerdictDocument, slower: readonly string[]): TableCell {
+  const { downtimeMs, lostWrites, faultWriteP99Ms } = figuresOf(run);
+  const failures = failuresOf(run);
+  const isSlower = run.verdict === "pass" && slower.includes(run.scenario);
+  const measures = {
+    downtime: [time(downtimeMs) + (run.overload === undefined ? "" : "!")],
+    failed: failures?.length === 0 ? ["0"] : (failures ?? ["-"]),
+    lost: [lostWrites === null ? "-" : whole(lostWrites)],
+    recovered: [recoveredOf(run)],
+    p99: [time(faultWriteP99Ms)],
+  };
+  const verdict = isSlower ? "slower" : run.verdict;
+  return { run, result: isIdle(run) ? "not exercised" : verdict, measures };
+}
+
+function notesOf(rows: ServiceTable["rows"]): readonly string[] {
+  const cells = rows.flatMap((row) => row.cells.filter((cell) => cell !== null));
+  const runs = cells.map(({ run }) => run);
+  const idle = rows.flatMap(({ service, cells: all }) => {
+    const own = all.flatMap((cell) => cell?.run ?? []);
+    return own.every(isIdle) ? service : own.filter(isIdle).map(({ scenario }) => scenario);
+  });
+  const listed = (names: readonly string[], say: (list: string) => string): readonly string[] =>
+    names.length === 0 ? [] : [say([...new Set(names)].join(", "))];
+  const warnings = new Set(runs.flatMap(({ system }) => system?.warnings ?? []));
+  return [
+    LEGEND,
+    ...(runs.some(({ overload }) => overload !== undefined)
+      ? ["! The machine or the stack was overloaded; times may be too high."]
+      : []),
+    ...listed(idle, (it) => `Not exercised, because no request depends on it: ${it}.`),
+    ...listed(
+      runs.flatMap(({ system }) => system?.withoutPolicy ?? []),
+      (it) => `No restart policy, so Faultline started it after the crash: ${it}.`,
+    ),
+    ...[...warnings].map((it) => `Warning: ${it.replace(/\.$/, "")}.`),
+  ];
+}
+
+/** Each link as the run with the median number of round trips saw it. */
+function callsOf(runs: readonly VerdictDocument[]): readonly Call[] {
+  const all = runs.flatMap(({ system }) => system?.calls ?? []);
+  const rank = ({ isExercised, roundTrips }: Call): number => Number(isExercised) + roundTrips;
+  return [...groupBy(all, ({ from, to }) => `${from} ${to}`).values()].flatMap(
+    (seen) => seen.toSorted((left, right) => rank(left) - rank(right))[seen.length >> 1] ?? [],
+  );
+}
+
+/** The table as lines of text: a header, and for each service its results and then its measures. */
+export function gridOf({ rows }: ServiceTable): readonly (readonly string[])[] {
+  const body = rows.flatMap(({ service, cells }) => [
+    [service, ...cells.map((cell) => cell?.result.replace(/^(fail|broken)$/, upper) ?? "-")],
+    ...MEASURES.flatMap((measure) => {
+      const lists = cells.map((it) =>
+        it?.result === "not exercised" ? [] : it?.measures[measure],
+      );
+      return Array.from({ length: Math.max(...lists.map((it) => it?.length ?? 0)) }, (_, line) => [
+        line === 0 ? ` ${measure}` : "",
+        ...lists.map((list) => list?.[line] ?? ""),
+      ]);
+    }),
+  ]);
+  return [["service", ...CELL_FAULTS], ...body];
+}
+
+const upper = (word: string): string => word.toUpperCase();

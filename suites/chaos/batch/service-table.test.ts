@@ -1,0 +1,133 @@
+/** The service table: when cells share a stack, its verdict, and how it is drawn. */
+import t from "tap";
+import type { Task } from "../../../chaos/experiments/batch/plan-batch.ts";
+import { runTable } from "../../../chaos/experiments/batch/run-table.ts";
+import type { ScenarioRuns } from "../../../chaos/experiments/batch/scenario-runs.ts";
+import type { Plan } from "../../../chaos/plan/plan.ts";
+import { NOTHING_JUDGED } from "../../../chaos/run/verdict/facts.ts";
+import type { CheckResult, VerdictDocument } from "../../../harness/record/types.ts";
+import { summarizeResults } from "../../../reports/ci/cases.ts";
+import { renderJunit } from "../../../reports/ci/junit.ts";
+import { renderReport } from "../../../reports/html/report.ts";
+import { renderSummary } from "../../../reports/text/results.ts";
+
+const SCREEN = { width: 80, colour: false, isTty: false, program: "faultline" };
+const OUTCOMES = {
+  pass: [],
+  idle: [{ name: "exercised", verdict: "unknown", why: "not exercised" }],
+  lost: [{ name: "durability", verdict: "fail", why: "270 of 617 lost" }],
+  down: [{ name: "stability", verdict: "fail", why: "db keeps crashing" }],
+  broken: [],
+} as const satisfies Record<string, readonly CheckResult[]>;
+type Outcome = keyof typeof OUTCOMES;
+
+function verdictOf(scenario: string, outcome: Outcome): VerdictDocument {
+  const calls = [{ from: "clients-a", to: "<db>", isExercised: true, roundTrips: 2 }];
+  const tested = { exercised: ["crash-host of db"], checked: ["lost writes"], summary: "" };
+  const checks: readonly CheckResult[] = OUTCOMES[outcome];
+  return {
+    ...NOTHING_JUDGED,
+    ...{ schema: 1, scenario, seed: 1, bed: "containers", level: 0, proxy: "", commit: "c" },
+    verdict: outcome === "broken" ? outcome : (checks[0]?.verdict ?? "pass"),
+    checks: [...checks, { name: "convergence", verdict: "pass", why: "" }],
+    lost: { acknowledged: outcome === "lost" ? 270 : 0, oldestMs: null },
+    system: { name: "shop", calls, failures: [{ status: "502", count: 1_118 }] },
+    ...(outcome === "pass" ? { tested } : {}),
+    replay: `npx --no-install faultline run ${scenario} --system c.yml`,
+    broken: outcome === "broken" ? { code: "NO_DOCKER", message: "no engine", hint: "" } : null,
+  };
+}
+
+/** Each cell gives its outcomes in turn. `+` in the log is a fresh stack, and `-` its removal. */
+async function run(cells: Record<string, Outcome[]>, workload = "http://app/") {
+  const log: string[] = [];
+  const teardown = async (): Promise<readonly string[]> => {
+    log.push("-");
+    return [];
+  };
+  const tasks = Object.entries(cells).map(([name, outcomes]): Task => {
+    const scenario: ScenarioRuns = {
+      ...{ name, title: name, bed: "containers", asked: { name, out: "", commit: "c" } },
+      planFor: () => ({ topology: {}, workload: { name: workload } }) as Plan,
+      async run(_plan, _progress, { spare = { parked: null } } = {}) {
+        log.push(spare.parked === null ? `+${name}` : name);
+        spare.parked = { finished: [], teardown };
+        const verdict = verdictOf(name, outcomes.shift() ?? "broken");
+        return {
+          verdict,
+          folder: "",
+          isInterrupted: false,
+          covered: { us: 0, steps: 0, marks: {} },
+        };
+      },
+    };
+    return { scenario, seed: 1 };
+  });
+  const [signal, ignore] = [new AbortController().signal, () => undefined];
+  const table = await runTable(tasks, {
+    cwd: "",
+    env: {},
+    signal,
+    onResult: ignore,
+    progress: ignore,
+  });
+  return { log: log.join(" "), ...summarizeResults({ command: "run", commit: "c", ...table }) };
+}
+
+await t.test("cells share a stack until one does not pass", async (t) => {
+  const copy = (): Record<string, Outcome[]> => ({
+    "crash/a": ["pass"],
+    "cut/a": ["idle"],
+    "crash/b": ["lost", "lost"],
+    "cut/b": ["down"],
+  });
+  t.match(await run(copy()), {
+    log: /^\+crash\/a cut\/a crash\/b - \+crash\/b - \+cut\/b -$/,
+    counts: { pass: 1, skipped: 1, fail: 2 },
+  });
+  const own = await run(copy(), "reference");
+  t.equal(own.log, "+crash/a - +cut/a - +crash/b - +cut/b -", "unless the workload reuses keys");
+});
+
+await t.test("damage that a fresh stack does not show fails the table, not the cell", async (t) => {
+  const summary = await run({ "crash/a": ["pass"], "cut/a": ["lost", "pass"] });
+  t.match(summary, { verdict: "fail", runs: { 1: { verdict: { verdict: "pass" } } } });
+  t.match(summary.tests, [
+    { status: "fail", why: [/270/, /by crash\/a/], replay: "crash/a cut/a" },
+  ]);
+});
+
+await t.test("a stack that does not start is tried once", async (t) => {
+  const summary = await run({ "crash/a": ["broken"], "cut/a": ["broken"] });
+  t.match(summary, {
+    log: /^\+crash\/a -$/,
+    verdict: "broken",
+    problems: [/stopped after 1 of 2/],
+  });
+});
+
+await t.test("a table passes with an idle service, but not with only idle ones", async (t) => {
+  const some = await run({ "crash/db": ["pass"], "crash/cron": ["idle"] });
+  t.equal(some.verdict, "pass");
+  t.match(renderSummary(some, SCREEN), /depends on it: cron\.[\s\S]*Exercised crash-host, /);
+  t.match(renderJunit(some), '<skipped message="exercised: not exercised"/>');
+  const none = await run({ "crash/db": ["idle"], "crash/cron": ["idle"] });
+  t.match(none, { verdict: "unknown", counts: { unknown: 2 } });
+});
+
+await t.test("findings come first, worst first, and the table fits 80 columns", async (t) => {
+  const long = "a-service-with-a-rather-long-name";
+  const summary = await run({
+    "crash/db": ["down"],
+    "cut/db": ["lost"],
+    [`delay/${long}`]: ["idle"],
+  });
+  const text = renderSummary(summary, SCREEN);
+  t.match(text, /^FAIL {2}cut\/db: 270 acknowledged writes lost\n.*\n.*faultline run cut\/db /);
+  t.match(text, /\nFAIL {2}crash\/db: did not recover\n[\s\S]*\nservice +restart +crash/);
+  t.match(text, /\n failed +1,118 × 502 +1,118 × 502\n/);
+  t.equal(Math.max(...text.split("\n").map(({ length }) => length)), 80);
+  const page = renderReport(summary.runs);
+  t.match(page, /270 acknowledged writes lost[\s\S]*Services against faults[\s\S]*Who called whom/);
+  t.notMatch(page, "<db>");
+});

@@ -1,0 +1,79 @@
+/** Cells of the service table on a real engine. suites/long/service-table.test.ts runs a whole one. */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import type { RunSummary } from "../../../reports/ci/summary.ts";
+import { skipWithoutDocker as skip } from "../../support/docker.ts";
+import { checksOf, inProject, latestVerdict } from "../../support/stacks.ts";
+
+const options = { skip, timeout: 600_000 };
+const RUN = "--system compose.yml --workload http://web:8080/ --rate 20";
+
+const PROGRAM = `const [role, restartMs] = process.argv.slice(2);
+const fs = require("fs");
+const isRestart = fs.existsSync("/ran");
+fs.writeFileSync("/ran", "");
+process.on("SIGTERM", () => process.exit(0));
+const ask = (command) => new Promise((resolve) => {
+  const socket = require("net").connect(6379, "queue").setTimeout(1500, () => socket.destroy());
+  socket.on("error", () => {}).on("close", () => resolve(false)).write(command + "\\r\\n");
+  socket.on("data", () => resolve(Boolean(socket.destroy())));
+});
+const serve = (work) => require("http").createServer(async (_, reply) => {
+  reply.writeHead((await work()) ? 200 : 503).end();
+}).listen(8080);
+const work = () => ask("BRPOP jobs 1").then((isOk) => setTimeout(work, isOk ? 0 : 100));
+if (role === "web") serve(() => ask("LPUSH jobs 1"));
+if (role === "worker") work();
+if (role === "monitor") setInterval(() => ask("PING"), 500);
+if (role === "slow") setTimeout(() => serve(() => true), isRestart ? restartMs : 0);
+if (role === "loop") serve(() => true), isRestart && setTimeout(() => process.exit(1), restartMs);`;
+
+const service = (words: string, more = ""): string =>
+  `{ image: "node:24-slim", command: node /p.cjs ${words}, volumes: ["./p.cjs:/p.cjs"]${more} }`;
+const project = (services: string) => ({ "p.cjs": PROGRAM, "compose.yml": `services:${services}` });
+
+await t.test("cells share a stack, and only an idle service is left out", options, async (t) => {
+  const dir = t.testdir(
+    project(`
+  web: ${service("web")}
+  worker: ${service("worker")}
+  monitor: ${service("monitor")}
+  queue: { image: "redis:7.2-alpine", command: redis-server --protected-mode no, restart: always }`),
+  );
+  const cells = "crash/queue crash/worker restart/monitor";
+  const ran = await inProject(dir, `run ${cells} ${RUN} --option stableMs=1s`);
+  t.match(ran, { status: 0, out: /Not exercised.*monitor[\s\S]*No restart policy.*worker/ });
+  const { runs } = JSON.parse(
+    readFileSync(join(dir, ".faultline/summary.json"), "utf8"),
+  ) as RunSummary;
+  const [queue, worker, monitor] = runs.map(({ verdict }) => verdict);
+  t.match(queue, { verdict: "pass", system: { failures: [{ status: "503" }] } });
+  t.notMatch(queue?.system?.warnings?.join(), /no real crash/, "Docker has restarted it");
+  t.match(worker, {
+    verdict: "pass",
+    replay: / run crash\/worker --system compose.yml --workload /,
+  });
+  t.match(monitor && checksOf(monitor), {
+    exercised: /^unknown: not exercised/,
+    faults: /stopped on SIGTERM with status 0/,
+  });
+  const log = readFileSync(join(runs[1]?.record ?? "", "queue.log"), "utf8");
+  t.notMatch(log, "Ready to accept", "the last cell has not started the stack again");
+  t.match(await inProject(dir, "check .faultline/runs/latest"), { status: 0 });
+});
+
+await t.test("a service that crashes seconds after each start fails", options, async (t) => {
+  const dir = t.testdir(project(`\n  web: ${service("loop 3000", ", restart: always")}`));
+  t.match(await inProject(dir, `run restart/web ${RUN}`), { status: 1 });
+  t.match(checksOf(latestVerdict(dir)), { stability: /^fail: web keeps crashing/ });
+});
+
+await t.test("a late recovery is reported with its time and the flag", options, async (t) => {
+  const dir = t.testdir(project(`\n  web: ${service("slow 6000")}`));
+  const ran = await inProject(dir, `run crash/web ${RUN} --deadline 1s --option stableMs=1s`);
+  t.equal(ran.status, 1);
+  t.match(checksOf(latestVerdict(dir)), {
+    convergence: /^fail: recovered [\d.]+ s after .* deadline is 1 s; .* --deadline \d+s$/,
+  });
+});

@@ -1,0 +1,17 @@
+/** The whole service table, on a shop that loses orders and on a correct one. */
+import t from "tap";
+import { skipWithoutDocker as skip } from "../support/docker.ts";
+import { runShopTable } from "../tools/bench/service-table.ts";
+
+const options = { skip, timeout: 1_800_000 };
+
+await t.test("a correct shop passes every cell", options, async (t) => {
+  const { summary, stdout } = await runShopTable(2, false);
+  t.match(summary, { verdict: "pass", counts: { pass: 10 } }, stdout);
+});
+
+await t.test("a shop that replies before it stores loses orders", options, async (t) => {
+  const { summary, stdout } = await runShopTable(2, true);
+  t.equal(summary.verdict, "fail");
+  t.match(stdout, /^FAIL {2}\w+\/store1: [\d,]+ acknowledged writes lost/);
+});
