@@ -1,6 +1,6 @@
 /** What a reader must know before trusting the answer of a sweep. */
 import { isExternal } from "../../harness/record/level.ts";
-import { INITIAL_WINDOW, SEGMENT_BYTES } from "../../harness/rig/rig.ts";
+import { INITIAL_WINDOW, SEGMENT_BYTES } from "../../harness/record/tcp.ts";
 import { describeDistance } from "./answer.ts";
 import { samplesToBound } from "./confidence.ts";
 import { type Curve, crossesLink, DOUBTS, type Findings, type Point } from "./curves.ts";

@@ -1,6 +1,6 @@
 /** Whether one point meets the objectives: yes and no need confidence, all else is undecided. */
 import { median, min, probit } from "simple-statistics";
-import { SEGMENT_BYTES } from "../../../harness/rig/rig.ts";
+import { SEGMENT_BYTES } from "../../../harness/record/tcp.ts";
 import { type Answer, DOUBTS, type Judgement } from "../../../reports/limits/curves.ts";
 import { brokenRequirement } from "../../../reports/limits/limit.ts";
 import { estimateOf, latenciesOf, type Objective } from "../../../reports/limits/objective.ts";

@@ -29,7 +29,7 @@ const PER_SECOND: Reader = (text) => {
   const [, amount, kilo, per = "s"] =
     /^(\d*\.?\d+) ?(k)? ?(?:[rtq]p([smh])|hz|(?:req|requests?|ops?|tx|writes)? ?(?:(?:\/|per |a )\s*([a-z]+))?)$/i
       .exec(text)
-      ?.filter((group, index) => index < 3 || group !== undefined) ?? [];
+      ?.filter((group: string | undefined, index) => index < 3 || group !== undefined) ?? [];
   const seconds = readDuration(`1${per}`, "s");
   return amount === undefined || seconds === null
     ? null

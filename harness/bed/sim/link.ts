@@ -261,7 +261,7 @@ export class SimLink<Forward, Backward> implements AnyLink {
         delay: () => this.#delay(way),
         sending: (item) => this.#slow.sending(way, item),
         loss: {
-          isActive: this.#slow.isLossy,
+          isActive: () => this.#slow.isLossy(),
           transmit: (bytes, release) => tcp.send(way, bytes, release),
         },
         stopped: () => {

@@ -5,7 +5,8 @@
  *
  * Acknowledgements are never lost, since the next one repeats what a lost one said.
  */
-import { INITIAL_WINDOW, RTO_MIN_MS, SEGMENT_BYTES } from "../../rig/rig.ts";
+import { INITIAL_WINDOW, SEGMENT_BYTES } from "../../record/tcp.ts";
+import { RTO_MIN_MS } from "../../rig/rig.ts";
 
 export interface Path {
   /** One way, in this direction. */

@@ -91,6 +91,6 @@ export function readFping(lines: readonly string[], refuse: Refuse): PingRun | n
     min,
     mean = 0,
     max = 0,
-  ] = (counts[0] ?? []).map((it) => (it === undefined ? it : numberOf(it)));
+  ] = (counts[0] ?? []).map((it: string | undefined) => (it === undefined ? it : numberOf(it)));
   return { sent, received, times, summary: min === undefined ? null : { min, mean, max } };
 }
