@@ -1,10 +1,11 @@
 /** Faults of one host's clocks. They overlap: jumps add up, and the newest rate applies. */
 
 import * as v from "valibot";
-import type { RigWith } from "../../harness/rig/rig.ts";
+import { has, type Rig } from "../../harness/rig/rig.ts";
 import { DURATION_PATTERN, readDuration } from "../../harness/support/input/duration.ts";
 import { quantity } from "../../harness/support/input/quantities.ts";
 import type { ClockError, ClockFault } from "../../node/core/faults/hardware.ts";
+import { invariant } from "../../node/core/invariant.ts";
 import { type ActiveFault, defineFault } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
@@ -39,9 +40,9 @@ const EFFECT = {
 
 export const jumpClock = defineFault({
   name: "jump-clock",
-  needs: ["hardware"],
+  needs: ["clocks"],
   summary: "steps a host's time of day forward or back; healing undoes the step",
-  effect: EFFECT,
+  effect: { ...EFFECT, local: `${EFFECT.local}. A server runs with libfaketime` },
   proves: "the host read the wrong time of day",
   fields: {
     on: targetSchema,
@@ -54,7 +55,11 @@ export const jumpClock = defineFault({
   targets: A_HOST,
   // No timeout depends on the time of day.
   impairs: () => [],
-  inject: ({ on, byMs }, rig) => skew(resolveHost(on, rig), { jumpMs: byMs }, rig),
+  async inject({ on, byMs }, rig) {
+    const target = resolveHost(on, rig);
+    rig.clocks?.requireClock(target);
+    return skew(target, { jumpMs: byMs }, rig);
+  },
 });
 
 export const driftClock = defineFault({
@@ -83,12 +88,9 @@ interface Hold extends Partial<ClockFault> {
 
 const holdsOf = createOverlaps<Hold>();
 
-async function skew(
-  target: string,
-  change: Partial<ClockFault>,
-  rig: RigWith<"hardware">,
-): Promise<ActiveFault> {
-  const { hardware } = rig;
+async function skew(target: string, change: Partial<ClockFault>, rig: Rig): Promise<ActiveFault> {
+  const hardware = has(rig, "hardware") ? rig.hardware : rig.clocks;
+  invariant(hardware !== undefined, "a clock fault is injected only where there are clocks");
   const holds = holdsOf(target, rig);
   const combined = (): ClockFault => ({
     jumpMs: holds.reduce((sum, { jumpMs = 0 }) => sum + jumpMs, 0),

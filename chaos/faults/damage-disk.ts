@@ -1,9 +1,21 @@
 import * as v from "valibot";
 import { BLOCK_BYTES, readBytes } from "../../harness/check/disk/disk-image.ts";
-import type { DiskSource, RigWith } from "../../harness/rig/rig.ts";
-import { defineFault, type Proof, type SpecOf, span } from "./fault.ts";
+import { type DiskSource, has, type Rig, type RigWith } from "../../harness/rig/rig.ts";
+import { HarnessError } from "../../harness/support/errors.ts";
+import { invariant } from "../../node/core/invariant.ts";
+import {
+  type ActiveFault,
+  defineFault,
+  type FaultContext,
+  optionalSpan,
+  type Proof,
+  type SpecOf,
+  shareOf,
+  span,
+} from "./fault.ts";
+import { killProcesses, returnOfAll } from "./process-end.ts";
 import { cutPower } from "./process-faults.ts";
-import { A_HOST, itsTarget, resolveHost, targetSchema } from "./target.ts";
+import { HOSTS, itsTarget, resolveHost, resolveHosts, targetSchema } from "./target.ts";
 import {
   hasBadBlock,
   lookAt,
@@ -63,34 +75,41 @@ const fields = {
   /** Flips one bit, zeroes one sector, or cuts the file off. */
   how: v.optional(v.picklist(DAMAGES), "flip"),
   part: v.optional(v.picklist(DISK_PARTS), "data"),
-  place: placeEntry,
+  /** Default: 0, and for a server a random one. */
+  place: v.optional(placeEntry.wrapped),
+  /** Only for a server: a glob for the files to choose from, such as `*.wal`. */
+  file: v.optional(v.pipe(v.string(), v.nonEmpty("must not be empty"))),
   first: cutPower.fields.first,
   forMs: span,
-  secondAfterMs: span,
+  secondAfterMs: optionalSpan,
 };
 
 /** Damages one copy while no host runs, so that neither host has seen the other's copy intact. */
 export const damageDisk = defineFault({
   name: "damage-disk",
-  needs: ["disks"],
-  summary: "cuts power to both hosts and damages one disk, then restarts them",
+  needs: ["files"],
+  summary: "damages a stopped host's data, then restarts it; a pair first loses power",
   effect: {
-    local: "SIGKILL of both processes, then the disk file is changed or truncated",
+    local:
+      "SIGKILL of both processes, then the disk file is changed or truncated. Of servers, only the targets are killed, and one file of each is damaged",
     sim: "the same with a simulated disk",
   },
-  proves: "both hosts ended by SIGKILL, and the disk's bytes changed",
+  proves: "the hosts ended by SIGKILL, and the disk's bytes changed",
   fields,
   flags: {
     ...cutPower.flags,
     how: { flag: "--how <kind>", help: DAMAGES.join(", ") },
     part: { flag: "--part <name>", help: DISK_PARTS.join(", ") },
     place: PLACE_FLAG,
+    file: { flag: "--file <glob>", help: "only these files of a server" },
   },
-  targets: { ...A_HOST, first: ({ first }, places) => resolveHost(first, places) },
+  targets: { ...HOSTS, first: ({ first }, places) => resolveHost(first, places) },
   impairs: itsTarget,
   vm: "one",
   damage: "stale",
   async inject(spec, rig, context) {
+    if (!has(rig, "disks")) return damageFiles(spec, rig, context);
+    if (spec.file !== undefined) refuse("`file` is for servers", "Use `part` for a pair.");
     const host = resolveHost(spec.on, rig);
     const outage = await cutPower.inject({ ...spec, on: "all" }, rig, context);
     let damage: Proof;
@@ -111,10 +130,48 @@ export const damageDisk = defineFault({
   },
 });
 
+/** A replicated system can outvote only a minority of damaged copies. */
+async function damageFiles(
+  { on, how, part, place, file, first, secondAfterMs }: SpecOf<typeof fields>,
+  rig: Rig,
+  context: FaultContext,
+): Promise<ActiveFault> {
+  const { dataFiles, topology } = rig;
+  invariant(dataFiles !== undefined, "a system without mirrored disks has data files");
+  if (part !== "data" || first !== "random" || secondAfterMs > 0)
+    refuse("`part`, `first` and `secondAfterMs` are for a pair", "Use `file` to choose a file.");
+  const targets = resolveHosts(on, rig);
+  const all = [...new Set([...dataFiles.damaged, ...targets])];
+  if (2 * all.length >= topology.hosts.length) {
+    const why = `${all.join(", ")} would not be a minority of ${topology.hosts.length} data nodes`;
+    refuse(why, "Name the same nodes in every step of a run, or add nodes.");
+  }
+  const heal = returnOfAll(targets, rig);
+  const { at } = await killProcesses(targets, rig);
+  const done: (string | null)[] = [];
+  try {
+    for (const host of targets) {
+      const share = place === undefined ? shareOf(context) : place / PLACES;
+      done.push(await dataFiles.damage(host, { how, file, share }));
+    }
+  } catch (error: unknown) {
+    await heal();
+    throw error;
+  }
+  const none = `no file ${file === undefined ? "" : `that matches ${file} `}holds data`;
+  const why = targets.map((host, index) => `${host}: ${done[index] ?? none}`).join(", ");
+  const proof = { hasBitten: !done.includes(null), why };
+  return { target: targets.join(", "), at, heal, proof: () => proof };
+}
+
+function refuse(why: string, hint: string): never {
+  throw new HarnessError("BAD_SCENARIO", `damage-disk: ${why}`, { hint });
+}
+
 /** No guarantee holds for two damaged copies, so the disk is spared if its peer's is torn. */
 async function damageUnlessLast(
   host: string,
-  { how, part, place }: SpecOf<typeof fields>,
+  { how, part, place = 0 }: SpecOf<typeof fields>,
   rig: RigWith<"disks">,
 ): Promise<Proof> {
   if (hasDamagedPeer(host, rig))

@@ -17,7 +17,10 @@ export function bedStarter(
     const isLossy = plan.steps.some((step) => "lossPercent" in step && (step.lossPercent ?? 0) > 0);
     const env =
       bed === "local" && isLossy && !plan.swarm ? preferringEmbedded(given.env) : given.env;
-    return startSystem(bed, spec, { ...run, ...given, env, ...diskNeedsOf(plan), probePeriodMs });
+    const hasJumps = plan.steps.some((step) => nameOfStep(step) === "jump-clock");
+    const clockJumps = hasJumps ? (plan.swarm ? "wanted" : "needed") : undefined;
+    const needs = { ...diskNeedsOf(plan), clockJumps } as const;
+    return startSystem(bed, spec, { ...run, ...given, env, ...needs, probePeriodMs });
   };
 }
 

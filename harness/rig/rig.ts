@@ -85,6 +85,8 @@ export const CAPABILITIES = {
   machines: "access to the VM's memory and thread",
   hardware: "access to the hosts' clocks and the quorum stores",
   signals: "a server or container that SIGTERM stops",
+  files: "access to the hosts' stored data",
+  clocks: "access to the hosts' clocks",
 } as const;
 export type Capability = keyof typeof CAPABILITIES;
 
@@ -99,19 +101,21 @@ export type RigWith<Needs extends Capability> = Rig &
 
 export type PairRig = RigWith<Exclude<Capability, "signals">>;
 
-/** The member by which a rig provides each capability. */
+/** The members by which a rig can provide each capability. */
 const MEMBERS = {
-  vm: "runsVms",
-  pair: "operator",
-  disks: "saveDisk",
-  drives: "brokenDisks",
-  machines: "machines",
-  hardware: "hardware",
-  signals: "terminate",
+  vm: ["runsVms"],
+  pair: ["operator"],
+  disks: ["saveDisk"],
+  drives: ["brokenDisks"],
+  machines: ["machines"],
+  hardware: ["hardware"],
+  signals: ["terminate"],
+  files: ["saveDisk", "dataFiles"],
+  clocks: ["hardware", "clocks"],
 } as const;
 
 export function has<Need extends Capability>(rig: Rig, need: Need): rig is RigWith<Need> {
-  return MEMBERS[need] in rig;
+  return MEMBERS[need].some((member) => member in rig);
 }
 
 /** An image of every host's disk and quorum store, if the system has them. */

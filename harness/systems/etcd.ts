@@ -7,16 +7,19 @@ const CLIENT_PORT = 7_479;
 const PEER_PORT = 7_480;
 const MEMBERS = ["a", "b", "c"];
 
-const DEFRAGMENT_MS = 2_000;
+const DEFRAGMENT_MS = 5_000;
+/** Requests queue up, so the member is still defragmenting when the first reply has arrived. */
+const REQUESTS = 8;
 
 /** Before 3.5.6, the member then applies entries twice: https://github.com/etcd-io/etcd/pull/14685 */
 const crashInDefrag: CustomFault = {
   name: "crash-in-defrag",
-  summary: "defragments a member and kills it before its next commit; healing restarts it",
+  summary: "kills a member while it defragments; healing restarts it",
   async inject({ node, target, inject }) {
     const url = `http://${node().address}:${CLIENT_PORT}/v3/maintenance/defragment`;
     const signal = AbortSignal.timeout(DEFRAGMENT_MS);
-    const reply = await fetch(url, { method: "POST", body: "{}", signal }).catch(() => null);
+    const request = () => fetch(url, { method: "POST", body: "{}", signal }).catch(() => null);
+    const reply = await Promise.race(Array.from({ length: REQUESTS }, request));
     if (reply?.ok !== true)
       return { proof: () => ({ hasBitten: false, why: `${target} did not defragment` }) };
     return inject({ fault: "restart-host", on: target });

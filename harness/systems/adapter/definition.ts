@@ -72,7 +72,7 @@ export function recordedSystem(path: string): SystemDefinition {
     name: parse(path).name,
     summary: path,
     level: 0,
-    capabilities: ["drives", "signals"],
+    capabilities: ["drives", "signals", "files", "clocks"],
     settings: ["switches", "linkDelayMs", "quorumRtt"],
     options: {},
     probePeriodMs: PROBE_PERIOD_MS,

@@ -13,7 +13,7 @@ import { pairStates } from "./states.ts";
 export const pair: SystemDefinition = {
   name: "pair",
   summary: "two hosts with a mirrored disk (Level 2) or in lockstep (Level 3)",
-  capabilities: ["vm", "pair", "disks", "drives", "machines", "hardware"],
+  capabilities: ["vm", "pair", "disks", "drives", "machines", "hardware", "files", "clocks"],
   options: {},
   topology: (spec) => topologyOf(pairMembersOf(spec)),
   start: {
