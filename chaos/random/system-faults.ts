@@ -147,8 +147,9 @@ const killWitness: DrawFault = (it) => ({
   forMs: outage(it),
 });
 
-/** By name, because the primary may be at the third site, which no site fault can hit. */
-const site = (it: FaultChoices): string => oneOf(it, it.topology.hosts);
+/** An adapter's nodes change sites with their first leader. A stack's services stay where they are. */
+const site = (it: FaultChoices): string =>
+  oneOf(it, it.hasPrimary ? ["site-a", "site-b"] : it.topology.hosts);
 
 const isolateSite: DrawFault = (it) => ({ fault: "isolate-site", on: site(it), forMs: span(it) });
 

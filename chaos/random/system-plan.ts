@@ -30,6 +30,8 @@ import { afterRecovery, atEvent, during, RECIPES, type Sequence } from "./system
 
 /** Rounds are added until they take about this long, so that two plans fit in two minutes. */
 const LENGTH_MS = 45_000;
+/** In a longer plan, damage is placed as if it ended here. */
+const DAMAGE_BY_MS = 150_000;
 /** Per mille of single faults that a second one joins. */
 const OVERLAPPING = 700;
 /** Draws after which a fault counts as unsupported. */
@@ -40,7 +42,7 @@ const RECOVERY = { minMs: 60_000, failovers: 20 };
 /** Seeds take these in turn: a light load, many busy clients, and bulky values. */
 const LOADS = [
   { count: [4, 8], thinkMs: [15, 40], valueBytes: [16, 2_000] },
-  { count: [12, 16], thinkMs: [5, 10], valueBytes: [600, 1_500] },
+  { count: [12, 16], thinkMs: [5, 10], valueBytes: [1_100, 2_000] },
   { count: [6, 10], thinkMs: [8, 16], valueBytes: [8_192, 16_384] },
 ] as const;
 
@@ -189,10 +191,8 @@ function drawRounds({ recipes, offered, isAllowed, seed }: Deck, it: FaultChoice
   // does not show whether it has repaired its copy.
   const on = oneOf(it, it.topology.hosts);
   for (const { draw } of offered.filter(({ fault }) => damagesData(fault))) {
-    const place = it.draws.between(
-      Math.floor(0.4 * rounds.length),
-      Math.floor(0.7 * rounds.length),
-    );
+    const early = rounds.filter((_, end) => lengthOf(rounds.slice(0, end), it) < DAMAGE_BY_MS);
+    const place = Math.floor((early.length * it.draws.between(40, 70)) / 100);
     const [first, ...rest] = rounds[place] ?? [];
     const rested = first === undefined ? [] : [afterRecovery(first, it.failoverMs), ...rest];
     rounds.splice(place, 1, [{ ...draw(it), on }], rested);

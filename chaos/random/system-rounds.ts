@@ -100,7 +100,7 @@ export const RECIPES: readonly Recipe[] = [
         fault: "blackhole-link",
         on: cut["on"],
         way: "in",
-        forMs: shareOf(it, 15, 20),
+        forMs: shareOf(it, 40, 50),
       };
       return [deaf, during(cut, shareOf(it, 2, 8))];
     },

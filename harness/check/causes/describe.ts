@@ -4,7 +4,8 @@ import type { Incident } from "./incidents.ts";
 
 /** In order of precedence: a bug also causes incidents that look like the kinds after its own. */
 const CAUSES: Readonly<Record<Incident["kind"], string>> = {
-  unsynced: "a missing fsync. Every power loss took more than the last few writes",
+  unsynced:
+    "a missing fsync, of the log or of its folder. Every power loss took more than the last few writes",
   unreplicated:
     "the primary acknowledges writes before they are replicated, as an asynchronous system does by design. Its successor did not have them",
   "torn-record":

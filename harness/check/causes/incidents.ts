@@ -75,29 +75,48 @@ export function lossesIn(seen: Observed): readonly Incident[] {
     else
       bursts.push({ operations: [operation], from: at, to: at, keptBefore, keptAfter: Infinity });
   }
-  return bursts.map((burst) => ({ ...burst, ...classifyLoss(burst, bursts, seen) }));
+  if (bursts.length === 0) return [];
+  const harmless = seen.faults
+    .filter(({ effect, isWide }) => effect === "power" && isWide)
+    .filter(
+      (cut) =>
+        !bursts.some((it) => it.from <= cut.at + SAME_INCIDENT_US && cut.at <= it.keptAfter) ||
+        wasSurvived(cut, seen.operations),
+    );
+  return bursts.map((burst) => ({ ...burst, ...classifyLoss(burst, harmless, seen) }));
 }
 
+/** One of the last writes before a power loss was read after it, even if a later one took it. */
+function wasSurvived({ at, until }: FaultPeriod, operations: readonly Operation[]): boolean {
+  const last = new Set<unknown>(
+    operations.flatMap(({ f, value, end }) =>
+      f === "write" && end.kind === "ok" && end.at < at && end.at > at - FLUSH_US ? value : [],
+    ),
+  );
+  return operations.some(
+    ({ f, invokedAt, end }) =>
+      f === "read" && invokedAt > until && end.kind === "ok" && last.has(end.value),
+  );
+}
+
+/** @param harmless the power losses that took nothing */
 function classifyLoss(
   { from, to, keptBefore, keptAfter, operations }: Burst,
-  all: readonly Burst[],
+  harmless: readonly FaultPeriod[],
   { faults, events }: Observed,
 ): Pick<Incident, "kind" | "fault"> {
   const around = faults.filter(({ at, until }) => at <= keptAfter && until >= to);
   const having = (effect: FaultPeriod["effect"]) => around.filter((it) => it.effect === effect);
   const error = having("write-error").find(({ at }) => at - SAME_INCIDENT_US <= from);
   if (error !== undefined) return { kind: "write-error", fault: error };
-  const cuts = faults.filter(({ effect, isWide }) => effect === "power" && isWide);
   const power = [...having("power"), ...having("write-error")].find(({ until }) => until > to);
   const crash = having("crash").find(({ isWide }) => isWide);
-  const isHarmless = ({ at }: FaultPeriod): boolean =>
-    !all.some((it) => it.from <= at + SAME_INCIDENT_US && at <= it.keptAfter);
-  const torn = cuts.find((cut) => keptBefore < cut.until && cut.at < from && isHarmless(cut));
+  const torn = harmless.find((cut) => keptBefore < cut.until && cut.at < from);
   if (torn !== undefined && (power ?? crash) !== undefined)
     return { kind: "torn-record", fault: power ?? crash };
   if (power?.isWide === true || power?.effect === "write-error") {
     if (to - from < FLUSH_US) return { kind: "early-ack", fault: power };
-    return { kind: cuts.some(isHarmless) ? "unsynced-folder" : "unsynced", fault: power };
+    return { kind: harmless.length > 0 ? "unsynced-folder" : "unsynced", fault: power };
   }
   if (crash !== undefined) return { kind: "in-memory", fault: crash };
   const hasFailedOver = eventsNamed(events, "promoted").some(({ at }) => at > to && at < keptAfter);
@@ -125,7 +144,7 @@ export function staleReadsIn(seen: Observed): readonly Incident[] {
     const found = classifyRead(regression, leaders, seen.faults);
     if (found.kind === "duplicate") duplicated.add(write);
     const last = incidents.at(-1);
-    if (last?.kind === found.kind && at - last.to < SAME_INCIDENT_US)
+    if (last !== undefined && found.kind !== "duplicate" && at - last.to < SAME_INCIDENT_US)
       Object.assign(last, { to: at }).operations.push(read);
     else incidents.push({ ...found, operations: [read], from: at, to: at });
   }
@@ -138,12 +157,14 @@ function classifyRead(
   leaders: readonly unknown[],
   faults: readonly FaultPeriod[],
 ): Pick<Incident, "kind" | "fault"> {
-  const { read, newer } = regression;
+  const { read, write, newer } = regression;
   const { node, invokedAt } = read;
   const begun = faults.filter(({ at }) => at <= invokedAt);
   const active = begun.filter(({ until }) => until + SAME_INCIDENT_US >= invokedAt);
   const isDeposed = node === leaders.at(-2) && node !== newer.node && active.length > 0;
-  if (!isDeposed && isDuplicate(regression)) return { kind: "duplicate", fault: begun.at(-1) };
+  // The value may be read long after the fault that interrupted its write.
+  const interrupting = faults.find(({ until }) => until >= (write?.invokedAt ?? 0));
+  if (!isDeposed && isDuplicate(regression)) return { kind: "duplicate", fault: interrupting };
   const clock = active.find(({ effect }) => effect === "clock");
   if (clock !== undefined && node !== newer.node) return { kind: "wall-clock", fault: clock };
   return { kind: isDeposed ? "deposed" : "stale", fault: active[0] };

@@ -29,7 +29,7 @@ export function explainDuplicate(all: readonly Operation[]): Conflict | null {
   if (first?.write !== undefined && isDuplicate(first) && first.read.node === first.newer.node) {
     const { read, write, newer } = first;
     const value = shortened(write.value);
-    const reason = `a duplicate: ${subject(write)} took effect twice. Its value ${value} was read, ${subject(newer)} showed another, and then ${subject(read)} returned ${value} again`;
+    const reason = `a duplicate: ${subject(write)} took effect twice. Its value ${value} was read, ${subject(newer)} showed another, and then ${subject(read)} returned ${value} again. A stale read would look the same`;
     return { reason, operations: [read, write, newer] };
   }
   for (const read of all.filter(({ f }) => f === "list")) {

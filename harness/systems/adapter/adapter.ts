@@ -61,7 +61,8 @@ export interface Adapter extends Extensions {
   readonly variants?: Readonly<Record<string, AdapterOptions>>;
   /**
    * What random plans may do, by the name of a fault. By default they use every fault that leaves
-   * stored data intact, one at a time. `overlap: true` allows two at once.
+   * stored data intact, and several at once. `overlap: true` requires recovery from those too, and
+   * `overlap: false` allows one at a time. See docs/guides/finder.md.
    */
   readonly tolerates?: Readonly<Record<string, boolean>>;
   /** `programs` on PATH and an `install` hint. The first's `--version` must reach `minVersion`. */

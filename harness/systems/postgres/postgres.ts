@@ -30,6 +30,9 @@ export const postgres: Adapter = {
     fenceReads: ["on", "off"],
   },
   variants: { "postgres-async": { replication: "async" } },
+  // Nothing fences the primary. If it restarts while it is cut off, it serves commits that the
+  // standby never received.
+  tolerates: { overlap: false },
   unprivileged: true,
   requires: {
     programs: ["postgres", "initdb", "pg_basebackup"],

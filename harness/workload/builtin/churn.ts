@@ -22,8 +22,8 @@ const REGISTER_LIFE = 4_000;
 const LIST_LENGTH = 24;
 /** Enough to make most servers compact their logs. Later values are short. */
 const BYTES_MAX = 16 * 2 ** 20;
-/** Reads of an unacknowledged write before it counts as never applied. */
-const LOOKS = 3;
+/** Readers look for this many unacknowledged writes, the newest. A successor may apply one late. */
+const WATCHED = 24;
 
 export const churn: WorkloadDefinition = {
   name: "churn",
@@ -36,8 +36,8 @@ class Churn implements OperationGenerator {
   readonly #calls = new Map<number, Call>();
   /** How each key is read back. */
   readonly #keys = new Map<string, "read" | "list">();
-  /** New keys whose write has no result yet, or an indeterminate one, with the reads left. */
-  readonly #unacknowledged = new Map<string, number>();
+  /** New keys whose write has no result yet, or an indeterminate one. */
+  #unacknowledged: readonly string[] = [];
   /** Those that a read has found. */
   readonly #visible: string[] = [];
   /** The last value seen in each register. A `cas` that expects it often succeeds. */
@@ -61,17 +61,13 @@ class Churn implements OperationGenerator {
 
   ended({ index }: ClientState, ending: Ending): void {
     const { f, key = "", value } = this.#calls.get(index) ?? {};
-    const looks = this.#unacknowledged.get(key);
-    if (looks === undefined) {
-      if (ending.kind === "ok" && this.#known.has(key))
-        this.#known.set(key, (value ?? ending.value) as string | null);
-    } else if (f === "write") {
-      if (ending.kind !== "info") this.#unacknowledged.delete(key);
-    } else if (ending.kind === "ok") {
-      this.#unacknowledged.delete(key);
-      if (ending.value !== null) this.#visible.push(key);
-      else if (looks > 1) this.#unacknowledged.set(key, looks - 1);
-    }
+    if (ending.kind === "ok" && this.#known.has(key))
+      this.#known.set(key, (value ?? ending.value) as string | null);
+    if (!this.#unacknowledged.includes(key)) return;
+    const isFound = f === "read" && ending.kind === "ok" && ending.value !== null;
+    if (isFound) this.#visible.push(key);
+    if (isFound || (f === "write" && ending.kind !== "info"))
+      this.#unacknowledged = this.#unacknowledged.filter((it) => it !== key);
   }
 
   pauseMs({ random }: ClientState, usualMs: number): number {
@@ -83,8 +79,9 @@ class Churn implements OperationGenerator {
   }
 
   #read(client: ClientState): Call {
-    const [oldest] = client.random.below(3) === 0 ? this.#unacknowledged.keys() : [];
-    return { f: "read", key: oldest ?? this.#register(client) };
+    const { length } = this.#unacknowledged;
+    const watched = this.#unacknowledged[client.random.below(3 * length + 1)];
+    return { f: "read", key: watched ?? this.#register(client) };
   }
 
   #write(client: ClientState): Call {
@@ -96,7 +93,7 @@ class Churn implements OperationGenerator {
     if (kind < 5 && this.#keys.size < keysMax) {
       const key = `${prefix}n${this.#count}`;
       this.#bytes += valueBytes;
-      this.#unacknowledged.set(key, LOOKS);
+      this.#unacknowledged = [key, ...this.#unacknowledged].slice(0, WATCHED);
       const length = this.#bytes > BYTES_MAX ? 0 : valueBytes;
       return { f: "write", key, value: value.padEnd(length, value) };
     }

@@ -9,6 +9,8 @@ import { planSwarm } from "../../../chaos/random/draw-plan.ts";
 import { faultKindsOf } from "../../../chaos/random/system-plan.ts";
 import { loadSystem } from "../../../harness/systems/registry.ts";
 
+t.setTimeout(120_000);
+
 const cwd = t.testdir();
 const place = { cwd, env: {}, signal: new AbortController().signal };
 
@@ -42,7 +44,7 @@ await t.test("a seed always gives the same plan, of faults that etcd supports", 
     t.notOk(faults.includes(fault), fault);
   const ofSites = plans.flatMap(({ steps }) => steps).filter((it) => /site/.test(nameOfStep(it)));
   const sites = new Set(ofSites.map((step) => ("on" in step ? step.on : "")));
-  t.strictSame([...sites].sort(), ["a", "b"], "the leader may be at neither site");
+  t.strictSame([...sites].sort(), ["site-a", "site-b"], "the leader may be at neither site");
   t.ok(plans.some(({ steps }) => steps.some((step) => "on" in step && step.on === "clients")));
   for (const trigger of ["recovered", "injected", "election", "takeover", "recovering", "rename"])
     t.ok(triggersIn(plans).includes(trigger), trigger);

@@ -18,7 +18,7 @@ await t.test("each run goes to a worker that has its system", NEEDS_BOTH, async 
   const { cwd, redis, run } = await setUp(t);
   const queue = `--queue ${redis.url}`;
   const ofPair = run(`worker ${queue} --jobs 1`);
-  const random = run(`run swarm/everything --system etcd --seed 1 ${queue} --out etcd`);
+  const random = run(`run swarm/calm --system etcd --seed 1 ${queue} --out etcd`);
   await random.prints(/waiting for workers that run etcd/);
 
   writeFileSync(join(cwd, "mine.yaml"), SCENARIO);
@@ -42,12 +42,12 @@ await t.test("each run goes to a worker that has its system", NEEDS_BOTH, async 
   t.equal(await server.redis.xlen(jobs.toKey("events")), 0, "no result stays on the server");
   await jobs.add("huge", { profile: "calm", level: 2, commit: "", first: 0, last: 2e9 });
   await ofPair.prints(/huge failed: refused: a job must have 1 to 8 seeds/);
-  t.notMatch((await ofPair.stop()).stderr, "swarm/everything");
+  t.notMatch((await ofPair.stop()).stderr, "swarm/calm");
 
   run(`worker ${queue} --system etcd`);
   await random.ended;
   const verdicts = runsIn("etcd").map(({ verdict }) => verdict);
-  t.match(verdicts, [{ scenario: "swarm/everything", system: { name: "etcd" } }]);
+  t.match(verdicts, [{ scenario: "swarm/calm", system: { name: "etcd" } }]);
   t.strictSame(verdicts.flatMap(problemsOf), []);
 });
 

@@ -34,7 +34,11 @@ const event = (what: string, ms: number, fields: object): RunEvent =>
 const LEADERS = [event("promoted", 0, { host: "a" }), event("promoted", 5_500, { host: "b" })];
 
 /** A write every 50 ms for 20 s, except in the outages that begin at 5 s and at 10 s. */
-function causeOfLoss(lost: readonly Span[], faults: readonly FaultPeriod[]): unknown {
+function causeOfLoss(
+  lost: readonly Span[],
+  faults: readonly FaultPeriod[],
+  reads: readonly Operation[] = [],
+): unknown {
   const isIn = (ms: number, spans: readonly Span[]): boolean =>
     spans.some(([from, to]) => ms >= from && ms < to);
   const operations = Array.from({ length: 400 }, (_, index) => 50 * index)
@@ -43,7 +47,9 @@ function causeOfLoss(lost: readonly Span[], faults: readonly FaultPeriod[]): unk
       operation("write", "v", ms, { key: `k${ms}` }),
       operation("read", isIn(ms, lost) ? null : "v", 30_000, { key: `k${ms}`, role: "readback" }),
     ]);
-  return leadingIncident(lossesIn({ operations, faults, events: LEADERS }))?.kind;
+  return leadingIncident(
+    lossesIn({ operations: [...operations, ...reads], faults, events: LEADERS }),
+  )?.kind;
 }
 
 await t.test("lost writes are classified by their extent and the faults around them", async (t) => {
@@ -54,6 +60,8 @@ await t.test("lost writes are classified by their extent and the faults around t
   ];
   t.equal(causeOfLoss([], cuts), undefined);
   t.equal(causeOfLoss(both, cuts), "unsynced");
+  const survivor = [operation("write", "w", 4_900), operation("read", "w", 6_000)];
+  t.equal(causeOfLoss(both, cuts, survivor), "unsynced-folder", "the second cut took both");
   t.equal(causeOfLoss([[8_000, 10_000]], cuts), "unsynced-folder");
   t.equal(causeOfLoss([[6_000, 10_000]], cuts), "torn-record");
   t.equal(causeOfLoss([[9_900, 10_000]], cuts), "early-ack");
@@ -85,7 +93,7 @@ await t.test("a stale read is classified by its node and the faults", async (t) 
 });
 
 await t.test("a write that takes effect twice is named as a duplicate", async (t) => {
-  const open = { end: { kind: "info" } };
+  const open = { end: { kind: "info" } } as const;
   const history = (last: string): readonly Operation[] => [
     operation("write", "x", 10, open),
     operation("read", "x", 20),
@@ -98,6 +106,9 @@ await t.test("a write that takes effect twice is named as a duplicate", async (t
   t.match(describeIncidents(staleReadsIn(seen)), /retry is applied twice/);
   const stale = [...history("x"), operation("read", "y", 50)];
   t.notMatch(judgeLinearizability(stale).check.why, /duplicate/, "the newer value is still there");
+  const flipping = stale.map((it) => (it.f === "write" ? { ...it, ...open, invokedAt: 0 } : it));
+  const seenTwice = [...flipping, operation("read", "y", 35)];
+  t.match(judgeLinearizability(seenTwice).check.why, /no order of its operations/);
   const end = { kind: "ok", at: 30_000, value: ["x", "x"] };
   const list = [operation("append", "x", 10), operation("list", null, 20, { end })];
   t.match(judgeLinearizability(list).check.why, /a duplicate: the append .* twice/);

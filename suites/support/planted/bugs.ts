@@ -1,8 +1,8 @@
 /** The mistakes that ./server.ts can be told to make, and what a report should call each. */
 export const BUGS = {
   "early-ack": /acknowledges? writes before (they are replicated|they are on disk)/,
-  "no-fsync": /missing fsync\b(?! of a folder)/,
-  "no-folder-fsync": /missing fsync of a folder/,
+  "no-fsync": /missing fsync, of the log/,
+  "no-folder-fsync": /missing fsync.* of (a|its) folder/,
   "deposed-reads": /deposed primary serves reads/,
   "retry-twice": /retry is applied twice/,
   "torn-tail": /torn record/,
