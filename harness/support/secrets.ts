@@ -14,7 +14,7 @@ const patterns = new Map<string, RegExp>();
 
 export function addSecret(secret: string): void {
   if (secret.length < LENGTH_MIN || patterns.has(secret)) return;
-  const source = [...secret]
+  const source = Array.from(secret)
     .slice(0, PATTERN_LENGTH_MAX)
     .map((it) => (/\w/.test(it) ? it : `(?:${ESCAPED}|\\u{${it.codePointAt(0)?.toString(16)}})`))
     .join("");

@@ -35,7 +35,7 @@ export function listingOf(body: string): Listing {
   const counts = new Map<number, number>();
   let rows = 0;
   const visit = (value: unknown): readonly number[] => {
-    if (typeof value !== "object") return [...new Set(idsIn(JSON.stringify(value) ?? ""))];
+    if (typeof value !== "object") return [...new Set(idsIn(JSON.stringify([value])))];
     const children = entriesOf(value).map(([key, it]) => [
       ...new Set([...idsIn(key), ...visit(it)]),
     ]);

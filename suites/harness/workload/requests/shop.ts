@@ -38,7 +38,7 @@ export class Shop {
       });
     });
     await once(server.listen(0, "127.0.0.1"), "listening");
-    t.teardown(() => void server.close().closeAllConnections());
+    t.teardown(() => server.close().closeAllConnections());
     return (server.address() as AddressInfo).port;
   }
 
@@ -65,7 +65,8 @@ export async function proved(t: Test, shop: Shop, text: string, drainMs = 20) {
   const file = parseRequestFile(text, "/a.http", { PASSWORD });
   const load = new RequestLoad(file, { clock: realClock(now), target, options: { drainMs } });
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
-  t.teardown(() => [load, session].forEach((it) => void it.close()));
+  t.teardown(() => load.close());
+  t.teardown(() => session.close());
   await load.prove(0);
   const write = () =>
     new Promise<Ending>((done) => recorder.slot().start(load.choose(), session, done));
