@@ -134,9 +134,6 @@ export async function saveStores(rig: Rig): Promise<readonly SavedDisk[]> {
 /** The clients' process in the record. It belongs to the harness, not to the system. */
 export const WORKLOAD_PROCESS = "workload";
 
-/** Linux's TCP on Ethernet: the bytes of a segment, and the segments of a first flight. */
-export const SEGMENT_BYTES = 1_448;
-export const INITIAL_WINDOW = 10;
 /** A lost segment that no later one reveals is sent again after a round trip and this long. */
 export const RTO_MIN_MS = 200;
 /** Toxiproxy cannot see whether a connection is silent, so a loss stalls it for up to this long. */
