@@ -21,6 +21,7 @@ import { migrations } from "./lockstep.ts";
 import { native, nativeKills, nativeSizes } from "./native.ts";
 import { answerTime, planning } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
+import { publishedBugs } from "./published-bugs.ts";
 import { falseAlarms, knownBugs } from "./random-plans.ts";
 import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
 import { type Row, unmeasured } from "./row.ts";
@@ -45,6 +46,10 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "lockstep-kills": { title: "Host crashes at Level 3, `local`", measure: lockstepKills },
   "false-alarms": { title: "Random plans on correct servers, `local`", measure: falseAlarms },
   "known-bugs": { title: "Random plans against known bugs, `local`", measure: knownBugs },
+  "published-bugs": {
+    title: "Random plans against published bugs of NATS and Galera, `local`",
+    measure: publishedBugs,
+  },
   native: { title: "PostgreSQL and Redis on the mirrored disk, `local`", measure: native },
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
   "native-size": {
