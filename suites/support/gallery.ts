@@ -28,6 +28,11 @@ const EXPECTED: readonly Expected[] = [
   { finding: { name: "bank", verdict: "fail" } },
   { finding: { name: "isolation", verdict: "fail", why: /^G2-item/ } },
   { finding: LOST },
+  {
+    finding: { name: "divergence", verdict: "fail" },
+    versions: ["nats-server", "2.12.1", "2.15.3"],
+    tier: "long",
+  },
   { finding: LOST, versions: ["nats-server", "2.10.22", "2.10.23"], tier: "long" },
   { finding: LOST },
   { finding: { name: "linearizability", verdict: "fail" }, tier: "long" },
