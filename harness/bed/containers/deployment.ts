@@ -28,6 +28,7 @@ const sshKey = v.pipe(
 );
 
 const buildSchema = v.looseObject({
+  ...{ context: text, dockerfile: text, dockerfile_inline: text, target: text },
   args: mapOf(v.nullable(v.string())),
   additional_contexts: v.optional(v.record(v.string(), v.string())),
   ssh: v.optional(v.array(sshKey)),
@@ -40,6 +41,7 @@ const serviceSchema = v.looseObject({
   ulimits,
   mem_limit: size,
   memswap_limit: size,
+  entrypoint: v.nullish(v.union([v.string(), v.array(v.string())])),
   command: v.nullish(v.union([v.string(), v.array(v.string())])),
   environment: mapOf(v.nullable(v.string())),
   labels: mapOf(v.string()),

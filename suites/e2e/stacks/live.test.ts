@@ -22,7 +22,7 @@ await t.test("logs follow a service through a restart", { skip, timeout: 600_000
   const up = faultline("up --system ./compose.yml --env-file ci.env --without shipper", dir);
   t.teardown(() => up.stop());
   await up.prints(/is up/);
-  const { hosts } = JSON.parse((await inProject(dir, "status --json")).out);
+  const { hosts } = JSON.parse((await inProject(dir, "status --json")).out) as { hosts: unknown[] };
   t.match(hosts, [{ host: "web" }]);
   t.equal(hosts.length, 1, "setup completed first, and is no target");
 

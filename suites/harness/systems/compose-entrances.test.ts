@@ -33,9 +33,12 @@ function nodes(services: string) {
     .replace(/ports: \[(.*?)\]/g, (all) => all.replace(/\d+/g, "{ target: $& }"))
     .replace(/needs: \[(.*?)\]/g, "depends_on: { $1 }")
     .replace(/(?<=depends_on: \{[\w, -]*)[\w-]+/g, "$&: {}")
-    .replace(/stage: (\w*)/g, (_, it) => `build: { context: "${dir}"${it && `, target: ${it}`} }`)
+    .replace(
+      /stage: (\w*)/g,
+      (_, it: string) => `build: { context: "${dir}"${it && `, target: ${it}`} }`,
+    )
     .replaceAll(" | ", "\n");
-  return nodesOf(v.parse(configSchema, { name: "x", services: parse(text) }));
+  return nodesOf(v.parse(configSchema, { name: "x", services: parse(text) as unknown }));
 }
 
 const DB = "db: { image: postgres:18, ports: [5432] }";

@@ -65,7 +65,8 @@ await t.test("an env file's secrets are hidden, and a replay names it", { skip }
 
 await t.test("a link is listed, and may be named from either end", { skip }, async (t) => {
   const dir = t.testdir({ "compose.yml": FILE });
-  const { faults, links } = JSON.parse((await inProject(dir, `list --json ${SYSTEM}`)).out);
+  const { out } = await inProject(dir, `list --json ${SYSTEM}`);
+  const { faults, links } = JSON.parse(out) as Record<string, unknown>;
   t.same(links, ["cache>web/peer", "clients-a>cache/lan", "clients-a>web/lan"]);
   t.match(JSON.stringify(faults), /"delay-link".*"kill-host"/);
   t.notMatch(JSON.stringify(faults), /"(cut-power|break-disk|crash-guest|kill-quorum)"/);

@@ -11,7 +11,7 @@ const skip = await inNamespace("true").then(
 
 await t.test("a holder counts attempts that have no route", { skip }, async (t) => {
   const probes = new URL("../../../harness/bed/containers/holder/probes.js", import.meta.url);
-  const script = `import { tryPort, unrouted } from "${probes}";
+  const script = `import { tryPort, unrouted } from "${probes.href}";
     console.log(unrouted(), await tryPort({ address: "192.0.2.1", port: 80 }), unrouted() > 0);`;
   const { stdout } = await inNamespace(process.execPath, "--input-type=module", "-e", script);
   t.equal(stdout, "0 ENETUNREACH true");

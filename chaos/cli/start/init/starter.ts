@@ -96,7 +96,7 @@ export async function writeStackStarter(
   const files = (loaded.files ?? []).map(shown).join(",");
   const flags = systemWords(joinSystem({ files, envFile: envFile.map(shown), without }));
   const entrances = (await loaded.entrances?.(env)) ?? [];
-  const [{ url = "" } = {}] = entrances;
+  const url = entrances[0]?.url ?? "";
   const isDatabase = /^(?!https?:)./.test(url);
   const commandOf = (...scenario: readonly string[]): string => {
     const workload = isDatabase ? url : `./${REQUESTS_FILE}`;

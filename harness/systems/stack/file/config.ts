@@ -68,7 +68,8 @@ export async function findComposeProgram(env: Env): Promise<CommandLine> {
 export async function exposedBy(image: string, env: Env): Promise<readonly string[]> {
   const format = "{{json .Config.ExposedPorts}}";
   const command = ["docker", "image", "inspect", "--format", format, "--", image] as const;
-  return (await run(command, env, IMAGE_WITHIN_MS)).stdout?.match(/\d+\/tcp/g) ?? [];
+  const { failed, stdout } = await run(command, env, IMAGE_WITHIN_MS);
+  return failed ? [] : (stdout.match(/\d+\/tcp/g) ?? []);
 }
 
 /** Compose's JSON fails on an SSH key's path. Its YAML leaves texts such as `1e999` unquoted. */

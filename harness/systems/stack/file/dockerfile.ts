@@ -18,14 +18,15 @@ const UNKNOWN: Built = { base: "", exposed: [], commands: {} };
 export function builtFrom({ build }: Pick<ServiceConfig, "build">): Built {
   if (build === undefined) return UNKNOWN;
   const { context = ".", dockerfile = "Dockerfile", dockerfile_inline: inline, target } = build;
-  const text = String(inline ?? contentOf(resolve(String(context), String(dockerfile))));
+  const text = inline ?? contentOf(resolve(context, dockerfile));
   const lines = text.replace(/\r|^[ \t]*#.*/gm, "").replace(/\\[ \t]*\n+/g, " ");
   const stages = new Map<string, Built>();
   const variables = new Map<string, string>();
   const expand = (words: string): string =>
     words.replace(
       /\$(?:\{(\w+)(?::?-([^}]*))?\}|(\w+))/g,
-      (_, braced?: string, fallback = "", bare = "") => variables.get(braced ?? bare) ?? fallback,
+      (_, braced?: string, fallback?: string, bare?: string) =>
+        variables.get(braced ?? bare ?? "") ?? fallback ?? "",
     );
   let [name, stage] = ["", UNKNOWN];
   for (const [, word = "", rest = ""] of lines.matchAll(/^\s*(\w+)[ \t]+(.*)/gm)) {
@@ -46,5 +47,5 @@ export function builtFrom({ build }: Pick<ServiceConfig, "build">): Built {
     }
     stages.set(name, stage);
   }
-  return typeof target === "string" ? (stages.get(target.toLowerCase()) ?? UNKNOWN) : stage;
+  return target === undefined ? stage : (stages.get(target.toLowerCase()) ?? UNKNOWN);
 }

@@ -51,7 +51,7 @@ export function kindOf(node: StackNode): Kind {
 }
 
 export function commandOf({ config }: StackNode): string {
-  return [config["entrypoint"] ?? [], config.command ?? []].flat().join(" ");
+  return [config.entrypoint ?? [], config.command ?? []].flat().join(" ");
 }
 
 const SERVERS = {
