@@ -3,43 +3,27 @@ import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import { readSummary } from "../../../chaos/experiments/batch/summary-file.ts";
 import type { ShrunkRun } from "../../../chaos/experiments/shrink/shrink-run.ts";
-import { counted } from "../../../harness/check/wording.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import { faultline } from "../../support/command.ts";
 import type { Bench } from "./bench.ts";
+import { finderCost, plantedBugs } from "./finder.ts";
 import { fact, type Row } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
 const SEARCH_SEEDS = 20;
 const STEPS_MAX = 2;
 
-export async function falseAlarms(bench: Bench): Promise<readonly Row[]> {
-  return [
-    await alarmsOf("etcd", bench.count(10, 100), bench),
-    await alarmsOf("postgres", bench.count(10, 50), bench),
-  ];
+/** The same runs give the density of the faults and the cost of checking. */
+export function falseAlarms(bench: Bench): Promise<readonly Row[]> {
+  return finderCost(bench);
 }
 
 export async function knownBugs(bench: Bench): Promise<readonly Row[]> {
   return [
+    ...(await plantedBugs(bench)),
     ...(await search("One etcd node", "--system etcd --option members=1", bench)),
     ...(await search("Redis Sentinel", "--system redis-sentinel", bench)),
   ];
-}
-
-function alarmsOf(system: string, count: number, bench: Bench): Promise<Row> {
-  return withRecords(async (out) => {
-    bench.say(`${counted(count, "random plan")} on ${system}`);
-    const runs = await runRandom(`--system ${system} --seeds 1..${count}`, out);
-    const others = runs
-      .filter(({ verdict }) => verdict.verdict !== "pass")
-      .map(({ verdict }) => `seed ${verdict.seed}: ${verdict.verdict}`);
-    return fact(
-      `Random plans on ${system} ${runs[0]?.verdict.system?.version ?? ""}`,
-      [`${runs.length - others.length} of ${count} passed at the first try`, ...others].join("; "),
-      { target: "all pass", isMet: runs.length === count && others.length === 0 },
-    );
-  });
 }
 
 /** Runs seeds in order until one loses an acknowledged write, and shrinks that run. */
