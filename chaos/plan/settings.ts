@@ -7,7 +7,12 @@ import * as v from "valibot";
 import { BEDS } from "../../harness/record/beds.ts";
 import type { Gates } from "../../harness/record/types.ts";
 import { readDuration } from "../../harness/support/input/duration.ts";
-import { duration, quantity, wholeNumber } from "../../harness/support/input/quantities.ts";
+import {
+  byteCount,
+  duration,
+  quantity,
+  wholeNumber,
+} from "../../harness/support/input/quantities.ts";
 import { systemWords } from "../../harness/support/system-flags.ts";
 
 export interface Setting {
@@ -104,7 +109,7 @@ export const SETTINGS = {
     flag: "--value-bytes <n>",
     help: "size of the values written",
     // A shorter value could not be unique. The default guest stores at most 32 KiB.
-    schema: wholeNumber(16, 32_768),
+    schema: byteCount(16, 32_768),
     load: "valueBytes",
   },
   clientTimeout: {
