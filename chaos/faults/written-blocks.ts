@@ -59,9 +59,10 @@ export function hasBadBlock(disk: DiskSource): boolean {
 /** Addresses of the blocks ever written, ascending. */
 export function writtenIn(disk: DiskSource, { blocks, sums }: VolumeImage): readonly number[] {
   const table = readBytes(disk, sums, SUM_BYTES * blocks);
-  return Array.from({ length: blocks }, (_, lba) => lba).filter(
-    (lba) => table.readUInt16LE(SUM_BYTES * lba + 10) !== 0,
-  );
+  const written: number[] = [];
+  for (let lba = 0; lba < blocks; lba += 1)
+    if (table.readUInt16LE(SUM_BYTES * lba + 10) !== 0) written.push(lba);
+  return written;
 }
 
 export function volumesOf(disk: DiskSource): readonly VolumeImage[] {

@@ -1,5 +1,6 @@
 /** What request handlers and status fields know about a live cluster. */
 import type { RealRig } from "../../harness/rig/rig.ts";
+import type { GuestDefinition } from "../../harness/systems/vm/guests/guest.ts";
 import type { Level } from "../plan/system.ts";
 import type { HandFaults } from "../run/timeline/by-hand.ts";
 
@@ -15,8 +16,8 @@ export interface LiveContext {
   readonly routeFactor: number;
   /** The unit in which the user gave the distance. */
   readonly unit: "mi" | "km";
-  /** What the VMs run. Undefined: the default guest. */
-  readonly guest: string | undefined;
+  /** What the VMs run. */
+  readonly guest: GuestDefinition;
   /** With its token. Null without a web console. */
   readonly consoleUrl: string | null;
   /** Runs `act` after all earlier ones. Calls that change the rig must not overlap. */

@@ -11,6 +11,7 @@ import {
   saveDisks,
 } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
+import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import type { AnyFault } from "../faults/registry.ts";
 import type { LeftBehind } from "../run/run.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
@@ -32,7 +33,7 @@ export interface ServiceOptions {
   readonly planRestart?: LiveContext["planRestart"];
   readonly routeFactor?: number;
   readonly unit?: LiveContext["unit"];
-  readonly guest?: string | undefined;
+  readonly guest?: LiveContext["guest"];
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly Injection[];
   /** The faults that can be injected. Default: the built-in ones. */
@@ -52,7 +53,7 @@ export class ClusterService implements LiveContext {
   readonly levels: Map<string, number>;
   readonly routeFactor: number;
   readonly unit: LiveContext["unit"];
-  readonly guest: string | undefined;
+  readonly guest: LiveContext["guest"];
   readonly planRestart: LiveContext["planRestart"];
   consoleUrl: string | null = null;
   readonly #folder: string;
@@ -81,7 +82,7 @@ export class ClusterService implements LiveContext {
     this.levels = new Map(Object.entries(rig.vmLevels ?? {}));
     this.routeFactor = options.routeFactor ?? ROUTE_FACTOR.default;
     this.unit = options.unit ?? "mi";
-    this.guest = options.guest;
+    this.guest = options.guest ?? guestOf({});
     this.planRestart = options.planRestart;
     this.#folder = options.folder;
     this.faults = new HandFaults(

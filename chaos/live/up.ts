@@ -11,7 +11,12 @@ import { createRunFolder } from "../../harness/record/run-folder.ts";
 import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
 import { HarnessError, messageOf } from "../../harness/support/errors.ts";
 import { hasCapability, levelOf, startSystem, systemOf } from "../../harness/systems/registry.ts";
-import { lockDataFolder, storedVmCount } from "../../harness/systems/vm/real/stored-data.ts";
+import { configuredGuestOf } from "../../harness/systems/vm/guests/registry.ts";
+import {
+  lockDataFolder,
+  storedVmCount,
+  storedVolume,
+} from "../../harness/systems/vm/real/stored-data.ts";
 import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
 import { vmNamesOf } from "../../harness/systems/vm/vms.ts";
 import { invariant } from "../../node/core/invariant.ts";
@@ -142,7 +147,8 @@ async function runCluster(
   refuseTaken(folder, name);
   // A restarted controller must write the same process files, or the hosts would restart too.
   const seed = controller ? 1 : randomInt(SEEDS);
-  const spec = specOf(options, seed);
+  const stored = data === undefined ? {} : storedVolume(resolve(cwd, data), options);
+  const spec = { ...specOf(options, seed), ...stored };
   const scenario = `up/${name}`;
   const { path: runDir } = createRunFolder({ root, startedAt: new Date(), scenario, seed });
   const bed = { runDir, scenario, env, signal, isKept: true, mayBreakDisks: true, onProgress };
@@ -181,7 +187,7 @@ async function runCluster(
       known: faultsOf(spec),
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       unit: /k/i.test(String(options.distance)) ? "km" : "mi",
-      guest: spec.guest,
+      guest: configuredGuestOf(spec),
       onError,
     });
     if (controller) reportHealthOnceServed(rig);

@@ -11,8 +11,6 @@ export const SWITCHES = ["one", "two"] as const;
 
 /** The reference volume (64 MiB), in 4 KiB blocks. */
 export const VOLUME_BLOCKS = 16_384;
-/** 1 GiB: a host's handshake has a digest for each of 4,096 extents of 64 blocks. */
-export const VOLUME_BLOCKS_MAX = 262_144;
 
 /** What an output waits for at Level 3, and what follows when the machines differ. */
 export const RELEASES = ["received", "compared"] as const;

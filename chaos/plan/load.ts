@@ -10,7 +10,7 @@ import { MIB } from "../../harness/support/input/text-file.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { hasCapability, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
-import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import { configuredGuestOf, guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { operationsOfClient } from "../../harness/workload/clients/guest-endpoint.ts";
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
 import type { WorkloadOptions } from "../../harness/workload/contract.ts";
@@ -154,7 +154,7 @@ type Problem = readonly [why: string, hint: string] | null;
 function problemOfClient(name: string, { topology }: Plan): Problem {
   const system = systemOf(topology);
   const own = operationsOfSystem(topology);
-  const offered = own ?? operationsOfClient(guestOf(topology).client);
+  const offered = own ?? operationsOfClient(configuredGuestOf(topology).client);
   const isSelfSufficient =
     sendsRequests(name) || (workloadOf(name).connect !== undefined && offered.length > 0);
   if (!offered.includes("write") && !isSelfSufficient) {

@@ -11,7 +11,8 @@ import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { type GuestChoice, guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { DEFAULT_POLICY } from "../../node/core/pair/contract/policy.ts";
-import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS, VOLUME_BLOCKS_MAX } from "./choices.ts";
+import { SMALL_BLOCKS_MAX, VOLUME_BLOCKS_MAX } from "../../node/core/units.ts";
+import { MISMATCHES, QUORUMS, RELEASES, VOLUME_BLOCKS } from "./choices.ts";
 import { parseOptions } from "./problems.ts";
 import { resolveSites, siteEntries } from "./sites.ts";
 import { parseSystem } from "./system.ts";
@@ -19,7 +20,7 @@ import { admitVms, vmEntries } from "./vms.ts";
 
 /** A connection's handshake takes two round trips and must end within a second. */
 export const DR_RTT_MAX_MS = 400;
-/** 500 MiB. The journal is as large as the volume, and a VM's volumes may total 1 GiB. */
+/** 500 MiB. The journal is as large as the volume, and a WebAssembly VM's volumes may total 1 GiB. */
 const DR_VOLUME_BLOCKS_MAX = 128_000;
 
 export const drEntries = {
@@ -107,6 +108,11 @@ export function clusterSpec(
     preferred: preferred === "any" ? random : preferred,
   });
   admitDr(spec);
+  if (spec.volumeBlocks > SMALL_BLOCKS_MAX && guestOf(spec).wasm !== undefined) {
+    const message = `topology.volumeBlocks must be at most ${SMALL_BLOCKS_MAX} for this guest`;
+    const hint = "A WebAssembly guest holds its volume in memory. A native guest can have 16 GiB.";
+    throw new HarnessError("BAD_SCENARIO", message, { hint });
+  }
   definition.validate?.(spec);
   guestOf(spec).validate?.(spec);
   return spec;

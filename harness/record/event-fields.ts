@@ -92,7 +92,7 @@ interface HarnessEvents {
     /** It has one node, and so no links between nodes. */
     isSingle?: boolean;
   };
-  guest: { name: string; version: string | null; mount: "loop" | "fuse2fs" };
+  guest: { name: string; version: string | null; mount: "loop" | "fuse2fs" | "kvm" | "tcg" };
   /** `skipped`: the copy does not claim to be complete, or a fault has damaged its blocks. */
   fsck: { host: string; result: "clean" | "errors" | "skipped" | "failed"; why: string };
   promoted: { host: string };
@@ -170,6 +170,7 @@ interface HostEvents {
   };
   console: { boot: string; line: string };
   "guest-mounted": None;
+  "guest-booted": None;
   "guest-io": { spanUs: number; flushes: number; bytes: number };
   state: { derived: string; level?: number; why?: string };
   resync: {

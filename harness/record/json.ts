@@ -33,6 +33,7 @@ const KEY_ORDER = [
   "startMs",
   "loadMs",
   "mountMs",
+  "osBootMs",
   "recoverMs",
   "serveMs",
   "redundantMs",

@@ -115,9 +115,10 @@ export interface Stages {
   readonly detectMs: number | null;
   readonly arbitrateMs: number | null;
   readonly startMs: number | null;
-  /** A native guest's `startMs` consists of these three. */
+  /** A native guest's `startMs` consists of these. An image has `osBootMs` in place of `mountMs`. */
   readonly loadMs?: number | null;
   readonly mountMs?: number | null;
+  readonly osBootMs?: number | null;
   readonly recoverMs?: number | null;
   readonly serveMs: number | null;
 }

@@ -159,7 +159,7 @@ export type GuestClient =
       readonly module: string;
       /** Default `default`. */
       readonly export?: string;
-      /** Methods of its client besides `read` and `write`. */
-      readonly operations?: readonly string[];
+      /** Methods of its client besides `read` and `write`. Null: a workload must bring a client. */
+      readonly operations?: readonly string[] | null;
       readonly settings?: Json;
     };

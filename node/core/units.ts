@@ -12,6 +12,13 @@ export const SECTOR_SIZE = 512;
 /** Blocks in one extent of the intent log: 256 KiB, so that a 64 MiB volume has 256 bits. */
 export const BLOCKS_PER_EXTENT = 64;
 
+/** 1 GiB: the largest volume that a WebAssembly guest holds in memory. */
+export const SMALL_BLOCKS_MAX = 262_144;
+/** 16 GiB, and one extent for a native guest's label. */
+export const VOLUME_BLOCKS_MAX = 16 * SMALL_BLOCKS_MAX + BLOCKS_PER_EXTENT;
+/** Across a VM's volumes. A handshake has a digest for each. */
+export const EXTENTS_MAX = VOLUME_BLOCKS_MAX / BLOCKS_PER_EXTENT;
+
 /** The checksum of an all-zero block (block-sum.ts), and therefore of an unwritten one. */
 export const ZERO_BLOCK_SUM = 0x82c9_cbd2;
 

@@ -5,19 +5,19 @@
  */
 
 import { crc32 } from "node:zlib";
-import { layoutOf, type VmLayout } from "../core/disk/layout.ts";
 import type { DiskContents, DiskOp } from "../core/disk/ops.ts";
 import type { Page } from "../core/disk/page.ts";
 import type { VerifiedBlock } from "../core/disk/read-blocks.ts";
+import type { BlockRun, VerifiedRange } from "../core/disk/read-range.ts";
 import type { ScrubSlice } from "../core/disk/scrub.ts";
-import { isBlank } from "../core/disk/slots.ts";
 import { type BadBlock, createStore, type DiskCheck, type DiskStore } from "../core/disk/store.ts";
 import type { HostId, VmId, VolumeId } from "../core/identity.ts";
 import type { BootBlock, VolumeShape } from "../core/machine/entry.ts";
-import { BLOCK_SIZE, BLOCKS_PER_EXTENT, type Lba } from "../core/units.ts";
+import type { Lba } from "../core/units.ts";
 import { attempt } from "../ports/disk.ts";
 import { EndProcess } from "./end-process.ts";
 import type { FileDevice } from "./file-device.ts";
+import { type Loaded, loadDisk } from "./load-disk.ts";
 
 export interface VolumesRead {
   readonly blocks: readonly BootBlock[];
@@ -35,8 +35,17 @@ export interface HostDisk {
     lbas: readonly Lba[],
     done: (read: readonly VerifiedBlock[] | { readonly error: string }) => void,
   ): void;
-  /** Reads once every earlier commit is durable. An unreadable disk yields an error. */
-  readAll(done: (read: VolumesRead | { readonly error: string }) => void): void;
+  /**
+   * Reads once every earlier commit is durable. An unreadable disk yields an error.
+   * @param only verify just these blocks, and load none
+   */
+  readAll(
+    done: (read: VolumesRead | { readonly error: string }) => void,
+    only?: readonly Pick<BootBlock, "volume" | "lba">[],
+  ): void;
+  /** Reflects every commit that is durable, and perhaps later ones. */
+  readRange(volume: VolumeId, run: BlockRun): VerifiedRange | { readonly error: string };
+  readonly sumsOf: DiskStore["sumsOf"];
   /**
    * Reopens the disk after a failure and loads it as at a start, formatting a blank one. Waits
    * for earlier commits, so it does not complete while the disk is stalled.
@@ -46,8 +55,6 @@ export interface HostDisk {
   probe(done: (error: string | null) => void): void;
   check(slice: ScrubSlice): DiskCheck | { readonly error: string };
 }
-
-type Loaded = { readonly contents: DiskContents } | { readonly error: string };
 
 export interface DiskOwner {
   readonly cluster: string;
@@ -66,64 +73,11 @@ export async function openHostDisk(
   isClean: (page: Page | null) => boolean = () => false,
 ): Promise<HostDisk> {
   const store = createStore(device, crc32, owner);
-  const loaded = await load(device, store, owner);
+  const loaded = await loadDisk(device, store, owner);
   if ("error" in loaded) throw new EndProcess("diskFailed", loaded.error);
   const { contents } = loaded;
   const found = isClean(contents.page) ? { ...contents, isClean: true } : contents;
   return createHostDisk(device, store, owner, found);
-}
-
-async function load(device: FileDevice, store: DiskStore, owner: DiskOwner): Promise<Loaded> {
-  const opened = attempt(() => {
-    const found = store.open();
-    if (found.ok && found.seal === null) {
-      writeAgain(device, store, { layout: layoutOf(owner), contents: found.contents });
-    }
-    return found;
-  });
-  if ("error" in opened) return { error: `the disk cannot be read: ${opened.error}` };
-  if (!opened.ok) return { error: `${opened.code}: ${opened.why}` };
-  const flush = (): Promise<string | null> => new Promise((resolve) => device.flush(resolve));
-  let error = await flush();
-  if (error === null && opened.seal !== null) {
-    opened.seal();
-    error = await flush();
-  }
-  if (error !== null) return { error: `the first flush failed: ${error}` };
-  return { contents: opened.contents };
-}
-
-/**
- * Rewrites everything that the previous incarnation's last flush may have covered. After a failed
- * flush, the kernel marks the unwritten pages clean. A later process then reads them and flushes
- * without an error, although the medium holds other data.
- *
- * This covers all metadata and the warm extents. It covers all data if the copy accepts blocks
- * without intent bits.
- */
-function writeAgain(
-  device: FileDevice,
-  store: DiskStore,
-  { layout, contents }: { readonly layout: VmLayout; readonly contents: DiskContents },
-): void {
-  const isAll = contents.page === null || contents.page.copy === "inconsistent";
-  const written = isAll ? store.readAll().blocks : [];
-  let end = 0;
-  for (const { volume, blocks, data } of layout.volumes) {
-    for (let at = end; at < data; at += BLOCK_SIZE) {
-      const bytes = device.read(at, BLOCK_SIZE);
-      if (!isBlank(bytes)) device.write(at, bytes);
-    }
-    end = data + BLOCK_SIZE * blocks;
-    for (const block of written) {
-      if (block.volume === volume) device.write(data + BLOCK_SIZE * block.lba, block.data);
-    }
-    for (const extent of isAll ? [] : (contents.intents.get(volume) ?? [])) {
-      const from = data + BLOCK_SIZE * BLOCKS_PER_EXTENT * extent;
-      const to = Math.min(end, from + BLOCK_SIZE * BLOCKS_PER_EXTENT);
-      for (let at = from; at < to; at += BLOCK_SIZE) device.write(at, device.read(at, BLOCK_SIZE));
-    }
-  }
 }
 
 interface Waiting {
@@ -194,26 +148,6 @@ function createHostDisk(
     });
   }
 
-  /**
-   * Reads for a few milliseconds per event loop turn, so that the host keeps replying to its peer.
-   */
-  function readOn(
-    turns: ReturnType<DiskStore["readInTurns"]>,
-    done: Parameters<HostDisk["readAll"]>[0],
-    since = written,
-  ): void {
-    // A write since the first turn would make the snapshot inconsistent, so reread it in one go.
-    const turn = attempt(() =>
-      written === since ? turns.next() : { done: true as const, value: store.readAll() },
-    );
-    if (!("error" in turn) && turn.done !== true) {
-      setImmediate(readOn, turns, done, since);
-      return;
-    }
-    reading -= 1;
-    done("error" in turn ? turn : withOwnBadBlocks(turn.value));
-  }
-
   return {
     contents,
     get isIdle() {
@@ -229,16 +163,54 @@ function createHostDisk(
       if (commits.length === 0) setImmediate(read);
       else commits.push({ ops: [], done: read });
     },
-    readAll: (done) =>
+    readAll: (done, only) =>
       whenFlushed(() => {
+        if (only !== undefined) return done(attempt(() => verifyOnly(store, only)));
+        const since = written;
         reading += 1;
-        readOn(store.readInTurns(), done);
+        return readInTurns(
+          store,
+          () => written !== since,
+          (read) => {
+            reading -= 1;
+            done(read);
+          },
+        );
       }),
+    readRange: (volume, run) => attempt(() => store.readRange(volume, run)),
+    sumsOf: store.sumsOf,
     reload: (done) =>
-      exclusively(async () => attempt(() => device.reopen()) ?? load(device, store, owner), done),
+      exclusively(
+        async () => attempt(() => device.reopen()) ?? loadDisk(device, store, owner),
+        done,
+      ),
     probe: (done) => exclusively(() => probe(device, store), done),
     check: (slice) => attempt(() => store.check(slice)),
   };
+}
+
+/** Reads for a few milliseconds per event loop turn, so that the host keeps replying to its peer. */
+function readInTurns(
+  store: DiskStore,
+  wasWritten: () => boolean,
+  done: Parameters<HostDisk["readAll"]>[0],
+  turns = store.readInTurns(),
+): void {
+  // A write since the first turn would make the snapshot inconsistent, so reread it in one go.
+  const turn = attempt(() =>
+    wasWritten() ? { done: true as const, value: store.readAll() } : turns.next(),
+  );
+  if ("error" in turn) done(turn);
+  else if (turn.done === true) done(withOwnBadBlocks(turn.value));
+  else setImmediate(readInTurns, store, wasWritten, done, turns);
+}
+
+function verifyOnly(
+  store: DiskStore,
+  only: readonly Pick<BootBlock, "volume" | "lba">[],
+): VolumesRead {
+  const read = only.flatMap(({ volume, lba }) => store.readBlocks(volume, [lba]));
+  return { blocks: [], bad: read.filter(({ isBad }) => isBad) };
 }
 
 /** `blocks` are transferred to the machine, so `bad` needs buffers of its own. */

@@ -183,11 +183,11 @@ function sendToDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop):
     }
     case "read-volumes": {
       const { token } = effect;
-      disk.readAll((read) =>
+      const done: Parameters<HostDisk["readAll"]>[0] = (read) =>
         loop.dispatch(
           "error" in read ? endOf(token, read.error) : { kind: "volumes-read", token, ...read },
-        ),
-      );
+        );
+      disk.readAll(done, effect.only);
       return;
     }
     case "read-blocks": {

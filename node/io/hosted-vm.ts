@@ -69,6 +69,9 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
       ? createMachineClient({ ...callbacks, wasm: readGuest(guest) })
       : new NativeClient(vmFile.native, {
           ...callbacks,
+          disk,
+          onCorrupt: (volume, corrupt) =>
+            driver.dispatch({ kind: "disk-corrupt", volume, corrupt }),
           wake: () => driver.dispatch({ kind: "inject", payloads: [{ kind: "tick" }] }),
           report: (what, fields) => reporter.event(what, { vm, ...fields }),
         });

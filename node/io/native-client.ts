@@ -6,13 +6,19 @@ import type { HostPeek } from "../core/pair/host/peek.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
 import { type NativeHost, NativeMachine } from "../native/native-machine.ts";
 import type { NativeFile } from "../ports/process-file.ts";
+import type { HostDisk } from "./host-disk.ts";
 import type { MachineClient, MachineClientOptions } from "./machine-client.ts";
+import { HostVolume, type StoredVolumeHooks } from "./stored-volume.ts";
 
-type Options = NativeHost & Pick<MachineClientOptions, "spec" | "ready" | "result">;
+interface Options extends NativeHost, Pick<MachineClientOptions, "spec" | "ready" | "result"> {
+  readonly disk: HostDisk;
+  readonly onCorrupt: StoredVolumeHooks["onCorrupt"];
+}
 
 interface Running {
   readonly vmBoot: VmBoot;
   readonly machine: NativeMachine;
+  readonly stored: HostVolume;
   readonly timer: NodeJS.Timeout;
   isPaused: boolean;
   /** A run that arrived during a pause. */
@@ -43,17 +49,22 @@ export class NativeClient implements MachineClient {
     this.#options = options;
   }
 
-  start(vmBoot: VmBoot, blocks: readonly BootBlock[], delay: Milliseconds): void {
+  start(vmBoot: VmBoot, _blocks: readonly BootBlock[], delay: Milliseconds): void {
     this.stop();
     const [shape] = this.#options.spec.volumes;
     invariant(shape !== undefined, "a VM has a volume");
-    const machine = new NativeMachine(this.#file, shape, blocks, this.#options);
+    const { disk, onCorrupt } = this.#options;
+    const stored = new HostVolume(disk, shape.id, {
+      onCorrupt,
+      onGiveUp: (why) => machine.fail(why),
+    });
+    const machine: NativeMachine = new NativeMachine(this.#file, shape, stored, this.#options);
     const timer = setTimeout(() => {
       this.#options.ready(vmBoot);
       // The previous program may still hold the port.
       void this.#stopped.then(() => machine.start());
     }, delay);
-    this.#running = { vmBoot, machine, timer, isPaused: false, waiting: null };
+    this.#running = { vmBoot, machine, stored, timer, isPaused: false, waiting: null };
   }
 
   run(vmBoot: VmBoot, entries: readonly Entry[]): void {
@@ -65,6 +76,7 @@ export class NativeClient implements MachineClient {
 
   observe(host: HostPeek, now: Instant): void {
     const running = this.#running;
+    if (!host.isDiskGood) running?.stored.detach();
     if (running === null || !host.running || host.vmBoot?.id !== running.vmBoot.id) return;
     running.machine.volume.settle(host.completed);
     running.machine.setFrozen(running.isPaused || this.#isHeld || !host.mayIntake(now));

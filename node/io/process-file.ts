@@ -8,11 +8,10 @@ import { isIP } from "node:net";
 import * as v from "valibot";
 import { POOL_HOSTS_MAX, POOL_VMS_MAX, PRIORITIES } from "../core/pool/planner.ts";
 import { checkTiming } from "../core/timing.ts";
-import { BLOCKS_PER_EXTENT } from "../core/units.ts";
+import { BLOCKS_PER_EXTENT, EXTENTS_MAX } from "../core/units.ts";
 import type { HostFile, ProcessFile } from "../ports/process-file.ts";
 import { randomId } from "../wire/checks.ts";
 import { VOLUMES_MAX } from "../wire/identity.ts";
-import { EXTENTS_MAX } from "../wire/peer.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 
 const name = v.pipe(
@@ -70,7 +69,8 @@ const volume = v.object({
 const words = v.pipe(v.array(v.string()), v.nonEmpty());
 
 const native = v.object({
-  name,
+  name: v.pipe(v.string(), v.nonEmpty(), v.maxLength(255)),
+  imageBytes: v.optional(positive),
   install: v.optional(words),
   command: words,
   path: v.string(),
@@ -235,7 +235,7 @@ function checkHostFile(
     // The handshake carries a digest per extent, so with more extents it could never succeed.
     const extents = volumes.map(({ blocks }) => Math.ceil(blocks / BLOCKS_PER_EXTENT));
     if (extents.reduce((sum, count) => sum + count, 0) > EXTENTS_MAX)
-      throw badFile(file, `vms.${index}.volumes: must hold at most 1 GiB together`);
+      throw badFile(file, `vms.${index}.volumes: must hold at most 16 GiB together`);
     if (!hosts.includes(host)) throw badFile(file, `vms.${index}.hosts: must hold ${host}`);
     if (hosts[0] === hosts[1]) throw badFile(file, `vms.${index}.hosts: must differ`);
     if (!hosts.includes(preferred))

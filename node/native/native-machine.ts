@@ -3,14 +3,17 @@
  * its replies leave only in the result of a run. The host starts a run only while it may serve, so
  * the lease fences the program as it does a WebAssembly guest.
  */
+import { setTimeout as sleep } from "node:timers/promises";
+import { startEmulator } from "../block/emulator.ts";
+import { NotReadable, RETRY_MS } from "../block/nbd-server.ts";
 import { type Sandbox, startSandbox } from "../block/sandbox.ts";
-import type { BootBlock, Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
+import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { ProgramLog } from "./program-log.ts";
-import { isPortFree, untilReady } from "./readiness.ts";
+import { isPortFree, untilReachable, untilReady } from "./readiness.ts";
 import { Relay } from "./relay.ts";
-import { MirroredVolume } from "./volume.ts";
+import { MirroredVolume, type StoredVolume } from "./volume.ts";
 
 export interface NativeHost {
   /** Asks for a run, even without client input. */
@@ -32,47 +35,90 @@ export class NativeMachine {
   #sandbox: Sandbox | null = null;
   #timer: NodeJS.Timeout | undefined;
   #isStarting = true;
+  /** An image's operating system answers on the network. */
+  #hasBooted = false;
   #isWoken = false;
   #isFrozen = false;
   #failure: string | null = null;
 
-  constructor(file: NativeFile, shape: VolumeShape, boot: readonly BootBlock[], host: NativeHost) {
+  constructor(file: NativeFile, shape: VolumeShape, stored: StoredVolume, host: NativeHost) {
     this.#file = file;
     this.#host = host;
-    this.volume = new MirroredVolume(shape, boot, () => this.wake());
+    this.volume = new MirroredVolume(shape, stored, () => this.wake(), file.imageBytes);
     this.#relay = new Relay(file.listen, () => this.wake());
     this.#log = new ProgramLog(file.logFile);
   }
 
-  /** Mounts the volume and starts the program. */
+  /** Mounts the volume and starts the program, or boots the image. */
   async start(): Promise<void> {
     const file = this.#file;
     const isFree = await isPortFree(file.listen);
-    if (this.#ending.signal.aborted || this.#failure !== null) return;
-    if (!isFree) {
+    if (!isFree)
       this.fail(`${file.name} cannot start: another program listens on port ${file.listen.port}`);
-      return;
+    while (!this.#ending.signal.aborted && this.#failure === null) {
+      try {
+        this.#launch();
+        return;
+      } catch (error: unknown) {
+        if (!(error instanceof NotReadable)) throw error;
+      }
+      await sleep(RETRY_MS);
     }
-    if (!this.volume.claim(file.name)) {
+  }
+
+  /** @throws NotReadable before anything is started */
+  #launch(): void {
+    const file = this.#file;
+    const isImage = file.imageBytes !== undefined;
+    // An image of another size would see a disk that is cut short.
+    const owner = isImage ? `${file.name} ${file.imageBytes}` : file.name;
+    const claimed = this.volume.claim(owner);
+    if (claimed === "foreign") {
       this.fail(`the volume holds the data of another guest, so ${file.name} was not started`);
       return;
     }
-    const late = `${file.name} was not ready after ${file.startMs / 1_000} s`;
-    this.#timer = setTimeout(() => this.fail(this.#explained(late)), file.startMs);
-    this.#sandbox = startSandbox({
+    const shared = {
       ...file,
       device: this.volume,
-      onMounted: () => {
-        this.#host.report("guest-mounted", {});
-        void untilReady(file, this.#ending.signal).then(() => this.#serve());
-      },
-      onOutput: (line) => this.#takeOutput(line),
-      onExit: (how) => {
-        const what = this.#isStarting ? "did not start" : "ended";
-        this.fail(this.#explained(`${file.name} ${what} (${how})`));
-      },
-    });
+      onOutput: (line: string) => this.#takeOutput(line),
+      onExit: (how: string) => this.fail(this.#explained(`${file.name} ${this.#ended()} (${how})`)),
+    };
+    this.#sandbox = isImage
+      ? startEmulator({
+          ...shared,
+          install: claimed === "installed" ? undefined : file.install,
+          onInstalled: (done) => this.volume.markInstalled(owner, done),
+          onStarted: () => void this.#awaitStart("guest-booted"),
+        })
+      : startSandbox({ ...shared, onMounted: () => void this.#awaitStart("guest-mounted") });
+    this.#timer = setTimeout(() => this.fail(this.#explained(this.#late())), file.startMs);
     this.#sandbox.setFrozen(this.#isFrozen);
+  }
+
+  async #awaitStart(event: "guest-booted" | "guest-mounted"): Promise<void> {
+    const { signal } = this.#ending;
+    if (event === "guest-booted") await untilReachable(this.#file, signal);
+    if (signal.aborted) return;
+    this.#hasBooted = true;
+    this.#host.report(event, {});
+    await untilReady(this.#file, signal);
+    this.#serve();
+  }
+
+  #ended(): string {
+    if (!this.#isStarting) return "ended";
+    return this.#hasBooted || this.#file.imageBytes === undefined
+      ? "did not start"
+      : "did not boot";
+  }
+
+  #late(): string {
+    const { name, startMs, imageBytes } = this.#file;
+    const time = `${startMs / 1_000} s`;
+    if (imageBytes === undefined) return `${name} was not ready after ${time}`;
+    if (this.#hasBooted)
+      return `${name} booted, but the client's port did not answer within ${time}`;
+    return `${name} did not boot within ${time}, or has no network: it must use DHCP and let the port through`;
   }
 
   run(entries: readonly Entry[]): MachineResult {

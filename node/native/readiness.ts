@@ -1,15 +1,19 @@
 /** Waits until a program serves. Many accept connections while they still recover. */
-import { connect, createServer } from "node:net";
+import { connect, createServer, type Socket } from "node:net";
 import { setTimeout } from "node:timers/promises";
 import type { Endpoint, NativeFile } from "../ports/process-file.ts";
 
 /** The pause between attempts adds to the measured downtime, and each attempt slows the program. */
 const PAUSE_MS = 10;
 const ATTEMPT_MS = 1_000;
+const BOOT_PAUSE_MS = 200;
+const BOOT_ATTEMPTS_OPEN = 20;
+/** An emulated VM may need seconds for its first reply. */
+const IMAGE_ATTEMPT_MS = 5_000;
 const RELEASE_MS = 3_000;
 const REPLY_MAX = 65_536;
 
-type Test = Pick<NativeFile, "listen" | "ping" | "ready">;
+type Test = Pick<NativeFile, "listen" | "ping" | "ready" | "imageBytes">;
 
 /**
  * False if something else keeps listening there. It would pass for the program, and receive the
@@ -30,13 +34,37 @@ export async function isPortFree({ address: host, port }: Endpoint): Promise<boo
 
 /** Resolves when the program is ready, or once `signal` has aborted. */
 export async function untilReady(test: Test, signal: AbortSignal): Promise<void> {
-  while (!signal.aborted && !(await isReady(test))) await setTimeout(PAUSE_MS);
+  const pauseMs = test.imageBytes === undefined ? PAUSE_MS : BOOT_PAUSE_MS / 2;
+  while (!signal.aborted && !(await isReady(test))) await setTimeout(pauseMs);
 }
 
-function isReady({ listen, ping, ready }: Test): Promise<boolean> {
+/**
+ * Resolves when the operating system of a VM answers on the port, if only with a reset, or once
+ * `signal` has aborted. Until then the emulator accepts connections and leaves them silent.
+ * Attempts overlap, since a slow reply cannot be told from none.
+ */
+export async function untilReachable({ listen, ping }: Test, signal: AbortSignal): Promise<void> {
+  const open: Socket[] = [];
+  let hasAnswered = false;
+  while (!signal.aborted && !hasAnswered) {
+    const socket = connect({ host: listen.address, port: listen.port }, () => {
+      socket.write(Buffer.from(ping, "hex"));
+      for (const event of ["data", "end", "error"]) socket.on(event, () => (hasAnswered = true));
+    }).on("error", () => undefined);
+    if (open.push(socket) > BOOT_ATTEMPTS_OPEN) open.shift()?.destroy();
+    await setTimeout(BOOT_PAUSE_MS);
+  }
+  for (const socket of open) socket.destroy();
+}
+
+function isReady({ listen, ping, ready, imageBytes }: Test): Promise<boolean> {
   const wanted = ready === null ? /^/ : new RegExp(ready.source, ready.flags);
   return new Promise((resolve) => {
-    const socket = connect({ host: listen.address, port: listen.port, timeout: ATTEMPT_MS });
+    const socket = connect({
+      host: listen.address,
+      port: listen.port,
+      timeout: imageBytes === undefined ? ATTEMPT_MS : IMAGE_ATTEMPT_MS,
+    });
     const end = (isMatch: boolean): void => {
       socket.destroy();
       resolve(isMatch);

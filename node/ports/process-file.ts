@@ -40,6 +40,8 @@ export interface NativeFile {
   /** Runs once on a new volume. */
   readonly install?: readonly string[] | undefined;
   readonly command: readonly string[];
+  /** Set for a VM's image: nothing is mounted, and both commands get the disk as NBD on fd 3. */
+  readonly imageBytes?: number | undefined;
   /** Its PATH. */
   readonly path: string;
   readonly isUnprivileged: boolean;

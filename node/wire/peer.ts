@@ -15,6 +15,7 @@ import {
   type PeerBody,
   type PeerFrame,
 } from "../core/pair/contract/frames.ts";
+import { EXTENTS_MAX } from "../core/units.ts";
 import { ENDED_KEPT } from "../core/vm/state.ts";
 import {
   type Check,
@@ -62,12 +63,10 @@ export const SERVICES_MAX = 16;
 
 const seen = listOf(name, SERVICES_MAX);
 
-/** Maximum extents across a VM's volumes (1 GiB), so that their digests fit in a handshake. */
-export const EXTENTS_MAX = 4_096;
 /** Maximum checksums in one `sums`. */
 export const SUMS_MAX = 2_048;
 /** Maximum runs per volume in a map. */
-const RUNS_MAX = 16_384;
+const RUNS_MAX = EXTENTS_MAX + 1;
 
 /**
  * Maximum chain checksums in one `logged`. Covers the 2 million entries that may arrive while the
@@ -107,6 +106,10 @@ const machine = shape<MachineBuild>({
   processor: text,
 });
 
+/** A digest, or a negative count of empty extents. */
+const packedDigest: Check<number> = (value) =>
+  uint32(typeof value === "number" ? Math.abs(value) : value);
+
 const helloView = shape<HelloView>({
   host: name,
   page,
@@ -116,7 +119,7 @@ const helloView = shape<HelloView>({
   applied: count,
   lastWrite: count,
   intents: extentLists,
-  digests: listOf(uint32, EXTENTS_MAX),
+  digests: listOf(packedDigest, EXTENTS_MAX),
   diskGood: flag,
   rotten: extentLists,
   torn: count,

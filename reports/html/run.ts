@@ -42,6 +42,7 @@ const STAGE_COLOURS: ReadonlyMap<string, string> = new Map(
     startMs: "var(--purple)",
     loadMs: "var(--text)",
     mountMs: "var(--green)",
+    osBootMs: "var(--green)",
     recoverMs: "var(--purple)",
     serveMs: "var(--teal)",
     [UNEXPLAINED]: "var(--grey)",

@@ -7,8 +7,9 @@ const LABELS: Readonly<Record<string, string>> & Readonly<Record<keyof Stages, s
   detectMs: "detect",
   arbitrateMs: "arbitrate",
   startMs: "guest boot",
-  loadMs: "load disk",
+  loadMs: "open disk",
   mountMs: "mount",
+  osBootMs: "operating system boot",
   recoverMs: "application recovery",
   serveMs: "serve",
 };
@@ -31,9 +32,10 @@ export function stageLabel(key: string): string {
 /** The built-in stages, with a system's own before `serve`, which always ends a downtime. */
 export function stageKeys(all: readonly object[]): readonly string[] {
   const keys = new Set([...Object.keys(LABELS), ...all.flatMap((stages) => Object.keys(stages))]);
-  // A native guest's boot is shown as its three parts.
-  const isSplit = all.some((stages) => "mountMs" in stages);
-  const hidden = ["serveMs", ...(isSplit ? ["startMs"] : ["loadMs", "mountMs", "recoverMs"])];
+  // A native guest's boot is shown as its parts.
+  const parts = ["loadMs", "mountMs", "osBootMs", "recoverMs"];
+  const absent = parts.filter((key) => !all.some((stages) => key in stages));
+  const hidden = ["serveMs", ...absent, ...(absent.length < parts.length ? ["startMs"] : [])];
   return [...[...keys].filter((key) => !hidden.includes(key)), "serveMs"];
 }
 

@@ -88,6 +88,8 @@ const TELLERS: Readonly<Partial<Record<string, Teller>>> = {
   resync: byState(RESYNC),
   lockstep: byState(LOCKSTEP),
   "guest-mounted": (_, who) => `${who} has mounted the guest's disk, and starts the application`,
+  "guest-booted": (_, who) =>
+    `${who} has booted the operating system, which starts the application`,
   state: ({ derived }, who) =>
     PASSING.includes(wordOf(derived)) ? undefined : `${who} is now ${stateName(wordOf(derived))}`,
   operator: (it, who) =>

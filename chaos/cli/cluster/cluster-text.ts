@@ -2,7 +2,7 @@
 import type { DrStatus } from "../../../harness/record/dr.ts";
 import { isExternal } from "../../../harness/record/level.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
-import { clientCommandOf } from "../../../harness/systems/vm/guests/guest.ts";
+import { clientCommandOf, type GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { clipped } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
@@ -17,7 +17,7 @@ import { healthLines, poolLines, poolSummary, vmSummary, vmTable } from "./vm-te
 const LABEL_WIDTH = 12;
 
 interface Banner {
-  readonly guest?: string | undefined;
+  readonly guest?: GuestDefinition;
   readonly consoleUrl?: string | null;
   readonly runDir: string;
   readonly place: CommandPlace;
@@ -27,7 +27,7 @@ interface Banner {
 
 /** The banner that is printed when the cluster is up. */
 export function renderCluster(status: ClusterStatus, about: Banner, screen: Screen): string {
-  const { runDir, place, data, failureTimeoutMs, consoleUrl = null, guest } = about;
+  const { runDir, place, data, failureTimeoutMs, consoleUrl = null, guest = guestOf({}) } = about;
   const { name, clients, hosts, others, proxy, level } = status;
   const members = [...hosts.map(({ host }) => host), ...others.map((other) => other.name)].join(
     " ",
@@ -39,8 +39,8 @@ export function renderCluster(status: ClusterStatus, about: Banner, screen: Scre
     const label = vms.length === 1 ? "the VM" : "the VMs";
     return [index === 0 ? label : "", `${vm} at ${sites.join(", ")}`] as const;
   });
-  const { unsupported = {} } = guestOf({ guest });
-  const use = first === undefined ? null : clientCommandOf(guestOf({ guest }), first);
+  const { unsupported = {} } = guest;
+  const use = first === undefined ? null : clientCommandOf(guest, first);
   const isMovable = level >= 2 && !("migrate" in unsupported);
   const vmRows = [
     ...addresses,

@@ -70,7 +70,14 @@ export async function upCommand(
     }
     const runDir = shortPath(status.runDir, shell.cwd);
     const failureTimeoutMs = hasCapability(spec, "vm") ? failureTimeoutOf(spec) : undefined;
-    const banner = { ...options, consoleUrl, runDir, place, failureTimeoutMs };
+    const banner = {
+      ...options,
+      guest: service.guest,
+      consoleUrl,
+      runDir,
+      place,
+      failureTimeoutMs,
+    };
     if (!options.controller) shell.out(renderCluster(status, banner, shell.outScreen));
     else if (consoleUrl !== null) onProgress("for the web console's link, run `faultline console`");
     const print = statusPrinter(shell.out, shell.outScreen, place);

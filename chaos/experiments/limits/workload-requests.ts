@@ -3,7 +3,7 @@ import type { Endpoint } from "../../../harness/rig/connection.ts";
 import type { ClusterSpec, Rig } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { operationsOfSystem } from "../../../harness/systems/registry.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { configuredGuestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import {
   DRIVER_PACE,
   operationsOfClient,
@@ -49,7 +49,7 @@ const PING = { f: "ping", key: "request", value: null, role: "load" } as const;
 export function offeredBy(
   spec: Pick<ClusterSpec, "system" | "guest" | "options">,
 ): readonly string[] {
-  return operationsOfSystem(spec) ?? operationsOfClient(guestOf(spec).client);
+  return operationsOfSystem(spec) ?? operationsOfClient(configuredGuestOf(spec).client);
 }
 
 export function workloadSource(rig: Rig, spec: ClusterSpec, choice: WorkloadChoice): RequestSource {

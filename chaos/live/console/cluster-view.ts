@@ -3,7 +3,6 @@ import { percentile } from "../../../harness/check/stats.ts";
 import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import { has, type RealRig } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
-import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type {
   Action,
   Alert,
@@ -55,7 +54,7 @@ export function clusterView(
     vms: vmItems(
       status,
       context.planRestart !== undefined && status.dr === undefined,
-      guestOf(context),
+      context.guest,
     ),
     links,
     alerts,

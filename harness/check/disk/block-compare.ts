@@ -93,7 +93,19 @@ export function compareVolume(left: CopySide, right: CopySide, perExtent: number
 }
 
 export function isNeverWritten(disk: DiskBytes, { sums, blocks }: VolumeImage): boolean {
-  return readBytes(disk, sums, SUM_BYTES * blocks).every((byte) => byte === 0);
+  return writtenChunks(disk, { sums, blocks }).next().done === true;
+}
+
+/** The ranges of 16 MiB that hold a written block. A thin volume has few. */
+export function* writtenChunks(
+  disk: DiskBytes,
+  { sums, blocks }: Pick<VolumeImage, "sums" | "blocks">,
+): Generator<{ readonly first: number; readonly count: number }> {
+  for (let first = 0; first < blocks; first += CHUNK_BLOCKS) {
+    const count = Math.min(CHUNK_BLOCKS, blocks - first);
+    if (!isUnwritten(readBytes(disk, sums + SUM_BYTES * first, SUM_BYTES * count)))
+      yield { first, count };
+  }
 }
 
 interface Side extends CopySide {

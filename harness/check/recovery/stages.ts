@@ -14,7 +14,7 @@ export const NO_STAGES: Stages = {
 /** The events that this module reads. */
 const RELEVANT: ReadonlySet<string> = new Set([
   ...["state", "exit", "page", "suspect", "claim", "vm", "token", "teardown", "redundancy"],
-  "guest-mounted",
+  ...["guest-mounted", "guest-booted"],
 ]);
 
 /**
@@ -72,13 +72,14 @@ function bootStagesOf(
 ): Partial<Stages> {
   const last = (isIt: (event: RunEvent) => boolean): Micros | undefined =>
     own.findLast((event) => event.at <= (started ?? 0) && isIt(event))?.at;
-  const mounted = last(({ what }) => what === "guest-mounted");
+  const booted = last(({ what }) => what === "guest-booted");
+  const mounted = booted ?? last(({ what }) => what === "guest-mounted");
   if (mounted === undefined) return {};
   const booting = last((event) => event.what === "vm" && event.state === "booting");
   const loaded = last((event) => event.what === "vm" && event.state === "ready");
   return {
     loadMs: span(decided ?? booting, loaded),
-    mountMs: span(loaded, mounted),
+    [booted === undefined ? "mountMs" : "osBootMs"]: span(loaded, mounted),
     recoverMs: span(mounted, started),
   };
 }

@@ -16,6 +16,7 @@ export const DRIVER_PACE: Pace = { connections: 1, window: 16, retryMs: 50 };
 
 export function operationsOfClient(client: GuestClient = KV_CLIENT): readonly string[] {
   if ("dialect" in client) return Object.keys(DIALECTS[client.dialect]);
+  if (client.operations === null) return ["ping"];
   return ["ping", "read", "write", ...(client.operations ?? [])];
 }
 

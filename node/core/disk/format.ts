@@ -1,6 +1,7 @@
 /** Recognises a formatted disk, or formats a blank one. */
 
 import { BLOCK_SIZE, SECTOR_SIZE } from "../units.ts";
+import type { TouchedSector } from "./bitmap.ts";
 import {
   type DiskIdentity,
   layoutOf,
@@ -42,6 +43,7 @@ type FoundLayout =
   /** `isFresh`: formatted just now. */
   { readonly ok: true; readonly layout: VmLayout; readonly isFresh: boolean } | Unusable;
 
+const SCAN_SIZE = 16 * BLOCK_SIZE;
 const REPLACE_HINT =
   "Move this disk file away and start the host again: it then copies the disk of its peer.";
 
@@ -113,9 +115,22 @@ function isUntouched({ raw, crc32 }: Medium, identity: DiskIdentity): boolean {
 
 /** Zeroes only non-blank blocks, so that a sparse file stays sparse. */
 function wipe(raw: DiskBytes, start: number, end: number): void {
-  for (let offset = start; offset < end; offset += BLOCK_SIZE) {
-    const length = Math.min(BLOCK_SIZE, end - offset);
-    if (!isBlank(raw.read(offset, length))) raw.write(offset, new Uint8Array(length));
+  for (const { offset, bytes } of filledBlocks(raw, start, end))
+    raw.write(offset, new Uint8Array(bytes.length));
+}
+
+/** The pieces of a range, each of at most one block, that are not all zeros. */
+export function* filledBlocks(
+  raw: DiskBytes,
+  start: number,
+  end: number,
+): Generator<TouchedSector> {
+  for (let at = start; at < end; at += SCAN_SIZE) {
+    const chunk = raw.read(at, Math.min(SCAN_SIZE, end - at));
+    for (let from = 0; from < chunk.length; from += BLOCK_SIZE) {
+      const bytes = chunk.subarray(from, from + BLOCK_SIZE);
+      if (!isBlank(bytes)) yield { offset: at + from, bytes };
+    }
   }
 }
 

@@ -25,13 +25,14 @@ const ENTRIES_PER_READ = 256;
 const ENTRIES_MAX = 4_096;
 /** A larger volume gets larger slices, so that its unwritten part does not prolong a pass. */
 const SLICES = 4;
+const SPAN_MAX = 65_536;
 
 export function scrub(
   { read, crc32 }: DiskReader,
   layout: VolumeLayout,
   { volume, first, count }: ScrubSlice,
 ): Scrubbed {
-  const span = Math.max(ENTRIES_MAX, Math.ceil(layout.blocks / SLICES));
+  const span = Math.min(SPAN_MAX, Math.max(ENTRIES_MAX, Math.ceil(layout.blocks / SLICES)));
   const end = Math.min(layout.blocks, first + span);
   const corrupt: Scrubbed["corrupt"][number][] = [];
   let lba = first;

@@ -26,6 +26,7 @@ import type { Page } from "./page.ts";
 import { parsePage } from "./parse-page.ts";
 import { type AllBlocks, readVolumes } from "./read-all.ts";
 import { readBlocks, type VerifiedBlock } from "./read-blocks.ts";
+import { type BlockRun, readRange, type VerifiedRange } from "./read-range.ts";
 import { type Scrubbed, type ScrubSlice, scrub } from "./scrub.ts";
 import {
   type Crc32,
@@ -36,7 +37,7 @@ import {
   newest,
   PAGE_MAGIC,
 } from "./slots.ts";
-import { openSums, type SumTable, sumTableSize } from "./sums.ts";
+import { openSums, type SumTable } from "./sums.ts";
 import { type VerifiedVolume, verifyVolume } from "./verify.ts";
 import { readCount, WrittenCount } from "./written-count.ts";
 
@@ -67,6 +68,9 @@ export interface DiskStore {
   apply(ops: readonly DiskOp[]): void;
   /** Returns the blocks in the order requested. An unwritten block is valid and all zero. */
   readBlocks(volume: VolumeId, lbas: readonly Lba[]): readonly VerifiedBlock[];
+  readRange(volume: VolumeId, run: BlockRun): VerifiedRange;
+  /** Reflects every op that was applied. */
+  sumsOf(volume: VolumeId): SumTable;
   /**
    * Every block ever written, by volume and address. Blocks with a wrong checksum, address or entry
    * are in both lists. A block with an empty entry counts as unwritten, whatever its bytes, so a
@@ -125,6 +129,8 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
     },
     apply: (ops) => applyAll(medium, opened(), ops),
     readBlocks: (volume, lbas) => readBlocks(reader, volumeOf(opened(), volume).layout, lbas),
+    readRange: (volume, run) => readRange(reader, volumeOf(opened(), volume), run),
+    sumsOf: (volume) => volumeOf(opened(), volume).sums,
     check: (slice) => {
       const { layout, pageSequence } = opened();
       const page = raw.read(turnOf(layout.page, pageSequence), layout.pageSize);
@@ -212,7 +218,7 @@ function verify({ raw, crc32 }: Medium, volume: OpenVolume, page: Page | null): 
   const isAll = page === null || page.copy === "inconsistent";
   return verifyVolume(
     { read: raw.read.bind(raw), crc32 },
-    volume.layout,
+    volume,
     (lba) => isAll || intents.has(extentOf(lba)),
   );
 }
@@ -236,7 +242,7 @@ function openVolume({ raw, crc32 }: Medium, layout: VolumeLayout): OpenVolume {
     layout,
     intents: bitmap(layout.intents, extentsOf(layout.blocks)),
     dirty: bitmap(layout.dirty, layout.blocks),
-    sums: openSums(crc32, raw.read(layout.sums, sumTableSize(layout.blocks)), layout),
+    sums: openSums({ read: raw.read.bind(raw), crc32 }, layout),
   };
 }
 

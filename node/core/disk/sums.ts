@@ -6,7 +6,7 @@ import type { VolumeId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
 import { type Lba, SECTOR_SIZE } from "../units.ts";
 import { type TouchedSector, takeAscending } from "./bitmap.ts";
-import { type Crc32, isBlank, viewOf } from "./slots.ts";
+import { type Crc32, type DiskReader, isBlank, viewOf } from "./slots.ts";
 
 /** Bytes per entry. */
 export const SUM_SIZE = 16;
@@ -18,9 +18,19 @@ const entryBytes = new Uint8Array(SUM_SIZE);
 const entryView = viewOf(entryBytes);
 const summedBytes = entryBytes.subarray(0, SUMMED_SIZE);
 
-/** One volume's table, held in memory in full: 4 KiB per MiB of volume. */
+/** Entries that are read and held together: 64 KiB. */
+const CHUNK_BLOCKS = 4_096;
+const CHUNK_SIZE = CHUNK_BLOCKS * SUM_SIZE;
+
+/** One volume's table. Its written parts are held in memory: 4 KiB per MiB of data. */
 export interface SumTable {
   set(lba: Lba, sum: number): void;
+  /** The checksum in a block's entry, intact or not. Null if the block was never written. */
+  sumOf(lba: Lba): number | null;
+  /** As `readEntry`. */
+  entryOf(lba: Lba): WrittenEntry | null;
+  /** Blocks whose entry is not empty, ascending. */
+  written(): Iterable<Lba>;
   /** The number of entries that are not empty. It never decreases. */
   countWritten(): number;
   /** Sectors changed since the last call, ascending. */
@@ -37,41 +47,68 @@ export function sumTableSize(blocks: number): number {
   return Math.ceil((blocks * SUM_SIZE) / SECTOR_SIZE) * SECTOR_SIZE;
 }
 
-/** @param stored the on-disk table, in whole sectors. The table takes ownership of it. */
 export function openSums(
-  crc32: Crc32,
-  stored: Uint8Array,
-  of: { readonly volume: VolumeId; readonly blocks: number },
+  { read, crc32 }: DiskReader,
+  of: { readonly volume: VolumeId; readonly blocks: number; readonly sums: number },
 ): SumTable {
   const touched = new Set<number>();
-  const view = viewOf(stored);
-  const isEmptyAt = (at: number): boolean =>
-    (view.getUint32(at) |
-      view.getUint32(at + 4) |
-      view.getUint32(at + 8) |
-      view.getUint32(at + SUMMED_SIZE)) ===
-    0;
-  let written = 0;
-  for (let lba = 0; lba < of.blocks; lba += 1) if (!isEmptyAt(lba * SUM_SIZE)) written += 1;
+  const size = sumTableSize(of.blocks);
+  const chunks: (DataView | undefined)[] = [];
+  for (let at = 0; at < size; at += CHUNK_SIZE) {
+    const bytes = read(of.sums + at, Math.min(CHUNK_SIZE, size - at));
+    chunks.push(isBlank(bytes) ? undefined : viewOf(bytes));
+  }
+  const viewAt = (offset: number): DataView =>
+    (chunks[Math.floor(offset / CHUNK_SIZE)] ??= new DataView(
+      new ArrayBuffer(Math.min(CHUNK_SIZE, size)),
+    ));
+  const bytesAt = (offset: number, length: number): Uint8Array => {
+    const { buffer, byteOffset } = viewAt(offset);
+    return new Uint8Array(buffer, byteOffset + (offset % CHUNK_SIZE), length);
+  };
+  const sumOf = (lba: Lba): number | null => sumIn(chunks[Math.floor(lba / CHUNK_BLOCKS)], lba);
+  let count = 0;
+  for (const _ of writtenIn(chunks, of.blocks)) count += 1;
   return {
-    countWritten: () => written,
+    sumOf,
+    entryOf: (lba) => readEntry(crc32, bytesAt(lba * SUM_SIZE, SUM_SIZE), of.volume, lba),
+    written: () => writtenIn(chunks, of.blocks),
+    countWritten: () => count,
     set: (lba, sum) => {
       invariant(Number.isInteger(lba) && lba >= 0 && lba < of.blocks, "a block lies in its volume");
-      const at = lba * SUM_SIZE;
-      if (isEmptyAt(at)) written += 1;
+      if (sumOf(lba) === null) count += 1;
+      const offset = lba * SUM_SIZE;
+      const [view, at] = [viewAt(offset), offset % CHUNK_SIZE];
       view.setUint32(at, sum, true);
       view.setUint32(at + 4, lba, true);
       view.setUint16(at + 8, of.volume, true);
       view.setUint16(at + 10, WRITTEN, true);
-      view.setUint32(at + SUMMED_SIZE, crc32(stored.subarray(at, at + SUMMED_SIZE)), true);
-      touched.add(Math.floor(at / SECTOR_SIZE));
+      view.setUint32(at + SUMMED_SIZE, crc32(bytesAt(offset, SUMMED_SIZE)), true);
+      touched.add(Math.floor(offset / SECTOR_SIZE));
     },
     takeTouched: () =>
       takeAscending(touched).map((sector) => {
         const offset = sector * SECTOR_SIZE;
-        return { offset, bytes: stored.subarray(offset, offset + SECTOR_SIZE) };
+        return { offset, bytes: bytesAt(offset, SECTOR_SIZE) };
       }),
   };
+}
+
+function sumIn(chunk: DataView | undefined, lba: Lba): number | null {
+  if (chunk === undefined) return null;
+  const at = (lba % CHUNK_BLOCKS) * SUM_SIZE;
+  const sum = chunk.getUint32(at, true);
+  const rest =
+    chunk.getUint32(at + 4) | chunk.getUint32(at + 8) | chunk.getUint32(at + SUMMED_SIZE);
+  return (sum | rest) === 0 ? null : sum;
+}
+
+function* writtenIn(chunks: readonly (DataView | undefined)[], blocks: number): Generator<Lba> {
+  for (const [index, chunk] of chunks.entries()) {
+    const end = chunk === undefined ? 0 : Math.min(blocks, (index + 1) * CHUNK_BLOCKS);
+    for (let lba = index * CHUNK_BLOCKS; lba < end; lba += 1)
+      if (sumIn(chunk, lba) !== null) yield lba;
+  }
 }
 
 /**

@@ -6,8 +6,9 @@ import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import type { VolumeLayout } from "./layout.ts";
 import type { CorruptBlock } from "./ops.ts";
+import { writtenRuns } from "./read-range.ts";
 import type { DiskReader } from "./slots.ts";
-import { eachWritten, sumTableSize } from "./sums.ts";
+import type { SumTable, WrittenEntry } from "./sums.ts";
 
 export interface VerifiedVolume {
   /** By address. */
@@ -20,23 +21,33 @@ export interface VerifiedVolume {
 
 /** A block with an empty entry was never written, whatever its bytes are. */
 export function verifyVolume(
-  { read, crc32 }: DiskReader,
-  layout: VolumeLayout,
+  { read }: DiskReader,
+  { layout, sums: table }: { readonly layout: VolumeLayout; readonly sums: SumTable },
   isSuspect: (lba: Lba) => boolean,
 ): VerifiedVolume {
   const { volume, blocks } = layout;
-  const table = read(layout.sums, sumTableSize(blocks));
   const sums = new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
   const torn: CorruptBlock[] = [];
   const rotten: CorruptBlock[] = [];
-  eachWritten(crc32, table, layout, (lba, entry) => {
-    const bytes = read(layout.data + BLOCK_SIZE * lba, BLOCK_SIZE);
+  const verify = (lba: Lba, bytes: Uint8Array, entry: WrittenEntry): void => {
     const sum = sumOfBlock(bytes);
     sums[lba] = sum;
     const isWhole = entry.kind === "written" && entry.sum === sum;
     if (isWhole) return;
     const stored = entry.kind === "written" ? entry.sum : null;
-    (isSuspect(lba) ? torn : rotten).push({ volume, lba, sum: stored, data: bytes });
-  });
+    (isSuspect(lba) ? torn : rotten).push({
+      volume,
+      lba,
+      sum: stored,
+      data: new Uint8Array(bytes),
+    });
+  };
+  for (const { first, count } of writtenRuns(table)) {
+    const run = read(layout.data + BLOCK_SIZE * first, BLOCK_SIZE * count);
+    for (let index = 0; index < count; index += 1) {
+      const bytes = run.subarray(BLOCK_SIZE * index, BLOCK_SIZE * (index + 1));
+      verify(first + index, bytes, table.entryOf(first + index) ?? { kind: "bad" });
+    }
+  }
   return { sums, torn, rotten };
 }

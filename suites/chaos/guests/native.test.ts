@@ -57,7 +57,7 @@ await t.test("what a native guest cannot do is refused with the reason", async (
 await t.test("the guest's defaults yield to the user's settings", async (t) => {
   const spec = (topology: object) =>
     parseClusterSpec(topology, { seed: 1, level: 2, guest: "redis" });
-  t.has(spec({}), { volumeBlocks: 262_144, failureTimeout: 600 });
+  t.has(spec({}), { volumeBlocks: 4_194_368, failureTimeout: 600 });
   t.has(spec({ volumeBlocks: 16_384, failureTimeout: 200 }), {
     volumeBlocks: 16_384,
     failureTimeout: 200,

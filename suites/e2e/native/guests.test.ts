@@ -1,14 +1,13 @@
 /** Unmodified programs on the mirrored disk of real hosts. */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
 import { startCluster } from "../../../chaos/index.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
-import { unlessGone } from "../../../harness/systems/adapter/process-tree.ts";
 import { faultline, waitFor } from "../../support/command.ts";
-import { needsMount, sandboxLoops } from "../../support/native.ts";
+import { needsMount, processesWith, sandboxLoops } from "../../support/native.ts";
 import { BIN, needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
 
 t.setTimeout(600_000);
@@ -52,16 +51,6 @@ function project(t: Test): string {
 
 function needsGuest(system: string): ReturnType<typeof needs> {
   return needsMount().skip === false ? needs(system) : needsMount();
-}
-
-/** The /proc entries of the processes whose command line has all these texts. */
-function processesWith(...texts: readonly string[]): readonly string[] {
-  return readdirSync("/proc")
-    .filter((pid) => /^\d+$/.test(pid))
-    .filter((pid) => {
-      const [line = ""] = unlessGone(() => [readFileSync(`/proc/${pid}/cmdline`, "utf8")]);
-      return texts.every((text) => line.includes(text));
-    });
 }
 
 await t.test("Redis loses writes unless it syncs them", needsGuest("redis-sentinel"), async (t) => {

@@ -14,12 +14,11 @@ import { type Sandbox, startSandbox } from "../../../node/block/sandbox.ts";
 import type { BootBlock } from "../../../node/core/machine/entry.ts";
 import { MirroredVolume } from "../../../node/native/volume.ts";
 import { waitFor } from "../../support/command.ts";
-import { needsMount, sandboxLoops } from "../../support/native.ts";
+import { needsMount, sandboxLoops, storedOf } from "../../support/native.ts";
 
 /** A volume whose host completes every write at once, into `medium`. */
 function volumeOn(medium: BootBlock[], blocks = 16_385): MirroredVolume {
-  const copies = medium.map((block) => ({ ...block, data: Uint8Array.from(block.data) }));
-  const volume: MirroredVolume = new MirroredVolume({ id: 0, blocks }, copies, () => {
+  const volume: MirroredVolume = new MirroredVolume({ id: 0, blocks }, storedOf(medium), () => {
     setImmediate(() => {
       medium.push(...volume.take(1));
       volume.settle(volume.written);

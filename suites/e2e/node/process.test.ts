@@ -176,9 +176,9 @@ await t.test("what a process cannot work with ends it with a name for it", async
     message: /ended with 12 .*GUEST_NOT_WASM/,
   });
   // Its hello could not tell of all extents: it would start, and never meet its peer.
-  const volumes = [{ id: 0, blocks: 262_145 }];
+  const volumes = [{ id: 0, blocks: 5_000_000 }];
   await t.rejects(start({ ...a, vms: [{ ...vm, volumes }] }), {
-    message: /ended with 12 .*volumes: must hold at most 1 GiB/,
+    message: /ended with 12 .*volumes: must hold at most 16 GiB/,
   });
   await t.rejects(start({ ...a, diskFile: folder }), { message: /ended with 11 .*EISDIR/ });
 });

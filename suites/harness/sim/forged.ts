@@ -98,6 +98,7 @@ export function look(name: string, forged: Forged = {}): HostView {
     derived: "duplex",
     barred: null,
     isClaiming: false,
+    isDiskGood: true,
     commitsUnderWay: 0,
     lockstep: null,
     mayIntake: () => false,

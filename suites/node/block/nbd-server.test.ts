@@ -1,7 +1,13 @@
 /** The NBD server's replies to hand-written requests. */
 import { Duplex } from "node:stream";
 import t from "tap";
-import { NBD_ERROR, type NbdDevice, serveNbd } from "../../../node/block/nbd-server.ts";
+import {
+  NBD_ERROR,
+  type NbdDevice,
+  NotReadable,
+  serveNbd,
+} from "../../../node/block/nbd-server.ts";
+import { waitFor } from "../../support/command.ts";
 
 const SIZE = 4_096;
 const [READ, WRITE, DISCONNECT, FLUSH, TRIM] = [0, 1, 2, 3, 4];
@@ -29,6 +35,7 @@ function connect(failing?: string) {
     size: SIZE,
     read(_, length) {
       calls.push("read");
+      if (failing === "twice" && calls.length <= 2) throw new NotReadable();
       return new Uint8Array(length);
     },
     write(_, __, done) {
@@ -53,6 +60,21 @@ function connect(failing?: string) {
   send(HANDSHAKE);
   return { send, calls, flushes, replies, socket };
 }
+
+await t.test("a read that must wait holds back later requests, and then succeeds", async (t) => {
+  const { send, calls, replies } = connect("twice");
+  send(Buffer.concat([request(READ), request(WRITE)]));
+  send(request(READ));
+  t.same([calls, replies], [["read"], []]);
+  await waitFor(() => replies.length === 3);
+  t.same(
+    [calls, replies],
+    [
+      ["read", "read", "read", "write", "read"],
+      [0, 0, 0],
+    ],
+  );
+});
 
 await t.test("a FUA write and a flush are acknowledged only once durable", async (t) => {
   for (const [bytes, expected] of [

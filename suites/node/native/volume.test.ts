@@ -2,16 +2,43 @@
 import fc from "fast-check";
 import t from "tap";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
+import type { GuestWrite } from "../../../node/core/machine/entry.ts";
 import { BLOCK_SIZE } from "../../../node/core/units.ts";
 import { MirroredVolume } from "../../../node/native/volume.ts";
+import { storedOf } from "../../support/native.ts";
 
 const SHAPE = { id: 0, blocks: 1_024 };
 const nothing = (): void => undefined;
 const filled = (blocks: number, byte = 1): Uint8Array =>
   new Uint8Array(blocks * BLOCK_SIZE).fill(byte);
 
+await t.test("reads see the latest write, however far the disk lags", async (t) => {
+  const write = fc.record({ at: fc.nat(20_000), length: fc.nat(9_000), byte: fc.nat(2) });
+  const step = fc.oneof(write, fc.constant("flush" as const), fc.nat(4));
+  const property = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
+    const [onDisk, inFlight]: [GuestWrite[], GuestWrite[]] = [[], []];
+    const volume = new MirroredVolume(SHAPE, storedOf(onDisk), nothing);
+    const model = Buffer.alloc(30_000);
+    return steps.every((next) => {
+      if (next === "flush") {
+        volume.flush(nothing);
+        inFlight.push(...volume.take(1));
+      } else if (typeof next === "number") {
+        onDisk.push(...inFlight.splice(0, next));
+        volume.settle(onDisk.length);
+      } else {
+        volume.write(next.at, new Uint8Array(next.length).fill(next.byte), nothing);
+        model.fill(next.byte, next.at, next.at + next.length);
+      }
+      const isIntact = [...onDisk, ...inFlight].every(({ data, sum }) => sumOfBlock(data) === sum);
+      return isIntact && model.subarray(100).equals(volume.read(100, model.length - 100));
+    });
+  });
+  t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 200 }));
+});
+
 await t.test("a flush returns only when every earlier write is complete", async (t) => {
-  const volume = new MirroredVolume(SHAPE, [], nothing);
+  const volume = new MirroredVolume(SHAPE, storedOf([]), nothing);
   const done: string[] = [];
   volume.write(0, filled(2), () => done.push("write"));
   t.same(volume.take(1), [], "an unflushed write stays in the cache");
@@ -32,7 +59,7 @@ await t.test("a flush returns only when every earlier write is complete", async 
 
 await t.test("a write to a full cache waits for the host", async (t) => {
   let [wakes, isDone] = [0, false];
-  const volume = new MirroredVolume(SHAPE, [], () => {
+  const volume = new MirroredVolume(SHAPE, storedOf([]), () => {
     wakes += 1;
   });
   volume.write(0, filled(300), () => {
@@ -46,7 +73,7 @@ await t.test("a write to a full cache waits for the host", async (t) => {
 await t.test("a boot from the flushed writes reads what was written", async (t) => {
   const write = fc.record({ at: fc.nat(20_000), length: fc.nat(9_000), byte: fc.nat(2) });
   const property = fc.property(fc.array(fc.array(write)), (epochs) => {
-    const volume = new MirroredVolume(SHAPE, [], nothing);
+    const volume = new MirroredVolume(SHAPE, storedOf([]), nothing);
     const model = Buffer.alloc(30_000);
     const taken = epochs.flatMap((writes) => {
       for (const { at, length, byte } of writes) {
@@ -56,20 +83,20 @@ await t.test("a boot from the flushed writes reads what was written", async (t) 
       volume.flush(nothing);
       return volume.take(1);
     });
-    return model.equals(new MirroredVolume(SHAPE, taken, nothing).read(0, model.length));
+    return model.equals(new MirroredVolume(SHAPE, storedOf(taken), nothing).read(0, model.length));
   });
   t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 100 }));
 });
 
 await t.test("a guest claims only an empty volume or its own", async (t) => {
-  const first = new MirroredVolume(SHAPE, [], nothing);
-  t.ok(first.claim("redis"));
+  const first = new MirroredVolume(SHAPE, storedOf([]), nothing);
+  t.equal(first.claim("redis"), "own");
   first.flush(nothing);
   const label = first.take(1);
-  t.ok(new MirroredVolume(SHAPE, label, nothing).claim("redis"));
+  t.equal(new MirroredVolume(SHAPE, storedOf(label), nothing).claim("redis"), "own");
   for (const blocks of [label, [{ volume: 0, lba: 3, data: filled(1) }]]) {
-    const volume = new MirroredVolume(SHAPE, blocks, nothing);
-    t.notOk(volume.claim("postgres"));
+    const volume = new MirroredVolume(SHAPE, storedOf(blocks), nothing);
+    t.equal(volume.claim("postgres"), "foreign");
     volume.flush(nothing);
     t.same(volume.take(1), [], "nothing is written");
   }

@@ -7,8 +7,9 @@ const STAGES: Readonly<Record<keyof Stages, string>> = {
   detectMs: "detect",
   arbitrateMs: "arbitrate",
   startMs: "guest boot",
-  loadMs: "guest boot: load disk",
+  loadMs: "guest boot: open disk",
   mountMs: "guest boot: mount",
+  osBootMs: "guest boot: operating system",
   recoverMs: "guest boot: application recovery",
   serveMs: "serve",
 };

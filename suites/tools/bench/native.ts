@@ -15,14 +15,19 @@ const SLOPES = { postgres: [1, 0.15], redis: [2, 0.3] } as const;
 const RECOVERED_WITHIN = "120s";
 const MB = 1_000_000;
 const MB_PER_MIB = 2 ** 20 / MB;
-const OVERHEAD_MB = 150;
+const HOST_MB_MAX = 250;
 
 export async function native(bench: Bench): Promise<readonly Row[]> {
   return [...(await slopes(bench)), ...(await throughput(bench))];
 }
 
 export async function nativeSizes(bench: Bench): Promise<readonly Row[]> {
-  return [...(await atSize(bench, 100)), ...(await atSize(bench, 800))];
+  const [small, large] = [await atSize(bench, 100), await atSize(bench, 4_000)];
+  const ratio = large.ownMs / small.ownMs;
+  const own = `${ratio.toFixed(2)} × (${large.ownMs.toFixed(0)} and ${small.ownMs.toFixed(0)} ms)`;
+  const goal = { target: "≤ 1.3 ×", isMet: ratio <= 1.3 };
+  const name = "Downtime without the application's recovery, 4 GB against 100 MB";
+  return [...small.rows, ...large.rows, fact(name, own, goal)];
 }
 
 function withPostgres<Value>(
@@ -119,9 +124,12 @@ function throughput(bench: Bench): Promise<readonly Row[]> {
         ),
         figure("… against unprotected", ratio("alone"), {
           ...options,
-          bounds: [{ of: "p50", atLeast: 0.8 }],
+          bounds: [{ of: "p50", atLeast: 0.9 }],
         }),
-        figure("… against a plain disk", ratio("plain"), options),
+        figure("… against a plain disk", ratio("plain"), {
+          ...options,
+          bounds: [{ of: "p50", atLeast: 0.3 }],
+        }),
       ];
     }),
   );
@@ -136,7 +144,7 @@ async function operate(
 }
 
 /** Fills the volume until `megabytes` of it are written, then kills the active host. */
-function atSize(bench: Bench, megabytes: number): Promise<readonly Row[]> {
+function atSize(bench: Bench, megabytes: number): Promise<{ rows: readonly Row[]; ownMs: number }> {
   return withPostgres({}, async (cluster, vm) => {
     const written = (): number =>
       (statSync(join(cluster.folder, "disks/a.disk")).blocks * 512) / MB;
@@ -159,13 +167,14 @@ function atSize(bench: Bench, megabytes: number): Promise<readonly Row[]> {
     const after = resident("b");
     const { recovery, lost } = await cluster.finish("served");
     const size = `${data.toFixed(0)} MB written`;
-    return [
+    const { measuredMs = null, stages } = recovery[0] ?? {};
+    const rows = [
       fact(
         `Host memory, ${size}`,
         `${before.toFixed(0)} MB on the active host, ${after.toFixed(0)} MB after a takeover`,
         {
-          target: `≤ data + ${OVERHEAD_MB} MB`,
-          isMet: Math.max(before, after) <= data + OVERHEAD_MB,
+          target: `≤ ${HOST_MB_MAX} MB`,
+          isMet: Math.max(before, after) <= HOST_MB_MAX,
         },
       ),
       fact("… lost writes", `${lost.acknowledged}`, {
@@ -174,5 +183,6 @@ function atSize(bench: Bench, megabytes: number): Promise<readonly Row[]> {
       }),
       ...interruptionRows(size, recovery, []),
     ];
+    return { rows, ownMs: (measuredMs ?? Number.NaN) - (stages?.recoverMs ?? Number.NaN) };
   });
 }

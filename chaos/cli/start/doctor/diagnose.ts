@@ -10,7 +10,9 @@ import type { StartContext } from "../../../../harness/rig/definition.ts";
 import { HarnessError, messageOf } from "../../../../harness/support/errors.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { availableResources } from "../../../../harness/support/resources.ts";
+import { installedVersion } from "../../../../harness/systems/adapter/programs.ts";
 import { SYSTEMS } from "../../../../harness/systems/registry.ts";
+import { accelerator, QEMU } from "../../../../harness/systems/vm/guests/image/qemu.ts";
 import { painter, wrap } from "../../../../reports/support/screen.ts";
 import { type Shell, STATUS } from "../../shared/shell.ts";
 import { measureFlush, measureLoop, measureProxy, type Times } from "./measure.ts";
@@ -214,6 +216,10 @@ export function findServers(env: StartContext["env"]): Promise<readonly Server[]
     find("native guests", "--guest postgres, redis or a program", async () => {
       requireMountTools(env);
       return mounterHere() === "loop" ? "ext4 on a loop device" : "fuse2fs; root gets real ext4";
+    }),
+    find("VM images", "--guest with a raw or qcow2 file", async () => {
+      const version = await installedVersion({ requires: QEMU }, env);
+      return `QEMU ${version}, ${accelerator() === "kvm" ? "with KVM" : "emulated: no access to /dev/kvm"}`;
     }),
   ]);
 }

@@ -1,10 +1,14 @@
 /** Copies and compares sparse disk files, preserving their holes. */
 import { type FileHandle, open } from "node:fs/promises";
 import { execa } from "execa";
+import { writtenChunks } from "../../../check/disk/block-compare.ts";
+import { openDiskFile, readDisk } from "../../../check/disk/disk-image.ts";
 
 const BLOCK = 4_096;
 const CHUNK = 256 * BLOCK;
 const LARGE_HOLE = 8 * CHUNK;
+/** Only a native guest's disk, which has one volume, is larger. */
+const LARGE_FILE = 2 ** 31;
 const ZEROS = Buffer.alloc(BLOCK);
 
 /** Copies a file, storing blocks of zeros as holes. Overwrites the target. */
@@ -47,7 +51,9 @@ export async function countDifferent(left: string | null, right: string | null):
   try {
     const sizes = await Promise.all(files.map(async (file) => (await file?.stat())?.size ?? 0));
     let count = 0;
+    const used = [left, right].flatMap((path) => (path === null ? [] : usedRanges(path)));
     for (let at = 0; at < Math.max(...sizes); at += CHUNK) {
+      if (!used.some(([from, to]) => from < at + CHUNK && to > at)) continue;
       const [one = ZEROS, other = ZEROS] = await Promise.all(
         files.map((file) => readChunk(file, at)),
       );
@@ -59,6 +65,26 @@ export async function countDifferent(left: string | null, right: string | null):
     return count;
   } finally {
     await Promise.all(files.map(async (file) => file?.close()));
+  }
+}
+
+/** Byte ranges outside which a host's disk is unwritten. All of any other file. */
+function usedRanges(path: string): readonly (readonly [from: number, to: number])[] {
+  const disk = openDiskFile(path);
+  try {
+    const image = disk.size > LARGE_FILE ? readDisk(disk) : null;
+    const volume = image?.kind === "formatted" ? image.vms[0]?.volumes[0] : undefined;
+    if (volume === undefined) return [[0, disk.size]];
+    const { data } = volume;
+    const written = Array.from(
+      writtenChunks(disk, volume),
+      ({ first, count }) => [data + BLOCK * first, data + BLOCK * (first + count)] as const,
+    );
+    return [[0, data], ...written];
+  } catch {
+    return [[0, disk.size]];
+  } finally {
+    disk.close();
   }
 }
 

@@ -14,7 +14,7 @@ import { timingOf } from "../../../rig/sites.ts";
 import { forkRandom } from "../../../workload/forked-random.ts";
 import type { AdapterOptions } from "../../adapter/adapter.ts";
 import { nativeFileOf } from "../../vm/guests/native/host-file.ts";
-import { guestOf } from "../../vm/guests/registry.ts";
+import { configuredGuestOf, guestOf } from "../../vm/guests/registry.ts";
 import { diskFileOf, type FileBase, type FileContext, listenOf } from "../../vm/real/run-files.ts";
 import { vmsOf, volumesOf } from "../../vm/vms.ts";
 import { drConfigOf } from "../members.ts";
@@ -72,11 +72,11 @@ function nativeOf(
   base: FileBase,
   { spec, env }: FileContext,
 ): NativeFile | undefined {
-  const { program } = guestOf(spec);
+  const { program, imageBytes } = configuredGuestOf(spec);
   if (program === undefined) return undefined;
   const logFile = join(dirname(base.logFile), `${name}.guest.log`);
   const host = { address: base.control.address, logFile, env };
-  return nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions);
+  return { ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions), imageBytes };
 }
 
 function wanOf(name: string, spec: ClusterSpec, links: readonly LinkPlan[]): HostFile["dr"] {

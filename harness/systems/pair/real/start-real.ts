@@ -17,9 +17,11 @@ import {
 } from "../../../rig/rig.ts";
 import { requireAlive } from "../../../rig/targets.ts";
 import { HarnessError } from "../../../support/errors.ts";
+import { installedVersion } from "../../adapter/programs.ts";
+import { accelerator } from "../../vm/guests/image/qemu.ts";
 import type { NativeProgram } from "../../vm/guests/native/contract.ts";
 import { requireInstalled, START_TIMEOUT_MS } from "../../vm/guests/native/host-file.ts";
-import { guestOf, wasmOf } from "../../vm/guests/registry.ts";
+import { configuredGuestOf, wasmOf } from "../../vm/guests/registry.ts";
 import type { Asked } from "../../vm/real/control-client.ts";
 import type { Nodes } from "../../vm/real/nodes.ts";
 import { realSystemOf } from "../../vm/real/real-system.ts";
@@ -40,8 +42,9 @@ export async function startLocal(spec: ClusterSpec, given: LocalOptions): Promis
     host === undefined ? given : { guest: wasmOf(spec), ...given, commands: { host } };
   const start = async (): Promise<RealPairRig> =>
     realRigOf(await startPairNodes("local", spec, options), spec, options);
-  const { program } = guestOf(spec);
-  return program === undefined ? start() : withNativeGuest(program, options, start);
+  const { program, imageBytes } = configuredGuestOf(spec);
+  if (program === undefined) return start();
+  return withNativeGuest(program, imageBytes !== undefined, options, start);
 }
 
 /** @throws HarnessError as `startLocal`; BAD_DISK for a volume that cannot be used */
@@ -82,20 +85,24 @@ const MARGIN_MS = 30_000;
  */
 async function withNativeGuest(
   program: NativeProgram,
+  isImage: boolean,
   { env, signal, onProgress }: Pick<StartContext, "env" | "signal" | "onProgress">,
   start: () => Promise<RealPairRig>,
 ): Promise<RealPairRig> {
-  const version = await requireInstalled(program, env);
+  const version = await (isImage ? installedVersion : requireInstalled)(program, env);
   const rig = await start();
-  const mount = mounterHere();
+  const mount = isImage ? accelerator() : mounterHere();
+  const shown = isImage ? `on QEMU ${version} (${mount === "kvm" ? "KVM" : "emulated"})` : version;
   try {
-    rig.report("guest", { name: program.name, version: version ?? null, mount });
-    onProgress?.(`starting ${program.name} ${version ?? ""}`.trim());
+    rig.report("guest", { name: program.name, version: shown ?? null, mount });
+    onProgress?.(`starting ${program.name} ${shown ?? ""}`.trim());
     await untilServing(rig, program, signal);
   } catch (error: unknown) {
     await rig.teardown();
     throw error;
   }
+  // What an image's disk holds is the business of its own operating system.
+  if (isImage) return rig;
   const scratch = join(rig.real.privateDir, "fsck.img");
   const fsck = { scratch, path: withSystemFolders(env["PATH"]), isUnjournaled: mount !== "loop" };
   return {

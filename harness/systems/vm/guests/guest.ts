@@ -20,6 +20,10 @@ export interface GuestDefinition {
   wasm?(): string;
   /** A native guest's program. Absent from one that only a stored plan names. */
   readonly program?: NativeProgram;
+  /** Set for a disk image, which `program` boots. The size of its disk. */
+  readonly imageBytes?: number;
+  /** The members that depend on the options. `configuredGuestOf` applies it. */
+  withOptions?(options: Readonly<Record<string, unknown>>): Partial<GuestDefinition>;
   /** A command with which a user can connect to it. Default: `redis-cli`. Null: there is none. */
   readonly clientCommand?: (vm: Endpoint) => string | null;
   /** For the topology fields that the user leaves out. `failureTimeout` is a minimum. */

@@ -5,6 +5,7 @@ import { type BedName, usesServices } from "../../../record/beds.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import type { GuestDefinition } from "./guest.ts";
+import { isImageFile, loadImageGuest, recordedImage } from "./image/definition.ts";
 import { isNativeFile, loadNativeGuest, recordedNative } from "./native/definition.ts";
 import { postgres } from "./native/postgres.ts";
 import { redis } from "./native/redis.ts";
@@ -36,7 +37,8 @@ export async function loadGuest(
   const path = resolve(cwd, guest);
   if (!loaded.has(path)) {
     const taken = GUESTS.map(({ name }) => name);
-    loaded.set(path, isNativeFile(path) ? await loadNativeGuest(path, taken) : loadWasmGuest(path));
+    const load = isImageFile(path) ? loadImageGuest : loadWasmGuest;
+    loaded.set(path, isNativeFile(path) ? await loadNativeGuest(path, taken) : load(path));
   }
   return path;
 }
@@ -52,6 +54,7 @@ export function requireGuestLoaded({ guest = "" }: GuestChoice): void {
 /** @throws HarnessError BAD_SCENARIO for an unknown name */
 export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
   if (isNativeFile(guest)) return loaded.get(guest) ?? recordedNative(parse(guest).name);
+  if (isImageFile(guest)) return loaded.get(guest) ?? recordedImage(guest);
   if (isGuestFile(guest)) return loaded.get(guest) ?? recordedGuest(guest);
   const found = GUESTS.find(({ name }) => name === guest);
   if (found !== undefined) return found;
@@ -59,6 +62,12 @@ export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
   throw new HarnessError("BAD_SCENARIO", `there is no guest "${guest}": use ${names} or a file`, {
     hint: "faultline list describes the guests.",
   });
+}
+
+/** The guest with the program and client that its options select. */
+export function configuredGuestOf(spec: Pick<ClusterSpec, "guest" | "options">): GuestDefinition {
+  const guest = guestOf(spec);
+  return { ...guest, ...guest.withOptions?.(spec.options ?? {}) };
 }
 
 /** The guest's `.wasm`. Hosts do not read a native guest's, which is just its name. */

@@ -11,7 +11,7 @@ import { forkRandom } from "../../../workload/forked-random.ts";
 import { switchesOf } from "../../../workload/places.ts";
 import { realClock } from "../../../workload/real-clock.ts";
 import { workloadOf } from "../../../workload/registry.ts";
-import { guestOf } from "../guests/registry.ts";
+import { configuredGuestOf } from "../guests/registry.ts";
 import { placementOf } from "../host-views.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
@@ -54,7 +54,7 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
     },
     clientClock: realClock(() => bed.now()),
     connect(site, options, vm) {
-      const { client = KV_CLIENT } = guestOf(run.spec);
+      const { client = KV_CLIENT } = configuredGuestOf(run.spec);
       const target = clients(vm)[site === "a" ? 0 : 1];
       invariant(target !== undefined, "the site has a switch");
       return guestEndpoint(target, client, (error) => bed.breakBy(error)).dial(options);
@@ -100,7 +100,7 @@ function startClients({ bed, options }: Nodes, run: Run, spec: WorkloadSpec): Pr
     clock: bed.clock,
     scenario: run.scenario,
     seed: run.spec.seed,
-    client: guestOf(run.spec).client ?? KV_CLIENT,
+    client: configuredGuestOf(run.spec).client ?? KV_CLIENT,
     onSpawn: (child) => bed.processes.adopt(child),
     onError: (error) => bed.breakBy(error),
     onChange: () => bed.log.wake(),

@@ -44,6 +44,8 @@ const READY_MS = 5_000;
 const READY_PATIENT_MS = 30_000;
 /** A host killed during a resync rewrites its whole copy at startup. Allows for a slow disk. */
 const READY_MS_A_BLOCK = 0.25;
+/** About four minutes, in which a slow disk verifies and rewrites the largest volume. */
+const READY_BLOCKS_MAX = 1_000_000;
 
 /**
  * Resolves when all nodes are ready and attached. On failure it stops everything it started.
@@ -65,7 +67,7 @@ export async function startNodes(
   const env = { ...options.env, ...unused };
   const bed = await REAL_BEDS[bedName]({ ...options, env, members, geography: spec });
   const isInContainers = usesContainers(bedName);
-  const blocks = spec.volumeBlocks * (spec.vms?.length ?? 1);
+  const blocks = Math.min(spec.volumeBlocks, READY_BLOCKS_MAX) * (spec.vms?.length ?? 1);
   const baseMs = isInContainers || isKept ? READY_PATIENT_MS : READY_MS;
   const usualMs = baseMs + READY_MS_A_BLOCK * blocks;
   const { readyMs = chosenMs ?? usualMs } = options;

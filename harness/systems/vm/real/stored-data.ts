@@ -44,6 +44,14 @@ export function storedVmCount(folder: string): number {
   return Math.max(1, ...numbers.map(Number));
 }
 
+/** A native guest's volume keeps the size that it was created with, which was 1 GiB in 0.3.0. */
+export function storedVolume(folder: string, choice: GuestChoice): { volumeBlocks?: number } {
+  if (guestOf(choice).program === undefined) return {};
+  const disks = storedFilesIn(folder).filter((path) => path.endsWith(".disk"));
+  const [volumeBlocks] = disks.flatMap((path) => imageOf(path)?.vms[0]?.volumes[0]?.blocks ?? []);
+  return volumeBlocks === undefined ? {} : { volumeBlocks };
+}
+
 /**
  * A pair and a pool use different files, and would start empty beside each other's data.
  *

@@ -211,8 +211,15 @@ export type HostEffect =
    * order of their tokens.
    */
   | { readonly kind: "commit"; readonly token: number; readonly ops: readonly DiskOp[] }
-  /** Reads and verifies every block ever written, over all volumes. */
-  | { readonly kind: "read-volumes"; readonly token: number }
+  /**
+   * Reads and verifies every block ever written, over all volumes. With `only`, it verifies just
+   * those and loads none, because the machine reads from the disk as it runs.
+   */
+  | {
+      readonly kind: "read-volumes";
+      readonly token: number;
+      readonly only?: readonly { readonly volume: VolumeId; readonly lba: Lba }[];
+    }
   /**
    * Reads blocks as they are with every commit given before; `isBad` when table and bytes disagree.
    */

@@ -1,6 +1,8 @@
 /** A host's report on its components (docs/reference/health.md). */
+
 import type { ScrubSlice } from "../../disk/scrub.ts";
 import type { DiskCheck } from "../../disk/store.ts";
+import type { VolumeId } from "../../identity.ts";
 export type ComponentHealth =
   | { readonly name: string; readonly state: "ok" }
   | ({ readonly name: string } & Problem);
@@ -36,4 +38,10 @@ export type DiskUpkeepEffect =
 
 export type DiskUpkeepEvent =
   | { readonly kind: "disk-checked"; readonly result: DiskCheck | { readonly error: string } }
+  /** A machine that runs from the disk has read these blocks, and waits for their repair. */
+  | {
+      readonly kind: "disk-corrupt";
+      readonly volume: VolumeId;
+      readonly corrupt: DiskCheck["corrupt"];
+    }
   | { readonly kind: "disk-probed"; readonly error: string | null };

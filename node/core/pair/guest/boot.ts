@@ -2,7 +2,7 @@
 
 import type { ReadBlock } from "../../disk/ops.ts";
 import { invariant } from "../../invariant.ts";
-import type { BootBlock } from "../../machine/entry.ts";
+import { type BootBlock, NATIVE_ENGINE } from "../../machine/entry.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import { isPeerForced, isPromiseOver } from "../authority/claims.ts";
 import type { HostEvent } from "../contract/contract.ts";
@@ -63,7 +63,12 @@ export function bootIfDue(host: HostState): void {
   note(host, { what: "vm", state: "booting", boot: vmBoot.id, why: rightOf(host) });
   alertEarlierMismatch(host);
   persistPage(host, { ...host.pageNext, vmBoot }, { kind: "boot" });
-  emit(host, { kind: "read-volumes", token: readToken });
+  const isNative = host.config.machine.engine === NATIVE_ENGINE;
+  emit(host, {
+    kind: "read-volumes",
+    token: readToken,
+    ...(isNative && { only: host.corrupt.list() }),
+  });
 }
 
 /** Warns that the VM boots from a copy which a diverged machine has written to. */

@@ -53,7 +53,12 @@ export function diskChecked(
 }
 
 /** A block that the peer cannot supply now is requested again on the next pass. */
-function requestRepairs(host: HostState, volume: VolumeId, corrupt: Scrubbed["corrupt"]): void {
+export function requestRepairs(
+  host: HostState,
+  volume: VolumeId,
+  corrupt: Scrubbed["corrupt"],
+  finder = "the scrub",
+): void {
   const known = host.corrupt.count;
   const session = syncedSession(host);
   for (const { lba, sum } of corrupt) {
@@ -66,7 +71,7 @@ function requestRepairs(host: HostState, volume: VolumeId, corrupt: Scrubbed["co
   note(host, {
     what: "alert",
     code: "bad-block",
-    detail: `the scrub found corrupt blocks: ${host.corrupt.count - known}`,
+    detail: `${finder} found corrupt blocks: ${host.corrupt.count - known}`,
   });
 }
 

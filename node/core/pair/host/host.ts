@@ -15,7 +15,7 @@ import { machineResult } from "../guest/run.ts";
 import { pathDown, pathRefused, pathUp } from "../handshake/path-events.ts";
 import { diskProbed } from "../health/disk-return.ts";
 import { diskFailed, watchDisk } from "../health/failed-disk.ts";
-import { diskChecked } from "../health/scrub.ts";
+import { diskChecked, requestRepairs } from "../health/scrub.ts";
 import { validate } from "../health/validation.ts";
 import { watchMachine, watchStandby } from "../lockstep/hang.ts";
 import { machineFrozen, machinePart } from "../lockstep/join.ts";
@@ -101,6 +101,7 @@ function take(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): void
     case "disk-done":
     case "disk-failed":
     case "disk-checked":
+    case "disk-corrupt":
     case "disk-probed":
     case "volumes-read":
     case "blocks-read":
@@ -190,6 +191,9 @@ function onDiskEvent(host: HostState, event: DiskEvent): void {
       return;
     case "disk-checked":
       diskChecked(host, event);
+      return;
+    case "disk-corrupt":
+      if (host.disk.isGood) requestRepairs(host, event.volume, event.corrupt, "a read");
       return;
     case "disk-probed":
       diskProbed(host, event.error);

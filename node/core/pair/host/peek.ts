@@ -40,6 +40,7 @@ export interface HostPeek {
   readonly barred: string | null;
   /** A claim is pending. */
   readonly isClaiming: boolean;
+  readonly isDiskGood: boolean;
   /** Commits given to the disk and not yet durable. */
   readonly commitsUnderWay: number;
   /** Null without lockstep. */
@@ -155,6 +156,10 @@ class Peek implements HostPeek {
 
   get lockstep(): LockstepPeek | null {
     return lockstepOf(this.#host);
+  }
+
+  get isDiskGood(): boolean {
+    return this.#host.disk.isGood;
   }
 
   get commitsUnderWay(): number {

@@ -1,8 +1,9 @@
 /** Finds where two copies differ from their handshake digests. */
 
 import type { VolumeId } from "../../identity.ts";
-import { BLOCKS_PER_EXTENT } from "../../units.ts";
+import { BLOCKS_PER_EXTENT, EXTENTS_MAX } from "../../units.ts";
 import type { ExtentList, HelloView } from "../contract/frames.ts";
+import { EMPTY_DIGEST } from "../state/checksums.ts";
 
 export interface Difference {
   /** Extents that differ and that an intent log names. */
@@ -11,8 +12,25 @@ export interface Difference {
   readonly outside: readonly ExtentList[];
 }
 
+const unpackedViews = new WeakMap<HelloView, HelloView>();
+
+/** The view with one digest for each extent (see `Checksums.digests`). */
+function unpacked(view: HelloView): HelloView {
+  const known = unpackedViews.get(view);
+  if (known !== undefined) return known;
+  const digests: number[] = [];
+  for (const one of view.digests) {
+    if (one >= 0) digests.push(one);
+    for (let left = one; left < 0 && digests.length < EXTENTS_MAX; left += 1)
+      digests.push(EMPTY_DIGEST);
+  }
+  unpackedViews.set(view, { ...view, digests });
+  return unpacked(view);
+}
+
 /** Hosts with the same volumes. */
-export function differencesOf(one: HelloView, two: HelloView): Difference {
+export function differencesOf(left: HelloView, right: HelloView): Difference {
+  const [one, two] = [unpacked(left), unpacked(right)];
   let inside = 0;
   let at = 0;
   const outside: ExtentList[] = [];
@@ -30,18 +48,25 @@ export function differencesOf(one: HelloView, two: HelloView): Difference {
   return { inside, outside };
 }
 
-/** Whether both hosts hold the same bytes there. */
-export function isExtentEqual(
-  one: HelloView,
-  two: HelloView,
-  at: { readonly volume: VolumeId; readonly extent: number },
-): boolean {
+interface Extent {
+  readonly volume: VolumeId;
+  readonly extent: number;
+}
+
+/** Undefined if the host has no such volume. */
+export function digestOf(view: HelloView, at: Extent): number | undefined {
   let first = 0;
-  for (const { id, blocks } of one.page.volumes) {
-    if (id === at.volume) return one.digests[first + at.extent] === two.digests[first + at.extent];
+  for (const { id, blocks } of view.page.volumes) {
+    if (id === at.volume) return unpacked(view).digests[first + at.extent];
     first += Math.ceil(blocks / BLOCKS_PER_EXTENT);
   }
-  return false;
+  return undefined;
+}
+
+/** Whether both hosts hold the same bytes there. */
+export function isExtentEqual(one: HelloView, two: HelloView, at: Extent): boolean {
+  const digest = digestOf(one, at);
+  return digest !== undefined && digest === digestOf(two, at);
 }
 
 export function extentsIn(lists: readonly ExtentList[], volume: number): readonly number[] {

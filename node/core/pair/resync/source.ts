@@ -5,16 +5,17 @@
 
 import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
-import { BLOCK_SIZE, BLOCKS_PER_EXTENT, extentOf } from "../../units.ts";
+import { BLOCK_SIZE, BLOCKS_PER_EXTENT, extentOf, SMALL_BLOCKS_MAX } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
 import { COPY_MAX, type ExtentList, type HelloView, type PeerBody } from "../contract/frames.ts";
-import { countExtents, differencesOf } from "../reconnect/equality.ts";
+import { countExtents, differencesOf, digestOf } from "../reconnect/equality.ts";
 import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
+import { EMPTY_DIGEST } from "../state/checksums.ts";
 import { commit, expectRead } from "../state/commits.ts";
 import { emit, isStandalone, isUnprotected, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { type BlockKey, blockKey, lbaOfKey, volumeOfKey } from "../state/keys.ts";
+import { type BlockKey, blockKey, blocksOf, lbaOfKey, volumeOfKey } from "../state/keys.ts";
 import { ResyncSource } from "../state/resync-source.ts";
 import type { OpenSession } from "../state/session.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
@@ -30,7 +31,7 @@ export function beginSource(
   session: OpenSession,
   by: { readonly isFull: boolean; readonly mine: HelloView; readonly peer: HelloView },
 ): void {
-  session.resync = new ResyncSource(by.isFull);
+  session.resync = new ResyncSource(by.isFull, by.peer);
   if (!by.isFull) suspectSilent(host, by.mine, by.peer);
 }
 
@@ -97,11 +98,27 @@ export function mergeIfDue(host: HostState): void {
   if (isUnprotected(host)) return;
   resync.beginMerge();
   const ops: DiskOp[] = [
-    ...(resync.isFull ? host.dirty.addAll() : []),
+    ...(resync.isFull ? host.dirty.addAll(holesOf(host, resync.target)) : []),
     ...markIntentsDirty(host),
     ...resync.intents.flatMap(({ volume, extents }) => host.dirty.addExtents(volume, extents)),
   ];
   commit(host, ops, { kind: "merged", session: session.id });
+}
+
+/**
+ * A large volume is mostly unwritten, and comparing all its checksums would take minutes. A hole is
+ * all zeros here and at the target, which reported no damage and writes nothing before the merge.
+ */
+function holesOf(
+  host: HostState,
+  target: HelloView,
+): (volume: VolumeId, extent: number) => boolean {
+  const isIntact = target.torn === 0 && target.rotten.length === 0;
+  return (volume, extent) =>
+    isIntact &&
+    blocksOf(host.config.volumes, volume) > SMALL_BLOCKS_MAX &&
+    digestOf(target, { volume, extent }) === EMPTY_DIGEST &&
+    host.checksums.digestOf(volume, extent) === EMPTY_DIGEST;
 }
 
 /**

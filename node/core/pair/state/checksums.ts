@@ -4,7 +4,13 @@ import { sumOfWords } from "../../block-sum.ts";
 import type { VolumeId } from "../../identity.ts";
 import { invariant } from "../../invariant.ts";
 import type { VolumeShape } from "../../machine/entry.ts";
-import { BLOCKS_PER_EXTENT, extentOf, type Lba, ZERO_BLOCK_SUM } from "../../units.ts";
+import {
+  BLOCKS_PER_EXTENT,
+  extentOf,
+  type Lba,
+  SMALL_BLOCKS_MAX,
+  ZERO_BLOCK_SUM,
+} from "../../units.ts";
 
 interface VolumeSums {
   readonly sums: Uint32Array;
@@ -14,9 +20,14 @@ interface VolumeSums {
   readonly stale: Set<number>;
 }
 
+/** The digest of an extent of zeros. */
+export const EMPTY_DIGEST = digest(new Uint32Array(BLOCKS_PER_EXTENT).fill(ZERO_BLOCK_SUM), 0);
+
 export class Checksums {
   readonly #shapes: readonly VolumeShape[];
   readonly #volumes = new Map<VolumeId, VolumeSums>();
+
+  #filled = 0;
 
   constructor(shapes: readonly VolumeShape[]) {
     this.#shapes = shapes;
@@ -25,11 +36,19 @@ export class Checksums {
 
   /** A volume that `found` does not name holds zeros. */
   load(found: ReadonlyMap<VolumeId, Uint32Array>): void {
+    this.#filled = 0;
     for (const { id, blocks } of this.#shapes) {
       const sums = found.get(id) ?? new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
       invariant(sums.length === blocks, "a volume has one sum for each block");
       const digests = new Uint32Array(Math.ceil(blocks / BLOCKS_PER_EXTENT));
-      this.#volumes.set(id, { sums, digests, stale: new Set(digests.keys()) });
+      // The last extent may be shorter, and so have another digest.
+      const stale = new Set([digests.fill(EMPTY_DIGEST).length - 1]);
+      for (let lba = 0; found.has(id) && lba < blocks; lba += 1) {
+        if (sums[lba] === ZERO_BLOCK_SUM) continue;
+        this.#filled += 1;
+        stale.add(extentOf(lba));
+      }
+      this.#volumes.set(id, { sums, digests, stale });
     }
   }
 
@@ -38,6 +57,7 @@ export class Checksums {
     const own = this.#volumes.get(volume);
     invariant(own !== undefined && lba < own.sums.length, "a block lies in its volume");
     if (own.sums[lba] === sum) return;
+    this.#filled += Number(sum !== ZERO_BLOCK_SUM) - Number(own.sums[lba] !== ZERO_BLOCK_SUM);
     own.sums[lba] = sum;
     own.stale.add(extentOf(lba));
   }
@@ -48,11 +68,13 @@ export class Checksums {
 
   /** The number of blocks that hold anything but zeros. */
   countFilled(): number {
-    let count = 0;
-    for (const { sums } of this.#volumes.values()) {
-      for (let lba = 0; lba < sums.length; lba += 1) if (sums[lba] !== ZERO_BLOCK_SUM) count += 1;
-    }
-    return count;
+    return this.#filled;
+  }
+
+  digestOf(volume: VolumeId, extent: number): number | undefined {
+    const own = this.#volumes.get(volume);
+    if (own?.stale.delete(extent) === true) own.digests[extent] = digest(own.sums, extent);
+    return own?.digests[extent];
   }
 
   /** Checksums of the blocks of `count` extents, in order. */
@@ -63,14 +85,20 @@ export class Checksums {
 
   /**
    * One number per extent, volumes and extents in their order. Equal checksums give equal digests;
-   * different ones differ but for 1 in 2^32.
+   * different ones differ but for 1 in 2^32. Above 1 GiB, -n stands for n empty extents in a row.
    */
   digests(): readonly number[] {
     const all: number[] = [];
+    const isPacked = this.#shapes.some(({ blocks }) => blocks > SMALL_BLOCKS_MAX);
     for (const own of this.#volumes.values()) {
       for (const extent of own.stale) own.digests[extent] = digest(own.sums, extent);
       own.stale.clear();
-      for (const one of own.digests) all.push(one);
+      for (const one of own.digests) {
+        const last = all.at(-1) ?? 0;
+        if (!isPacked || one !== EMPTY_DIGEST) all.push(one);
+        else if (last < 0) all[all.length - 1] = last - 1;
+        else all.push(-1);
+      }
     }
     return all;
   }

@@ -23,6 +23,13 @@ export class CorruptBlocks {
     return this.#expected.size;
   }
 
+  list(): readonly Pick<ReadBlock, "volume" | "lba">[] {
+    return Array.from(this.#expected.keys(), (key) => ({
+      volume: volumeOfKey(key),
+      lba: lbaOfKey(key),
+    }));
+  }
+
   /** Blocks whose table entry is corrupt. Their data is right if the peer has the same. */
   unproven(): readonly ReadBlock[] {
     return [...this.#unproven.values()];

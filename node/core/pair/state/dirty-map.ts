@@ -8,6 +8,7 @@ import type { VolumeId } from "../../identity.ts";
 import type { GuestWrite, VolumeShape } from "../../machine/entry.ts";
 import { BLOCKS_PER_EXTENT, extentOf, type Lba } from "../../units.ts";
 import type { BlockRuns, ExtentList } from "../contract/frames.ts";
+import { BlockSet } from "./block-set.ts";
 import { blocksOf, entryOf, runsOf } from "./keys.ts";
 
 /** Cleared bits that may await a commit. A crash would copy this many blocks again. */
@@ -15,7 +16,7 @@ const CLEARING_MAX = 1_024;
 
 export class DirtyMap {
   readonly #volumes: readonly VolumeShape[];
-  readonly #blocks = new Map<VolumeId, Set<Lba>>();
+  readonly #blocks = new Map<VolumeId, BlockSet>();
   /** Bits to clear with the next commit. A flush of their own would delay the guest. */
   readonly #clearing = new Map<VolumeId, Lba[]>();
   /** Extents that differ from the peer's although no map marks them. */
@@ -26,7 +27,7 @@ export class DirtyMap {
   }
 
   get isEmpty(): boolean {
-    for (const blocks of this.#blocks.values()) if (blocks.size > 0) return false;
+    for (const blocks of this.#blocks.values()) if (!blocks.isEmpty) return false;
     return true;
   }
 
@@ -37,7 +38,9 @@ export class DirtyMap {
   /** Extents that hold a dirty block, ascending. */
   extents(): readonly ExtentList[] {
     return [...this.#blocks].flatMap(([volume, blocks]) => {
-      const extents = [...new Set([...blocks].map(extentOf))].sort((left, right) => left - right);
+      const extents = [...new Set(blocks.groups().map(extentOf))].sort(
+        (left, right) => left - right,
+      );
       return extents.length > 0 ? [{ volume, extents }] : [];
     });
   }
@@ -47,17 +50,13 @@ export class DirtyMap {
   }
 
   load(found: DiskContents["dirty"]): void {
-    for (const [volume, blocks] of found) this.#blocks.set(volume, new Set(blocks));
+    for (const [volume, blocks] of found) this.add(volume, blocks);
   }
 
   add(volume: VolumeId, blocks: Iterable<Lba>): DiskOp[] {
-    const dirty = entryOf(this.#blocks, volume, () => new Set());
+    const dirty = entryOf(this.#blocks, volume, () => new BlockSet());
     const set: Lba[] = [];
-    for (const lba of blocks) {
-      if (dirty.has(lba)) continue;
-      dirty.add(lba);
-      set.push(lba);
-    }
+    for (const lba of blocks) if (dirty.put(lba, true)) set.push(lba);
     return set.length > 0 ? [{ op: "dirty", volume, set, clear: [] }] : [];
   }
 
@@ -71,8 +70,15 @@ export class DirtyMap {
     return this.add(volume, blocks);
   }
 
-  addAll(): DiskOp[] {
-    return this.#volumes.flatMap(({ id, blocks }) => this.add(id, new Array(blocks).keys()));
+  /** @param isHole true for an extent that is known to be all zeros in both copies */
+  addAll(isHole: (volume: VolumeId, extent: number) => boolean = () => false): DiskOp[] {
+    return this.#volumes.flatMap(({ id, blocks }) => {
+      const extents = Array.from({ length: Math.ceil(blocks / BLOCKS_PER_EXTENT) }, (_, at) => at);
+      return this.addExtents(
+        id,
+        extents.filter((extent) => !isHole(id, extent)),
+      );
+    });
   }
 
   addWrites(writes: readonly GuestWrite[]): DiskOp[] {
@@ -99,7 +105,8 @@ export class DirtyMap {
 
   /** The peer has this block. The bit stays on the disk until `takeClearings` is committed. */
   clear(volume: VolumeId, lba: Lba): void {
-    if (this.#blocks.get(volume)?.delete(lba)) entryOf(this.#clearing, volume, () => []).push(lba);
+    if (this.#blocks.get(volume)?.put(lba, false))
+      entryOf(this.#clearing, volume, () => []).push(lba);
   }
 
   isClearingDue(volume: VolumeId): boolean {
@@ -117,8 +124,8 @@ export class DirtyMap {
   clearAll(): DiskOp[] {
     const ops: DiskOp[] = [];
     for (const [volume, dirty] of this.#blocks) {
-      if (dirty.size > 0) ops.push({ op: "dirty", volume, set: [], clear: [...dirty] });
-      dirty.clear();
+      if (!dirty.isEmpty) ops.push({ op: "dirty", volume, set: [], clear: [...dirty] });
+      this.#blocks.set(volume, new BlockSet());
     }
     return ops;
   }

@@ -34,7 +34,7 @@ export function entryOf<Value>(
 const RUNS_MAX = 4_000;
 
 /** Runs that cover at least these blocks. */
-export function runsOf(volume: VolumeId, blocks: ReadonlySet<Lba>): BlockRuns {
+export function runsOf(volume: VolumeId, blocks: Iterable<Lba>): BlockRuns {
   const exact = exactRuns(volume, blocks);
   if (exact.runs.length <= RUNS_MAX) return exact;
   const extents = exactRuns(volume, new Set([...blocks].map(extentOf)));

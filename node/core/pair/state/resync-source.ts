@@ -1,7 +1,7 @@
 /** Progress of a resync on its source. */
 
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, type Instant, type Milliseconds } from "../../units.ts";
-import type { ExtentList } from "../contract/frames.ts";
+import type { ExtentList, HelloView } from "../contract/frames.ts";
 import { type BlockKey, blockKey, volumeOfKey } from "./keys.ts";
 import { Pacer } from "./pacer.ts";
 
@@ -15,6 +15,8 @@ const NEAR_MAX: Milliseconds = 1_000;
 export class ResyncSource {
   readonly side = "source";
   readonly isFull: boolean;
+  /** The target as it was when the session opened. */
+  readonly target: HelloView;
   readonly pacer = new Pacer();
   /**
    * `unready`: the target steps down. `merging`: the maps are in flight. `copying`: writes to clean
@@ -27,8 +29,9 @@ export class ResyncSource {
   readonly #unseen = new Set<BlockKey>();
   #extents = 0;
   #reportedTenth = 0;
-  /** Blocks known to differ, not yet read. */
+  /** From `#head` on: blocks known to differ, not yet read. Shifting a long array is slow. */
   readonly #queue: BlockKey[] = [];
+  #head = 0;
   /** Blocks being read, or sent and not acknowledged. A touched block was written meanwhile. */
   readonly #copying = new Map<BlockKey, { isTouched: boolean; readonly since: Instant }>();
   /** Corrupt dirty blocks. Only a new write repairs them. */
@@ -37,12 +40,13 @@ export class ResyncSource {
   #near: { readonly left: number; readonly since: Instant } | null = null;
   #copiedTo: number | null = null;
 
-  constructor(isFull: boolean) {
+  constructor(isFull: boolean, target: HelloView) {
     this.isFull = isFull;
+    this.target = target;
   }
 
   get hasQueued(): boolean {
-    return this.#queue.length > 0;
+    return this.#queue.length > this.#head;
   }
 
   get bytesInFlight(): number {
@@ -54,7 +58,7 @@ export class ResyncSource {
   }
 
   get #blocksLeft(): number {
-    return this.#queue.length + this.#copying.size;
+    return this.#queue.length - this.#head + this.#copying.size;
   }
 
   isCopying(key: BlockKey): boolean {
@@ -89,12 +93,16 @@ export class ResyncSource {
   takeBatch(size: number, isBusy: (key: BlockKey) => boolean, now: Instant): readonly BlockKey[] {
     const batch: BlockKey[] = [];
     const later: BlockKey[] = [];
-    for (const key of this.#queue) {
-      if (batch.length === size || batch.length + later.length === SCANNED_MAX) break;
+    for (const key of this.#queue.slice(this.#head, this.#head + SCANNED_MAX)) {
+      if (batch.length === size) break;
       if (volumeOfKey(batch[0] ?? key) !== volumeOfKey(key)) break;
       (isBusy(key) ? later : batch).push(key);
     }
-    this.#queue.splice(0, batch.length + later.length);
+    this.#head += batch.length + later.length;
+    if (2 * this.#head > this.#queue.length) {
+      this.#queue.splice(0, this.#head);
+      this.#head = 0;
+    }
     this.#queue.push(...later);
     for (const key of batch) this.#copying.set(key, { isTouched: false, since: now });
     if (batch.length > 0) this.#copiedTo = null;

@@ -1,5 +1,6 @@
 /** Makes a guest definition of a native program, built in or from a user's file. */
 import * as v from "valibot";
+import { VOLUME_BLOCKS_MAX } from "../../../../../node/core/units.ts";
 import { commitCost } from "../../../../check/native/commit-cost.ts";
 import { checkFileSystem } from "../../../../check/native/file-system.ts";
 import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
@@ -25,7 +26,7 @@ export function recordedNative(name: string): GuestDefinition {
       "a native program needs a real kernel, and mounts that containers do not allow",
     defaults: {
       // The largest volume. It is thin, so only written blocks take space.
-      volumeBlocks: 262_144,
+      volumeBlocks: VOLUME_BLOCKS_MAX,
       // The program competes with its host for the processors, as it does under a hypervisor.
       failureTimeout: 600,
     },
@@ -69,6 +70,8 @@ function refuseUnfit(name: string, spec: ClusterSpec): void {
   if (vms.length > 1) refuse("in several VMs", "a host runs one native program", hint);
 }
 
+const EMULATED =
+  "The VM ran under software emulation, without KVM. Its boot time and latencies are not those of a real server.";
 const FUSE2FS_NOTE =
   "The volume was mounted with fuse2fs, which is slower and writes no journal. Run as root for the kernel's ext4.";
 
@@ -79,11 +82,13 @@ export function nativeFindings({ events, lines }: SystemRecord): SystemFindings 
   const guest = eventsNamed(events, "guest").at(0);
   if (guest === undefined) return undefined;
   const operations = allOperationsOf(lines);
+  const { checks, warnings } = checkGuestExits(events, operations);
   return {
-    ...checkGuestExits(events, operations),
+    checks,
+    warnings: [...warnings, ...(guest.mount === "tcg" ? [EMULATED] : [])],
     version: [guest.name, guest.version].filter((it) => typeof it === "string").join(" "),
     figures: { ...commitCost(events, operations) },
-    notes: guest.mount === "loop" ? [] : [FUSE2FS_NOTE],
+    notes: guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : [],
   };
 }
 

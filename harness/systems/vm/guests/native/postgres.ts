@@ -15,8 +15,8 @@ const INSTALL = `initdb -D . -U admin --auth=reject --no-sync >/dev/null
 const START = 'rm -f postmaster.pid; exec postgres -D . "$@"';
 
 /** A StartupMessage of protocol 3.0. The reply is an error until crash recovery has ended. */
-function startupMessage(): Uint8Array {
-  const message = Buffer.from(`\0\0\0\0\0\x03\0\0user\0${USER}\0\0`, "latin1");
+export function startupMessage(user = USER): Uint8Array {
+  const message = Buffer.from(`\0\0\0\0\0\x03\0\0user\0${user}\0\0`, "latin1");
   message.writeUInt32BE(message.length);
   return message;
 }
@@ -40,7 +40,7 @@ export const postgres: GuestDefinition = {
         `port=${port}`,
         "unix_socket_directories=",
         "max_connections=200",
-        // The default of 1 GB would fill the volume.
+        // Crash recovery replays the log, so the default of 1 GB would prolong a failover.
         "max_wal_size=96MB",
       ].flatMap((setting) => ["-c", setting]),
     ],

@@ -1,0 +1,27 @@
+/** The driver of an image's clients, which run in another process. It reads logins there. */
+import type { ClientDriver } from "../../../../workload/contract.ts";
+import type { Protocol } from "../../../external/protocols/contract.ts";
+import { PROTOCOLS } from "../../../external/protocols/registry.ts";
+
+interface Url {
+  readonly scheme: string;
+  readonly user?: string;
+  readonly path?: string;
+}
+
+let protocol: Protocol | undefined;
+
+/** @public The clients' process imports it by this name. */
+export const driver: ClientDriver = {
+  connect(address, settings) {
+    const { scheme, user, path } = settings as unknown as Url;
+    protocol = PROTOCOLS.get(scheme);
+    if (protocol === undefined) throw new Error(`${scheme}:// has no client of its own`);
+    const none = (): undefined => undefined;
+    // biome-ignore lint/style/noProcessEnv: a password must not pass through the plan
+    const env = process.env;
+    const service = { url: { user, path }, env, command: "", own: none, shared: none };
+    return protocol.connect(address, protocol.settingsOf?.(service));
+  },
+  isRefusal: (error) => protocol?.isRefusal?.(error) === true,
+};

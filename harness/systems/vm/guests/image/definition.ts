@@ -1,0 +1,120 @@
+/** A user's disk image as a guest: QEMU boots it from the mirrored volume. */
+import { basename } from "node:path";
+import { fileURLToPath } from "node:url";
+import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
+import type { ClusterSpec } from "../../../../rig/rig.ts";
+import { HarnessError } from "../../../../support/errors.ts";
+import { MIB } from "../../../../support/input/text-file.ts";
+import { PROTOCOLS } from "../../../external/protocols/registry.ts";
+import { type ClientUrl, parseClientUrl } from "../../../stack/setup/options.ts";
+import type { GuestDefinition } from "../guest.ts";
+import type { NativeProgram } from "../native/contract.ts";
+import { recordedNative } from "../native/definition.ts";
+import { startupMessage } from "../native/postgres.ts";
+import { type Image, readImage } from "./header.ts";
+import { bootCommand, copyCommand, QEMU } from "./qemu.ts";
+
+const OPTIONS = { client: "", memoryMB: 1_024, cpus: 1, startMs: 300_000 } as const;
+const RANGES = { memoryMB: [64, 1_048_576], cpus: [1, 64] } as const;
+/** Where each host forwards from. */
+const HOST_PORT = 7_483;
+const EXAMPLE = "Example: --guest ./server.qcow2 --option client=redis://vm:6379";
+
+type Readiness = Pick<NativeProgram, "ping" | "ready">;
+
+/** QEMU accepts every connection itself, so only a reply shows that the application serves. */
+function readinessOf({ scheme, user = "postgres" }: ClientUrl): Readiness {
+  // Both refuse clients while they recover. A refused login is the client's to report.
+  if (scheme === "redis") return { ping: "EXISTS ready\r\n", ready: /^(?!-LOADING)./ };
+  if (scheme === "postgres") return { ping: startupMessage(user), ready: /^R|\0C(?!57P03)\w{5}\0/ };
+  return { ping: "GET / HTTP/1.0\r\n\r\n", ready: /^(?!HTTP\S+ 50[234])./s };
+}
+
+export function isImageFile(path: string): boolean {
+  return /\.(qcow2|raw|img)$/i.test(path);
+}
+
+/** Enough to check the record of a run. The file is not read, and may no longer exist. */
+export function recordedImage(path: string): GuestDefinition {
+  const native = recordedNative(basename(path));
+  return {
+    ...native,
+    // An emulated VM competes with its host for a whole processor, and serves few requests.
+    defaults: { volumeBlocks: native.defaults?.volumeBlocks ?? 0, failureTimeout: 1_000 },
+    bootMs: 120_000,
+    probePeriodMs: 50,
+    clientCommand: () => null,
+  };
+}
+
+/** @throws HarnessError BAD_SCENARIO if the file is no usable image */
+export function loadImageGuest(path: string): GuestDefinition {
+  const image = readImage(path);
+  const recorded = recordedImage(path);
+  const base = { name: recorded.name, port: HOST_PORT, options: OPTIONS, requires: QEMU };
+  return {
+    ...recorded,
+    imageBytes: image.bytes,
+    program: { ...base, command: () => [] },
+    validate(spec) {
+      recorded.validate?.(spec);
+      refuseUnfit(image, spec);
+    },
+    withOptions(options) {
+      const url = clientUrlOf(options);
+      const { scheme, user, path: database, hosts } = url;
+      const protocol = PROTOCOLS.get(scheme);
+      const program: NativeProgram = {
+        ...base,
+        ...readinessOf(url),
+        startTimeoutMs: Number(options["startMs"] ?? OPTIONS.startMs),
+        install: () => copyCommand(image),
+        command: (node) => bootCommand(node, hosts[0]?.port ?? 0),
+      };
+      const client = {
+        module: fileURLToPath(new URL("./client.js", import.meta.url)),
+        export: "driver",
+        operations: protocol === undefined ? null : (protocol.operations ?? []),
+        settings: { scheme, ...(user && { user }), ...(database && { path: database }) },
+      };
+      return { program, client, clientCommand: (vm) => commandFor(url, vm) };
+    },
+  };
+}
+
+function commandFor(
+  { scheme, user = "postgres" }: ClientUrl,
+  vm: { address: string; port: number },
+): string | null {
+  if (scheme === "redis") return `redis-cli -h ${vm.address} -p ${vm.port}`;
+  if (scheme === "postgres") return `psql -h ${vm.address} -p ${vm.port} -U ${user}`;
+  return scheme === "http" ? `curl http://${vm.address}:${vm.port}/` : null;
+}
+
+function clientUrlOf({ client = "" }: Readonly<Record<string, unknown>>): ClientUrl {
+  const refuse = (why: string): never => {
+    throw new HarnessError("BAD_SCENARIO", `the option client ${why}`, { hint: EXAMPLE });
+  };
+  if (client === "") refuse("must give the protocol and port of the application in the image");
+  const url = parseClientUrl(String(client));
+  if ("problem" in url) return refuse(url.problem);
+  const isCluster = url.hosts.length > 1 || PROTOCOLS.get(url.scheme)?.monitor !== undefined;
+  return isCluster ? refuse("must name one server: an image is one VM") : url;
+}
+
+function refuseUnfit({ path, bytes }: Image, { options = {}, volumeBlocks }: ClusterSpec): void {
+  const room = (volumeBlocks - 1) * BLOCK_SIZE;
+  if (bytes > room) {
+    const sizes = `${Math.ceil(bytes / MIB)} MiB, but the volume holds ${Math.floor(room / MIB)}`;
+    throw new HarnessError("BAD_SCENARIO", `${path}: its disk has ${sizes}`, {
+      hint: "Shrink the image. A volume holds 16 GiB, unless topology.volumeBlocks gives less.",
+    });
+  }
+  clientUrlOf(options);
+  for (const [name, [min, max]] of Object.entries(RANGES)) {
+    const value = Number(options[name] ?? min);
+    if (Number.isInteger(value) && value >= min && value <= max) continue;
+    const message = `the option ${name} must be a whole number from ${min} to ${max}, got ${value}`;
+    throw new HarnessError("BAD_SCENARIO", message, { hint: "See docs/guides/guests.md." });
+  }
+}

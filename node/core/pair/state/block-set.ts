@@ -1,0 +1,38 @@
+import type { Lba } from "../../units.ts";
+
+/** Half a word, so that a mask stays a small integer. */
+const BITS = 16;
+
+/** A set of blocks. Neighbours share an entry, since a `Set` of a large volume takes 100 MB. */
+export class BlockSet {
+  readonly #masks = new Map<number, number>();
+
+  get isEmpty(): boolean {
+    return this.#masks.size === 0;
+  }
+
+  has(lba: Lba): boolean {
+    return ((this.#masks.get(Math.floor(lba / BITS)) ?? 0) & (1 << (lba % BITS))) !== 0;
+  }
+
+  /** Returns whether that changed the set. */
+  put(lba: Lba, isMember: boolean): boolean {
+    if (this.has(lba) === isMember) return false;
+    const key = Math.floor(lba / BITS);
+    const mask = (this.#masks.get(key) ?? 0) ^ (1 << (lba % BITS));
+    if (mask === 0) this.#masks.delete(key);
+    else this.#masks.set(key, mask);
+    return true;
+  }
+
+  /** The first block of each group of 16 that has a member. */
+  groups(): readonly Lba[] {
+    return Array.from(this.#masks.keys(), (key) => key * BITS);
+  }
+
+  *[Symbol.iterator](): Generator<Lba> {
+    for (const [key, mask] of this.#masks) {
+      for (let bit = 0; bit < BITS; bit += 1) if ((mask & (1 << bit)) !== 0) yield key * BITS + bit;
+    }
+  }
+}

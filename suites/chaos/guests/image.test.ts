@@ -1,0 +1,53 @@
+/** Disk images that are refused before anything starts. No QEMU is needed. */
+import t from "tap";
+import { commandHere } from "../cli/here.ts";
+
+function qcow2(change: (head: Buffer) => unknown = () => 0): Buffer {
+  const head = Buffer.alloc(512);
+  head.write("QFI\xfb\0\0\0\x03", "latin1");
+  head.writeBigUInt64BE(2n ** 30n, 24);
+  change(head);
+  return head;
+}
+
+await t.test("each mistake has its message", async (t) => {
+  const dir = t.testdir({
+    "good.qcow2": qcow2(),
+    "overlay.qcow2": qcow2((head) => head.writeBigUInt64BE(512n, 8)),
+    "external.qcow2": qcow2((head) => head.writeBigUInt64BE(4n, 72)),
+    "secret.qcow2": qcow2((head) => head.writeUInt32BE(2, 32)),
+    "large.qcow2": qcow2((head) => head.writeBigUInt64BE(20n * 2n ** 30n, 24)),
+    "move.yaml": "steps: [{ atMs: 0, operator: migrate, on: active }]",
+    "text.img": "no disk",
+  });
+  const client = "--option client=redis://vm:6379";
+  for (const [words, err] of [
+    [`./overlay.qcow2 ${client}`, /refers to another file/],
+    [`./external.qcow2 ${client}`, /refers to another file/],
+    [`./secret.qcow2 ${client}`, /is encrypted/],
+    [`./large.qcow2 ${client}`, /has 20480 MiB, but the volume holds 16384/],
+    [`./text.img ${client}`, /cannot boot/],
+    [`./absent.raw ${client}`, /cannot be read: no such file/],
+    ["./good.qcow2", /client must give the protocol and port/],
+    [
+      "./good.qcow2 --option client=redis://me:hunter2@vm",
+      /^(?!.*hunter2).*must hold no password/s,
+    ],
+    ["./good.qcow2 --option client=redis://a,b", /must name one server/],
+    ["./good.qcow2 --option client=http://vm:8080", /needs a client/],
+    [`./good.qcow2 ${client} --option cpus=0`, /cpus must be a whole number from 1/],
+    [`./good.qcow2 ${client} --level 3`, /cannot run at Level 3: .*not deterministic/],
+    [`./good.qcow2 ${client} --bed sim`, /does not run in bed sim/],
+  ] as const) {
+    const result = await commandHere(
+      dir,
+      "run",
+      "level2/kill-active",
+      "--guest",
+      ...words.split(" "),
+    );
+    t.match(result, { status: 4, err }, words);
+  }
+  const migration = ["run", "move.yaml", "--guest", "./good.qcow2", ...client.split(" ")];
+  t.match(await commandHere(dir, ...migration), { status: 4, err: /does not support migrate/ });
+});
