@@ -183,7 +183,10 @@ function drawRounds({ recipes, offered, isAllowed, seed }: Deck, it: FaultChoice
     .flatMap((kind) => shuffled(intact, it.draws).find(({ fault }) => fault === kind) ?? []);
   const singles = shuffled(rare, it.draws).map((offer) => roundOf(offer, isAllowed, it));
   const rounds = shuffled(recipes, it.draws).flatMap((round) => [round, ...singles.splice(0, 1)]);
-  rounds.push(...singles);
+  // A recipe has only one form of its faults. Seeds take the others in turn, two at a time.
+  const forms = intact.filter((offer) => used.some(({ fault }) => fault === offer.fault));
+  const due = [0, 1].flatMap((next) => forms[Math.abs(2 * seed + next) % forms.length] ?? []);
+  rounds.push(...singles, ...due.map((offer) => roundOf(offer, isAllowed, it)));
   for (const offer of Array.from({ length: 10 }, () => shuffled(intact, it.draws)).flat()) {
     if (lengthOf(rounds, it) < LENGTH_MS) rounds.push(roundOf(offer, isAllowed, it));
   }
