@@ -137,8 +137,8 @@ function menuOf(profile: ProfileName, choice: SystemChoice, seed: number) {
 function loadOf(seed: number): object {
   const draws = planDraws(seed, "system load");
   const shape = LOADS[Math.abs(seed) % LOADS.length] ?? LOADS[0];
-  const [count, thinkMs, valueBytes] = Object.values(shape).map(([min, max]) =>
-    draws.between(min, max),
+  const [count, thinkMs, valueBytes] = Object.values<readonly [number, number]>(shape).map(
+    ([min, max]) => draws.between(min, max),
   );
   return { workload: "churn", clients: { count, thinkMs }, load: { valueBytes } };
 }

@@ -20,7 +20,7 @@ export type Sequence = readonly RandomFault[];
 export interface Recipe {
   /** A fault that the system must tolerate too, because the sequence amounts to it. */
   readonly implies?: string;
-  draw(choices: FaultChoices): Sequence;
+  readonly draw: (choices: FaultChoices) => Sequence;
 }
 
 export function afterRecovery(fault: RandomFault, restMs: number): RandomFault {

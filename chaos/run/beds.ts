@@ -9,7 +9,7 @@ import type { StartBed } from "./run.ts";
 
 export function bedStarter(
   bed: BedName,
-  given: Pick<StartContext, "env" | "hostCommand" | "mayBreakDisks">,
+  given: Pick<StartContext, "env" | "hostCommand" | "mayBreakDisks" | "spare">,
 ): StartBed {
   return (spec, { plan, ...run }) => {
     const { probePeriodMs } = plan.workload;

@@ -62,7 +62,7 @@ export interface System {
   /** Present where nodes keep data in the machine's own page cache, which no fault can drop. */
   readonly withoutDevices?: MissingDevices;
   /** Absent for a system that no adapter runs. Throws for an unknown name. */
-  node?(name: string): NodePlace;
+  readonly node?: (name: string) => NodePlace;
   /** Starts one of the definition's `operators`. Null for any other command. */
   command?(step: CommandStep): Promise<Command | null>;
 }
@@ -72,7 +72,7 @@ export interface Examination {
   readonly copies?: "equal" | "consistent" | undefined;
   /** Those with an `ask`. */
   readonly checkers: readonly Checker[];
-  dirOf(node: string): string | undefined;
+  readonly dirOf: (node: string) => string | undefined;
 }
 
 /** They ignore the `rate` of a clock fault. */

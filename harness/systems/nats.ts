@@ -45,7 +45,11 @@ export const nats: Adapter = {
       // Only here: creating the stream again would hide that it had vanished.
       async form() {
         const connection = await dialNats({ address: cluster.node("a").address, port });
-        await createStream(connection).finally(() => connection.close());
+        try {
+          await createStream(connection);
+        } finally {
+          await connection.close();
+        }
       },
     };
   },

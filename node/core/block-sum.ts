@@ -2,10 +2,17 @@
  * The checksums used to compare copies: MurmurHash3 (x86, 32 bits, seed 0) over little-endian
  * words.
  */
-import { BLOCK_SIZE } from "./units.ts";
+import { BLOCK_SIZE, BLOCKS_PER_EXTENT, ZERO_BLOCK_SUM } from "./units.ts";
 
 const WORD_SIZE = 4;
 const aligned = new Uint8Array(BLOCK_SIZE);
+
+/** The digest of an extent of zeros. */
+export const EMPTY_DIGEST = sumOfWords(
+  new Uint32Array(BLOCKS_PER_EXTENT).fill(ZERO_BLOCK_SUM),
+  0,
+  BLOCKS_PER_EXTENT,
+);
 
 /**
  * A block's checksum. It is not a CRC, because guests often end a page with its own CRC-32. All

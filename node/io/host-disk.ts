@@ -178,7 +178,7 @@ function createHostDisk(
         );
       }),
     readRange: (volume, run) => attempt(() => store.readRange(volume, run)),
-    sumsOf: store.sumsOf,
+    sumsOf: (volume) => store.sumsOf(volume),
     reload: (done) =>
       exclusively(
         async () => attempt(() => device.reopen()) ?? loadDisk(device, store, owner),

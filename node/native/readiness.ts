@@ -45,11 +45,11 @@ export async function untilReady(test: Test, signal: AbortSignal): Promise<void>
  */
 export async function untilReachable({ listen, ping }: Test, signal: AbortSignal): Promise<void> {
   const open: Socket[] = [];
-  let hasAnswered = false;
-  while (!signal.aborted && !hasAnswered) {
+  const answers = new Set<string>();
+  while (!signal.aborted && answers.size === 0) {
     const socket = connect({ host: listen.address, port: listen.port }, () => {
       socket.write(Buffer.from(ping, "hex"));
-      for (const event of ["data", "end", "error"]) socket.on(event, () => (hasAnswered = true));
+      for (const event of ["data", "end", "error"]) socket.on(event, () => answers.add(event));
     }).on("error", () => undefined);
     if (open.push(socket) > BOOT_ATTEMPTS_OPEN) open.shift()?.destroy();
     await setTimeout(BOOT_PAUSE_MS);

@@ -243,7 +243,10 @@ function blockMaps(audits: readonly Audit[]): Content {
     const maps = first.maps.map(
       (map) => html`<div><h3>${map.vm} against ${first.leftHost}</h3>${volume(map, first)}</div>`,
     );
-    return maps.length > 0 && section("Divergence", html`<div class="columns">${maps}</div>`);
+    return (
+      maps.length > 0 &&
+      section("Divergence", note(first.why), html`<div class="columns">${maps}</div>`)
+    );
   }
   const columns = audits.map(
     (audit) => html`<div>

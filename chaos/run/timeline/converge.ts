@@ -29,7 +29,7 @@ export function isServed(rig: Rig): boolean {
 export function describeViews(views: readonly HostView[], hasVm = true): string {
   const describe = ({ host, alive, derived, right, runs }: HostView): string =>
     alive
-      ? `${host} ${derived ?? "silent"}${right === null ? "" : `, right ${right}`}${hasVm && runs && derived !== "primary" ? ", runs the VM" : ""}`
+      ? `${host} ${derived ?? "silent"}${right === null ? "" : `, right ${right}`}${hasVm && runs && derived !== "primary" && derived !== "peer" ? ", runs the VM" : ""}`
       : `${host} down`;
   return views.map(describe).join("; ");
 }

@@ -102,11 +102,7 @@ async function curlBytes(url: string, { env, signal }: DownloadOptions): Promise
     ...(signal && { cancelSignal: signal }),
   });
   if (!failed) return Buffer.from(stdout);
-  return `through HTTPS_PROXY: ${
-    Buffer.from(stderr ?? "")
-      .toString()
-      .trim() || shortMessage
-  }`;
+  return `through HTTPS_PROXY: ${new TextDecoder().decode(stderr).trim() || shortMessage}`;
 }
 
 async function unpack(archive: Buffer, binary: string, folder: string): Promise<string | null> {

@@ -18,6 +18,8 @@ const CAUSES: Readonly<Record<Incident["kind"], string>> = {
     "the system acknowledges writes before they are on disk. Only the last few were lost",
   "write-error": "a write error is ignored. The disks were failing when these were acknowledged",
   damage: "damage to one node's data spreads to the other copies",
+  unstored:
+    "the application acknowledges a write although it could not store it. These were acknowledged during the fault",
   dropped: "recovery or compaction drops a stretch of the log. Later writes survived",
   single:
     "a rare bug in the write path. Only single writes are gone, and their neighbours survived",

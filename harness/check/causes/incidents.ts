@@ -20,6 +20,7 @@ export type LossKind =
   | "early-ack"
   | "write-error"
   | "damage"
+  | "unstored"
   | "dropped"
   | "single";
 export type ReadKind = "deposed" | "wall-clock" | "duplicate" | "stale";
@@ -121,6 +122,11 @@ function classifyLoss(
   if (crash !== undefined) return { kind: "in-memory", fault: crash };
   const hasFailedOver = eventsNamed(events, "promoted").some(({ at }) => at > to && at < keptAfter);
   if (hasFailedOver) return { kind: "unreplicated", fault: around[0] };
+  const outage = faults.find(
+    ({ at, until }) => at < to && from > at - SAME_INCIDENT_US && from < until + SAME_INCIDENT_US,
+  );
+  if (outage !== undefined && operations.length > 2 && outage.effect !== "damage")
+    return { kind: "unstored", fault: outage };
   const damage = faults.find(({ effect, at }) => effect === "damage" && at > from);
   if (damage !== undefined) return { kind: "damage", fault: damage };
   return { kind: operations.length <= 2 ? "single" : "dropped", fault: around[0] };

@@ -36,10 +36,10 @@ export interface CopyRequest {
   /** How long a copy may stay behind, and how long diverged or unreadable, without progress. */
   readonly patienceMs: { readonly behind: number; readonly diverged: number };
   open(node: string): Observer | Promise<Observer>;
-  nowMs(): number;
+  readonly nowMs: () => number;
   /** Rejects if the run has ended. */
-  pause(ms: number): Promise<void>;
-  onMisuse(message: string): void;
+  readonly pause: (ms: number) => Promise<void>;
+  readonly onMisuse: (message: string) => void;
 }
 
 /** @returns the result of `divergence`, and that of `catch-up` if anything was compared */

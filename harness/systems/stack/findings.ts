@@ -102,7 +102,7 @@ export function findingsOf({ spec, events, lines }: SystemRecord): SystemFinding
     withoutPolicy = [],
   } = eventsNamed(events, "stack").at(-1) ?? {};
   const exercise = exerciseOf({ events, lines });
-  const { changes, warning } = leadersIn(events, lines);
+  const { changes, warning, hasPeers = false } = leadersIn(events, lines);
   const has = (test: (line: (typeof lines)[number]) => boolean): boolean => lines.some(test);
   const hasData =
     operationsOfStack(spec).includes("write") ||
@@ -121,7 +121,7 @@ export function findingsOf({ spec, events, lines }: SystemRecord): SystemFinding
     ...(withoutPolicy.length === 0 ? {} : { withoutPolicy }),
     checks: [checkProxied(events), ...exercise.checks, ...checkStability(events)],
     ...(name === undefined ? {} : { name }),
-    ...(eventsNamed(events, "promoted").length === 0
+    ...(hasPeers || eventsNamed(events, "promoted").length === 0
       ? {}
       : { figures: { leaderChanges: changes } }),
     ...(all.length === 0 ? {} : { warnings: all }),

@@ -240,7 +240,10 @@ export class StackSystem {
       throw new HarnessError("BAD_SCENARIO", NO_PRIMARY, { hint: NO_PRIMARY_HINT });
     const { nodes, roles } = this.#watch;
     const meant = {
-      standby: (it: string) => roles.of(it) === "standby" && !nodes.get(it)?.isWitness,
+      standby: (it: string) =>
+        it !== primary &&
+        ["standby", "peer"].includes(roles.of(it) ?? "") &&
+        !nodes.get(it)?.isWitness,
       "site-a": (it: string) => sites?.[it] === "a",
       "site-b": (it: string) => sites?.[it] === "b",
     }[target];

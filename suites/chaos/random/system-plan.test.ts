@@ -44,7 +44,11 @@ await t.test("a seed always gives the same plan, of faults that etcd supports", 
     t.notOk(faults.includes(fault), fault);
   const ofSites = plans.flatMap(({ steps }) => steps).filter((it) => /site/.test(nameOfStep(it)));
   const sites = new Set(ofSites.map((step) => ("on" in step ? step.on : "")));
-  t.strictSame([...sites].sort(), ["site-a", "site-b"], "the leader may be at neither site");
+  t.strictSame(
+    [...sites].map(String).sort(),
+    ["site-a", "site-b"],
+    "the leader may be at neither site",
+  );
   t.ok(plans.some(({ steps }) => steps.some((step) => "on" in step && step.on === "clients")));
   for (const trigger of ["recovered", "injected", "election", "takeover", "recovering", "rename"])
     t.ok(triggersIn(plans).includes(trigger), trigger);
@@ -118,7 +122,10 @@ await t.test("an adapter adds its own faults, and rules out others", async (t) =
   const system = await adapter("calm.mjs", 'tolerates: { "restart-host": false }');
   const faults = faultsIn(plansOf({ system }, 2));
   const own = plansOf({ system }, 12).flatMap(({ steps }) => steps.filter((it) => "impairs" in it));
-  t.strictSame([...new Set(own.map((it) => Reflect.get(it, "part")))].sort(), ["data", "log"]);
+  t.strictSame([...new Set(own.map((it) => String(Reflect.get(it, "part"))))].sort(), [
+    "data",
+    "log",
+  ]);
   t.notOk(faults.includes("restart-host"));
   const misspelt = await adapter("typo.mjs", "tolerates: { restart: false }");
   t.throws(() => plansOf({ system: misspelt }), /tolerates: there is no fault "restart"/);

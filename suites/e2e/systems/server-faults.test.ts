@@ -68,7 +68,7 @@ async function start(
     last,
     read: (name: string) => (existsSync(path(name)) ? readFileSync(path(name), "utf8") : ""),
     strike: (spec: FaultSpec) => inject(spec, rig, { images: [] }),
-    async untilRounds(count: number) {
+    untilRounds: async (count: number) => {
       const [from = 0] = last();
       await waitFor(() => (last()[0] ?? 0) >= from + count);
     },

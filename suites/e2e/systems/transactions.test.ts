@@ -43,7 +43,8 @@ async function findingOf(
     const invokedAt = clock++;
     const end = await workload.invoke?.(client, call, options).then(
       (value) => ({ kind: "ok", value, at: clock++ }),
-      (error: Error) => {
+      (cause: unknown) => {
+        const error = cause as Error;
         if (!mysql.isRefusal(error) && !postgres.isRefusal(error)) throw error;
         return { kind: "fail", at: clock++ };
       },

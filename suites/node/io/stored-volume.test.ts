@@ -25,7 +25,7 @@ await t.test("reads are verified, on a thin volume of 16 GiB", async (t) => {
   const asked: unknown[] = [];
   const volume = new HostVolume(disk, 0, {
     onCorrupt: (_, found) => asked.push(...found),
-    onGiveUp: t.fail,
+    onGiveUp: (why) => t.fail(why),
   });
   const data = new Uint8Array(BLOCK_SIZE).fill(7);
   const block = { op: "block", volume: 0, lba: LBA, data, sum: sumOfBlock(data) } as const;

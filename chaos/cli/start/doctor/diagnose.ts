@@ -4,6 +4,7 @@ import { accessSync, constants, existsSync } from "node:fs";
 import { createServer } from "node:net";
 import { cpus, loadavg } from "node:os";
 import { dirname, resolve } from "node:path";
+import { findLibfaketime } from "../../../../harness/bed/process/libfaketime.ts";
 import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
 import { findOnPath, locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
 import type { StartContext } from "../../../../harness/rig/definition.ts";
@@ -217,6 +218,7 @@ export function findServers(env: StartContext["env"]): Promise<readonly Server[]
       requireMountTools(env);
       return mounterHere() === "loop" ? "ext4 on a loop device" : "fuse2fs; root gets real ext4";
     }),
+    find("libfaketime", "jump-clock on a server", async () => findLibfaketime()),
     find("VM images", "--guest with a raw or qcow2 file", async () => {
       const version = await installedVersion({ requires: QEMU }, env);
       return `QEMU ${version}, ${accelerator() === "kvm" ? "with KVM" : "emulated: no access to /dev/kvm"}`;

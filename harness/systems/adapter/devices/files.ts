@@ -36,7 +36,11 @@ export async function withFile<Result>(
   use: (file: FileHandle) => Promise<Result>,
 ): Promise<Result> {
   const file = await open(path, flags);
-  return use(file).finally(() => file.close());
+  try {
+    return await use(file);
+  } finally {
+    await file.close();
+  }
 }
 
 export async function readAt(file: FileHandle, from: number, to: number): Promise<Buffer> {

@@ -186,7 +186,8 @@ function clientOf(pool: MysqlPool): NodeClient {
         return (await pool.query<UpsertResult>(update, [next, key, expected])).affectedRows === 1;
       return pool.query(`INSERT INTO ${KV} VALUES (?, ?)`, [key, next]).then(
         () => true,
-        (error: Error) => (errnoOf(error) === DUPLICATE_KEY ? false : Promise.reject(error)),
+        (error: unknown) =>
+          errnoOf(error) === DUPLICATE_KEY ? false : Promise.reject(error as Error),
       );
     },
     append: (key, text) => upsert(LISTS, "CONCAT(v, ',', ?)", key, JSON.stringify(text)),
@@ -237,7 +238,7 @@ async function roleOf(pool: MysqlPool): Promise<Role> {
   // Older servers and other users may not ask. Then only `read_only` shows a replica.
   const [source] = await pool
     .query("SHOW REPLICA STATUS")
-    .catch((error: Error) => (isRolledBack(error) ? [] : Promise.reject(error)));
+    .catch((error: unknown) => (isRolledBack(error) ? [] : Promise.reject(error as Error)));
   if (source === undefined) return isWritable ? "primary" : "standby";
   // Columns 10 and 11 say whether the receiver and the applier run.
   return source[10] === "Yes" && source[11] === "Yes" ? "standby" : "waiting";
@@ -247,8 +248,8 @@ async function roleOf(pool: MysqlPool): Promise<Role> {
 async function digestOf(pool: MysqlPool): Promise<Digest> {
   const position = async () => Number((await galeraStatus(pool)).get("last_committed"));
   const before = await position();
-  const tables = (await pool.query(`SHOW TABLES FROM ${OWN_SCHEMA}`)).flat().sort();
-  const names = tables.map((name) => `${OWN_SCHEMA}.\`${String(name).replaceAll("`", "``")}\``);
+  const tables = (await pool.query(`SHOW TABLES FROM ${OWN_SCHEMA}`)).flat().map(String).sort();
+  const names = tables.map((name) => `${OWN_SCHEMA}.\`${name.replaceAll("`", "``")}\``);
   const sums = await pool.query(`CHECKSUM TABLE ${names.join(", ")}`);
   if ((await position()) !== before) return digestOf(pool);
   return { position: before, hash: tables.map((it, at) => `${it} ${sums[at]?.[1]}`).join(", ") };

@@ -156,9 +156,10 @@ function steady(ask: () => Promise<Role>): () => Promise<Role> {
 async function roleOf(nc: NatsConnection, settings: Settings): Promise<Role> {
   const { server_name: name, jetstream, cluster: clusterName } = nc.info ?? {};
   if (jetstream !== true) throw new Error("JetStream is off: start the server with --jetstream");
-  const reply = await api(nc, `STREAM.INFO.${STREAM}`, {}, ROLE_MS).catch((error: Error) =>
-    nc.isClosed() ? Promise.reject(error) : null,
-  );
+  const reply = await api(nc, `STREAM.INFO.${STREAM}`, {}, ROLE_MS).catch((error: unknown) => {
+    if (nc.isClosed()) throw error;
+    return null;
+  });
   if (reply?.error?.err_code === NO_STREAM && settings["createStream"] === "yes")
     await createStream(nc);
   if (reply === null || reply.error !== undefined) return "waiting";

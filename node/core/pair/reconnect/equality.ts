@@ -1,9 +1,9 @@
 /** Finds where two copies differ from their handshake digests. */
 
+import { EMPTY_DIGEST } from "../../block-sum.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCKS_PER_EXTENT, EXTENTS_MAX } from "../../units.ts";
 import type { ExtentList, HelloView } from "../contract/frames.ts";
-import { EMPTY_DIGEST } from "../state/checksums.ts";
 
 export interface Difference {
   /** Extents that differ and that an intent log names. */

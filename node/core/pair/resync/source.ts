@@ -3,6 +3,7 @@
  * clean blocks are mirrored.
  */
 
+import { EMPTY_DIGEST } from "../../block-sum.ts";
 import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, extentOf, SMALL_BLOCKS_MAX } from "../../units.ts";
@@ -11,7 +12,6 @@ import { COPY_MAX, type ExtentList, type HelloView, type PeerBody } from "../con
 import { countExtents, differencesOf, digestOf } from "../reconnect/equality.ts";
 import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
-import { EMPTY_DIGEST } from "../state/checksums.ts";
 import { commit, expectRead } from "../state/commits.ts";
 import { emit, isStandalone, isUnprotected, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";

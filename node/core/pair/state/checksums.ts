@@ -1,6 +1,6 @@
 /** The CRC-32 of every block, kept in memory so that comparing copies needs no disk reads. */
 
-import { sumOfWords } from "../../block-sum.ts";
+import { EMPTY_DIGEST, sumOfWords } from "../../block-sum.ts";
 import type { VolumeId } from "../../identity.ts";
 import { invariant } from "../../invariant.ts";
 import type { VolumeShape } from "../../machine/entry.ts";
@@ -19,9 +19,6 @@ interface VolumeSums {
   /** Extents whose digest is out of date. */
   readonly stale: Set<number>;
 }
-
-/** The digest of an extent of zeros. */
-export const EMPTY_DIGEST = digest(new Uint32Array(BLOCKS_PER_EXTENT).fill(ZERO_BLOCK_SUM), 0);
 
 export class Checksums {
   readonly #shapes: readonly VolumeShape[];

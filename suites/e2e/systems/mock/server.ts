@@ -25,7 +25,7 @@ function reply({ op, key = "", value = "", term, from = 0 }: Request): unknown {
     heardAt.set(value, performance.now());
     return Object.assign(state, { term: 1, leader: value }).leader;
   }
-  if (op === "sources") return [...sources].sort();
+  if (op === "sources") return [...sources].map(String).sort();
   if (op === "state")
     return { ...state, entries: state.entries.slice(term === state.term ? from : 0) };
   if (op === "role")
