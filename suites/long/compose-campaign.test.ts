@@ -1,4 +1,4 @@
-/** The compose profile of docs/guides/campaigns.md. */
+/** The compose profile of docs/guides/many-machines.md. */
 import t from "tap";
 import { faultline } from "../support/command.ts";
 import { newProject, skipWithoutDocker as skip } from "../support/docker.ts";

@@ -156,7 +156,7 @@ export function addWorker(program: Command, shell: Shell, end: End): void {
         .argParser(parseLockTimeout)
         .default(10_000, "10s"),
     )
-    .addHelpText("after", "\nGuide: docs/guides/campaigns.md")
+    .addHelpText("after", "\nGuide: docs/guides/many-machines.md")
     .action(async ({ jobs = defaultJobs(), ...options }) => {
       const { runWorker } = await needingBullMq(import("../../experiments/queue/worker.ts"));
       const progress = progressTo(shell, { isQuiet: false });

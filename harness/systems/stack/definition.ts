@@ -1,4 +1,4 @@
-/** Makes a system of a user's compose file. See docs/guides/stacks.md. */
+/** Makes a system of a user's compose file. See docs/guides/your-compose-file.md. */
 
 import { parse } from "node:path";
 import type { SystemDefinition } from "../../rig/definition.ts";
