@@ -97,11 +97,7 @@ export const oldDisk = defineFault({
   snapshot: "disk",
   inject({ on }, rig, { images }) {
     const target = resolveHost(on, rig);
-    const image = images.find(({ host }) => host === target);
-    if (image !== undefined) return exchangeDisk(target, image, rig);
-    throw new HarnessError("BAD_SCENARIO", `there is no snapshot of the disk of ${target}`, {
-      hint: "Set `image` to calm or to the number of an earlier step.",
-    });
+    return exchangeDisk(target, savedOf(target, images, "snapshot of the disk"), rig);
   },
 });
 
@@ -125,12 +121,7 @@ export const restoreQuorum = defineFault({
   snapshot: "store",
   async inject({ on }, rig, { images }) {
     const target = resolveService(on, rig);
-    const backup = images.find(({ host }) => host === target);
-    if (backup === undefined) {
-      throw new HarnessError("BAD_SCENARIO", `there is no backup of the store of ${target}`, {
-        hint: "Set `image` to calm or to the number of an earlier step.",
-      });
-    }
+    const backup = savedOf(target, images, "backup of the store");
     const { at } = await killProcesses([target], rig);
     const heal = async (): Promise<void> => void (await rig.start(target));
     const hasBitten = await rig.hardware.restoreStore(backup).catch(async (error: unknown) => {
@@ -143,3 +134,10 @@ export const restoreQuorum = defineFault({
     return { target, at, heal, proof: () => ({ hasBitten, why }) };
   },
 });
+
+function savedOf(target: string, images: readonly SavedDisk[], what: string): SavedDisk {
+  const image = images.find(({ host }) => host === target);
+  if (image !== undefined) return image;
+  const hint = "Set `image` to calm or to the number of an earlier step.";
+  throw new HarnessError("BAD_SCENARIO", `there is no ${what} of ${target}`, { hint });
+}

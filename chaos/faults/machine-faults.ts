@@ -147,7 +147,8 @@ export const memoryBitflip = defineFault({
         hint: "At Level 2, target the active host.",
       });
     }
-    const alert = (): StoredEvent<"alert"> | undefined => alertSince(at, rig);
+    const alert = (): StoredEvent<"alert"> | undefined =>
+      eventsNamed(rig.events(), "alert").find((it) => it.at >= at && it.code === "machines-differ");
     return {
       target,
       at,
@@ -157,11 +158,6 @@ export const memoryBitflip = defineFault({
     };
   },
 });
-
-function alertSince(at: Micros, rig: Rig): StoredEvent<"alert"> | undefined {
-  const alerts = eventsNamed(rig.events(), "alert");
-  return alerts.find((event) => event.at >= at && event.code === "machines-differ");
-}
 
 function proofOf(alert: StoredEvent<"alert"> | undefined, at: Micros): Proof {
   if (alert === undefined) {

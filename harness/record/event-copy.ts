@@ -5,21 +5,8 @@ import type { LineWriter } from "./writer.ts";
 /** Copy interval in milliseconds. */
 const COPY_EVERY = 50;
 
-export interface EventCopy {
-  /** Starts copying new events from this source, which must be append-only. */
-  follow(events: () => readonly RunEvent[]): void;
-  /** Adds an event that is not in the source. */
-  add(event: RunEvent): void;
-  /**
-   * All events copied so far.
-   * @throws HarnessError RUN_FOLDER if this or an earlier write failed, as do the other methods
-   */
-  events(): readonly RunEvent[];
-  /** Copies the remaining events. */
-  close(): void;
-}
-
-export function copyEvents(writer: LineWriter<RunEvent>): EventCopy {
+/** Each method throws HarnessError RUN_FOLDER if its write or an earlier one failed. */
+export function copyEvents(writer: LineWriter<RunEvent>) {
   const written: RunEvent[] = [];
   let source: () => readonly RunEvent[] = () => [];
   let taken = 0;
@@ -28,10 +15,9 @@ export function copyEvents(writer: LineWriter<RunEvent>): EventCopy {
     writer.write(event);
   };
   const copy = (): void => {
-    const events = source();
-    for (; taken < events.length; taken += 1) {
-      const event = events[taken];
-      if (event !== undefined) add(event);
+    for (const event of source().slice(taken)) {
+      add(event);
+      taken += 1;
     }
   };
   const timer = setInterval(() => {
@@ -41,21 +27,24 @@ export function copyEvents(writer: LineWriter<RunEvent>): EventCopy {
       // A timer has no caller to throw to. The writer keeps the error, and the next call throws it.
       clearInterval(timer);
     }
-  }, COPY_EVERY);
-  timer.unref();
+  }, COPY_EVERY).unref();
   return {
-    follow(events) {
+    /** Starts copying new events from this source, which must be append-only. */
+    follow(events: typeof source): void {
       source = events;
     },
-    add(event) {
+    /** Adds an event that is not in the source. */
+    add(event: RunEvent): void {
       copy();
       add(event);
     },
-    events() {
+    /** All events copied so far. */
+    events(): readonly RunEvent[] {
       copy();
       return written;
     },
-    close() {
+    /** Copies the remaining events. */
+    close(): void {
       clearInterval(timer);
       copy();
     },

@@ -1,8 +1,3 @@
-/**
- * Validates the lines of a record. It uses no schema library, because histories have hundreds of
- * thousands of lines.
- */
-import { unreachable } from "../support/errors.ts";
 import { asRunEvent } from "./events.ts";
 import {
   type HistoryEvent,
@@ -99,22 +94,15 @@ function parseOperation(
   const { process, op, value, error, workload } = fields;
   if (!isCount(process)) return wrong('"process" must be an integer, 0 or more');
   if (!isCount(op)) return wrong('"op" must be an integer, 0 or more');
-  switch (type) {
-    case "invoke":
-      return parseInvoke(fields, { at, process, op });
-    case "ok": {
-      const line = { type, at, process, op, value: (value ?? null) as Json };
-      if (typeof workload === "string") return right({ ...line, workload });
-      if (isKeyValueResult(line.value)) return right(line);
-      return wrong('"value" must be a string, null or an array of strings');
-    }
-    case "fail":
-    case "info":
-      if (typeof error !== "string") return wrong('"error" must be a string');
-      return right({ type, at, process, op, error });
-    default:
-      return unreachable(type);
+  if (type === "invoke") return parseInvoke(fields, { at, process, op });
+  if (type === "ok") {
+    const line = { type, at, process, op, value: (value ?? null) as Json };
+    if (typeof workload === "string") return right({ ...line, workload });
+    if (isKeyValueResult(line.value)) return right(line);
+    return wrong('"value" must be a string, null or an array of strings');
   }
+  if (typeof error !== "string") return wrong('"error" must be a string');
+  return right({ type, at, process, op, error });
 }
 
 function parseInvoke(

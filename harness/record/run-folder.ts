@@ -7,13 +7,6 @@ import { makeFolder } from "./make-folder.ts";
 /** Runs of one scenario and seed that may begin in the same millisecond. */
 const NAME_TRIES = 100;
 
-export interface RunFolder {
-  /** Folder of this run. */
-  readonly path: string;
-  /** Symbolic link to the newest run. */
-  readonly latest: string;
-}
-
 /** Files of a run folder (docs/reference/record.md). Each process also has a `<process>.log`. */
 export const RUN_FILES = {
   plan: "plan.json",
@@ -35,7 +28,7 @@ export function createRunFolder(options: {
   readonly startedAt: Date;
   readonly scenario: string;
   readonly seed: number;
-}): RunFolder {
+}): { readonly path: string } {
   const runs = join(options.root, options.group ?? "runs");
   const time = options.startedAt.toISOString().replaceAll(/[-:]/g, "").replace(".", "_");
   const scenario = options.scenario.replaceAll(/[^A-Za-z0-9.]+/g, "-");
@@ -43,9 +36,8 @@ export function createRunFolder(options: {
   makeFolder(runs);
   try {
     const chosen = makeFresh(runs, name);
-    const latest = join(runs, "latest");
     pointLatest(runs, chosen);
-    return { path: join(runs, chosen), latest };
+    return { path: join(runs, chosen) };
   } catch (cause: unknown) {
     const message = `cannot make a run folder in ${runs}: ${messageOf(cause)}`;
     const hint = "Name a writable folder with --out.";

@@ -1,7 +1,8 @@
 /** Gives each of several real clusters cores of its own, so that they do not slow each other. */
 import { execFileSync, spawnSync } from "node:child_process";
-import { existsSync, readFileSync, readlinkSync } from "node:fs";
+import { readlinkSync } from "node:fs";
 import { basename } from "node:path";
+import { readOrEmpty } from "./read-or-empty.ts";
 import { availableResources, type Resources } from "./resources.ts";
 
 /** Cores for each cluster. With the minimum, the default load still leaves time to spare. */
@@ -46,16 +47,13 @@ export function cpusIn(list: string): readonly number[] {
 /** Without Linux and `taskset`, no CPU can be pinned. */
 export function thisMachine(): Machine {
   const canPin = spawnSync("taskset", ["-V"], { stdio: "ignore" }).status === 0;
-  const allowed = /^Cpus_allowed_list:(.*)$/m.exec(canPin ? read("/proc/self/status") : "");
+  const allowed = /^Cpus_allowed_list:(.*)$/m.exec(canPin ? readOrEmpty("/proc/self/status") : "");
   const coreOf = (cpu: number): number =>
-    cpusIn(read(`/sys/devices/system/cpu/cpu${cpu}/topology/thread_siblings_list`))[0] ?? cpu;
+    cpusIn(readOrEmpty(`/sys/devices/system/cpu/cpu${cpu}/topology/thread_siblings_list`))[0] ??
+    cpu;
   const cpus = cpusIn(allowed?.[1] ?? "")
     .map((cpu) => ({ cpu, core: coreOf(cpu) }))
     .sort((left, right) => left.core - right.core)
     .map(({ cpu }) => cpu);
   return { ...availableResources(), cpus };
-}
-
-function read(path: string): string {
-  return existsSync(path) ? readFileSync(path, "utf8") : "";
 }

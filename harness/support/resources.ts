@@ -1,7 +1,6 @@
-/** The CPU and memory that this process may use: the machine's, or less inside a container. */
-import { readFileSync } from "node:fs";
 import { availableParallelism, totalmem } from "node:os";
 import { join } from "node:path";
+import { readOrEmpty } from "./read-or-empty.ts";
 
 const MIB = 1_048_576;
 /** Memory to allow for each simulator thread. */
@@ -64,11 +63,7 @@ function tightest(limits: readonly number[]): number {
   return Math.min(...limits.filter((limit) => limit > 0));
 }
 
+/** Empty if this is not Linux, or the controller is not mounted. */
 function read(folder: string, name: string): string {
-  try {
-    return readFileSync(join(folder, name), "utf8").trim();
-  } catch {
-    // Not Linux, or this controller is not mounted.
-    return "";
-  }
+  return readOrEmpty(join(folder, name)).trim();
 }

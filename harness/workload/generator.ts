@@ -10,10 +10,9 @@
  * the guest is full. A full guest accepts only overwrites, and an overwritten value cannot be
  * checked.
  */
-import { invariant, unreachable } from "../../node/core/invariant.ts";
+import { invariant } from "../../node/core/invariant.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
-import type { KeyValueChoice as Choice, Outcome } from "./choice.ts";
-import { readBack } from "./choice.ts";
+import { type KeyValueChoice as Choice, type Outcome, readBack } from "./choice.ts";
 import { forkRandom, type Random } from "./forked-random.ts";
 
 export interface ReferenceLoadOptions {
@@ -85,13 +84,7 @@ interface Keys {
   listCount: number;
   /** The guest refused a write for lack of memory, and no key has been deleted since. */
   isGuestFull: boolean;
-  readonly limits: {
-    readonly onceLive: number;
-    readonly listLength: number;
-    readonly fullLists: number;
-    readonly slack: number;
-    readonly valueBytes: number;
-  };
+  readonly limits: Record<"onceLive" | "listLength" | "fullLists" | "slack" | "valueBytes", number>;
 }
 
 /** A key being evicted: it is read back, then deleted. */
@@ -105,7 +98,7 @@ type UnderWay =
   | { readonly kind: "other" }
   | { readonly kind: "once"; readonly key: string }
   | { readonly kind: "append"; readonly list: List }
-  | { readonly kind: "leaving"; readonly leaving: Leaving; readonly isDelete: boolean };
+  | { readonly kind: "leaving"; readonly leaving: Leaving };
 
 interface Client {
   readonly name: string;
@@ -172,26 +165,18 @@ function next(keys: Keys, client: Client, isFaultWindow: boolean): Choice {
     client.leaving ??= takeLeaving(keys);
     if (client.leaving !== null) {
       client.isCleaningNext = false;
-      return clean(client, client.leaving);
+      client.underWay = { kind: "leaving", leaving: client.leaving };
+      const { f, key, isReadBack } = client.leaving;
+      return { f: isReadBack ? "delete" : f, key, value: null, role: "readback" };
     }
   }
   client.isCleaningNext = true;
   const kind = client.kinds.below(6);
   client.underWay = { kind: "other" };
-  switch (kind) {
-    case 0:
-      return writeShared(keys, client);
-    case 1:
-      return onceLive(keys) < 1.5 * keys.limits.onceLive
-        ? writeOnce(keys, client)
-        : writeShared(keys, client);
-    case 2:
-      return keys.fullLists.size() < keys.limits.fullLists
-        ? append(keys, client)
-        : writeShared(keys, client);
-    default:
-      return read(keys, client);
-  }
+  if (kind >= 3) return read(keys, client);
+  if (kind === 1 && onceLive(keys) < 1.5 * keys.limits.onceLive) return writeOnce(keys, client);
+  if (kind === 2 && keys.fullLists.size() < keys.limits.fullLists) return append(keys, client);
+  return load("write", pick(keys.shared, client), newValue(keys, client));
 }
 
 function takeLeaving(keys: Keys): Leaving | null {
@@ -207,17 +192,6 @@ function takeLeaving(keys: Keys): Leaving | null {
   if (key === undefined) return null;
   keys.onceElsewhere += 1;
   return { key, f: "read", isReadBack: false };
-}
-
-function clean(client: Client, leaving: Leaving): Choice {
-  const isDelete = leaving.isReadBack;
-  client.underWay = { kind: "leaving", leaving, isDelete };
-  const f = isDelete ? "delete" : leaving.f;
-  return { f, key: leaving.key, value: null, role: "readback" };
-}
-
-function writeShared(keys: Keys, client: Client): Choice {
-  return load("write", pick(keys.shared, client), newValue(keys, client));
 }
 
 function writeOnce(keys: Keys, client: Client): Choice {
@@ -261,30 +235,21 @@ function ended(keys: Keys, client: Client, outcome: Outcome): void {
   invariant(underWay !== null, "only an operation under way ends");
   client.underWay = null;
   if (outcome === "full") keys.isGuestFull = true;
-  switch (underWay.kind) {
-    case "other":
-      return;
-    case "once":
-      keys.onceElsewhere -= 1;
-      if (outcome !== "fail" && outcome !== "full") keys.once.push(underWay.key);
-      return;
-    case "append":
-      underWay.list.underWay -= 1;
-      return;
-    case "leaving":
-      // Retry unless it succeeded: the key may still exist.
-      if (outcome !== "ok") return;
-      if (!underWay.isDelete) {
-        underWay.leaving.isReadBack = true;
-        return;
-      }
-      if (underWay.leaving.f === "read") keys.onceElsewhere -= 1;
-      keys.isGuestFull = false;
-      client.leaving = null;
-      return;
-    default:
-      unreachable(underWay);
+  if (underWay.kind === "once") {
+    keys.onceElsewhere -= 1;
+    if (outcome !== "fail" && outcome !== "full") keys.once.push(underWay.key);
   }
+  if (underWay.kind === "append") underWay.list.underWay -= 1;
+  // An eviction is retried unless it succeeded: the key may still exist.
+  if (underWay.kind !== "leaving" || outcome !== "ok") return;
+  const { leaving } = underWay;
+  if (!leaving.isReadBack) {
+    leaving.isReadBack = true;
+    return;
+  }
+  if (leaving.f === "read") keys.onceElsewhere -= 1;
+  keys.isGuestFull = false;
+  client.leaving = null;
 }
 
 function finalReads(keys: Keys, clients: readonly Client[]): readonly Choice[] {

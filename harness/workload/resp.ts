@@ -73,18 +73,9 @@ function readReply(bytes: Buffer, from: number, depth: number): Found {
   const text = bytes.toString("latin1", from + 1, lineEnd);
   const end = lineEnd + 2;
   const type = String.fromCharCode(bytes[from] ?? 0);
-  switch (type) {
-    case "+":
-      return { kind: "reply", reply: { kind: "simple", text }, end };
-    case "-":
-      return { kind: "reply", reply: { kind: "error", text }, end };
-    case ":":
-    case "$":
-    case "*":
-      break;
-    default:
-      return bad(`a reply of type ${JSON.stringify(type)}`);
-  }
+  if (type === "+") return { kind: "reply", reply: { kind: "simple", text }, end };
+  if (type === "-") return { kind: "reply", reply: { kind: "error", text }, end };
+  if (!":$*".includes(type)) return bad(`a reply of type ${JSON.stringify(type)}`);
   const value = numberIn(text);
   if (value === null) return bad(`${JSON.stringify(text.slice(0, 40))} instead of a number`);
   if (type === ":") return { kind: "reply", reply: { kind: "integer", value }, end };

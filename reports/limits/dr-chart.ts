@@ -10,21 +10,14 @@ export function drPanel(
   height: number,
 ): Plot.PlotOptions {
   const write = (point: Point): number | null => point.writeMs.p50;
+  const lag = (point: Point) => point.dr?.lagP95Ms;
+  const loss = (point: Point) => point.dr?.rpoMs;
+  const mirrored = curve?.points ?? [];
   const series = [
-    {
-      name: `Level ${curve?.level} write p50`,
-      points: curve?.points ?? [],
-      y: write,
-      stroke: colours[2],
-    },
+    { name: `Level ${curve?.level} write p50`, points: mirrored, y: write, stroke: colours[2] },
     { name: "DR write p50", points: dr, y: write, stroke: colours.dr },
-    { name: "DR lag p95", points: dr, y: (it: Point) => it.dr?.lagP95Ms, stroke: colours.guide },
-    {
-      name: "DR data lost (RPO)",
-      points: dr,
-      y: (it: Point) => it.dr?.rpoMs,
-      stroke: colours.objective,
-    },
+    { name: "DR lag p95", points: dr, y: lag, stroke: colours.guide },
+    { name: "DR data lost (RPO)", points: dr, y: loss, stroke: colours.objective },
   ];
   const axis = { zero: true, nice: true, labelAnchor: "center", labelArrow: "none" } as const;
   return {

@@ -2,7 +2,7 @@
 import { nameOf } from "../../harness/check/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import type { Processes } from "./columns.ts";
-import { textIn } from "./recorded.ts";
+import { speakerOf, textIn } from "./recorded.ts";
 import type { Row } from "./rows.ts";
 
 /** A row must match every field that is not null. */
@@ -43,7 +43,7 @@ export function keeperOf(
     block === null ? null : byBlock(block),
   ].filter((one) => one !== null);
   const mistake = found.find((one) => typeof one !== "function");
-  if (mistake !== undefined && typeof mistake !== "function") return mistake;
+  if (mistake !== undefined) return mistake;
   const keepers = found.filter((one) => typeof one === "function");
   return { ok: true, value: (row) => keepers.every((keeps) => keeps(row)) };
 }
@@ -70,12 +70,10 @@ function byProcess(name: string, { processes }: Known): Keeps | Mistake {
 
 /** Names of the processes that an event concerns. Empty means all of them. */
 function aboutOf(event: RunEvent, all: readonly string[]): readonly string[] {
-  const kinds = ["host", "quorum", "switch", "shared"] as const;
-  const speaker = kinds.map((kind) => nameOf(event.source, kind)).filter((name) => name !== null);
   const fields = ["process", "host", "holder"].map((field) => textIn(event, field));
   const target = targetOf(event);
   const named = target === null ? [] : namesWithin(target.name, all);
-  return [...speaker, ...fields.filter((name) => name !== null), ...named];
+  return [speakerOf(event), ...fields, ...named].filter((name) => name !== null);
 }
 
 interface Target {
@@ -176,11 +174,6 @@ function isNamed(event: RunEvent, { id, ends, channel }: Link): boolean {
   const isEnd = speaker !== null && ends.includes(speaker);
   const word = new RegExp(`(^|[^\\w>/])${channel}([^\\w]|$)`);
   return textsOf(event).some((text) => text.includes(id) || (isEnd && word.test(text)));
-}
-
-function speakerOf({ source }: RunEvent): string | null {
-  const kinds = ["host", "quorum", "switch", "shared"] as const;
-  return kinds.map((kind) => nameOf(source, kind)).find((name) => name !== null) ?? null;
 }
 
 function textsOf(event: RunEvent): readonly string[] {

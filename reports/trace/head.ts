@@ -1,6 +1,7 @@
 /** The header of a trace: the run's parameters, its verdict and its replay command. */
 
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
+import { isFields } from "../../harness/record/parse.ts";
 import type { Verdict } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted, storedCommand } from "../../harness/support/command-line.ts";
 import { type Fields, numberIn, type Recorded, textIn, wordOf } from "./recorded.ts";
@@ -59,9 +60,7 @@ function brokenOf(verdict: Fields | null): Head["troubles"] {
 function checksOf(verdict: Fields | null): Head["troubles"] {
   const checks: unknown = verdict?.["checks"];
   const list: readonly unknown[] = Array.isArray(checks) ? checks : [];
-  const fields = list.flatMap((check): readonly Fields[] =>
-    typeof check === "object" && check !== null ? [{ ...check }] : [],
-  );
+  const fields = list.filter(isFields);
   return WORST_FIRST.filter((word) => word !== "pass").flatMap((word) =>
     fields
       .filter((check) => check["verdict"] === word)

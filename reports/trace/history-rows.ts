@@ -53,11 +53,6 @@ export function historyEntries(
   }));
 }
 
-/** Counts the successful operations, which get no entry. */
-export function countOk(lines: readonly HistoryLine[]): number {
-  return lines.reduce((count, { type }) => (type === "ok" ? count + 1 : count), 0);
-}
-
 function lineEntries(lines: readonly HistoryLine[]): readonly HistoryEntry[] {
   const open = new Map<number, Numbered<Invoke>>();
   const entries: HistoryEntry[] = [];
@@ -97,9 +92,11 @@ function nameOfOperation(invoke: Invoke | undefined, { op }: { readonly op: numb
   return `${role} ${f} ${key}${node === undefined ? "" : ` on ${node}`}`;
 }
 
+type Ack = Numbered<{ readonly at: Micros }>;
+
 interface Acks {
   /** Acknowledged probe writes, in completion order. */
-  readonly acks: Numbered<{ readonly at: Micros }>[];
+  readonly acks: Ack[];
   /** When the probe invoked its last write. */
   lastAt: Micros;
 }
@@ -118,32 +115,21 @@ function probeEntries(lines: readonly HistoryLine[], until: Micros): readonly Hi
       .reduce((most, { span }) => Math.max(most, span), 0);
     const limit = longest === 0 ? GAP_DEFAULT : GAP_FACTOR * longest;
     const whose = site === null ? "probe" : `probe of ${site}`;
+    const entry = (ack: Ack, what: HistoryEntry["what"], text: string): HistoryEntry => {
+      const mark = what === "interrupted" ? "trouble" : null;
+      return { at: ack.value.at, line: ack.line, what, site, mark, text: `${whose}: ${text}` };
+    };
     const entries = gaps
       .filter(({ to, span }) => span > limit && to.value.at <= until)
-      .flatMap(({ from, to, span }): readonly HistoryEntry[] => [
-        lastAck(from, { site, text: `${whose}: last ok, none for ${ms(span)} ms` }),
-        {
-          at: to.value.at,
-          line: to.line,
-          what: "served-again",
-          site,
-          mark: null,
-          text: `${whose}: ok again after ${ms(span)} ms`,
-        },
+      .flatMap(({ from, to, span }) => [
+        entry(from, "interrupted", `last ok, none for ${ms(span)} ms`),
+        entry(to, "served-again", `ok again after ${ms(span)} ms`),
       ]);
     const last = acks.findLast(({ value }) => value.at <= until);
     const end = Math.min(until, lastAt);
     if (last === undefined || end - last.value.at <= limit) return entries;
-    const text = `${whose}: last ok, none until ${ms(end)}`;
-    return [...entries, lastAck(last, { site, text })];
+    return [...entries, entry(last, "interrupted", `last ok, none until ${ms(end)}`)];
   });
-}
-
-function lastAck(
-  { line, value }: Numbered<{ readonly at: Micros }>,
-  { site, text }: { readonly site: string | null; readonly text: string },
-): HistoryEntry {
-  return { at: value.at, line, what: "interrupted", site, text, mark: "trouble" };
 }
 
 function probesIn(lines: readonly HistoryLine[]): ReadonlyMap<string | null, Acks> {

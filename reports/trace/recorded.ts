@@ -1,4 +1,6 @@
 /** The parts of a run folder that a trace needs. The caller reads them; this module does no I/O. */
+
+import { nameOf } from "../../harness/check/events.ts";
 import { canonicalJson } from "../../harness/record/json.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";
 
@@ -39,4 +41,10 @@ export function wordOf(value: unknown): string {
 /** Formats microseconds as milliseconds with three decimals. */
 export function ms(us: number): string {
   return (us / 1_000).toFixed(3);
+}
+
+/** The name of the process that reported an event. Null for the harness and the invariants. */
+export function speakerOf({ source }: RunEvent): string | null {
+  const kinds = ["host", "quorum", "switch", "shared"] as const;
+  return kinds.map((kind) => nameOf(source, kind)).find((name) => name !== null) ?? null;
 }

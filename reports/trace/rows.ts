@@ -1,12 +1,11 @@
 /** Turns a record into table rows in run clock order, each with the process states after it. */
 
-import { nameOf } from "../../harness/check/events.ts";
 import { concerns } from "../../harness/record/by-vm.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import { createColumns, type Processes, type Snapshot } from "./columns.ts";
 import { type HistoryEntry, historyEntries } from "./history-rows.ts";
 import { namesIn } from "./names.ts";
-import { numberIn, type Recorded, wordOf } from "./recorded.ts";
+import { numberIn, type Recorded, speakerOf, wordOf } from "./recorded.ts";
 import { describeEvent, isCommand, type Mark, noiseOf } from "./words.ts";
 
 export interface Row {
@@ -112,9 +111,8 @@ function count(event: RunEvent, active: Set<string>): void {
   else active.add(fault);
 }
 
-function originOf({ source, ...event }: RunEvent): string {
+function originOf(event: RunEvent): string {
   if (event.what === "log") return wordOf(event["process"]);
-  if (source === "harness" || source === "invariant") return "";
-  const kinds = ["host", "quorum", "switch", "shared"] as const;
-  return kinds.map((kind) => nameOf(source, kind)).find((name) => name !== null) ?? source;
+  if (event.source === "harness" || event.source === "invariant") return "";
+  return speakerOf(event) ?? event.source;
 }

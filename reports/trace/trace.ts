@@ -4,7 +4,6 @@ import type { Micros } from "../../harness/record/types.ts";
 import { readDuration } from "../../harness/support/input/duration.ts";
 import { type Processes, processesIn } from "./columns.ts";
 import { keeperOf, type Mistake, type TraceFilter } from "./filter.ts";
-import { countOk } from "./history-rows.ts";
 import { type Recorded, textIn } from "./recorded.ts";
 import { type Row, rowsOf } from "./rows.ts";
 
@@ -56,8 +55,9 @@ export function traceOf(
   for (const { noise } of relevant.filter((row) => !isShown(row))) {
     if (noise !== null) leftOut.set(noise, (leftOut.get(noise) ?? 0) + 1);
   }
-  const window = around === null ? null : windowOf(around, every, kept);
-  if (window?.ok === false) return window;
+  const place = around && placeOf(around.event, every);
+  if (place?.ok === false) return place;
+  const window = around && place && windowOf(place, around.lines, every, kept);
   const value: Trace = {
     record,
     options,
@@ -65,11 +65,11 @@ export function traceOf(
     vm,
     vms,
     leftOut,
-    rows: window?.value.rows ?? kept,
+    rows: window?.rows ?? kept,
     kept: kept.length,
     total: every.filter(isShown).length,
-    okOperations: history === null ? null : countOk(history),
-    target: window?.value.id ?? null,
+    okOperations: history?.filter(({ type }) => type === "ok").length ?? null,
+    target: window?.target ?? null,
   };
   return { ok: true, value };
 }
@@ -81,41 +81,31 @@ export interface Around {
   readonly lines: number;
 }
 
-export interface Window {
-  readonly rows: readonly Row[];
-  /** The event's row number; null if a time was given or the event is filtered out. */
-  readonly id: string | null;
-}
-
 const NUMBER = /^h?\d+$/;
 
 /**
- * @param all every row of the record, searched for the event
+ * @param all every row of the record
  * @param kept the rows that pass the filter
  */
 function windowOf(
-  { event, lines }: Around,
+  { at, row }: Place,
+  lines: number,
   all: readonly Row[],
   kept: readonly Row[],
-): { readonly ok: true; readonly value: Window } | Mistake {
-  const place = placeOf(event, all);
-  if (!place.ok) return place;
-  const { at, row } = place;
-  const index = row === null ? -1 : kept.indexOf(row);
+): Pick<Trace, "rows" | "target"> {
   // If the event is filtered out, use the position that it would have had.
-  const order = new Map(all.map((one, position) => [one, position]));
-  const target = row === null ? null : (order.get(row) ?? 0);
-  const isBefore = (one: Row): boolean =>
-    target === null ? one.at < at : (order.get(one) ?? 0) < target;
-  const before = kept.filter(isBefore).length;
-  const next = index >= 0 ? before + 1 : before;
-  const rows = kept.slice(Math.max(0, before - lines), next + lines);
-  return { ok: true, value: { rows, id: index < 0 ? null : (row?.id ?? null) } };
+  const earlier = new Set(
+    row === null ? all.filter((it) => it.at < at) : all.slice(0, all.indexOf(row)),
+  );
+  const before = kept.filter((it) => earlier.has(it)).length;
+  const target = row !== null && kept.includes(row) ? row.id : null;
+  const next = target === null ? before : before + 1;
+  return { rows: kept.slice(Math.max(0, before - lines), next + lines), target };
 }
 
-type Place = { readonly ok: true; readonly at: Micros; readonly row: Row | null } | Mistake;
+type Place = { readonly ok: true; readonly at: Micros; readonly row: Row | null };
 
-function placeOf(event: string, all: readonly Row[]): Place {
+function placeOf(event: string, all: readonly Row[]): Place | Mistake {
   if (NUMBER.test(event)) {
     const row = all.find(({ id }) => id === event);
     if (row !== undefined) return { ok: true, at: row.at, row };

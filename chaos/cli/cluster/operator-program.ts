@@ -4,6 +4,10 @@ import type { End, Shell } from "../shared/shell.ts";
 import { parseLevel } from "../shared/values.ts";
 import { onCluster } from "./cluster-options.ts";
 
+const VM_COMMANDS = {
+  unprotect: "Stop mirroring a VM; it keeps running on its host.",
+  migrate: "Live-migrate a VM to the other host.",
+};
 const DRAINS = {
   drain: "Move the VMs off a host and take the host out of the pair.",
   undrain: "Return a drained host to the pair and resync it.",
@@ -19,8 +23,7 @@ export function addOperatorCommands(program: Command, shell: Shell, end: End): v
     .option("--vm <vm>", "the VM, if there are several");
   onCluster(resolve).action(async ({ keep, damaged, ...options }) => {
     const { operatorCommand } = await import("./operator-command.ts");
-    const fields = { operator: "resolve", keep, damaged };
-    end(await operatorCommand(fields, options, shell));
+    end(await operatorCommand({ operator: "resolve", keep, damaged }, options, shell));
   });
   const forceBoot = program
     .command("force-boot")
@@ -60,22 +63,16 @@ function addVmCommands(program: Command, shell: Shell, end: End): void {
     const { protectCommand } = await import("./operator-command.ts");
     end(await protectCommand(vm, options, shell));
   });
-  const unprotect = program
-    .command("unprotect")
-    .description("Stop mirroring a VM; it keeps running on its host.")
-    .argument("<vm>", "VM name, as shown by faultline status");
-  onCluster(unprotect).action(async (vm, options) => {
-    const { vmCommand } = await import("./operator-command.ts");
-    end(await vmCommand(vm, { operator: "unprotect" }, options, shell));
-  });
-  const migrate = program
-    .command("migrate")
-    .description("Live-migrate a VM to the other host.")
-    .argument("<vm>", "VM name, as shown by faultline status");
-  onCluster(migrate).action(async (vm, options) => {
-    const { vmCommand } = await import("./operator-command.ts");
-    end(await vmCommand(vm, { operator: "migrate" }, options, shell));
-  });
+  for (const [operator, description] of Object.entries(VM_COMMANDS)) {
+    const command = program
+      .command(operator)
+      .description(description)
+      .argument("<vm>", "VM name, as shown by faultline status");
+    onCluster(command).action(async (vm, options) => {
+      const { vmCommand } = await import("./operator-command.ts");
+      end(await vmCommand(vm, { operator }, options, shell));
+    });
+  }
   const setLevel = program
     .command("level")
     .description("Change a VM's level; to or from 1 restarts it.")

@@ -38,29 +38,24 @@ function renderJson({ plan: _plan, written, ...figures }: ShrunkRun): string {
 function render(shrunk: ShrunkRun, { outScreen }: Shell): string {
   const { plan, isDone, steps, tries, seconds, reason, written, reproduced } = shrunk;
   const paint = painter(outScreen);
+  const rows = (label: string, text: string): readonly string[] => row(label, text, outScreen);
   const head = `${plan.scenario}, seed ${plan.seed}: ${counted(steps.before, "step")} to ${steps.after} in ${counted(tries, "try", "tries")}, ${seconds} s`;
   const { scenario, unsaid } = written;
   const lines = [
     `${paint("bold", "SHRUNK")}  ${head}`,
     "",
-    ...row("fails", reason.join(", "), outScreen),
+    ...rows("fails", reason.join(", ")),
     ...(reproduced === undefined
       ? []
-      : row(
-          "reproduces",
-          `in ${reproduced.failed} of ${counted(reproduced.of, "run")}`,
-          outScreen,
-        )),
-    ...plan.steps.flatMap((step, index) => row(`step ${index + 1}`, describeStep(step), outScreen)),
+      : rows("reproduces", `in ${reproduced.failed} of ${counted(reproduced.of, "run")}`)),
+    ...plan.steps.flatMap((step, index) => rows(`step ${index + 1}`, describeStep(step))),
     ...(isDone
       ? []
-      : row("incomplete", "time limit reached; raise --time-limit to shrink further", outScreen)),
-    ...unsaid.flatMap((field) => row("omitted", `from the scenario: ${field}`, outScreen)),
-    ...(scenario === null
-      ? row("scenario", "does not reproduce the failure; replay the plan instead", outScreen)
-      : row("scenario", scenario, outScreen)),
-    ...row("plan", written.plan, outScreen),
-    ...(written.record === undefined ? [] : row("record", written.record, outScreen)),
+      : rows("incomplete", "time limit reached; raise --time-limit to shrink further")),
+    ...unsaid.flatMap((field) => rows("omitted", `from the scenario: ${field}`)),
+    ...rows("scenario", scenario ?? "does not reproduce the failure; replay the plan instead"),
+    ...rows("plan", written.plan),
+    ...(written.record === undefined ? [] : rows("record", written.record)),
     // On one line, so that it can be copied.
     `  ${"replay".padEnd(14)}${written.replay}`,
   ];

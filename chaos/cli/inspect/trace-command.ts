@@ -6,7 +6,6 @@ import {
   readDocument,
   readEvents,
   readHistory,
-  type Truncation,
 } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -36,7 +35,7 @@ export interface TraceCommandOptions {
  */
 export function traceCommand(given: string, options: TraceCommandOptions, shell: Shell): number {
   const { host = null, link = null, vm = null, block = null, around, lines } = options;
-  const traced = traceOf(recordIn(given, options, shell), {
+  const traced = traceOf(recordIn(given, options.history, shell), {
     filter: { host, link, vm, block },
     around: around === undefined ? null : { event: around, lines },
     all: options.all,
@@ -47,11 +46,7 @@ export function traceCommand(given: string, options: TraceCommandOptions, shell:
   return STATUS.done;
 }
 
-function recordIn(
-  given: string,
-  { history: isAsked }: TraceCommandOptions,
-  { cwd }: Shell,
-): Recorded {
+function recordIn(given: string, isAsked: boolean, { cwd }: Shell): Recorded {
   const folder = resolve(cwd, given);
   const stat = statSync(folder, { throwIfNoEntry: false });
   const hint = "Pass a run folder, such as .faultline/runs/latest.";
@@ -62,12 +57,12 @@ function recordIn(
     const why = `${given} has neither ${RUN_FILES.events} nor ${RUN_FILES.plan}`;
     throw new UsageError(why, hint);
   }
-  const documentOf = (name: string): Recorded["plan"] =>
-    has(name) ? readDocument(join(folder, name)) : null;
-  const events = has(RUN_FILES.events) ? readEvents(join(folder, RUN_FILES.events)) : null;
-  const isThere = isAsked && has(RUN_FILES.history);
-  const history = isThere ? readHistory(join(folder, RUN_FILES.history)) : null;
-  const [plan, verdict] = [documentOf(RUN_FILES.plan), documentOf(RUN_FILES.verdict)];
+  const read = <Content>(name: string, reader: (path: string) => Content): Content | null =>
+    has(name) ? reader(join(folder, name)) : null;
+  const events = read(RUN_FILES.events, readEvents);
+  const history = isAsked ? read(RUN_FILES.history, readHistory) : null;
+  const plan = read(RUN_FILES.plan, readDocument);
+  const verdict = read(RUN_FILES.verdict, readDocument);
   const gaps = [
     describeGap(RUN_FILES.events, events),
     isAsked ? describeGap(RUN_FILES.history, history) : null,
@@ -85,6 +80,6 @@ function recordIn(
 /** Null: it is there and whole. */
 function describeGap(name: string, file: RecordFile<unknown> | null): string | null {
   if (file === null) return `no ${name}`;
-  const cut: Truncation | null = file.truncated;
+  const cut = file.truncated;
   return cut === null ? null : `${name} is truncated: skipped incomplete line ${cut.line}`;
 }

@@ -1,30 +1,16 @@
 /** Completion for shells, made from the program's own commands and options. */
-
-/** A commander command without its option types. */
-export interface CommandLike {
-  name(): string;
-  readonly options: readonly {
-    readonly long?: string | undefined;
-    readonly short?: string | undefined;
-    readonly hidden?: boolean;
-  }[];
-  readonly commands: readonly CommandLike[];
-}
-
-/** Words after a command, beside its options. */
-export type Arguments = Readonly<Record<string, readonly string[]>>;
-
-export const SHELLS = ["bash", "zsh"] as const;
+import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 
 const IS_NPX_TAKEN = {
   bash: "complete -p npx >/dev/null 2>&1",
   zsh: "[[ -n $" + "{_comps[npx]} ]]",
 } as const;
 
+/** @param words what may follow a command, beside its options */
 export function completionFor(
-  shell: (typeof SHELLS)[number],
-  program: CommandLike,
-  words: Arguments,
+  shell: keyof typeof IS_NPX_TAKEN,
+  program: CommandUnknownOpts,
+  words: Readonly<Record<string, readonly string[]>>,
 ): string {
   const cases = program.commands.map((command) => {
     const options = command.options.flatMap(({ long, short, hidden }) =>

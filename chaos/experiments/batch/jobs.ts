@@ -8,9 +8,7 @@ import type { RunOutcome } from "../../run/run.ts";
 import type { RunsAsked } from "./scenario-runs.ts";
 import type { Place } from "./types.ts";
 
-export interface JobSetting {
-  readonly cwd: string;
-  readonly env: Readonly<Record<string, string | undefined>>;
+export interface JobSetting extends Omit<Place, "signal"> {
   /** The CPUs of the thread and of the processes that it starts. Default: all. */
   readonly cpus: readonly number[] | undefined;
 }

@@ -40,14 +40,11 @@ export async function runBatch(
   const count = Math.min(jobs, simulated.length);
   await runOn(simulated, count > 1 ? [openJobs(count, place)] : []);
   const pinned = clusters.map((cpus) => openJobs(1, place, cpus));
-  await runOn(
-    tasks.filter(({ scenario }) => canBePinned(scenario)),
-    pinned,
-  );
-  await runOn(
-    tasks.filter(({ scenario }) => !isSimulated(scenario.bed) && !canBePinned(scenario)),
-    [],
-  );
+  const real = tasks.filter(({ scenario }) => !isSimulated(scenario.bed));
+  const pinnable = real.filter(({ scenario }) => canBePinned(scenario));
+  const others = real.filter(({ scenario }) => !canBePinned(scenario));
+  await runOn(pinnable, pinned);
+  await runOn(others, []);
   return inRunOrder(runs);
 }
 

@@ -97,18 +97,11 @@ function limitOf(
   const { value, low, high, objective: breaksFirst } = crossing;
   const rtts = counted.map((point) => round(measuredRtt(point)));
   const range = { from: Math.min(...rtts), to: Math.max(...rtts) };
-  if (value === Infinity) {
-    return { outcome: "beyond", range, limit: null, breaksFirst: null, marginal: low < value };
-  }
-  if (value === -Infinity) {
-    return {
-      outcome: "below",
-      range,
-      limit: null,
-      breaksFirst,
-      marginal: round(high) > range.from,
-    };
-  }
+  const outside = { range, limit: null, breaksFirst };
+  if (value === Infinity)
+    return { outcome: "beyond", ...outside, breaksFirst: null, marginal: low < value };
+  if (value === -Infinity)
+    return { outcome: "below", ...outside, marginal: round(high) > range.from };
   const limit = {
     rttMs: round(value),
     miles: round(milesOfRtt(value, routeFactor), 1),

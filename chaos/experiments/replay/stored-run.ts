@@ -2,10 +2,10 @@
 
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
+import * as v from "valibot";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { readDocument } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
-import type { CheckResult } from "../../../harness/record/types.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import {
   guestOf,
@@ -18,6 +18,8 @@ import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { planIn } from "../../run/verdict/recheck.ts";
 import { reasonOf } from "./reason.ts";
+
+const failedCheck = v.object({ name: v.string(), verdict: v.literal("fail"), why: v.string() });
 
 export interface StoredRun {
   /** Symlinks are resolved, since `latest` moves. Null for a plan file without a record. */
@@ -87,15 +89,6 @@ function recordIn(folder: string): Pick<StoredRun, "folder" | "verdict"> {
   const document = readDocument(path);
   const { verdict, commit, checks } = document;
   const list: readonly unknown[] = Array.isArray(checks) ? checks : [];
-  const reason = reasonOf(list.filter(isCheck));
-  return {
-    folder,
-    verdict: { document, word: String(verdict), commit: String(commit), reason },
-  };
-}
-
-function isCheck(value: unknown): value is CheckResult {
-  if (typeof value !== "object" || value === null) return false;
-  const fields: Readonly<Record<string, unknown>> = { ...value };
-  return ["name", "verdict", "why"].every((name) => typeof fields[name] === "string");
+  const reason = reasonOf(list.filter((check) => v.is(failedCheck, check)));
+  return { folder, verdict: { document, word: String(verdict), commit: String(commit), reason } };
 }

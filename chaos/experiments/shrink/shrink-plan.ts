@@ -49,15 +49,8 @@ export interface Shrunk {
 }
 
 /** @param failure what the plan's own run came to: it is not run again */
-export async function shrinkPlan(
-  plan: Plan,
-  failure: Failure,
-  options: ShrinkOptions,
-): Promise<Shrunk> {
-  const shrinker = new Shrinker(plan, failure, options);
-  await shrinker.run();
-  const { tries } = shrinker;
-  return { plan: shrinker.plan, tries, isDone: !options.isOver() };
+export function shrinkPlan(plan: Plan, failure: Failure, options: ShrinkOptions): Promise<Shrunk> {
+  return new Shrinker(plan, failure, options).run();
 }
 
 class Shrinker {
@@ -75,17 +68,18 @@ class Shrinker {
     this.#seen = new Set([canonicalJson(plan)]);
   }
 
-  async run(): Promise<void> {
+  async run(): Promise<Shrunk> {
     for (let before: Plan | null = null; before !== this.plan && !this.#options.isOver(); ) {
       before = this.plan;
       await this.#dropSteps();
-      if (this.#options.dropsStepsOnly === true) return;
+      if (this.#options.dropsStepsOnly === true) break;
       this.#phase = "fields";
       for (let place = 0; place < this.plan.steps.length; place += 1) await this.#simplify(place);
       await this.#whileAny("topology", simplerTopologies);
       await this.#whileAny("load", simplerLoads);
       await this.#whileAny("time", shorterTimes);
     }
+    return { plan: this.plan, tries: this.tries, isDone: !this.#options.isOver() };
   }
 
   async #dropSteps(): Promise<void> {

@@ -16,44 +16,29 @@ function kill(fault: string, warning: string): FaultButton {
   return { fault, label: "Kill", undo: "Start", warning };
 }
 
+function restart(warning: string): FaultButton {
+  return { fault: "restart-host", label: "Restart", undo: "Start", warning, forMs: 1_000 };
+}
+
+function freeze(warning: string): FaultButton {
+  return { fault: "pause-host", label: "Freeze", undo: "Resume", warning };
+}
+
+function isolate(fault: string, warning: string): FaultButton {
+  return { fault, label: "Isolate", undo: "Reconnect", warning };
+}
+
 export const FAULT_BUTTONS = {
   host: [
     kill("kill-host", "The host loses its unflushed data and stays down until you start it."),
-    {
-      fault: "restart-host",
-      label: "Restart",
-      undo: "Start",
-      warning: "The host is killed, loses its unflushed data and starts again after a second.",
-      forMs: 1_000,
-    },
-    {
-      fault: "pause-host",
-      label: "Freeze",
-      undo: "Resume",
-      warning: "The host hangs with its connections open until you resume it.",
-    },
+    restart("The host is killed, loses its unflushed data and starts again after a second."),
+    freeze("The host hangs with its connections open until you resume it."),
   ],
   server: [
     kill("kill-host", "It gets SIGKILL and stays down until you start it."),
-    {
-      fault: "restart-host",
-      label: "Restart",
-      undo: "Start",
-      warning: "It gets SIGKILL and starts again after a second.",
-      forMs: 1_000,
-    },
-    {
-      fault: "pause-host",
-      label: "Freeze",
-      undo: "Resume",
-      warning: "It hangs with its connections open until you resume it.",
-    },
-    {
-      fault: "isolate-host",
-      label: "Isolate",
-      undo: "Reconnect",
-      warning: "Its links to the other nodes silently drop all traffic.",
-    },
+    restart("It gets SIGKILL and starts again after a second."),
+    freeze("It hangs with its connections open until you resume it."),
+    isolate("isolate-host", "Its links to the other nodes silently drop all traffic."),
   ],
   witness: [kill("kill-quorum", "It gets SIGKILL and stays down until you start it.")],
   disk: [
@@ -69,12 +54,7 @@ export const FAULT_BUTTONS = {
     kill("kill-storage", "Every VM in the pool stops serving until you start the storage."),
   ],
   site: [
-    {
-      fault: "isolate-site",
-      label: "Isolate",
-      undo: "Reconnect",
-      warning: "Every link that leaves the site silently drops its traffic.",
-    },
+    isolate("isolate-site", "Every link that leaves the site silently drops its traffic."),
     {
       fault: "cut-site-power",
       label: "Power off",

@@ -33,16 +33,11 @@ const LOOPBACK_HOST = /^(127\.0\.0\.1|localhost|\[::1\])(:\d+)?$/;
 const MESSAGE_BYTES_MAX = 16_384;
 const CONNECTIONS_MAX = 128;
 
-export interface ConsoleServer {
-  readonly port: number;
-  close(): void;
-}
-
 /** @throws HarnessError PORT_TAKEN, NOT_BUILT */
 export async function startConsoleServer(
   { address, port, token }: { address: string; port: number; token: string },
   onPage: (socket: WebSocket) => void,
-): Promise<ConsoleServer> {
+): Promise<{ readonly port: number; close(): void }> {
   const http = createServer(fileHandler());
   http.maxConnections = CONNECTIONS_MAX;
   await once(http.listen(port, address), "listening").catch((cause: unknown) => {

@@ -8,7 +8,6 @@
 import {
   mkdirSync,
   readdirSync,
-  readFileSync,
   readlinkSync,
   realpathSync,
   renameSync,
@@ -20,6 +19,7 @@ import { join, relative } from "node:path";
 import * as v from "valibot";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
+import { readOrEmpty } from "../../../harness/support/read-or-empty.ts";
 
 const endpoint = v.object({ address: v.string(), port: v.number() });
 
@@ -115,7 +115,7 @@ export function readClusters(folder: string): readonly ClusterFile[] {
   }
   return names.toSorted().flatMap((name) => {
     const path = join(folder, name);
-    const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), clusterFile), textOf(path));
+    const parsed = v.safeParse(v.pipe(v.string(), v.parseJson(), clusterFile), readOrEmpty(path));
     if (parsed.success && mayBeAlive(parsed.output)) return [parsed.output];
     rmSync(path, { force: true });
     return [];
@@ -143,15 +143,6 @@ export function findCluster(folder: string, name: string | null): ClusterFile {
   throw new HarnessError("NO_CLUSTER", `${what}${others}`, {
     hint: "Start one in another terminal: `faultline up`",
   });
-}
-
-function textOf(path: string): string {
-  try {
-    return readFileSync(path, "utf8");
-  } catch {
-    // The file has been removed in the meantime.
-    return "";
-  }
 }
 
 function ownNamespace(): string | undefined {

@@ -1,11 +1,10 @@
 import { timingSafeEqual } from "node:crypto";
-import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http";
+import { once } from "node:events";
+import { createServer, type IncomingMessage, type ServerResponse } from "node:http";
 import type { AddressInfo } from "node:net";
 import * as v from "valibot";
-import { encodeError, HarnessError } from "../../../harness/support/errors.ts";
+import { encodeError, HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { type ControlAnswer, type ControlRequest, SECRET_HEADER } from "./control.ts";
-
-type Endpoint = Pick<AddressInfo, "address" | "port">;
 
 /** A request is a few hundred bytes. */
 const BODY_MAX = 16_384;
@@ -26,8 +25,8 @@ export interface ControlServer {
  *
  * @throws HarnessError PORT_TAKEN when the address cannot be bound
  */
-export function startControlServer(
-  endpoint: Endpoint,
+export async function startControlServer(
+  { address, port }: Pick<AddressInfo, "address" | "port">,
   secret: string,
   handle: (asked: ControlRequest) => Promise<unknown>,
 ): Promise<ControlServer> {
@@ -44,25 +43,20 @@ export function startControlServer(
   server.maxConnections = SOCKETS_MAX;
   server.headersTimeout = REQUEST_WITHIN_MS;
   server.requestTimeout = REQUEST_WITHIN_MS;
-  return listen(server, endpoint);
-}
-
-function listen(server: Server, { address, port }: Endpoint): Promise<ControlServer> {
-  return new Promise((resolve, reject) => {
-    server.once("error", (cause) => {
-      const message = `cannot listen at ${address}:${port}: ${cause.message}`;
-      const hint = "End the program that holds this port.";
-      reject(new HarnessError("PORT_TAKEN", message, { hint, cause }));
-    });
-    server.listen({ host: address, port, exclusive: true }, () => {
-      resolve({
-        close() {
-          server.close();
-          server.closeAllConnections();
-        },
-      });
-    });
+  server.listen({ host: address, port, exclusive: true });
+  await once(server, "listening").catch((cause: unknown) => {
+    const message = `cannot listen at ${address}:${port}: ${messageOf(cause)}`;
+    const hint = "End the program that holds this port.";
+    throw new HarnessError("PORT_TAKEN", message, { hint, cause });
   });
+  // A failed accept must not end the cluster.
+  server.once("error", () => undefined);
+  return {
+    close() {
+      server.close();
+      server.closeAllConnections();
+    },
+  };
 }
 
 function isTrusted({ method, headers }: IncomingMessage, secret: string): boolean {
@@ -73,8 +67,7 @@ function isTrusted({ method, headers }: IncomingMessage, secret: string): boolea
 }
 
 function refuse(response: ServerResponse, status: number): void {
-  response.writeHead(status, { connection: "close" });
-  response.end();
+  response.writeHead(status, { connection: "close" }).end();
 }
 
 /** Null if the body is too long or truncated. */
@@ -95,7 +88,7 @@ async function readText(incoming: IncomingMessage): Promise<string | null> {
 }
 
 /** Parses and handles one request. Errors become answers. */
-export async function answerTo(
+async function answerTo(
   text: string,
   handle: (asked: ControlRequest) => Promise<unknown>,
 ): Promise<ControlAnswer> {

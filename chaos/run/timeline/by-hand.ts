@@ -81,8 +81,11 @@ export class HandFaults {
       const message = `there is no fault "${String(fields["fault"])}"`;
       throw new HarnessError("BAD_SCENARIO", message, { hint: LIST_HINT });
     }
-    const step = stepOf(read(handFaultSchemaOf(faults), fields, forMs), 0);
     const isTimed = forMs !== null;
+    const step = stepOf(
+      read(handFaultSchemaOf(faults), isTimed ? { ...fields, forMs } : fields),
+      0,
+    );
     const injection = await this.#injections.inject(step, { images: this.#images, isTimed });
     if (isTimed) this.#timed.add(injection);
     this.#setTimer();
@@ -115,11 +118,7 @@ export class HandFaults {
     host: string,
     fields: Readonly<Record<string, unknown>>,
   ): Promise<() => Promise<FaultView>> {
-    const step = {
-      ...read(handOperatorSchema, { ...fields, on: host }, null),
-      atMs: 0,
-      when: null,
-    };
+    const step = { ...read(handOperatorSchema, { ...fields, on: host }), atMs: 0, when: null };
     const sent = await commandHost(step, this.#rig);
     const given = step.operator === "protect" ? untilAccepted(sent, step, this.#rig) : sent;
     const deadline = this.#rig.now() + SETTLED_WITHIN_US;
@@ -167,10 +166,8 @@ export class HandFaults {
 function read<Schema extends v.GenericSchema>(
   schema: Schema,
   fields: Readonly<Record<string, unknown>>,
-  forMs: number | null,
 ): v.InferOutput<Schema> {
-  const timed = forMs === null ? fields : { ...fields, forMs };
-  const parsed = v.safeParse(schema, timed);
+  const parsed = v.safeParse(schema, fields);
   if (parsed.success) return parsed.output;
   const what = String(fields["fault"] ?? fields["operator"]);
   const why = problemsOf(schema, parsed.issues)

@@ -100,17 +100,14 @@ export function untilAccepted(given: ActiveFault, step: OperatorStep, rig: Rig):
 }
 
 type Answer = StoredEvent<"operator">;
+type Sent = Pick<ActiveFault, "target" | "at">;
 
 function isAnswer(last: Answer | undefined): boolean {
   return last?.state === "done" || last?.state === "refused";
 }
 
 /** A host exited after the command was accepted, so it cannot complete. */
-function isCutShort(
-  { target, at }: { readonly target: string; readonly at: Micros },
-  last: Answer | undefined,
-  rig: Rig,
-): boolean {
+function isCutShort({ target, at }: Sent, last: Answer | undefined, rig: Rig): boolean {
   const until = isAnswer(last) ? (last?.at ?? 0) : Number.POSITIVE_INFINITY;
   const events = rig.events().filter((event) => event.at >= at);
   const isTaken = eventsNamed(events, "operator").some((event) => {
@@ -130,32 +127,15 @@ function begunAt(end: StoredEvent<"exit">, events: readonly RunEvent[]): Micros 
 }
 
 function commandOf({ operator, keep, damaged, level }: OperatorStep, rig: Rig): OperatorCommand {
-  switch (operator) {
-    case "resolve":
-      return { op: "resolve", keep: resolveHost(keep ?? "", rig), damaged };
-    case "force-boot":
-      return { op: "force-boot", damaged };
-    case "level":
-      return { op: "level", level: level ?? 3 };
-    case "protect":
-      return { op: "protect", level: level ?? 2 };
-    case "unprotect":
-    case "switch-over":
-    case "migrate":
-    case "drain":
-    case "undrain":
-      return { op: operator };
-    case "dr-failover":
-    case "dr-failback":
-      return unsupported(operator);
-  }
+  if (operator === "resolve") return { op: operator, keep: resolveHost(keep ?? "", rig), damaged };
+  if (operator === "force-boot") return { op: operator, damaged };
+  if (operator === "level") return { op: operator, level: level ?? 3 };
+  if (operator === "protect") return { op: operator, level: level ?? 2 };
+  if (operator === "dr-failover" || operator === "dr-failback") return unsupported(operator);
+  return { op: operator };
 }
 
-function lastAnswer(
-  op: string,
-  { target, at }: { readonly target: string; readonly at: Micros },
-  rig: Rig,
-): Answer | undefined {
+function lastAnswer(op: string, { target, at }: Sent, rig: Rig): Answer | undefined {
   return eventsNamed(rig.events(), "operator").findLast(
     (event) => event.at >= at && event.source === `host ${target}` && event.op === op,
   );

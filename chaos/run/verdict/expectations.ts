@@ -59,16 +59,12 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
   // A copy that must not boot must not, whenever the fault came.
   if (missed !== undefined) return [{ name, ...(idle.find(isFailed) ?? missed) }];
   const found: readonly Found[] = [
-    ...(boots === undefined ? [] : [count("boots", bootsIn(events, first.at), boots)]),
-    ...(alone === undefined ? [] : [count("standalone hosts", aloneIn(later), alone)]),
+    ...count("boots", boots, () => bootsIn(events, first.at)),
+    ...count("standalone hosts", alone, () => aloneIn(later)),
     ...(limitMs === undefined ? [] : [judgeInterruption(input, limitMs)]),
-    ...(resets === undefined ? [] : [count("sessions reset", resetsIn(later), resets)]),
-    ...(unserved === undefined
-      ? []
-      : [count("failed or indeterminate operations", fail + info, unserved)]),
-    ...(mismatches === undefined
-      ? []
-      : [count("lockstep mismatches", mismatchesIn(later), mismatches)]),
+    ...count("sessions reset", resets, () => resetsIn(later)),
+    ...count("failed or indeterminate operations", unserved, () => fail + info),
+    ...count("lockstep mismatches", mismatches, () => mismatchesIn(later)),
     ...(resync === undefined ? [] : [judgeResync(later, resync)]),
     ...(expect.alerts ?? []).map((code) => checkAlert(later, code)),
     ...idle,
@@ -93,15 +89,13 @@ function isDoubtful({ verdict }: Found): boolean {
   return verdict !== "pass";
 }
 
-function count(
-  what: string,
-  found: number,
-  expected: number | { readonly min: number; readonly max: number },
-): Found {
+function count(what: string, expected: Expectations["boots"], measure: () => number): Found[] {
+  if (expected === undefined) return [];
+  const found = measure();
   const { min, max } = typeof expected === "number" ? { min: expected, max: expected } : expected;
   const wanted = min === max ? `${min}` : `${min} to ${max}`;
   const why = `${found} ${what}, expected ${wanted}`;
-  return { verdict: found >= min && found <= max ? "pass" : "fail", why };
+  return [{ verdict: found >= min && found <= max ? "pass" : "fail", why }];
 }
 
 /** Boots first announced after the first fault. */

@@ -42,12 +42,8 @@ export function gatesOfRun(plan: GatedPlan, figures: GatedFigures): readonly Gat
   const flags = evaluateGates(figures, plan.gates ?? {}).map((result): GateResult => {
     const reason = exemption(result.gate, plan);
     if (reason === null) return { ...result, source: "flag" };
-    return {
-      ...result,
-      source: "flag",
-      verdict: "exempt",
-      why: `${result.why} (exempt: ${reason})`,
-    };
+    const why = `${result.why} (exempt: ${reason})`;
+    return { ...result, source: "flag", verdict: "exempt", why };
   });
   return [...evaluateGates(figures, own), ...flags];
 }

@@ -12,6 +12,11 @@ import { type Judged, NOTHING_JUDGED } from "./facts.ts";
 import { judge } from "./judge.ts";
 import { checkProcesses } from "./processes.ts";
 
+interface Seen {
+  readonly lines: readonly HistoryLine[];
+  readonly events: readonly RunEvent[];
+}
+
 const INTERRUPTED = { name: "run", verdict: "unknown", why: "the run was interrupted" } as const;
 
 /**
@@ -20,14 +25,11 @@ const INTERRUPTED = { name: "run", verdict: "unknown", why: "the run was interru
  */
 export function judgeUnfinished(
   plan: Plan,
-  {
-    lines,
-    events,
-  }: { readonly lines: readonly HistoryLine[]; readonly events: readonly RunEvent[] },
+  seen: Seen,
   end: "interrupted" | "failed" | "broken",
 ): Judged {
-  const causes = end === "broken" ? [] : causesIn(plan, events);
-  const soFar = judgeSoFar(plan, lines, events);
+  const causes = end === "broken" ? [] : causesIn(plan, seen.events);
+  const soFar = judgeSoFar(plan, seen);
   const isOpen = causes.length === 0;
   const checks = [...causes, ...soFar.checks];
   if (isOpen && end !== "interrupted") return { ...soFar, verdict: "broken" };
@@ -56,11 +58,7 @@ function causesIn(plan: Plan, events: readonly RunEvent[]): readonly CheckResult
   return [...failed, ...untested];
 }
 
-function judgeSoFar(
-  plan: Plan,
-  lines: readonly HistoryLine[],
-  events: readonly RunEvent[],
-): Omit<Judged, "verdict"> {
+function judgeSoFar(plan: Plan, { lines, events }: Seen): Omit<Judged, "verdict"> {
   if (!lines.some(({ type }) => type === "invoke")) return NOTHING_JUDGED;
   try {
     const { checks, operations, lost } = judge(evidenceOf(plan, lines, events, true));

@@ -58,7 +58,10 @@ export async function reserveClusterNumber(
       });
     }
     clashes += 1;
-    if (clashes === PORT_CLASHES_MAX) throw portTaken(taken);
+    if (clashes < PORT_CLASHES_MAX) continue;
+    const message = `port ${taken.port} is taken in every cluster, as at ${taken.address}`;
+    const hint = `End the program that listens on port ${taken.port} of all addresses.`;
+    throw new HarnessError("PORT_TAKEN", message, { hint });
   }
   throw new HarnessError(
     "NO_CLUSTER_NUMBER",
@@ -141,14 +144,4 @@ function noLoopback(address: string, cause: NodeJS.ErrnoException): HarnessError
     hint: "This bed needs every address of 127.0.0.0/8 on the loopback interface, as Linux has it. Otherwise use --bed compose or --bed sim.",
     cause,
   });
-}
-
-function portTaken({ address, port }: Endpoint): HarnessError {
-  return new HarnessError(
-    "PORT_TAKEN",
-    `port ${port} is taken in every cluster, as at ${address}`,
-    {
-      hint: `End the program that listens on port ${port} of all addresses.`,
-    },
-  );
 }

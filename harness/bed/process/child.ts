@@ -1,8 +1,9 @@
-import { createWriteStream, existsSync, openSync, readFileSync } from "node:fs";
+import { createWriteStream, existsSync, openSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
 import { execa } from "execa";
 import type { ProcessExit } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
+import { readOrEmpty } from "../../support/read-or-empty.ts";
 import { within } from "./deadline.ts";
 
 export interface ChildOptions {
@@ -116,24 +117,13 @@ function signalPid(pid: number, name: NodeJS.Signals): void {
 }
 
 /** False when the process still runs after `withinMs`. */
-export async function waitForEnd(child: Child, withinMs: number): Promise<boolean> {
-  try {
-    await within(child.ended, withinMs, () => new Error(`${child.name} still runs`));
-    return true;
-  } catch {
-    // The only possible error is the timeout.
-    return false;
-  }
+export function waitForEnd(child: Child, withinMs: number): Promise<boolean> {
+  const ended = child.ended.then(() => true);
+  // The only possible error is the timeout.
+  return within(ended, withinMs, Error).catch(() => false);
 }
 
 /** Last lines of a text file, joined by ` | `; empty when there is none. For error messages. */
 export function lastLines(file: string, count = 4): string {
-  let text: string;
-  try {
-    text = readFileSync(file, "utf8");
-  } catch {
-    // Never written.
-    return "";
-  }
-  return text.slice(-2_000).trim().split("\n").slice(-count).join(" | ");
+  return readOrEmpty(file).slice(-2_000).trim().split("\n").slice(-count).join(" | ");
 }

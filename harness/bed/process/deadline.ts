@@ -20,8 +20,4 @@ export async function within<Value>(
 }
 
 /** Resolves after `spanMs`. Used to poll state that has no change notification. */
-export function pause(spanMs: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, spanMs);
-  });
-}
+export { setTimeout as pause } from "node:timers/promises";

@@ -1,13 +1,8 @@
-import { readFileSync } from "node:fs";
+import { readOrEmpty } from "../../support/read-or-empty.ts";
 
-/** Whether SIGSTOP has taken effect; false where there is no /proc. */
+/** Whether SIGSTOP has taken effect; false after the exit, and where there is no /proc. */
 export function isStopped(pid: number): boolean {
-  try {
-    const text = readFileSync(`/proc/${pid}/stat`, "utf8");
-    // The process name before the state may contain any character, including a parenthesis.
-    return text[text.lastIndexOf(")") + 2] === "T";
-  } catch {
-    // The process has exited, or this system has no /proc.
-    return false;
-  }
+  const text = readOrEmpty(`/proc/${pid}/stat`);
+  // The process name before the state may contain any character, including a parenthesis.
+  return text[text.lastIndexOf(")") + 2] === "T";
 }

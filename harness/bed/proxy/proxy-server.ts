@@ -102,21 +102,16 @@ async function attachProxy(url: string, { trash, env }: SpawnProxyOptions): Prom
 
 async function untilAnswers(child: Child, url: string): Promise<string> {
   const deadline = performance.now() + READY_DEADLINE_MS;
-  for (;;) {
+  for (; ; await pause(READY_POLL_MS)) {
     try {
       return await readProxyVersion(url);
     } catch (cause: unknown) {
-      const isOver = child.exit() !== null || performance.now() > deadline;
-      if (!isOver) {
-        await pause(READY_POLL_MS);
-        continue;
+      if (child.exit() !== null || performance.now() > deadline) {
+        const why = child.exit() === null ? `no answer within ${READY_DEADLINE_MS} ms` : "it ended";
+        const message = `toxiproxy at ${url}: ${why}: ${lastLines(child.stderrFile, 2)}`;
+        const hint = `Read ${child.stderrFile}.`;
+        throw new HarnessError("PROXY_FAILED", message, { hint, cause });
       }
-      const why = child.exit() === null ? `no answer within ${READY_DEADLINE_MS} ms` : "it ended";
-      const message = `toxiproxy at ${url}: ${why}: ${lastLines(child.stderrFile, 2)}`;
-      throw new HarnessError("PROXY_FAILED", message, {
-        hint: `Read ${child.stderrFile}.`,
-        cause,
-      });
     }
   }
 }

@@ -45,9 +45,8 @@ export function dialFor(owner: Owner, endpoint: Endpoint, dial: DialOptions): Sy
       },
     });
   }
-  const session = endpoint.dial(dial);
-  if (definition.invoke === undefined) return session;
-  return new InvokingSession(owner, session, endpoint, dial.timeoutMs ?? TIMEOUT_MS);
+  if (definition.invoke === undefined) return endpoint.dial(dial);
+  return invokingSession(owner, endpoint, dial);
 }
 
 /** What a call of the system's client rejects with. */
@@ -67,84 +66,73 @@ interface Progress {
 }
 
 /** Runs the workload's `invoke`, which may make several calls of the system's client. */
-class InvokingSession implements SystemSession {
-  readonly #owner: Owner;
-  readonly #session: SystemSession;
-  readonly #endpoint: Endpoint;
-  readonly #timeoutMs: number;
-  readonly #pending = new Set<(ending: Ending) => void>();
-
-  constructor(owner: Owner, session: SystemSession, endpoint: Endpoint, timeoutMs: number) {
-    this.#owner = owner;
-    this.#session = session;
-    this.#endpoint = endpoint;
-    this.#timeoutMs = timeoutMs;
-  }
-
-  get node(): string | undefined {
-    return this.#session.node;
-  }
-
-  isOpen(): boolean {
-    return this.#session.isOpen();
-  }
-
-  invoke(_method: string, [call]: readonly unknown[], done: (ending: Ending) => void): void {
-    const { definition, options, clock, onMisuse } = this.#owner;
-    const progress: Progress = { isOver: false, effects: 0 };
-    const end = (ending: Ending): void => {
-      progress.isOver = true;
-      if (this.#pending.delete(end)) done(ending);
-    };
-    this.#pending.add(end);
-    clock.after(this.#timeoutMs * 1_000, () => end({ kind: "info", error: "TIMEOUT" }));
-    const perform = async (): Promise<Ending> => {
-      try {
-        const result = await definition.invoke?.(this.#client(progress), call as Call, options);
-        return { kind: "ok", value: toJson(result) };
-      } catch (error: unknown) {
-        if (error instanceof CallFailed)
-          return { kind: progress.effects === 0 ? error.kind : "info", error: error.message };
-        if (!(error instanceof Error) || definition.isRefusal?.(error) !== true) throw error;
-        return { kind: "fail", error: `${ABORTED}: ${error.message}` };
-      }
-    };
-    perform().then(end, (error: unknown) => {
-      onMisuse(`invoke() threw: ${messageOf(error)}`);
-      end({ kind: "info", error: messageOf(error) });
-    });
-    clock.awaitPromises?.();
-  }
-
-  close(): void {
-    this.#session.close();
-    for (const end of [...this.#pending]) end({ kind: "info", error: "CLOSED" });
-  }
-
-  #client(progress: Progress): SystemClient {
-    const methods = this.#endpoint.operations.map((method) => [
+function invokingSession(owner: Owner, endpoint: Endpoint, dial: DialOptions): SystemSession {
+  const { definition, options, clock, onMisuse } = owner;
+  const session = endpoint.dial(dial);
+  const pending = new Set<(ending: Ending) => void>();
+  const perform = async (call: Call, progress: Progress): Promise<Ending> => {
+    const methods = endpoint.operations.map((method) => [
       method,
-      (...args: readonly unknown[]) => this.#call(method, args, progress),
+      (...args: readonly unknown[]) => callOn(session, clock, progress, method, args),
     ]);
-    return Object.fromEntries(methods) as SystemClient;
-  }
-
-  #call(method: string, args: readonly unknown[], progress: Progress): Promise<unknown> {
-    checkArguments(method, args);
-    const result = new Promise((resolve, reject) => {
-      if (progress.isOver) throw new CallFailed({ kind: "fail", error: "TIMEOUT" });
-      const effect = method === "read" || method === "list" ? 0 : 1;
-      progress.effects += effect;
-      this.#session.invoke(method, args, (ending) => {
-        const isMismatch = method === "cas" && ending.kind === "ok" && ending.value === false;
-        if (ending.kind === "fail" || isMismatch) progress.effects -= effect;
-        if (ending.kind === "ok") resolve(ending.value);
-        else reject(new CallFailed(ending));
-        this.#owner.clock.awaitPromises?.();
+    try {
+      const client = Object.fromEntries(methods) as SystemClient;
+      return { kind: "ok", value: toJson(await definition.invoke?.(client, call, options)) };
+    } catch (error: unknown) {
+      if (error instanceof CallFailed)
+        return { kind: progress.effects === 0 ? error.kind : "info", error: error.message };
+      if (!(error instanceof Error) || definition.isRefusal?.(error) !== true) throw error;
+      return { kind: "fail", error: `${ABORTED}: ${error.message}` };
+    }
+  };
+  return {
+    get node() {
+      return session.node;
+    },
+    isOpen: () => session.isOpen(),
+    invoke(_method, [call], done) {
+      const progress: Progress = { isOver: false, effects: 0 };
+      const end = (ending: Ending): void => {
+        progress.isOver = true;
+        if (pending.delete(end)) done(ending);
+      };
+      pending.add(end);
+      const timeoutMs = dial.timeoutMs ?? TIMEOUT_MS;
+      clock.after(timeoutMs * 1_000, () => end({ kind: "info", error: "TIMEOUT" }));
+      perform(call as Call, progress).then(end, (error: unknown) => {
+        onMisuse(`invoke() threw: ${messageOf(error)}`);
+        end({ kind: "info", error: messageOf(error) });
       });
+      clock.awaitPromises?.();
+    },
+    close() {
+      session.close();
+      for (const end of [...pending]) end({ kind: "info", error: "CLOSED" });
+    },
+  };
+}
+
+function callOn(
+  session: SystemSession,
+  clock: Clock,
+  progress: Progress,
+  method: string,
+  args: readonly unknown[],
+): Promise<unknown> {
+  checkArguments(method, args);
+  const result = new Promise((resolve, reject) => {
+    if (progress.isOver) throw new CallFailed({ kind: "fail", error: "TIMEOUT" });
+    const effect = method === "read" || method === "list" ? 0 : 1;
+    progress.effects += effect;
+    session.invoke(method, args, (ending) => {
+      const isMismatch = method === "cas" && ending.kind === "ok" && ending.value === false;
+      if (ending.kind === "fail" || isMismatch) progress.effects -= effect;
+      if (ending.kind === "ok") resolve(ending.value);
+      else reject(new CallFailed(ending));
+      clock.awaitPromises?.();
     });
-    // The workload may give up on a call without awaiting it.
-    result.catch(() => undefined);
-    return result;
-  }
+  });
+  // The workload may give up on a call without awaiting it.
+  result.catch(() => undefined);
+  return result;
 }

@@ -151,10 +151,10 @@ await t.test("each run has a folder of its own, and latest follows the newest", 
   const start = () => createRunFolder({ root, startedAt, scenario: "level2/kill-active", seed: 7 });
   const first = start();
   t.equal(first.path, join(root, "runs", "20260801T123456_789Z-level2-kill-active-7"));
-  t.equal(join(root, "runs", readlinkSync(first.latest)), first.path);
+  t.equal(join(root, "runs", readlinkSync(join(root, "runs", "latest"))), first.path);
   const second = start();
   t.not(second.path, first.path);
-  t.equal(join(root, "runs", readlinkSync(second.latest)), second.path);
+  t.equal(join(root, "runs", readlinkSync(join(root, "runs", "latest"))), second.path);
   writeFileSync(join(root, "file"), "");
   const inFile = { root: join(root, "file"), startedAt, scenario: "s", seed: 1 };
   t.throws(() => createRunFolder(inFile), { code: "RUN_FOLDER", hint: /--out/ });

@@ -1,4 +1,6 @@
 /** Measures the flush, timer and proxy latency that every real-time figure depends on. */
+
+import { once } from "node:events";
 import { closeSync, fdatasync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
@@ -38,15 +40,11 @@ export async function measureFlush(folder: string): Promise<Times> {
   const file = openSync(join(place, "disk"), "w");
   const block = Buffer.alloc(BLOCK_BYTES, 1);
   const flush = promisify(fdatasync);
-  const times: number[] = [];
   try {
-    for (let nth = 0; nth < FLUSHES; nth += 1) {
-      const from = performance.now();
+    return await timeEach(FLUSHES, (nth) => {
       writeSync(file, block, 0, BLOCK_BYTES, (nth % 64) * BLOCK_BYTES);
-      await flush(file);
-      times.push(performance.now() - from);
-    }
-    return timesOf(times);
+      return flush(file);
+    });
   } finally {
     closeSync(file);
     rmSync(place, { recursive: true, force: true });
@@ -97,10 +95,7 @@ export async function measureProxy(
     env,
   });
   try {
-    await new Promise<void>((resolve, reject) => {
-      echo.once("error", reject);
-      echo.listen({ host: link.upstream.address, port: link.upstream.port }, resolve);
-    });
+    await once(echo.listen(link.upstream.port, link.upstream.address), "listening");
     const name = await proxy.ready();
     await proxy.links.create([{ name: proxyNameOf(link), ...link, delayMs }]);
     const straight = await roundTrips(link.upstream);
@@ -113,20 +108,20 @@ export async function measureProxy(
   }
 }
 
-async function roundTrips({ address, port }: Endpoint): Promise<Times> {
+function roundTrips({ address, port }: Endpoint): Promise<Times> {
   const socket = connect({ host: address, port, noDelay: true });
   const message = Buffer.alloc(64, 1);
+  return timeEach(ROUND_TRIPS, () => exchange(socket, message)).finally(() => socket.destroy());
+}
+
+async function timeEach(count: number, act: (nth: number) => Promise<void>): Promise<Times> {
   const times: number[] = [];
-  try {
-    for (let nth = 0; nth < ROUND_TRIPS; nth += 1) {
-      const from = performance.now();
-      await exchange(socket, message);
-      times.push(performance.now() - from);
-    }
-    return timesOf(times);
-  } finally {
-    socket.destroy();
+  for (let nth = 0; nth < count; nth += 1) {
+    const from = performance.now();
+    await act(nth);
+    times.push(performance.now() - from);
   }
+  return timesOf(times);
 }
 
 function exchange(socket: Socket, message: Buffer): Promise<void> {
