@@ -15,7 +15,7 @@ import { runCustomCheckers } from "./verdict/custom-checks.ts";
 import { evidenceOf } from "./verdict/evidence.ts";
 import { judge } from "./verdict/judge.ts";
 import { identityOf } from "./verdict/system.ts";
-import { judgeUnfinished } from "./verdict/unfinished.ts";
+import { judgeUnfinished, type UnfinishedEnd } from "./verdict/unfinished.ts";
 import { runWorkloadCheckers } from "./verdict/workload.ts";
 
 /** Less than this left in a run's file system may have failed any write of the run. Unit: bytes. */
@@ -46,10 +46,7 @@ export function conclude(run: EndedRun): VerdictDocument {
   const stuck = stuckAtStart(failure, plan);
   if (stuck !== null)
     record.add({ at: rig?.now() ?? 0, source: "harness", what: "never-served", why: stuck });
-  const unfinished = (
-    end: Parameters<typeof judgeUnfinished>[2],
-    why?: unknown,
-  ): VerdictDocument => {
+  const unfinished = (end: UnfinishedEnd, why?: unknown): VerdictDocument => {
     const judged = judgeUnfinished(plan, { lines: history.lines, events: record.events() }, end);
     return {
       ...head,

@@ -1,6 +1,3 @@
-/** Finds the first byte at which two files differ. */
-import { readFileSync } from "node:fs";
-
 export interface Difference {
   /** One-based. */
   readonly line: number;
@@ -13,12 +10,7 @@ export interface Difference {
 
 const LINE_END = 10;
 
-/** Null if the files are equal. Read errors propagate. */
-export function firstDifference(leftPath: string, rightPath: string): Difference | null {
-  return differenceOf(readFileSync(leftPath), readFileSync(rightPath));
-}
-
-/** Compares two texts in memory; null if they are equal. */
+/** Null if they are equal. */
 export function differenceOf(left: Buffer, right: Buffer): Difference | null {
   if (left.equals(right)) return null;
   const shorter = Math.min(left.length, right.length);

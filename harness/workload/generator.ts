@@ -40,26 +40,6 @@ export interface ReferenceLoadOptions {
   readonly valueBytes?: number;
 }
 
-/** The clients of one workload: they share all keys. */
-export interface ReferenceLoad {
-  /** `index` counts from 0. An open loop may use more than `clients`. */
-  client(index: number): LoadClient;
-  /**
-   * Reads of every key that may exist: shared keys, once-keys and lists. Call only when no
-   * operation is in flight.
-   */
-  finalReads(): readonly Choice[];
-  /** Number of once-keys that may currently exist. */
-  onceLive(): number;
-}
-
-/** One client. Calls alternate: `next`, then `ended` with that operation's outcome. */
-export interface LoadClient {
-  /** @param isFaultWindow while true nothing is read back or deleted, unless the guest is full */
-  next(isFaultWindow: boolean): Choice;
-  ended(outcome: Outcome): void;
-}
-
 /** Default size of a value. */
 export const VALUE_BYTES = 100;
 /** Lists open for appends at once. Fewer than the clients, so that appends contend. */
@@ -111,7 +91,8 @@ interface Client {
   underWay: UnderWay | null;
 }
 
-export function createReferenceLoad(options: ReferenceLoadOptions): ReferenceLoad {
+/** The clients of one workload: they share all keys. */
+export function createReferenceLoad(options: ReferenceLoadOptions) {
   const { prefix = "", sharedKeyCount = 128 } = options;
   const keys: Keys = {
     prefix,
@@ -132,16 +113,20 @@ export function createReferenceLoad(options: ReferenceLoadOptions): ReferenceLoa
   };
   const clients: Client[] = [];
   return {
-    client(index) {
+    /** `index` counts from 0. An open loop may use more than `clients`. */
+    client(index: number) {
       while (clients.length <= index)
         clients.push(createClient(options.seed, `${prefix}c${clients.length}`));
       const client = clients[index];
       invariant(client !== undefined, "a client's index is not negative");
       return {
-        next: (isFaultWindow) => next(keys, client, isFaultWindow),
-        ended: (outcome) => ended(keys, client, outcome),
+        /** @param isFaultWindow while true, no key is cleaned up unless the guest is full */
+        next: (isFaultWindow: boolean) => next(keys, client, isFaultWindow),
+        /** Call it after each `next`. */
+        ended: (outcome: Outcome) => ended(keys, client, outcome),
       };
     },
+    /** Reads of every key that may exist. Call only when no operation is in flight. */
     finalReads: () => finalReads(keys, clients),
     onceLive: () => onceLive(keys),
   };
@@ -265,6 +250,7 @@ function finalReads(keys: Keys, clients: readonly Client[]): readonly Choice[] {
   ];
 }
 
+/** Number of once-keys that may currently exist. */
 function onceLive(keys: Keys): number {
   return keys.once.size() + keys.onceElsewhere;
 }

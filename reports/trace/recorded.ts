@@ -39,9 +39,7 @@ export function wordOf(value: unknown): string {
 }
 
 /** Formats microseconds as milliseconds with three decimals. */
-export function ms(us: number): string {
-  return (us / 1_000).toFixed(3);
-}
+export { milliseconds as ms } from "../../harness/check/wording.ts";
 
 /** The name of the process that reported an event. Null for the harness and the invariants. */
 export function speakerOf({ source }: RunEvent): string | null {

@@ -1,7 +1,7 @@
 /** Repeats a recorded run. A simulation must match byte for byte, a real run by its verdict. */
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { type Difference, firstDifference } from "../../../harness/record/first-difference.ts";
+import { type Difference, differenceOf } from "../../../harness/record/first-difference.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Verdict } from "../../../harness/record/types.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
@@ -51,7 +51,8 @@ export async function replayExactly(
   const own = outcome.verdict.verdict;
   const compared = COMPARED.filter((file) => folder !== null && existsSync(join(folder, file)));
   for (const file of compared) {
-    const found = firstDifference(join(folder ?? "", file), join(outcome.folder, file));
+    const stored = readFileSync(join(folder ?? "", file));
+    const found = differenceOf(stored, readFileSync(join(outcome.folder, file)));
     if (found === null) continue;
     // Another commit may behave differently without being wrong.
     const result = (verdict?.commit ?? "unknown") === by.commit ? "fail" : "unknown";

@@ -2,7 +2,6 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
-import { differenceOf } from "../../../harness/record/first-difference.ts";
 import { encodeEvent } from "../../../harness/record/json.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
@@ -97,5 +96,5 @@ export function matchesRecord(folder: string | null, events: readonly RunEvent[]
   const stored = readFileSync(path);
   // The record of a run that was cut off may end before.
   const length = Math.min(stored.length, again.length);
-  return differenceOf(stored.subarray(0, length), again.subarray(0, length)) === null;
+  return stored.subarray(0, length).equals(again.subarray(0, length));
 }

@@ -16,10 +16,13 @@ export async function ddmin<Item>(
   let count = 2;
   while (left.length >= 2) {
     const parts = divide(left, count);
-    const found = await firstFailing(left, parts, isFailing);
+    const complement = (part: readonly Item[]) => left.filter((item) => !part.includes(item));
+    // Two halves are each other's complement.
+    const candidates = count === 2 ? parts : [...parts, ...parts.map(complement)];
+    const found = await firstFailing(candidates, isFailing);
     if (found !== null) {
-      left = found.items;
-      count = found.isPart ? 2 : Math.max(2, count - 1);
+      left = found;
+      count = parts.includes(found) ? 2 : Math.max(2, count - 1);
     } else if (count < left.length) {
       count = Math.min(left.length, count * 2);
     } else {
@@ -29,28 +32,18 @@ export async function ddmin<Item>(
   return left;
 }
 
-/** Tests each part, then each complement. */
-async function firstFailing<Item>(
-  items: readonly Item[],
-  parts: readonly (readonly Item[])[],
-  isFailing: (part: readonly Item[]) => Promise<boolean>,
-): Promise<{ readonly items: readonly Item[]; readonly isPart: boolean } | null> {
-  for (const part of parts) {
-    if (await isFailing(part)) return { items: part, isPart: true };
-  }
-  // Two halves are each other's complement.
-  if (parts.length === 2) return null;
-  for (const part of parts) {
-    const rest = items.filter((item) => !part.includes(item));
-    if (await isFailing(rest)) return { items: rest, isPart: false };
-  }
-  return null;
-}
-
 /** As even as it goes, none empty: there are at most as many parts as items. */
 function divide<Item>(items: readonly Item[], count: number): readonly (readonly Item[])[] {
   return Array.from({ length: count }, (_, part) => {
     const [from, to] = [part, part + 1].map((edge) => Math.floor((edge * items.length) / count));
     return items.slice(from, to);
   });
+}
+
+export async function firstFailing<Candidate>(
+  candidates: readonly Candidate[],
+  isFailing: (candidate: Candidate) => Promise<boolean>,
+): Promise<Candidate | null> {
+  for (const candidate of candidates) if (await isFailing(candidate)) return candidate;
+  return null;
 }

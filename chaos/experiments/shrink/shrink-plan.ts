@@ -4,7 +4,7 @@
  */
 import { canonicalJson } from "../../../harness/record/json.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { ddmin } from "./ddmin.ts";
+import { ddmin, firstFailing } from "./ddmin.ts";
 import {
   keepSteps,
   shorterTimes,
@@ -108,13 +108,9 @@ class Shrinker {
     proposals: (plan: Plan) => readonly Plan[],
   ): Promise<void> {
     this.#phase = phase;
-    for (let hasHelped = true; hasHelped; ) {
-      hasHelped = false;
-      for (const proposal of proposals(this.plan)) {
-        hasHelped = await this.#try(proposal);
-        if (hasHelped) break;
-      }
-    }
+    let kept: Plan | null;
+    do kept = await firstFailing(proposals(this.plan), (plan) => this.#try(plan));
+    while (kept !== null);
   }
 
   /** Keeps the plan and returns true if it fails. No plan is run twice. */

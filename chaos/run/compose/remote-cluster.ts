@@ -65,12 +65,9 @@ function proxyOf(
 ): Omit<Cluster, "clients" | "vms"> {
   const { worker } = session;
   // JSON would turn an omitted argument into null, which gets no default.
+  const isGiven = (arg: unknown): boolean => arg !== undefined;
   const remote = <Name extends PlainMethod>(name: Name): Cluster[Name] =>
-    ((...args: unknown[]) =>
-      worker.call(
-        name,
-        args.filter((arg) => arg !== undefined),
-      )) as Cluster[Name];
+    ((...args: unknown[]) => worker.call(name, args.filter(isGiven))) as Cluster[Name];
   const end = async (): Promise<void> => {
     try {
       await remote("close")();

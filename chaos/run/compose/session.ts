@@ -41,12 +41,8 @@ export async function startSession<Job = never, Result = unknown>(
   try {
     await project.build();
     progress(`starting Compose project ${project.name}`);
-    const needed = [
-      ...hosts,
-      ...services,
-      ...switches,
-      ...(spec.dr === undefined ? [] : [RECOVERY_HOST]),
-    ].map(serviceOf);
+    const recovery = spec.dr === undefined ? [] : [RECOVERY_HOST];
+    const needed = [...hosts, ...services, ...switches, ...recovery].map(serviceOf);
     await project.compose("up", "-d", "toxiproxy", ...needed);
   } catch (error: unknown) {
     await project.remove();

@@ -10,7 +10,6 @@ import type {
 import {
   type ClientAddress,
   type HostView,
-  type Rig,
   type SavedDisk,
   saveDisks,
 } from "../../../harness/rig/rig.ts";
@@ -130,130 +129,82 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
   const start = bedStarter(plan.bed, { env, hostCommand, mayBreakDisks: true });
   const rig = await start(plan.topology, run);
   const origin = { commit: commitOf(root), replay: SUITE_REPLAY, checkers: options.checkers };
-  const cluster = new SuiteCluster(
-    new ScriptedSession(rig, { plan, record, faults, onProgress, ...origin }),
-    options,
-  );
+  const session = new ScriptedSession(rig, { plan, record, faults, onProgress, ...origin });
+  const clients = rig.clients?.() ?? [];
   try {
-    await cluster.begin();
-    return cluster;
+    await session.untilRedundant();
+    return { clients, ...clusterOf(session, options, await saveDisks(rig)) };
   } catch (error: unknown) {
-    await cluster.close();
+    await session.abandon();
     throw error;
   }
 }
 
-class SuiteCluster implements Cluster {
-  readonly folder: string;
-  readonly clients: Cluster["clients"];
-  readonly #session: ScriptedSession;
-  readonly #rig: Rig;
-  readonly #options: ClusterOptions;
-  readonly #images: SavedDisk[] = [];
+/** @param images the disks of the redundant cluster, for `old-disk` */
+function clusterOf(
+  session: ScriptedSession,
+  options: ClusterOptions,
+  images: readonly SavedDisk[],
+): Omit<Cluster, "clients"> {
+  const { rig, injections } = session;
+  return {
+    folder: session.record.folder,
+    hosts: () => rig.hosts(),
+    vms: () =>
+      vmsInTopology(rig.topology).map((vm) => {
+        return { vm, hosts: rig.hosts(vm), clients: rig.clients?.(vm) ?? [] };
+      }),
+    events: () => rig.events(),
+    now: () => rig.now(),
+    async load(name) {
+      const workload = await loadWorkload(name ?? undefined, process.cwd());
+      const chosen = workload === undefined ? options : { ...options, workload };
+      await session.startLoad(workloadOfSuite(session.plan, chosen));
+    },
+    async run(ms) {
+      await injections.until(rig.now() + parseOptions(SPAN, ms, HINT) * 1_000);
+    },
+    waitFor: (what, within = WAIT_MS) => waitFor(session, what, within),
+    async inject(fault) {
+      const fields = parseOptions(handFaultSchemaOf(injections.faults), fault, HINT);
+      const step = stepOf(fields, session.elapsedMs());
+      const isTimed = fault.forMs !== undefined;
+      const injection = await injections.inject(step, { images, isTimed });
+      const { target, at, active } = injection;
+      return { target, at, proof: () => active.proof(), heal: () => injections.heal(injection) };
+    },
+    async operate(command) {
+      const fields = parseOptions(handOperatorSchema, command, HINT);
+      const sent = await injections.inject({ ...fields, atMs: session.elapsedMs(), when: null });
+      const deadline = rig.now() + ANSWER_WITHIN_US + 1_000 * session.plan.topology.bootDelayMs;
+      await injections.waitFor(() => sent.active.isSettled?.() ?? true, deadline);
+      await injections.heal(sent);
+      return sent.active.proof();
+    },
+    audit: () => checkDisks(rig),
+    async finish(converge = "redundant") {
+      await injections.untilHealed();
+      // Silent disk damage cannot be repaired until the heal makes the host read its disk again.
+      for (const injection of injections.all) {
+        if (isSilentOnDisk(nameOfStep(injection.step))) await injections.heal(injection);
+      }
+      return { ...(await session.judge(converge)), folder: session.record.folder };
+    },
+    close: () => session.abandon(),
+  };
+}
 
-  constructor(session: ScriptedSession, options: ClusterOptions) {
-    this.#options = options;
-    this.folder = session.record.folder;
-    this.clients = session.rig.clients?.() ?? [];
-    this.#session = session;
-    this.#rig = session.rig;
-  }
-
-  /** Saves the disks for `old-disk` once the cluster is redundant. */
-  async begin(): Promise<void> {
-    await this.#session.untilRedundant();
-    this.#images.push(...(await saveDisks(this.#rig)));
-  }
-
-  hosts(): readonly HostView[] {
-    return this.#rig.hosts();
-  }
-
-  vms(): ReturnType<Cluster["vms"]> {
-    const rig = this.#rig;
-    return vmsInTopology(rig.topology).map((vm) => {
-      return { vm, hosts: rig.hosts(vm), clients: rig.clients?.(vm) ?? [] };
-    });
-  }
-
-  events(): readonly RunEvent[] {
-    return this.#rig.events();
-  }
-
-  now(): Micros {
-    return this.#rig.now();
-  }
-
-  async load(name?: string): Promise<void> {
-    const workload = await loadWorkload(name ?? undefined, process.cwd());
-    const chosen = workload === undefined ? this.#options : { ...this.#options, workload };
-    await this.#session.startLoad(workloadOfSuite(this.#session.plan, chosen));
-  }
-
-  async run(ms: number | string): Promise<void> {
-    await this.#session.injections.until(this.#rig.now() + parseOptions(SPAN, ms, HINT) * 1_000);
-  }
-
-  async waitFor(
-    what: "redundant" | "served" | (() => boolean),
-    within: number | string = WAIT_MS,
-  ): Promise<void> {
-    const withinMs = parseOptions(SPAN, within, HINT);
-    const isSo = {
-      redundant: () => this.#rig.isRedundant(),
-      served: () => isServed(this.#rig),
-    };
-    const condition = typeof what === "function" ? what : isSo[what];
-    if (await this.#session.injections.waitFor(condition, this.#rig.now() + withinMs * 1_000))
-      return;
-    const wanted = typeof what === "function" ? "in the awaited state" : what;
-    const said = describeHosts(this.#rig);
-    throw new HarnessError("NO_CONVERGENCE", `not ${wanted} within ${withinMs} ms: ${said}`, {
-      hint: `Read the hosts' logs in ${this.folder}.`,
-    });
-  }
-
-  async inject(fault: HandFault): Promise<Injected> {
-    const { injections } = this.#session;
-    const step = stepOf(
-      parseOptions(handFaultSchemaOf(injections.faults), fault, HINT),
-      this.#session.elapsedMs(),
-    );
-    const isTimed = fault.forMs !== undefined;
-    const injection = await injections.inject(step, { images: this.#images, isTimed });
-    const { target, at, active } = injection;
-    return { target, at, proof: () => active.proof(), heal: () => injections.heal(injection) };
-  }
-
-  async operate(command: HandOperator): Promise<Proof> {
-    const { injections, plan } = this.#session;
-    const fields = parseOptions(handOperatorSchema, command, HINT);
-    const sent = await injections.inject({
-      ...fields,
-      atMs: this.#session.elapsedMs(),
-      when: null,
-    });
-    const deadline = this.#rig.now() + ANSWER_WITHIN_US + 1_000 * plan.topology.bootDelayMs;
-    await injections.waitFor(() => sent.active.isSettled?.() ?? true, deadline);
-    await injections.heal(sent);
-    return sent.active.proof();
-  }
-
-  audit(): Promise<CheckResult> {
-    return checkDisks(this.#rig);
-  }
-
-  async finish(converge: "redundant" | "served" = "redundant"): Promise<Verdict> {
-    const { injections } = this.#session;
-    await injections.untilHealed();
-    // Silent disk damage cannot be repaired until the heal makes the host read its disk again.
-    for (const injection of injections.all) {
-      if (isSilentOnDisk(nameOfStep(injection.step))) await injections.heal(injection);
-    }
-    return { ...(await this.#session.judge(converge)), folder: this.folder };
-  }
-
-  close(): Promise<void> {
-    return this.#session.abandon();
-  }
+async function waitFor(
+  { rig, injections, record }: ScriptedSession,
+  what: Parameters<Cluster["waitFor"]>[0],
+  within: number | string,
+): Promise<void> {
+  const withinMs = parseOptions(SPAN, within, HINT);
+  const isSo = { redundant: () => rig.isRedundant(), served: () => isServed(rig) };
+  const condition = typeof what === "function" ? what : isSo[what];
+  if (await injections.waitFor(condition, rig.now() + withinMs * 1_000)) return;
+  const wanted = typeof what === "function" ? "in the awaited state" : what;
+  const message = `not ${wanted} within ${withinMs} ms: ${describeHosts(rig)}`;
+  const hint = `Read the hosts' logs in ${record.folder}.`;
+  throw new HarnessError("NO_CONVERGENCE", message, { hint });
 }

@@ -12,6 +12,8 @@ import { type Judged, NOTHING_JUDGED } from "./facts.ts";
 import { judge } from "./judge.ts";
 import { checkProcesses } from "./processes.ts";
 
+export type UnfinishedEnd = "interrupted" | "failed" | "broken";
+
 interface Seen {
   readonly lines: readonly HistoryLine[];
   readonly events: readonly RunEvent[];
@@ -23,11 +25,7 @@ const INTERRUPTED = { name: "run", verdict: "unknown", why: "the run was interru
  * Counts the operations so far and runs the safety checks on them. The result never passes. It is
  * `broken` if the harness failed, unless the record shows that the system caused the failure.
  */
-export function judgeUnfinished(
-  plan: Plan,
-  seen: Seen,
-  end: "interrupted" | "failed" | "broken",
-): Judged {
+export function judgeUnfinished(plan: Plan, seen: Seen, end: UnfinishedEnd): Judged {
   const causes = end === "broken" ? [] : causesIn(plan, seen.events);
   const soFar = judgeSoFar(plan, seen);
   const isOpen = causes.length === 0;

@@ -101,10 +101,7 @@ const RELEASE_MS = 3_000;
 const POLL_MS = 10;
 
 /** Runs the processes of a cluster as children of the harness. */
-function localSupervisor(
-  number: ClusterNumber,
-  env: Readonly<Record<string, string | undefined>>,
-): Supervisor {
+function localSupervisor(number: ClusterNumber, env: LocalSetup["env"]): Supervisor {
   return {
     bed: "local",
     spawn: (launch) => spawnChild({ ...launch, env: { ...launch.env, ...env }, stdout: "pipe" }),

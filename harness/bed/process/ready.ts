@@ -38,7 +38,9 @@ export async function untilReady(
     });
   });
   const exited = child.ended.then((exit) => {
-    throw exitedEarly(child, exit);
+    const said = lastLines(child.stderrFile);
+    const message = `${child.name} ended with ${nameOfExit(exit)} before it was ready: ${said}`;
+    throw new HarnessError("PROCESS_EXITED", message, { hint: `Read ${child.stderrFile}.` });
   });
   const late = (): Error => notReady(child, `no ready line within ${withinMs} ms`);
   await within(Promise.race([ready, exited]), withinMs, late);
@@ -53,12 +55,6 @@ export function nameOfExit({ status, signal }: ProcessExit): string {
 
 export function hasDiskFailed({ status }: ProcessExit): boolean {
   return status === EXIT.diskFailed;
-}
-
-function exitedEarly(child: Child, exit: ProcessExit): HarnessError {
-  const said = lastLines(child.stderrFile);
-  const message = `${child.name} ended with ${nameOfExit(exit)} before it was ready: ${said}`;
-  return new HarnessError("PROCESS_EXITED", message, { hint: `Read ${child.stderrFile}.` });
 }
 
 function notReady(child: Child, why: string): HarnessError {

@@ -14,12 +14,7 @@ import { summarize } from "../../../../harness/check/stats.ts";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
 
 /** Unit: milliseconds. */
-export interface Times {
-  readonly p50: number;
-  readonly p95: number;
-  readonly max: number;
-  readonly n: number;
-}
+export type Times = Readonly<Record<"p50" | "p95" | "max" | "n", number>>;
 
 const FLUSHES = 100;
 const BLOCK_BYTES = 4_096;
