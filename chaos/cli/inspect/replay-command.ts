@@ -7,10 +7,14 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
+import { readDurationWithUnit } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { loadSystem, requireLoaded } from "../../../harness/systems/registry.ts";
 import { painter } from "../../../reports/support/screen.ts";
 import { renderVerdict } from "../../../reports/text/line.ts";
+import { ms } from "../../../reports/trace/recorded.ts";
+import { renderTrace } from "../../../reports/trace/render.ts";
+import { traceOf } from "../../../reports/trace/trace.ts";
 import { planRunner } from "../../experiments/batch/plan-runs.ts";
 import { POINT_REPLAY } from "../../experiments/limits/failed-point.ts";
 import {
@@ -21,6 +25,12 @@ import {
   replayExactly,
 } from "../../experiments/replay/replay.ts";
 import {
+  type HostState,
+  matchesRecord,
+  runTo,
+  type StopPoint,
+} from "../../experiments/replay/simulate.ts";
+import {
   loadStoredFiles,
   openStoredRun,
   type StoredRun,
@@ -30,7 +40,6 @@ import { SUITE_REPLAY } from "../../run/scripted-session.ts";
 import { progressTo } from "../shared/progress.ts";
 import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
-import { stopAt } from "./replay-until.ts";
 
 export interface ReplayCommandOptions {
   /** Number of an event, or an instant: the run stops there. Bed `sim`. */
@@ -76,14 +85,11 @@ export async function replayCommand(
     );
   }
   const commit = commitOf(shell.packageRoot);
-  if (options.until !== undefined) {
-    const { until, lines, json } = options;
-    return stopAt(until, { stored, given, lines, json, commit, shell });
-  }
   const hostCommand = options.hostCommand?.split(" ").filter((word) => word !== "");
   const runPlan = planRunner({ out: options.out, commit, hostCommand }, shell);
   const progress = progressTo(shell, { isQuiet: options.json });
   const by = { runPlan, commit, progress, cwd: shell.cwd, options, shell };
+  if (options.until !== undefined) return stopAt(options.until, given, stored, by);
   return isSimulated(plan.bed) ? replaySim(stored, by) : replayLocal(stored, by);
 }
 
@@ -225,4 +231,86 @@ async function replayLocal(stored: StoredRun, by: By): Promise<number> {
 
 function describe(verdict: string, reason: readonly string[]): string {
   return reason.length === 0 ? verdict : `${verdict}: ${reason.join(", ")}`;
+}
+
+const EVENT = /^[1-9]\d*$/;
+
+/**
+ * `--until`: prints the trace and the state of the hosts at that point.
+ * @throws UsageError when the run has no such event or instant
+ */
+async function stopAt(until: string, given: string, stored: StoredRun, by: By): Promise<number> {
+  const { commit, shell } = by;
+  const { lines, json } = by.options;
+  const runPlan = planRunner({ out: "", commit }, shell);
+  const snapshot = await runTo(parseStopPoint(until), stored.plan, runPlan);
+  if (snapshot === null) return STATUS.interrupted;
+  const isAsStored = matchesRecord(stored.folder, snapshot.events);
+  const status = isAsStored === false ? EXIT_STATUS.unknown : STATUS.done;
+  const { at, events, hosts } = snapshot;
+  if (json) {
+    const last = events.slice(-lines - 1);
+    const document = {
+      schema: RECORD_SCHEMA,
+      atUs: at,
+      line: events.length,
+      isAsStored,
+      hosts,
+      last,
+    };
+    shell.out(`${canonicalJson(document, 2)}\n`);
+    return status;
+  }
+  const { outScreen } = shell;
+  const { plan, folder, verdict } = stored;
+  const traced = traceOf(
+    {
+      folder: folder === null ? given : shortPath(folder, shell.cwd),
+      plan: { ...plan },
+      verdict: verdict?.document ?? null,
+      events,
+      history: null,
+      gaps: [`the run was stopped at ${ms(at)} ms, after event ${events.length}`],
+    },
+    {
+      filter: { host: null, link: null, vm: null, block: null },
+      around: { event: until, lines },
+      all: false,
+    },
+  );
+  if (!traced.ok) throw new UsageError(traced.why, traced.hint);
+  const states = hosts.flatMap(({ host, ...fields }) => row(host, describeHost(fields), outScreen));
+  const text = [
+    `stopped at ${ms(at)} ms, after event ${events.length}`,
+    ...states,
+    ...row("stored", describeStored(isAsStored), outScreen),
+  ];
+  shell.out(`${renderTrace(traced.value, { wide: false }, outScreen)}\n${text.join("\n")}\n`);
+  return status;
+}
+
+function parseStopPoint(until: string): StopPoint {
+  if (EVENT.test(until)) return { kind: "event", number: Number(until) };
+  const instant = readDurationWithUnit(until, "us");
+  if (instant === null) {
+    throw new UsageError(
+      `--until must be an event number or a time, got ${until}`,
+      "Use a line number from faultline trace, or a time such as 1500ms.",
+    );
+  }
+  return { kind: "instant", at: Math.round(instant) };
+}
+
+function describeHost(fields: Omit<HostState, "host">): string {
+  return Object.entries(fields)
+    .filter(([, value]) => value !== null)
+    .map(([name, value]) => `${name} ${String(value)}`)
+    .join(", ");
+}
+
+function describeStored(isAsStored: boolean | null): string {
+  if (isAsStored === null) return "the plan has no record to compare with";
+  return isAsStored
+    ? "events so far are identical"
+    : "events differ: run faultline replay without --until to see where";
 }
