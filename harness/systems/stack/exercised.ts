@@ -1,6 +1,6 @@
 /**
  * Decides what the requests depend on, by comparing each link's traffic under load with its traffic
- * in the idle stack. See "Not exercised" in docs/guides/your-compose-file.md.
+ * in the idle stack. See docs/internals/compose-stacks.md.
  */
 import { faultsOf } from "../../check/events.ts";
 import { phaseStart } from "../../check/operations.ts";

@@ -1,4 +1,4 @@
-/** The options of a stack. See docs/guides/your-compose-file.md. */
+/** The options of a stack. See docs/reference/compose-files.md. */
 import * as v from "valibot";
 import type { SystemFlags } from "../../../rig/definition.ts";
 import type { SystemSpec } from "../../../rig/rig.ts";
