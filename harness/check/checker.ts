@@ -7,6 +7,7 @@ import { messageOf } from "../support/errors.ts";
 import { problemsOf, wordSchema } from "../support/user-module.ts";
 import type { AnyOperation } from "./operations.ts";
 
+/** Reads the record of a run and returns a verdict. */
 export interface Checker<Input = CheckerInput> {
   /** Lower-case letters, digits and `-`. Verdicts and reports show it. */
   readonly name: string;
@@ -21,6 +22,7 @@ export interface Checker<Input = CheckerInput> {
   check(input: Input): Finding;
 }
 
+/** The part of a run's record that a checker gets. */
 export interface CheckerInput {
   /** In invocation order. */
   readonly operations: readonly AnyOperation[];
@@ -31,6 +33,7 @@ export interface CheckerInput {
   readonly answers?: Readonly<Record<string, Json>>;
 }
 
+/** A running node, as a checker's `ask` gets it. */
 export interface AskedNode {
   readonly name: string;
   /** With `port`, where clients reach it past every link fault. */
@@ -42,6 +45,7 @@ export interface AskedNode {
   readonly client: { read(key: string): Promise<string | null>; role(): Promise<string> };
 }
 
+/** What a checker returns: a verdict and its reason. */
 export type Finding = Pick<CheckResult, "verdict" | "why" | "cycle">;
 
 /** A built-in checker: an entry of a registry that `judge` runs for each VM. */

@@ -92,6 +92,7 @@ export type { EventName, RunEvent } from "./events.ts";
 
 export type Verdict = "pass" | "fail" | "unknown" | "broken";
 
+/** The outcome of one check in a run's verdict. */
 export interface CheckResult {
   readonly name: string;
   readonly verdict: Exclude<Verdict, "broken">;
@@ -176,6 +177,7 @@ export interface Outage {
   readonly why: string;
 }
 
+/** The downtime after one fault, as the clients at one site saw it. */
 export interface Recovery {
   readonly fault: string;
   readonly target: string;

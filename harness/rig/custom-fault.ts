@@ -9,6 +9,7 @@ import type { HostView, NodePlace } from "./system.ts";
 /** What need not work during the fault: its target, every host, or nothing. */
 export const IMPAIRMENTS = ["target", "cluster", "nothing"] as const;
 
+/** A fault that an adapter or a suite defines. */
 export interface CustomFault<Name extends string = string> {
   /** Lower-case letters, digits and `-`. */
   readonly name: Name;
@@ -23,6 +24,7 @@ export interface CustomFault<Name extends string = string> {
   inject(context: FaultScope): CustomInjection | Promise<CustomInjection>;
 }
 
+/** The cluster and the step's fields, as a custom fault's `inject` gets them. */
 export interface FaultScope {
   /** The node that the step's `on` resolved to. Default: the active one. */
   readonly target: string;
@@ -42,6 +44,7 @@ export interface FaultScope {
   readonly now: () => Micros;
 }
 
+/** An active custom fault: how to prove its effect, and how to heal it. */
 export interface CustomInjection {
   /** Called before the heal. Unless the fault took effect (`hasBitten`), the run is `unknown`. */
   readonly proof: () => { readonly hasBitten: boolean; readonly why: string };

@@ -112,6 +112,7 @@ export const HARNESS_ERRORS = {
   },
 } as const satisfies Record<string, { readonly meaning: string; readonly todo: string }>;
 
+/** The `code` of a `HarnessError`. */
 export type HarnessErrorCode = keyof typeof HARNESS_ERRORS;
 
 /** The harness failed, so the run is `broken` and proves nothing. Callers match on `code`. */

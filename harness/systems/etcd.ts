@@ -26,6 +26,7 @@ const crashInDefrag: CustomFault = {
   },
 };
 
+/** The built-in adapter for etcd. Spread it into your own adapter to extend it. */
 export const etcd: Adapter = {
   name: "etcd",
   summary: "three etcd members",

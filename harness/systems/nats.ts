@@ -9,6 +9,7 @@ const ROUTE_PORT = 7_423;
 /** The server draws its election timeout from 4 to 9 s, and has no setting for it. */
 const ELECTION_MS = 9_000;
 
+/** The built-in adapter for NATS with JetStream. */
 export const nats: Adapter = {
   name: "nats",
   summary: "three NATS servers with a replicated JetStream stream",

@@ -9,6 +9,7 @@ const SERVERS = ["a", "b"];
 const SENTINELS = ["q1", "q2", "q3"];
 const GROUP = "faultline";
 
+/** The built-in adapter for a Redis primary, its replica and three Sentinels. */
 export const redisSentinel: Adapter = {
   name: "redis-sentinel",
   summary: "a Redis primary, a replica and three Sentinels",

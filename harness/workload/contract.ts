@@ -11,6 +11,7 @@ export type { Address, Ending };
 
 export type WorkloadOptions = Readonly<Record<string, string | number>>;
 
+/** Generates operations, performs them and supplies the checkers for their history. */
 export interface WorkloadDefinition {
   /** Lower-case letters, digits and `-`. */
   readonly name: string;
@@ -35,6 +36,7 @@ export interface WorkloadDefinition {
   readonly checkers?: readonly Checker[];
 }
 
+/** The settings of a run, as a workload's `generator` gets them. */
 export interface GeneratorContext {
   readonly options: WorkloadOptions;
   /** The methods that the system's client has. */
@@ -50,6 +52,7 @@ export interface GeneratorContext {
   readonly prefix: string;
 }
 
+/** Chooses the operations that the clients perform. */
 export interface OperationGenerator {
   /** Operations to perform in order before the clients start. Each is retried until it succeeds. */
   setUp?(): readonly Call[];
@@ -62,6 +65,7 @@ export interface OperationGenerator {
   finalReads?(): readonly Call[];
 }
 
+/** One load client, as a generator sees it. */
 export interface ClientState {
   /** Counts from 0. */
   readonly index: number;

@@ -52,6 +52,7 @@ export interface Injected {
   heal(): Promise<void>;
 }
 
+/** The checks and figures of a finished run, with its folder. */
 export interface Verdict extends VerdictDocument {
   /** Folder of the record: plan, history, events, logs (docs/reference/record.md). */
   readonly folder: string;

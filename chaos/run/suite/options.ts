@@ -24,6 +24,7 @@ import {
 import { parseClusterSpec, type TopologyOptions, topologyEntries } from "../../plan/topology.ts";
 import { workloadFor } from "../../plan/workloads.ts";
 
+/** The argument of `startCluster`. */
 export interface ClusterOptions<Fault extends string = string>
   extends TopologyOptions,
     Extensions<Fault> {

@@ -7,6 +7,7 @@ export type { Digest, NodeClient, Role, ServedBy };
 
 export type AdapterOptions = Readonly<Record<string, string | number>>;
 
+/** Describes a replicated server: its nodes, links and options, and how to run it. */
 export interface Adapter extends Extensions {
   /** Lower-case letters, digits and `-`. */
   readonly name: string;
@@ -96,6 +97,7 @@ export interface Requirements {
   readonly install: string;
 }
 
+/** The nodes and options of one cluster, as an adapter's `open` gets them. */
 export interface AdapterCluster {
   readonly options: AdapterOptions;
   /** Of the first program in `requires`. */
@@ -109,6 +111,7 @@ export interface AdapterCluster {
   restart(name: string): Promise<void>;
 }
 
+/** One server process of a cluster, with its addresses and its folder. */
 export interface AdapterNode {
   readonly name: string;
   /** A temporary folder that survives restarts. It is the node's working directory. */
@@ -121,6 +124,7 @@ export interface AdapterNode {
   linkTo(peer: string, port?: number): string;
 }
 
+/** Starts the nodes of one cluster and connects to them. An adapter's `open` returns it. */
 export interface Driver {
   /**
    * The program and arguments of a node, for each start. It must stay in the foreground. It runs in

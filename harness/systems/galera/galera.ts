@@ -11,6 +11,7 @@ const CLIENT_PORT = 7_436;
 const PORTS = { group: 7_437, ist: 7_438, sst: 7_439 };
 const USER = "faultline";
 
+/** The built-in adapter for MariaDB with Galera. */
 export const galera: Adapter = {
   name: "galera",
   summary: "three MariaDB servers in a Galera cluster",

@@ -14,6 +14,7 @@ const USER = "faultline";
 const DEBIAN = "/usr/lib/postgresql";
 const SSL_REQUEST = Uint8Array.of(0, 0, 0, 8, 0x04, 0xd2, 0x16, 0x2f);
 
+/** The built-in adapter for a PostgreSQL primary and its standby. */
 export const postgres: Adapter = {
   name: "postgres",
   summary: "a PostgreSQL primary and a streaming standby",
