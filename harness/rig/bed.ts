@@ -108,6 +108,8 @@ export interface Disks {
   disks(vm?: string): readonly DiskSource[];
   /** Saves what a power loss at this instant would leave. The host may be running. */
   saveDisk(host: string): Promise<SavedDisk>;
+  /** `saveDisk` would pause the host for so long that its peer takes over. */
+  isSlowToSave?(host: string): boolean;
   /**
    * Gives a dead host a saved image, or a blank disk for `null`. Returns the number of 4 KiB blocks
    * that changed. Throws BAD_SCENARIO while the host runs.

@@ -118,11 +118,12 @@ export function has<Need extends Capability>(rig: Rig, need: Need): rig is RigWi
   return MEMBERS[need].some((member) => member in rig);
 }
 
-/** An image of every host's disk and quorum store, if the system has them. */
+/** An image of every host's disk and quorum store, if the system has them. Not of a large disk. */
 export async function saveDisks(rig: Rig): Promise<readonly SavedDisk[]> {
   if (!has(rig, "disks")) return [];
   const images: SavedDisk[] = [];
-  for (const host of rig.topology.hosts) images.push(await rig.saveDisk(host));
+  for (const host of rig.topology.hosts)
+    if (rig.isSlowToSave?.(host) !== true) images.push(await rig.saveDisk(host));
   return [...images, ...(await saveStores(rig))];
 }
 

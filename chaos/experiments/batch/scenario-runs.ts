@@ -83,7 +83,7 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
         runPlan(plan, {
           ...how,
           isRecorded,
-          replayOf: (folder) => replayCommand(asked, plan, shortPath(folder, cwd)),
+          replayOf: (folder) => replayCommand(asked, plan, folder, cwd),
           onProgress,
         });
       return asked.isLean === true && isSimulated(plan.bed) ? runLean(run) : run(true);
@@ -241,7 +241,7 @@ function refuseLevel(
 }
 
 /** A simulated run repeats from its seed. A real-time run, or one of `--plan`, needs its plan. */
-export function replayCommand(asked: RunsAsked, plan: Plan, folder: string): string {
+export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd: string): string {
   const { seed, bed } = plan;
   // The name of a cell decides its plan.
   if (asked.name === plan.scenario && cellOf(plan) !== null && asked.plan === undefined) {
@@ -249,9 +249,18 @@ export function replayCommand(asked: RunsAsked, plan: Plan, folder: string): str
     return [FAULTLINE, ...["run", asked.name, ...flags].map(quoted)].join(" ");
   }
   const isStored = !isSimulated(bed) || asked.plan !== undefined;
-  const settings = givenIn({ ...asked, bed }).filter((it) => !isStored || isBesidePlan(it));
+  // A leading `./` tells a file from a name.
+  const typed = (path: string): string => shortPath(path, cwd).replace(/^(?!\/)/, "./");
+  const files = (["system", "guest", "workload"] as const).flatMap((name) =>
+    asked[name]?.startsWith("/") === true
+      ? [[name, asked[name].split(",").map(typed).join()] as const]
+      : [],
+  );
+  const settings = givenIn({ ...asked, ...Object.fromEntries(files), bed }).filter(
+    (it) => !isStored || isBesidePlan(it),
+  );
   const words = ["run", asked.name, "--seed", String(seed), ...settings.flatMap(wordsOf)];
-  if (isStored) words.push("--plan", `${folder}/plan.json`);
+  if (isStored) words.push("--plan", `${shortPath(folder, cwd)}/plan.json`);
   return [FAULTLINE, ...words.map(quoted)].join(" ");
 }
 

@@ -11,7 +11,6 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import { createRunFolder, RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { readVerdict } from "../../../harness/record/verdict-file.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
-import { shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
@@ -171,7 +170,7 @@ function saveRecord(
   const sent = readVerdict(join(folder, RUN_FILES.verdict));
   if (sent.scenario !== scenario || sent.seed !== seed)
     throw new Error(`the result is that of ${sent.scenario}, seed ${sent.seed}`);
-  const verdict = { ...sent, replay: replayCommand(asked, plan, shortPath(folder, cwd)) };
+  const verdict = { ...sent, replay: replayCommand(asked, plan, folder, cwd) };
   writeDocument(join(folder, RUN_FILES.plan), plan, false);
   writeDocument(join(folder, RUN_FILES.verdict), verdict, false);
   return { folder, verdict };
@@ -186,7 +185,7 @@ function saveFailure({ task, plan }: PlanJob, why: string, { cwd }: Place): Prom
     startedAt: new Date(),
     commit: asked.commit,
     environment: {},
-    replayOf: (folder) => replayCommand(asked, plan, shortPath(folder, cwd)),
+    replayOf: (folder) => replayCommand(asked, plan, folder, cwd),
     onProgress: () => undefined,
   });
 }

@@ -1,5 +1,6 @@
 /** The triggers that a step can wait for, evaluated on the hosts' events. */
 
+import { setMaxListeners } from "node:events";
 import { type FSWatcher, watch } from "node:fs";
 import { lstat, readdir } from "node:fs/promises";
 import { join } from "node:path";
@@ -83,6 +84,8 @@ export function isRequired({ after }: When): boolean {
  */
 function watchRenames({ node, topology }: Rig, signal: AbortSignal | undefined): () => boolean {
   let isSeen = false;
+  // Each folder has a watcher, which listens to the signal.
+  if (signal !== undefined) setMaxListeners(0, signal);
   const follow = (folder: string): FSWatcher =>
     watch(folder, { signal, persistent: false }, (kind, name) => {
       if (kind !== "rename" || name === null) return;

@@ -89,14 +89,16 @@ export function lossesIn(seen: Observed): readonly Incident[] {
 
 /** One of the last writes before a power loss was read after it, even if a later one took it. */
 function wasSurvived({ at, until }: FaultPeriod, operations: readonly Operation[]): boolean {
-  const last = new Set<unknown>(
-    operations.flatMap(({ f, value, end }) =>
-      f === "write" && end.kind === "ok" && end.at < at && end.at > at - FLUSH_US ? value : [],
+  const last = new Set(
+    operations.flatMap(({ f, key, value, end }) =>
+      f === "write" && end.kind === "ok" && end.at < at && end.at > at - FLUSH_US
+        ? `${key} ${value}`
+        : [],
     ),
   );
   return operations.some(
-    ({ f, invokedAt, end }) =>
-      f === "read" && invokedAt > until && end.kind === "ok" && last.has(end.value),
+    ({ f, key, invokedAt, end }) =>
+      f === "read" && invokedAt > until && end.kind === "ok" && last.has(`${key} ${end.value}`),
   );
 }
 

@@ -45,8 +45,12 @@ export function regressionsOf(operations: readonly Operation[]): readonly Regres
   });
 }
 
+/** A write that ends sooner was hardly retried. A stale read of another node explains it better. */
+const RETRY_US = 100_000;
+
 /** The old value returned for good, and its write was still open when it had been replaced. */
 export function isDuplicate({ write, newer, isTransient }: Regression): boolean {
   if (write === undefined || isTransient) return false;
-  return write.end.kind === "info" || write.end.at > newer.invokedAt;
+  if (write.end.kind === "info") return true;
+  return write.end.at > newer.invokedAt && write.end.at - write.invokedAt > RETRY_US;
 }

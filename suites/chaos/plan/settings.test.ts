@@ -30,12 +30,24 @@ function parsedOrNull(flag: string, text: string): RunSettings | null {
 
 /** What the replay command gives when a shell has split it. */
 function replayed(settings: RunSettings & { plan?: string }, plan = PLAN): object {
-  const line = replayCommand({ ...ASKED, ...settings }, plan, "runs/7").replace(/^.*? run /, "");
+  const line = replayCommand({ ...ASKED, ...settings }, plan, "/p/runs/7", "/p").replace(
+    /^.*? run /,
+    "",
+  );
   const words = (line.match(/(?:'[^']*'|\\'|[^' ])+/g) ?? []).map((word) =>
     word.replace(/'([^']*)'|\\(')/g, "$1$2"),
   );
   return parse(words);
 }
+
+await t.test("files in the project are named as the user would type them", async (t) => {
+  const files = {
+    workload: "/p/load.mjs",
+    guest: "/elsewhere/app.mjs",
+    system: "/p/a.yml,/p/b.yml",
+  };
+  t.has(replayed(files), { ...files, workload: "./load.mjs", system: "./a.yml,./b.yml" });
+});
 
 for (const [name, { flag, load, gate }] of Object.entries<Setting>(SETTINGS)) {
   const given = TEXTS.flatMap((text) => parsedOrNull(flag.replace(/ .*/, ""), text) ?? []);

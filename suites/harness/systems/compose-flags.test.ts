@@ -59,7 +59,7 @@ await t.test("an env file's secrets are hidden, and a replay names it", { skip }
   const flags = { system, workload: "redis://cache", out: ".faultline" } as RunFlags;
   const place = { cwd, env: process.env, packageRoot: process.cwd(), signal: AbortSignal.any([]) };
   const [runs] = (await readRequest(["any/kill-primary"], flags, place)).scenarios;
-  const command = runs && replayCommand(runs.asked, runs.planFor(1), "run");
+  const command = runs && replayCommand(runs.asked, runs.planFor(1), "run", cwd);
   t.match(command, /compose\.yml'? --env-file \S*a,b\.env'? --without shipper,tap /);
 });
 

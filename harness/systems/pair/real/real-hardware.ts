@@ -1,5 +1,13 @@
 /** The disks, clocks and quorum stores of a real pair, as faults and audits reach them. */
-import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
+import {
+  existsSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import type { HardwareFaults } from "../../../../node/core/faults/hardware.ts";
 import { invariant } from "../../../../node/core/invariant.ts";
@@ -17,6 +25,7 @@ import { copySparse, countDifferent } from "./disk-copy.ts";
 export const REQUEST_DEADLINE_MS = 2_000;
 /** Lets a host send heartbeats. One long pause for all its VMs would cause a failover. */
 const BETWEEN_IMAGES_US = 50_000;
+const QUICK_BYTES_MAX = 256 * 2 ** 20;
 
 /** Paths of a host's images, by VM. */
 type Images = ReadonlyMap<string, string>;
@@ -39,6 +48,9 @@ export function realDisksOf(nodes: Nodes): Disks {
         // A blank disk has no file before its host starts on it.
         return existsSync(path) || bed.alive(host) ? openFileDisk(host, path) : blankDisk(host);
       }),
+    isSlowToSave: (host) =>
+      512 * (statSync(diskOf(nodes, host, undefined), { throwIfNoEntry: false })?.blocks ?? 0) >
+      QUICK_BYTES_MAX,
     async saveDisk(host) {
       bed.throwIfBroken();
       const disk: SavedDisk = { host, at: bed.now() };
