@@ -16,6 +16,8 @@ export const BLOCKS_PER_EXTENT = 64;
 export const SMALL_BLOCKS_MAX = 262_144;
 /** 16 GiB, and one extent for a native guest's label. */
 export const VOLUME_BLOCKS_MAX = 16 * SMALL_BLOCKS_MAX + BLOCKS_PER_EXTENT;
+/** Maximum volumes per VM. A superblock has room for 37 with the longest names. */
+export const VOLUMES_MAX = 32;
 /** Across a VM's volumes. A handshake has a digest for each. */
 export const EXTENTS_MAX = VOLUME_BLOCKS_MAX / BLOCKS_PER_EXTENT;
 

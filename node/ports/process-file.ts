@@ -3,178 +3,261 @@
  * never derives an address itself. JSON, mode 0600.
  */
 
-import type { DrConfig } from "../core/dr/contract/messages.ts";
-import type { HostId, ServiceId, VmId } from "../core/identity.ts";
-import type { VolumeShape } from "../core/machine/entry.ts";
-import type { SwitchId } from "../core/pair/contract/contract.ts";
-import type { Level, PathId } from "../core/pair/contract/frames.ts";
-import type { Policy } from "../core/pair/contract/policy.ts";
-import type { PoolConfig } from "../core/pool/contract.ts";
-import type { SiteNumber } from "../core/switch/home.ts";
-import type { Timing } from "../core/timing.ts";
+import { isIP } from "node:net";
+import * as v from "valibot";
+import { POOL_HOSTS_MAX, POOL_VMS_MAX, PRIORITIES } from "../core/pool/planner.ts";
+import { VOLUMES_MAX } from "../core/units.ts";
 
-export interface Endpoint {
-  /** Numeric address. */
-  readonly address: string;
-  readonly port: number;
-}
+const name = v.pipe(
+  v.string(),
+  v.regex(/^[A-Za-z0-9][A-Za-z0-9._-]{0,63}$/, "must be 1 to 64 letters, digits, '.', '_' or '-'"),
+);
+const path = v.pipe(v.string(), v.nonEmpty("must name a file"));
+const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const positive = v.pipe(v.number(), v.safeInteger(), v.minValue(1));
+const span = v.pipe(v.number(), v.finite(), v.minValue(0));
+const address = v.pipe(
+  v.string(),
+  v.check(
+    (text) => isIP(text) !== 0 || /^[a-z][a-z0-9.-]*$/i.test(text),
+    "must be an IP address or a host name",
+  ),
+);
+const endpoint = v.object({
+  address,
+  port: v.pipe(v.number(), v.integer(), v.minValue(1), v.maxValue(65_535)),
+});
 
-interface ProcessFileBase {
-  readonly schema: 1;
-  readonly cluster: string;
+const base = {
+  schema: v.literal(1),
+  cluster: name,
   /** File with the run's 128-bit secret as 32 hexadecimal digits; mode 0600. */
-  readonly secretFile: string;
+  secretFile: path,
   /**
    * Where the harness attaches (docs/internals/protocol/wire.md, "Control channel"); not through a
    * proxy.
    */
-  readonly control: Endpoint;
+  control: endpoint,
   /** The process's own log, NDJSON. */
-  readonly logFile: string;
-}
+  logFile: path,
+};
+
+const timing = v.object({
+  beat: span,
+  lease: span,
+  rateBound: span,
+  claimWait: span,
+  silence: span,
+  tick: v.pipe(span, v.minValue(1)),
+  lateTick: span,
+  stepTimeout: span,
+  quorumBeat: span,
+  quorumLost: span,
+  claimRetry: span,
+  diskStall: span,
+  redial: v.pipe(span, v.minValue(1)),
+  rejoin: span,
+  quorumBack: span,
+  intentWarm: span,
+});
+
+const volume = v.object({
+  id: v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(65_535)),
+  blocks: v.pipe(positive, v.maxValue(2 ** 32 - 1)),
+});
+
+const words = v.pipe(v.array(v.string()), v.nonEmpty());
 
 /** An unmodified program that a host runs on the mirrored volume, in place of a `.wasm`. */
-export interface NativeFile {
+const native = v.object({
   /** Labels the volume. */
-  readonly name: string;
-  /** Runs once on a new volume. */
-  readonly install?: readonly string[] | undefined;
-  readonly command: readonly string[];
+  name: v.pipe(v.string(), v.nonEmpty(), v.maxLength(255)),
   /** Set for a VM's image: nothing is mounted, and both commands get the disk as NBD on fd 3. */
-  readonly imageBytes?: number | undefined;
+  imageBytes: v.optional(positive),
+  /** Runs once on a new volume. */
+  install: v.optional(words),
+  command: words,
   /** Its PATH. */
-  readonly path: string;
-  readonly isUnprivileged: boolean;
+  path: v.string(),
+  isUnprivileged: v.boolean(),
   /** Where it listens on this host. */
-  readonly listen: Endpoint;
+  listen: endpoint,
   /**
    * It is ready once it replies to these bytes (hexadecimal), or if empty, accepts a connection.
    */
-  readonly ping: string;
+  ping: v.string(),
   /** A regular expression that the reply, read as Latin-1, must match. */
-  readonly ready: { readonly source: string; readonly flags: string } | null;
+  ready: v.nullable(v.object({ source: v.string(), flags: v.string() })),
   /** Deadline from the boot to being ready. */
-  readonly startMs: number;
+  startMs: positive,
   /** Its stdout and stderr are appended here. */
-  readonly logFile: string;
-}
+  logFile: path,
+});
 
-export interface VmFile {
-  readonly vm: VmId;
-  readonly hosts: readonly [HostId, HostId];
-  readonly volumes: readonly VolumeShape[];
+const vm = v.object({
+  vm: name,
+  hosts: v.tuple([name, name]),
+  volumes: v.pipe(v.array(volume), v.minLength(1), v.maxLength(VOLUMES_MAX)),
   /** Path of the guest's `.wasm`. */
-  readonly guest: string;
+  guest: path,
   /** Hosts with different names refuse each other. Absent: the key-value guest. */
-  readonly guestName?: string | undefined;
+  guestName: v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(255))),
   /** If present, `guest` is not read. */
-  readonly native?: NativeFile | undefined;
-  readonly memoryPages: number;
-  readonly preferred: HostId;
+  native: v.optional(native),
+  memoryPages: v.pipe(positive, v.maxValue(65_536)),
+  preferred: name,
   /** The host on which `protect` was requested, or null. */
-  readonly protect: HostId | null;
-  readonly peerLoss: "preferred" | "continue";
-  readonly release: "received" | "compared";
-  readonly mismatch: "keep-active" | "stop";
-  readonly level: Level;
-  readonly bootDelayMs: number;
-  readonly policy?: Policy | undefined;
+  protect: v.nullable(name),
+  peerLoss: v.picklist(["preferred", "continue"]),
+  release: v.picklist(["received", "compared"]),
+  mismatch: v.picklist(["keep-active", "stop"]),
+  level: v.picklist([2, 3]),
+  bootDelayMs: count,
+  policy: v.optional(
+    v.object({
+      slowDiskMs: count,
+      flapBackOffMaxMs: count,
+      resyncKBps: count,
+      scrubKBps: count,
+      guestCrashLimit: count,
+    }),
+  ),
   /** Each VM has its own file. Default: the host's `diskFile`. */
-  readonly diskFile?: string | undefined;
+  diskFile: v.optional(path),
   /** A new VM runs on one host until an operator protects it. */
-  readonly startsUnprotected?: boolean | undefined;
+  startsUnprotected: v.optional(v.boolean()),
+});
+
+interface End {
+  readonly listen: object | null;
+  readonly dial: object | null;
 }
 
-/** What a host offers its VMs. Defaults come from the real machine. */
-export interface Hardware {
-  readonly memoryMiB?: number | undefined;
-  readonly diskMiB?: number | undefined;
-  readonly processor?: string | undefined;
-}
+const isOneEnd = ({ listen, dial }: End): boolean => (listen === null) !== (dial === null);
+const ONE_END = "must have exactly one of listen and dial";
 
-export interface WanFile extends DrConfig {
-  readonly recoveryHost: HostId;
-  /** Where the recovery host listens. For a host of the pair, the proxy that leads there. */
-  readonly endpoint: Endpoint;
-}
-
-export interface HostFile extends ProcessFileBase {
-  readonly role: "host";
-  readonly host: HostId;
-  readonly diskFile: string;
-  /**
-   * Seeds the choice of cached sectors that reach the file before a flush, so that killing the
-   * process has the effect of a power failure.
-   */
-  readonly destageSeed: number;
-  readonly timing: Timing;
-  readonly dr?: WanFile | undefined;
-  readonly vms: readonly VmFile[];
-  readonly hardware?: Hardware | undefined;
-  /**
-   * Paths to the peer, in order. Those that the peer dials have `listen`. The others have `dial`, a
-   * proxy's address.
-   */
-  readonly paths: readonly {
-    readonly id: PathId;
-    readonly role: "alink" | "mgmt";
-    readonly peer: HostId;
-    readonly listen: Endpoint | null;
-    readonly dial: Endpoint | null;
+const hostPath = v.pipe(
+  v.object({
+    id: name,
+    role: v.picklist(["alink", "mgmt"]),
+    peer: name,
+    listen: v.nullable(endpoint),
+    dial: v.nullable(endpoint),
     /** Local address to dial from, or null for any. */
-    readonly from: string | null;
-  }[];
-  readonly services: readonly { readonly id: ServiceId; readonly dial: Endpoint }[];
-  readonly switches: readonly { readonly id: SwitchId; readonly dial: Endpoint }[];
-}
+    from: v.nullable(address),
+  }),
+  v.check((end) => isOneEnd(end), ONE_END),
+);
 
-export interface QuorumFile extends ProcessFileBase {
-  readonly role: "quorum";
-  readonly service: ServiceId;
-  readonly storeFile: string;
-  /** After a start, grant nothing until both hosts have confirmed or the pair has registered. */
-  readonly confirmAfterRestart: boolean;
-  readonly listen: Endpoint;
-}
+/** One end of the trunk. `dial` is a proxy's address. */
+const trunk = v.pipe(
+  v.object({ peer: name, listen: v.nullable(endpoint), dial: v.nullable(endpoint) }),
+  v.check((end) => isOneEnd(end), ONE_END),
+);
 
-/** One end of the trunk: exactly one of `listen` and `dial` (a proxy's address). */
-export interface TrunkFile {
-  readonly peer: SwitchId;
-  readonly listen: Endpoint | null;
-  readonly dial: Endpoint | null;
-}
+const dialled = v.object({ id: name, dial: endpoint });
 
-export interface SwitchFile extends ProcessFileBase {
-  readonly role: "switch";
-  readonly switch: SwitchId;
-  /** From 1 to 15, and unique among the cluster's switches. */
-  readonly site: SiteNumber;
-  /** The link to the other site's switch; null with only one site. */
-  readonly trunk: TrunkFile | null;
-  /** Where hosts connect. */
-  readonly listen: Endpoint;
-  /** The VMs' client-facing addresses at this site. */
-  readonly vms: readonly { readonly vm: VmId; readonly client: Endpoint }[];
-}
+const pool = v.object({
+  hosts: v.pipe(
+    v.array(v.object({ host: name, memoryPages: positive })),
+    v.maxLength(POOL_HOSTS_MAX),
+  ),
+  vms: v.pipe(
+    v.array(v.object({ vm: name, memoryPages: positive, priority: v.picklist(PRIORITIES) })),
+    v.maxLength(POOL_VMS_MAX),
+  ),
+  volumes: vm.entries.volumes,
+  timeout: v.pipe(span, v.minValue(1)),
+  bootDelay: span,
+});
 
-/** One end of a link: exactly one of `listen` and `dial`. Channel `lan` leads to a switch. */
-export interface PoolLink {
-  readonly peer: string;
-  readonly channel: string;
-  readonly listen: Endpoint | null;
-  readonly dial: Endpoint | null;
-}
+/** One end of a link. Channel `lan` leads to a switch. */
+const poolLink = v.pipe(
+  v.object({ ...trunk.entries, channel: name }),
+  v.check((end) => isOneEnd(end), ONE_END),
+);
 
+export const FileSchema = v.variant("role", [
+  v.object({
+    ...base,
+    role: v.literal("host"),
+    host: name,
+    diskFile: path,
+    /**
+     * Seeds the choice of cached sectors that reach the file before a flush, so that killing the
+     * process has the effect of a power failure.
+     */
+    destageSeed: v.pipe(v.number(), v.safeInteger()),
+    timing,
+    vms: v.pipe(v.array(vm), v.minLength(1)),
+    /** What the host offers its VMs. Defaults come from the real machine. */
+    hardware: v.optional(
+      v.partial(v.object({ memoryMiB: count, diskMiB: count, processor: name })),
+    ),
+    /**
+     * Paths to the peer, in order. Those that the peer dials have `listen`. The others have `dial`, a
+     * proxy's address.
+     */
+    paths: v.array(hostPath),
+    dr: v.optional(
+      v.object({
+        site: v.picklist(["primary", "recovery"]),
+        rttMs: span,
+        recoveryHost: name,
+        /** Where the recovery host listens. For a host of the pair, the proxy that leads there. */
+        endpoint,
+      }),
+    ),
+    services: v.pipe(v.array(dialled), v.maxLength(16)),
+    switches: v.array(dialled),
+  }),
+  v.object({
+    ...base,
+    role: v.literal("quorum"),
+    service: name,
+    storeFile: path,
+    /** After a start, grant nothing until both hosts have confirmed or the pair has registered. */
+    confirmAfterRestart: v.boolean(),
+    listen: endpoint,
+  }),
+  v.object({
+    ...base,
+    role: v.literal("switch"),
+    switch: name,
+    /** From 1 to 15, and unique among the cluster's switches. */
+    site: v.pipe(positive, v.maxValue(15)),
+    /** The link to the other site's switch; null with only one site. */
+    trunk: v.nullable(trunk),
+    /** Where hosts connect. */
+    listen: endpoint,
+    /** The VMs' client-facing addresses at this site. */
+    vms: v.array(v.object({ vm: name, client: endpoint })),
+  }),
+  v.object({
+    ...base,
+    role: v.literal("pool"),
+    name,
+    pool,
+    guest: path,
+    /** Empty on a host. */
+    disks: v.array(v.object({ vm: name, file: path })),
+    destageSeed: count,
+    links: v.array(poolLink),
+  }),
+]);
+
+type Frozen<Value> = { readonly [Key in keyof Value]: Frozen<Value[Key]> };
+type Output<Schema extends v.GenericSchema> = Frozen<v.InferOutput<Schema>>;
+
+export type Endpoint = Output<typeof endpoint>;
+export type NativeFile = Output<typeof native>;
+export type VmFile = Output<typeof vm>;
+export type TrunkFile = Output<typeof trunk>;
+export type PoolLink = Output<typeof poolLink>;
+export type ProcessFile = Output<typeof FileSchema>;
+export type HostFile = Extract<ProcessFile, { role: "host" }>;
+export type QuorumFile = Extract<ProcessFile, { role: "quorum" }>;
+export type SwitchFile = Extract<ProcessFile, { role: "switch" }>;
 /** A pool host, or the pool's storage. */
-export interface PoolFile extends ProcessFileBase {
-  readonly role: "pool";
-  readonly name: string;
-  readonly pool: PoolConfig;
-  readonly guest: string;
-  /** Empty on a host. */
-  readonly disks: readonly { readonly vm: VmId; readonly file: string }[];
-  readonly destageSeed: number;
-  readonly links: readonly PoolLink[];
-}
-
-export type ProcessFile = HostFile | QuorumFile | SwitchFile | PoolFile;
+export type PoolFile = Extract<ProcessFile, { role: "pool" }>;
+export type WanFile = NonNullable<HostFile["dr"]>;

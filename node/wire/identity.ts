@@ -13,6 +13,7 @@ import {
 import type { Generation, VmBoot } from "../core/identity.ts";
 import type { VolumeShape } from "../core/machine/entry.ts";
 import type { Level } from "../core/pair/contract/frames.ts";
+import { VOLUMES_MAX } from "../core/units.ts";
 import {
   type Check,
   count,
@@ -27,9 +28,6 @@ import {
   shape,
   uint16,
 } from "./checks.ts";
-
-/** Maximum volumes per VM. A superblock has room for 37 with the longest names. */
-export const VOLUMES_MAX = 32;
 
 export const generation: Check<Generation> = shape<Generation>({
   n: count,

@@ -15,7 +15,7 @@ import {
   type PeerBody,
   type PeerFrame,
 } from "../core/pair/contract/frames.ts";
-import { EXTENTS_MAX } from "../core/units.ts";
+import { EXTENTS_MAX, VOLUMES_MAX } from "../core/units.ts";
 import { ENDED_KEPT } from "../core/vm/state.ts";
 import {
   type Check,
@@ -35,16 +35,7 @@ import {
   variants,
 } from "./checks.ts";
 import { encodeJson, FRAME_TYPE, openEnvelope, parseJson } from "./envelope.ts";
-import {
-  arbiter,
-  generation,
-  level,
-  lineage,
-  page,
-  right,
-  VOLUMES_MAX,
-  vmBoot,
-} from "./identity.ts";
+import { arbiter, generation, level, lineage, page, right, vmBoot } from "./identity.ts";
 import { type Parsed, refuse } from "./parsed.ts";
 import {
   encodeCopy,

@@ -3,12 +3,13 @@
  * fails. A disk that belongs to another host or cluster is left unchanged. The in-memory disk
  * (memory-disk.ts) has its writes interrupted sector by sector.
  */
+
 import { crc32 } from "node:zlib";
 import t from "tap";
 import { type DiskIdentity, layoutOf } from "../../../../node/core/disk/layout.ts";
 import { blankPage } from "../../../../node/core/disk/page.ts";
 import { createStore } from "../../../../node/core/disk/store.ts";
-import { VOLUMES_MAX } from "../../../../node/wire/identity.ts";
+import { VOLUMES_MAX } from "../../../../node/core/units.ts";
 import {
   block,
   contentsOf,
