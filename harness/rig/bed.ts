@@ -4,8 +4,11 @@
  * a fault return the run clock immediately before it.
  */
 
-import type { ClockError, ClockFault } from "../../node/core/faults/hardware.ts";
-import type { DiskFault as PortFault } from "../../node/ports/disk.ts";
+import type {
+  ClockError,
+  ClockFault,
+  DiskFault as PortFault,
+} from "../../node/core/faults/hardware.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import type { BedName } from "../record/beds.ts";
 import type { FieldsOf } from "../record/events.ts";

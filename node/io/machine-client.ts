@@ -79,20 +79,25 @@ export interface MachineClient {
   };
 }
 
-interface Running {
+class Running {
   readonly vmBoot: VmBoot;
   readonly worker: Worker;
-  isStarted: boolean;
-  isDue: boolean;
-  isReady: boolean;
+  isStarted = false;
+  isDue = false;
+  isReady = false;
   /** First entry of the current run, or 1 while a snapshot is being restored. */
-  runFrom: number | null;
-  exec: number;
-  flushes: number;
+  runFrom: number | null = null;
+  exec = 0;
+  flushes = 0;
   /** Callback of a pending `pause`. */
-  pausing: ((isPaused: boolean) => void) | null;
+  pausing: ((isPaused: boolean) => void) | null = null;
   /** Why the thread died. From then on, every run traps. */
-  dead: string | null;
+  dead: string | null = null;
+
+  constructor(vmBoot: VmBoot, worker: Worker) {
+    this.vmBoot = vmBoot;
+    this.worker = worker;
+  }
 }
 
 export function createMachineClient(given: MachineClientOptions): MachineClient {
@@ -117,7 +122,7 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
 
   function replace(vmBoot: VmBoot): Running {
     stop();
-    const machine = newRunning(vmBoot, spares.take());
+    const machine = new Running(vmBoot, spares.take());
     running = machine;
     listen(machine, options);
     return machine;
@@ -241,21 +246,6 @@ function pause(machine: Running, gate: Int32Array, done: (isPaused: boolean) => 
 function open(gate: Int32Array): void {
   Atomics.store(gate, 0, 0);
   Atomics.notify(gate, 0);
-}
-
-function newRunning(vmBoot: VmBoot, worker: Worker): Running {
-  return {
-    vmBoot,
-    worker,
-    isStarted: false,
-    isDue: false,
-    isReady: false,
-    runFrom: null,
-    exec: 0,
-    flushes: 0,
-    pausing: null,
-    dead: null,
-  };
 }
 
 /** The built file, since the thread cannot run TypeScript. */

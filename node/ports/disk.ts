@@ -1,5 +1,3 @@
-import type { DiskFault as InjectedFault } from "../core/faults/hardware.ts";
-
 /**
  * A host's raw disk: bytes at offsets, behind a volatile write cache. If the process is killed, any
  * subset of the 512-byte sectors written since the last completed flush may be lost, regardless of
@@ -38,8 +36,6 @@ export interface RawDisk {
    */
   reopen(): void;
 }
-
-export type DiskFault = InjectedFault;
 
 /** Returns a disk's error code as a value. Other errors are bugs and propagate. */
 export function attempt<Read>(read: () => Read): Read | { readonly error: string } {

@@ -1,6 +1,7 @@
 /** The context shared by all simulated components. */
 
 import { EXIT } from "../../../node/wire/control.ts";
+import type { Parsed } from "../../../node/wire/parsed.ts";
 import type { Micros } from "../../record/types.ts";
 import { createClock, type SimClock } from "./clock.ts";
 import { type Draws, forkDraws } from "./draws.ts";
@@ -104,7 +105,7 @@ export function parcelOf<Frame extends object>(
   frame: Frame,
   codec: {
     readonly encode: (frame: Frame) => Uint8Array;
-    readonly parse: (bytes: Uint8Array) => { ok: true; value: Frame } | { ok: false; why: string };
+    readonly parse: (bytes: Uint8Array) => Parsed<Frame>;
   },
 ): Parcel<Frame> {
   return world.isEncoded
@@ -114,7 +115,7 @@ export function parcelOf<Frame extends object>(
 
 export function parcelOfBytes<Frame>(
   bytes: Uint8Array,
-  parse: (bytes: Uint8Array) => { ok: true; value: Frame } | { ok: false; why: string },
+  parse: (bytes: Uint8Array) => Parsed<Frame>,
 ): Parcel<Frame> {
   return {
     open() {

@@ -1,5 +1,6 @@
 /** Recognises a formatted disk, or formats a blank one. */
 
+import type { VolumeShape } from "../machine/entry.ts";
 import { BLOCK_SIZE, SECTOR_SIZE } from "../units.ts";
 import type { TouchedSector } from "./bitmap.ts";
 import {
@@ -87,7 +88,8 @@ function format({ raw, crc32 }: Medium, identity: DiskIdentity): VmLayout {
 }
 
 function firstPage(identity: DiskIdentity): string {
-  return JSON.stringify(blankPage(pageIdentity(identity)));
+  const volumes = identity.volumes.map(({ id, blocks }) => ({ id, blocks }));
+  return JSON.stringify(blankPage({ ...identity, volumes }));
 }
 
 export function writeSuperblock(
@@ -134,14 +136,7 @@ export function* filledBlocks(
   }
 }
 
-function pageIdentity({ cluster, vm, volumes }: DiskIdentity): Parameters<typeof blankPage>[0] {
-  return { cluster, vm, volumes: volumes.map(({ id, blocks }) => ({ id, blocks })) };
-}
-
-export function isSameShape(
-  left: ReturnType<typeof pageIdentity>["volumes"],
-  right: ReturnType<typeof pageIdentity>["volumes"],
-): boolean {
+export function isSameShape(left: readonly VolumeShape[], right: readonly VolumeShape[]): boolean {
   const isSame = left.every(
     ({ id, blocks }, index) => right[index]?.id === id && right[index].blocks === blocks,
   );

@@ -8,31 +8,19 @@ import type { Page } from "./page.ts";
 
 /**
  * One change to the disk. Changes apply in order to the volatile cache, and are durable only once
- * the commit's flush completes.
+ * the commit's flush completes. A block's `data` must not be modified afterwards.
  */
 export type DiskOp =
   | { readonly op: "page"; readonly page: Page }
   | { readonly op: "applied"; readonly boot: RandomId; readonly number: number }
   | {
-      readonly op: "intents";
+      readonly op: "intents" | "dirty";
       readonly volume: VolumeId;
+      /** Extents for the intent log, blocks for the dirty map. */
       readonly set: readonly number[];
       readonly clear: readonly number[];
     }
-  | {
-      readonly op: "dirty";
-      readonly volume: VolumeId;
-      readonly set: readonly Lba[];
-      readonly clear: readonly Lba[];
-    }
-  | {
-      readonly op: "block";
-      readonly volume: VolumeId;
-      readonly lba: Lba;
-      /** Must not be modified afterwards. */
-      readonly data: Uint8Array;
-      readonly sum: number;
-    };
+  | ({ readonly op: "block" } & ReadBlock);
 
 /** What a host finds on its disk at start. */
 export interface DiskContents {

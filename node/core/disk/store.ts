@@ -266,10 +266,8 @@ function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void 
         applied = op;
         break;
       case "intents":
-        changeBits(volumeOf(disk, op.volume).intents, op);
-        break;
       case "dirty":
-        changeBits(volumeOf(disk, op.volume).dirty, op);
+        changeBits(volumeOf(disk, op.volume)[op.op], op);
         break;
       case "block":
         writeBlock(medium.raw, volumeOf(disk, op.volume), op);
@@ -284,10 +282,7 @@ function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void 
   if (page !== null) writePage(medium, disk, page.page);
 }
 
-function changeBits(
-  bitmap: Bitmap,
-  change: { readonly set: readonly number[]; readonly clear: readonly number[] },
-): void {
+function changeBits(bitmap: Bitmap, change: Extract<DiskOp, { readonly set: unknown }>): void {
   for (const index of change.set) bitmap.set(index);
   for (const index of change.clear) bitmap.clear(index);
 }

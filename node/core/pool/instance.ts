@@ -8,7 +8,7 @@ import { appendEntries, nextInput, runEntries } from "../vm/input.ts";
 import type { Lan } from "../vm/lan.ts";
 import { acknowledge, releaseOutputs } from "../vm/output.ts";
 import { announceIfDue, announceTo, noteEnded, onSwitchFrame, withdraw } from "../vm/sessions.ts";
-import { newVm, type Vm } from "../vm/state.ts";
+import { Vm } from "../vm/state.ts";
 import type { WallClock } from "../vm/wall.ts";
 import { type MachineEvent, type PoolEffect, type PoolNote, STORAGE } from "./contract.ts";
 import type { Done, Token } from "./messages.ts";
@@ -56,7 +56,7 @@ export class Instance {
   machineReplied(event: MachineEvent): void {
     if (!sameBoot(event.vmBoot, this.token)) return;
     if (event.kind === "machine-ready") {
-      this.#vm = newVm(this.#host, this.token);
+      this.#vm = new Vm(this.#host, this.token);
       this.#note({ what: "vm", state: "ready", boot: this.token.id, why: "booted" });
     } else if (this.#vm !== null) {
       this.#onResult(this.#vm, event.result);

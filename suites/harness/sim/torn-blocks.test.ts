@@ -10,7 +10,7 @@ import { SimDisk } from "../../../harness/bed/sim/disk.ts";
 import { forkDraws } from "../../../harness/bed/sim/draws.ts";
 import { bootHoldsAcknowledged } from "../../../harness/systems/pair/invariants/acknowledged.ts";
 import { learnTorn, peerCurrent } from "../../../harness/systems/pair/invariants/copies.ts";
-import { createDiskImage } from "../../../harness/systems/pair/invariants/disk-image.ts";
+import { DiskImage } from "../../../harness/systems/pair/invariants/disk-image.ts";
 import { Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
 import type { DiskOp } from "../../../node/core/disk/ops.ts";
@@ -55,7 +55,7 @@ function hostWith(seed: number) {
   const clock = createClock(forkDraws(seed, "ties"));
   const draws = forkDraws(seed, "disk");
   const disk = new SimDisk({ clock, draws, landed: (ranges) => void image.land(ranges) });
-  const image = createDiskImage(disk.source("b"));
+  const image = new DiskImage(disk.source("b"));
   const store = createStore(disk, crc32, IDENTITY);
   const persist = (...ops: readonly DiskOp[]): void => {
     store.apply(ops);

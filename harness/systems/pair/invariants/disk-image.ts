@@ -21,7 +21,6 @@ import {
   SUPER_MAGIC,
 } from "../../../../node/core/disk/slots.ts";
 import { SUM_SIZE } from "../../../../node/core/disk/sums.ts";
-import type { RandomId } from "../../../../node/core/identity.ts";
 import {
   BLOCK_SIZE,
   BLOCKS_PER_EXTENT,
@@ -54,29 +53,6 @@ export interface Landing {
   readonly before: readonly (number | null)[];
 }
 
-export interface DiskImage {
-  /** The current metadata page; null before the first is written, or if no slot is readable. */
-  page(): Page | null;
-  /** The disk's applied record; null if no slot is valid. */
-  applied(): { readonly boot: RandomId; readonly number: number } | null;
-  hasIntent(key: BlockKey): boolean;
-  hasDirty(key: BlockKey): boolean;
-  /** CRC-32 of the block's bytes; null: nothing was ever written there. */
-  sum(key: BlockKey): number | null;
-  /**
-   * The block mixes sectors of its last write with earlier contents, and equals neither. The mix
-   * may equal another version of the block, so its checksum does not identify it.
-   */
-  isTorn(key: BlockKey): boolean;
-  /** Every block that was ever written. */
-  blocks(): Iterable<BlockKey>;
-  /** The checksum of the block as a host reads it: zeros if it has no checksum entry. */
-  sumRead(key: BlockKey): number;
-  /** Blocks of the data area that these bytes touch. */
-  blocksIn(offset: number, length: number): readonly BlockKey[];
-  land(ranges: readonly LandedRange[]): Landing;
-}
-
 const SECTOR_BITS = 4_032;
 const BITS_SIZE = SECTOR_BITS / 8;
 const NO_LANDING: Landing = {
@@ -94,11 +70,7 @@ interface Volume {
   readonly dirty: Uint8Array;
 }
 
-export function createDiskImage(disk: DiskSource): DiskImage {
-  return new Image(disk);
-}
-
-class Image implements DiskImage {
+export class DiskImage {
   readonly #disk: DiskSource;
   readonly #sums = new Map<BlockKey, number>();
   readonly #torn = new Set<BlockKey>();
@@ -115,10 +87,12 @@ class Image implements DiskImage {
     this.#disk = disk;
   }
 
+  /** The current metadata page; null before the first is written, or if no slot is readable. */
   page(): Page | null {
     return this.#page;
   }
 
+  /** The disk's applied record; null if no slot is valid. */
   applied(): AppliedSlot | null {
     return this.#applied;
   }
@@ -131,18 +105,25 @@ class Image implements DiskImage {
     return hasBit(this.#volumes, key, "dirty");
   }
 
+  /** CRC-32 of the block's bytes; null: nothing was ever written there. */
   sum(key: BlockKey): number | null {
     return this.#sums.get(key) ?? null;
   }
 
+  /**
+   * The block mixes sectors of its last write with earlier contents, and equals neither. The mix
+   * may equal another version of the block, so its checksum does not identify it.
+   */
   isTorn(key: BlockKey): boolean {
     return this.#torn.has(key);
   }
 
+  /** Every block that was ever written. */
   blocks(): Iterable<BlockKey> {
     return this.#sums.keys();
   }
 
+  /** The checksum of the block as a host reads it: zeros if it has no checksum entry. */
   sumRead(key: BlockKey): number {
     const id = Math.floor(key / VOLUME_FACTOR);
     const layout = this.#layout?.volumes.find(({ volume }) => volume === id);
@@ -152,6 +133,7 @@ class Image implements DiskImage {
   }
 
   /** Assumes that a write stays within one area of the disk. */
+  /** Blocks of the data area that these bytes touch. */
   blocksIn(offset: number, length: number): readonly BlockKey[] {
     const volume = this.#volumeAt(offset);
     if (volume === null) return [];

@@ -22,22 +22,10 @@ export interface GuestVersion {
   readonly number: number;
 }
 
-/** The writes of one boot. */
-export interface BootLedger {
-  readonly id: RandomId;
-  /** Its index among all boots, from 0. */
-  readonly order: number;
-  /** The number of writes so far. */
-  readonly count: number;
-  /** How many of the oldest writes were dropped. */
-  readonly forgotten: number;
-  /** The write with this index, from 1; undefined if it has not happened yet or was dropped. */
-  write(number: number): GuestVersion | undefined;
-  /** The index of an epoch's last write, or of its latest write if it is still open. */
-  epochEnd(epoch: number): number;
-  /** The highest log entry whose output was released to a client. */
-  readonly releasedCause: number;
-}
+/** What the invariants may read of a boot. */
+export type BootLedger = Readonly<
+  Pick<Boot, "id" | "order" | "count" | "forgotten" | "write" | "epochEnd" | "releasedCause">
+>;
 
 /** The history that must be kept. */
 export interface Retention {
@@ -64,11 +52,13 @@ export const UNKNOWN_VERSION = -1;
 const VERSIONS_KEPT = 64;
 
 /** A boot's writes and the ends of its epochs. The oldest are dropped by `forget`. */
-class Boot implements BootLedger {
+class Boot {
   readonly id: RandomId;
+  /** Its index among all boots, from 0. */
   readonly order: number;
   /** The last acknowledged epoch. */
   acknowledged = 0;
+  /** The highest log entry whose output was released to a client. */
   releasedCause = 0;
   readonly outputs = new Map<number, SessionOutputs>();
   #writes: GuestVersion[] = [];
@@ -85,10 +75,12 @@ class Boot implements BootLedger {
     this.order = order;
   }
 
+  /** The number of writes so far. */
   get count(): number {
     return this.#forgottenWrites + this.#writes.length;
   }
 
+  /** How many of the oldest writes were dropped. */
   get forgotten(): number {
     return this.#forgottenWrites;
   }
@@ -97,10 +89,12 @@ class Boot implements BootLedger {
     return this.#writes.length + this.#epochEnds.length;
   }
 
+  /** The write with this index, from 1; undefined if it has not happened yet or was dropped. */
   write(number: number): GuestVersion | undefined {
     return this.#writes[number - 1 - this.#forgottenWrites];
   }
 
+  /** The index of an epoch's last write, or of its latest write if it is still open. */
   epochEnd(epoch: number): number {
     if (epoch < this.#forgottenEpochs) return this.#forgottenWrites;
     return this.#epochEnds[epoch - this.#forgottenEpochs] ?? this.count;

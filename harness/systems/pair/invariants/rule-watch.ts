@@ -21,7 +21,7 @@ import {
   noSilentDivergence,
   peerCurrent,
 } from "./copies.ts";
-import { type BlockKey, createDiskImage } from "./disk-image.ts";
+import { type BlockKey, DiskImage } from "./disk-image.ts";
 import { type GuestVersion, Ledger } from "./ledger.ts";
 import { LockstepWatch, outputRule } from "./lockstep.ts";
 import { closedLog, LogWatch, silentStandby } from "./log-watch.ts";
@@ -264,7 +264,7 @@ export class RuleWatch implements Watch {
   replaced(name: string, ranges: Parameters<Watch["replaced"]>[1]): void {
     const host = this.#find(name);
     if (host === null) return;
-    host.image = createDiskImage(host.host.disk());
+    host.image = new DiskImage(host.host.disk());
     host.reach.clear();
     host.isUntrusted = true;
     host.wasDamaged = true;

@@ -6,7 +6,7 @@ import { ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { DiskSource } from "../../../rig/rig.ts";
 import type { Reach } from "./copies.ts";
-import { type BlockKey, createDiskImage, keyOf } from "./disk-image.ts";
+import { type BlockKey, DiskImage, keyOf } from "./disk-image.ts";
 import type { HostView, PairView } from "./view.ts";
 
 export interface ObservedHost extends Pick<HostView, "name" | "clock"> {
@@ -32,7 +32,7 @@ export interface Watched extends HostView {
 
 export function watch(host: ObservedHost): Watched {
   const { name, clock } = host;
-  const image = createDiskImage(host.disk());
+  const image = new DiskImage(host.disk());
   const reach: Reach = new Map();
   const nothing = { peek: null, reach, completed: 0, boot: null, isUntrusted: false };
   return { host, name, clock, image, repairs: new Set(), wasDamaged: false, ...nothing };

@@ -23,10 +23,10 @@ import { stopVm } from "../session/stop-vm.ts";
 import { isHalted, isStandalone, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { isLockstepOn, releasableTo } from "../state/lockstep.ts";
-import { newPairVm, type RunningVm } from "../state/vm.ts";
+import { RunningVm } from "../state/vm.ts";
 
 export function startRunning(host: HostState, vmBoot: VmBoot): void {
-  host.vm = newPairVm(host, vmBoot);
+  host.vm = new RunningVm(host, vmBoot);
   note(host, { what: "vm", state: "ready", boot: vmBoot.id, why: "booted" });
 }
 

@@ -23,7 +23,7 @@ import { machineRestored, shadowResult } from "../lockstep/standby.ts";
 import { tidyIntents } from "../mirror/mirror.ts";
 import { countSilence } from "../session/paths.ts";
 import { heartbeatServices, serviceOf, serviceUp } from "../session/services.ts";
-import { type HostState, initialState } from "../state/host-state.ts";
+import { HostState } from "../state/host-state.ts";
 import { blocksRead, blocksSaved, committed } from "./durable.ts";
 import { onPeerFrame } from "./incoming.ts";
 import { onCommand } from "./operator.ts";
@@ -38,7 +38,7 @@ export interface HostCore {
 }
 
 export function createHost(config: HostConfig): HostCore {
-  const host = initialState(config);
+  const host = new HostState(config);
   const peek = peekInto(host);
   return {
     step(event) {

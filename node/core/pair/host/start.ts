@@ -9,7 +9,7 @@ import { sealTorn } from "../resync/torn.ts";
 import { resetSilence } from "../session/paths.ts";
 import { persistStart } from "../state/commits.ts";
 import { isHalted, note } from "../state/context.ts";
-import { emptyCopy, type HostState, initialState } from "../state/host-state.ts";
+import { CopyParts, HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 
 /**
@@ -107,8 +107,13 @@ function forgetFailedDisk(host: HostState, found: DiskContents): DiskContents {
   // The disk may have failed before it recorded a mismatch.
   const isHeld = isHalted(host) && found.page?.copy === "in-sync";
   const page = isHeld ? { ...found.page, hold: host.pageNext.hold } : found.page;
-  const { handshake, claim, suspicion } = initialState(host.config);
-  Object.assign(host, emptyCopy(host.config), { handshake, claim, suspicion, isStarted: false });
+  const { handshake, claim, suspicion } = new HostState(host.config);
+  Object.assign(host, new CopyParts(host.config), {
+    handshake,
+    claim,
+    suspicion,
+    isStarted: false,
+  });
   host.disk.reloaded();
   host.eligibility.sessionOpened();
   host.handshake.linkUp(host.now, true);

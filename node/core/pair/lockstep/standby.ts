@@ -18,7 +18,7 @@ import { emit, followingSession, isHalted } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { Shadow } from "../state/shadow.ts";
-import { newPairVm, type RunningVm } from "../state/vm.ts";
+import { RunningVm } from "../state/vm.ts";
 import { settle } from "../storage/complete.ts";
 import { enqueue } from "../storage/writer.ts";
 
@@ -42,7 +42,7 @@ export function onJoin(
     return;
   }
   host.protection.follow(body.level);
-  const vm = newPairVm(host, body.vmBoot);
+  const vm = new RunningVm(host, body.vmBoot);
   vm.last = body.last;
   vm.lastT = body.time;
   vm.term = body.term;

@@ -27,36 +27,43 @@ import { Move } from "./move.ts";
 import { Protection } from "./protection.ts";
 import { Rejoin } from "./rejoin.ts";
 import { ReplicationLag } from "./replication-lag.ts";
-import type { PathState, ServiceState, SessionState } from "./session.ts";
+import { PathState, ServiceState, type SessionState } from "./session.ts";
 import type { Shadow } from "./shadow.ts";
 import { Suspicion } from "./suspicion.ts";
-import { newValidation, type ValidationState } from "./validation.ts";
+import { ValidationState } from "./validation.ts";
 import type { VmState } from "./vm.ts";
 import { WriteQueue } from "./write-queue.ts";
 
 /** What a host knows of its copy of the disk. It is rebuilt when a failed disk is reloaded. */
-export interface CopyParts {
+export class CopyParts {
   readonly checksums: Readonly<Checksums>;
   readonly corrupt: Readonly<CorruptBlocks>;
   readonly dirty: Readonly<DirtyMap>;
   readonly intents: Readonly<IntentLog>;
-  readonly writer: Readonly<WriteQueue>;
-  readonly mirror: Readonly<Mirror>;
+  readonly writer: Readonly<WriteQueue> = new WriteQueue();
+  readonly mirror: Readonly<Mirror> = new Mirror();
+
+  constructor({ volumes }: HostConfig) {
+    this.checksums = new Checksums(volumes);
+    this.corrupt = new CorruptBlocks(this.checksums);
+    this.dirty = new DirtyMap(volumes);
+    this.intents = new IntentLog(volumes);
+  }
 }
 
-export interface HostState extends CopyParts {
+export class HostState extends CopyParts {
   readonly config: HostConfig;
   readonly policy: Policy;
 
   /** The current step (host/). */
-  now: Instant;
+  now: Instant = 0;
   /** Another event follows at once, so batches wait for it. */
-  isMoreDue: boolean;
-  out: HostEffect[];
-  isStarted: boolean;
-  derived: DerivedState;
+  isMoreDue = false;
+  out: HostEffect[] = [];
+  isStarted = false;
+  derived: DerivedState = "starting";
   reportedLevel: HostConfig["level"];
-  readonly ids: RandomId[];
+  readonly ids: RandomId[] = [];
 
   /** The durable metadata page (state/commits.ts). */
   page: Page;
@@ -67,108 +74,59 @@ export interface HostState extends CopyParts {
     readonly page: Page;
     readonly after: AfterPage;
     readonly ops: readonly DiskOp[];
-  }[];
+  }[] = [];
 
-  readonly wall: WallClock;
-  readonly lan: Readonly<Lan>;
-  readonly handshake: Readonly<Handshake>;
+  readonly wall = new WallClock();
+  readonly lan: Readonly<Lan> = new Lan();
+  readonly handshake: Readonly<Handshake> = new Handshake();
   readonly lease: Readonly<Lease>;
-  readonly claim: Readonly<Claim>;
-  readonly suspicion: Readonly<Suspicion>;
+  readonly claim: Readonly<Claim> = new Claim();
+  readonly suspicion: Readonly<Suspicion> = new Suspicion();
   readonly disk: Readonly<DiskHealth>;
   readonly eligibility: Readonly<Eligibility>;
   readonly rejoin: Readonly<Rejoin>;
-  readonly replicationLag: Readonly<ReplicationLag>;
-  readonly move: Readonly<Move>;
+  readonly replicationLag: Readonly<ReplicationLag> = new ReplicationLag();
+  readonly move: Readonly<Move> = new Move();
   readonly protection: Readonly<Protection>;
-  readonly mismatch: Readonly<Mismatch>;
+  readonly mismatch: Readonly<Mismatch> = new Mismatch();
 
   /** Written in health/. */
-  readonly validation: ValidationState;
+  readonly validation = new ValidationState();
   /** Opened in handshake/, closed in session/close.ts. */
-  session: SessionState;
+  session: SessionState = { kind: "none" };
   readonly paths: readonly PathState[];
   readonly services: readonly ServiceState[];
   /** The last tick, and time lost to late ticks (session/paths.ts). */
   readonly ticks: {
     last: Instant | null;
     starved: { from: Instant; uncounted: number; isReported: boolean };
-  };
+  } = { last: null, starved: { from: 0, uncounted: 0, isReported: false } };
 
   /** Started in guest/boot.ts or lockstep/takeover.ts, stopped in session/stop-vm.ts. */
-  vm: VmState;
+  vm: VmState = { kind: "none" };
   /** The standby's copy of the peer's running VM (lockstep/). `vm` is `none` meanwhile. */
-  shadow: Readonly<Shadow> | null;
+  shadow: Readonly<Shadow> | null = null;
   /** Time spent at entry `exec`, and boots in a row that hung (lockstep/hang.ts). */
-  machineStill: { readonly exec: number; for: number; readonly hung: number };
-}
-
-export function initialState(given: HostConfig): HostState {
-  const config = reshaped(given);
-  const page = blankPage({ cluster: config.cluster, vm: config.vm, volumes: config.volumes });
-  const policy = config.policy ?? DEFAULT_POLICY;
-  return {
-    config,
-    policy,
-    now: 0,
-    isMoreDue: false,
-    out: [],
-    isStarted: false,
-    derived: "starting",
-    reportedLevel: config.level,
-    ids: [],
-    page,
-    pageNext: page,
-    pages: [],
-    wall: new WallClock(),
-    lan: new Lan(),
-    handshake: new Handshake(),
-    lease: new Lease(config.timing),
-    claim: new Claim(),
-    suspicion: new Suspicion(),
-    disk: new DiskHealth(policy.slowDiskMs),
-    validation: newValidation(),
-    eligibility: new Eligibility(policy.guestCrashLimit),
-    rejoin: new Rejoin(config.timing.rejoin, policy.flapBackOffMaxMs),
-    replicationLag: new ReplicationLag(),
-    move: new Move(),
-    protection: new Protection(config),
-    mismatch: new Mismatch(),
-    ...emptyCopy(config),
-    session: { kind: "none" },
-    paths: config.paths.map((it) => ({
-      config: it,
-      conn: null,
-      silentFor: 0,
-      isUnproven: false,
-      isRefused: false,
-      roundTrip: null,
-    })),
-    services: config.services.map((id) => ({
-      id,
-      conn: null,
-      record: null,
-      connectedAt: 0,
-      heardAt: null,
-      nextRequest: 1,
-      heartbeatAt: 0,
-      isDoubted: false,
-    })),
-    ticks: { last: null, starved: { from: 0, uncounted: 0, isReported: false } },
-    vm: { kind: "none" },
-    shadow: null,
-    machineStill: { exec: 0, for: 0, hung: 0 },
+  machineStill: { readonly exec: number; for: number; readonly hung: number } = {
+    exec: 0,
+    for: 0,
+    hung: 0,
   };
-}
 
-export function emptyCopy({ volumes }: HostConfig): CopyParts {
-  const checksums = new Checksums(volumes);
-  return {
-    checksums,
-    corrupt: new CorruptBlocks(checksums),
-    dirty: new DirtyMap(volumes),
-    intents: new IntentLog(volumes),
-    writer: new WriteQueue(),
-    mirror: new Mirror(),
-  };
+  constructor(given: HostConfig) {
+    super(given);
+    const config = reshaped(given);
+    this.config = config;
+    this.policy = config.policy ?? DEFAULT_POLICY;
+    this.page = blankPage(config);
+    this.reportedLevel = config.level;
+    this.pageNext = this.page;
+    this.lease = new Lease(config.timing);
+    this.disk = new DiskHealth(this.policy.slowDiskMs);
+    this.eligibility = new Eligibility(this.policy.guestCrashLimit);
+    this.rejoin = new Rejoin(config.timing.rejoin, this.policy.flapBackOffMaxMs);
+    this.protection = new Protection(config);
+    this.paths = config.paths.map((it) => new PathState(it));
+    this.services = config.services.map((id) => new ServiceState(id));
+  }
 }

@@ -10,30 +10,38 @@ import type { Verdict } from "../reconnect/verdict.ts";
 import type { ResyncSource } from "./resync-source.ts";
 import type { ResyncTarget } from "./resync-target.ts";
 
-export interface PathState {
+export class PathState {
   readonly config: PathConfig;
   /** Connection in use; null while down. */
-  conn: number | null;
+  conn: number | null = null;
   /** Accumulated by the watcher's ticks since the last valid frame, or since the path went down. */
-  silentFor: number;
+  silentFor = 0;
   /** The last connection has carried no frame yet. */
-  isUnproven: boolean;
+  isUnproven = false;
   /** A redial failed since the path went down. */
-  isRefused: boolean;
+  isRefused = false;
   /** The round trip of the last heartbeat that got a reply on this connection. */
-  roundTrip: Milliseconds | null;
+  roundTrip: Milliseconds | null = null;
+
+  constructor(config: PathConfig) {
+    this.config = config;
+  }
 }
 
-export interface ServiceState {
+export class ServiceState {
   readonly id: ServiceId;
-  conn: number | null;
-  record: QuorumRecord | null;
-  connectedAt: Instant;
-  heardAt: Instant | null;
-  nextRequest: number;
-  heartbeatAt: Instant;
+  conn: number | null = null;
+  record: QuorumRecord | null = null;
+  connectedAt: Instant = 0;
+  heardAt: Instant | null = null;
+  nextRequest = 1;
+  heartbeatAt: Instant = 0;
   /** Its record looked stale once, which a delayed reply could explain. */
-  isDoubted: boolean;
+  isDoubted = false;
+
+  constructor(id: ServiceId) {
+    this.id = id;
+  }
 }
 
 /** A transition that waits for the peer or the service. */

@@ -3,8 +3,7 @@
 import type { ReadBlock } from "../../disk/ops.ts";
 import type { VmBoot } from "../../identity.ts";
 import type { BootBlock } from "../../machine/entry.ts";
-import type { VmHost } from "../../vm/host.ts";
-import { newVm, type Vm } from "../../vm/state.ts";
+import { Vm } from "../../vm/state.ts";
 import type { BlockKey } from "./keys.ts";
 import type { ActiveLockstep } from "./lockstep.ts";
 
@@ -26,11 +25,7 @@ export type VmState =
     }
   | RunningVm;
 
-export interface RunningVm extends Vm {
+export class RunningVm extends Vm {
   /** Null at Level 2 and while standalone. */
-  lock: Readonly<ActiveLockstep> | null;
-}
-
-export function newPairVm(host: VmHost, vmBoot: VmBoot): RunningVm {
-  return Object.assign(newVm(host, vmBoot), { lock: null });
+  lock: Readonly<ActiveLockstep> | null = null;
 }

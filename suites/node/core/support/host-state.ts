@@ -1,13 +1,13 @@
 /** The state of one host, for tests that call a protocol step directly. */
 import type { HostConfig, HostNote } from "../../../../node/core/pair/contract/contract.ts";
-import { type HostState, initialState } from "../../../../node/core/pair/state/host-state.ts";
+import { HostState } from "../../../../node/core/pair/state/host-state.ts";
 import type { OpenSession } from "../../../../node/core/pair/state/session.ts";
 import { timingFor } from "../../../../node/core/timing.ts";
 import { configOf } from "./world-state.ts";
 
 /** Host a, before its start. */
 export function newHost(config: Partial<HostConfig> = {}): HostState {
-  return initialState({ ...configOf("a", timingFor({ peer: 0, quorum: 0 })), ...config });
+  return new HostState({ ...configOf("a", timingFor({ peer: 0, quorum: 0 })), ...config });
 }
 
 /** Opens a session that can send, and that has only the given fields besides. */
