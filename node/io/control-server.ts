@@ -19,7 +19,7 @@ import {
 import type { ControlDone, ControlRequest } from "../wire/control.ts";
 import { hardwareFaults } from "../wire/hardware.ts";
 import { level } from "../wire/identity.ts";
-import { jsonOf, type Parsed, refuse } from "../wire/parsed.ts";
+import { jsonOf, refuse } from "../wire/parsed.ts";
 import { type HandshakeServer, listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link } from "./link.ts";
 import type { Fields, Reporter } from "./reporter.ts";
@@ -77,14 +77,15 @@ const request = variants<ControlRequest>({
 export function serveControl(options: ControlOptions): Promise<HandshakeServer> {
   const { file, self, reporter } = options;
   const take = (link: Link, data: Uint8Array): void => {
-    const parsed = parseRequest(data);
-    if (!parsed.ok) {
-      reporter.mark(`control ${parsed.why}`);
+    const value = jsonOf(Buffer.from(data).toString());
+    if (request(value) !== null) {
+      reporter.mark(`control ${value === undefined ? "no JSON" : "wrong request"}`);
       link.close();
       return;
     }
-    const { id } = parsed.value;
-    handle(parsed.value, options, (fields) =>
+    const asked = value as ControlRequest;
+    const { id } = asked;
+    handle(asked, options, (fields) =>
       link.send(JSON.stringify({ kind: "done", id, fields } satisfies ControlDone)),
     );
   };
@@ -117,8 +118,7 @@ function handle(
   switch (kind) {
     case "release":
       role?.release?.();
-      answer({});
-      return;
+      break;
     case "operator":
       answer({ isObeyed: role?.operate?.(asked.command, asked.vm) ?? false });
       return;
@@ -131,19 +131,16 @@ function handle(
       return;
     case "resume-machine":
       machine?.resume();
-      answer({});
-      return;
+      break;
     case "crash-machine":
       answer({ hasCrashed: machine?.crash() ?? false });
       return;
     case "hardware":
       role?.hardware?.set(asked.faults);
-      answer({});
-      return;
+      break;
     case "swap-disk":
       role?.hardware?.swapDisk();
-      answer({});
-      return;
+      break;
     case "quiesce":
       if (role?.quiesce === undefined) answer({});
       else role.quiesce(answer);
@@ -160,12 +157,5 @@ function handle(
     default:
       kind satisfies never;
   }
-}
-
-function parseRequest(data: Uint8Array): Parsed<ControlRequest> {
-  const value = jsonOf(Buffer.from(data).toString());
-  if (value === undefined) return refuse("no JSON");
-  const wrong = request(value);
-  if (wrong !== null) return refuse("wrong request");
-  return { ok: true, value: value as ControlRequest };
+  answer({});
 }

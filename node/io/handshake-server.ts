@@ -158,3 +158,9 @@ export function bind(server: Server, { address, port }: Endpoint): Promise<void>
     });
   });
 }
+
+/** Each address once, since the links of several peers may share one listener. */
+export function listenersOf(ends: readonly { readonly listen: Endpoint | null }[]): Endpoint[] {
+  const all = ends.flatMap(({ listen }) => listen ?? []);
+  return [...new Map(all.map((it) => [`${it.address} ${it.port}`, it])).values()];
+}

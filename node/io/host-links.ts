@@ -6,11 +6,12 @@
  * affects no other VM. The VMs share the connections to quorum services and switches.
  */
 
+import { isDeepStrictEqual } from "node:util";
 import type { HostEvent } from "../core/pair/contract/contract.ts";
 import type { PeerFrame } from "../core/pair/contract/frames.ts";
 import type { QuorumFrame, QuorumRequest } from "../core/quorum/messages.ts";
 import type { ToSwitch } from "../core/switch/frames.ts";
-import type { Endpoint, HostFile } from "../ports/process-file.ts";
+import type { HostFile } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX, PEER_FRAME_BYTES_MAX } from "../wire/envelope.ts";
 import { type Hello, OTHER_VERSION, PROTOCOL_VERSION } from "../wire/hello.ts";
 import { mapParsed, type Parsed, refuse } from "../wire/parsed.ts";
@@ -20,7 +21,7 @@ import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
 import type { Unstamped } from "./clock.ts";
 import { createDialQueue } from "./dial-queue.ts";
 import { type Dialler, type DiallerOptions, startDialler } from "./dialler.ts";
-import { listenWithHandshake } from "./handshake-server.ts";
+import { listenersOf, listenWithHandshake } from "./handshake-server.ts";
 import { createLanSender, type LanSender } from "./lan-sender.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
@@ -70,8 +71,8 @@ export class HostLinks {
   /** @throws EndProcess addressTaken when a path's address cannot be bound */
   async listen(): Promise<void> {
     const { file, self, reporter } = this.#options;
-    for (const endpoint of distinct(file.paths.map(({ listen }) => listen))) {
-      const paths = file.paths.filter(({ listen }) => isSame(listen, endpoint));
+    for (const endpoint of listenersOf(file.paths)) {
+      const paths = file.paths.filter(({ listen }) => isDeepStrictEqual(listen, endpoint));
       const places = paths.flatMap((path) => placesOf(path, file.vms));
       const placeOf = ({ name, path }: Hello): PathPlace | undefined =>
         places.find((place) => place.peer === name && pathName(place) === path);
@@ -248,17 +249,4 @@ function parseInputs({ place, conn }: Connection, data: Uint8Array): Parsed<read
   return mapParsed(FROM_SWITCH.parse(data), (frames) =>
     frames.map((frame) => ({ kind: "switch-frame", switch: id, conn, frame })),
   );
-}
-
-function isSame(left: Endpoint | null, right: Endpoint): boolean {
-  return left !== null && left.address === right.address && left.port === right.port;
-}
-
-/** Paths of several peers may share one listener. */
-function distinct(endpoints: readonly (Endpoint | null)[]): readonly Endpoint[] {
-  const found = new Map<string, Endpoint>();
-  for (const endpoint of endpoints) {
-    if (endpoint !== null) found.set(`${endpoint.address} ${endpoint.port}`, endpoint);
-  }
-  return [...found.values()];
 }

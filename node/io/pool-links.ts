@@ -1,4 +1,5 @@
 /** The connections of a pool process: one at a time to each peer and each switch. */
+
 import type { PoolEvent } from "../core/pool/contract.ts";
 import { poolTiming } from "../core/pool/timing.ts";
 import type { PoolFile, PoolLink } from "../ports/process-file.ts";
@@ -7,7 +8,7 @@ import { mapParsed, type Parsed, refuse } from "../wire/parsed.ts";
 import { parsePoolMessage } from "../wire/pool.ts";
 import { parseFromSwitch } from "../wire/switch.ts";
 import { startDialler } from "./dialler.ts";
-import { listenWithHandshake } from "./handshake-server.ts";
+import { listenersOf, listenWithHandshake } from "./handshake-server.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { RoleOptions } from "./running-process.ts";
 
@@ -30,9 +31,7 @@ export class PoolLinks {
   async listen(): Promise<void> {
     const { file, self, reporter } = this.#options;
     const incoming = file.links.filter(({ listen }) => listen !== null);
-    const endpoints = new Map(incoming.map(({ listen }) => [JSON.stringify(listen), listen]));
-    for (const endpoint of endpoints.values()) {
-      if (endpoint === null) continue;
+    for (const endpoint of listenersOf(incoming)) {
       await listenWithHandshake({
         endpoint,
         self,

@@ -13,7 +13,7 @@ import { codeOf, EndProcess } from "./end-process.ts";
 
 /** @throws EndProcess badFile, whose message names file and field */
 export function readProcessFile(file: string): ProcessFile {
-  const parsed = v.safeParse(FileSchema, jsonOf(file));
+  const parsed = v.safeParse(FileSchema, read<unknown>(file, JSON.parse));
   if (!parsed.success) {
     const [issue] = parsed.issues;
     throw badFile(file, `${v.getDotPath(issue) ?? "the document"}: ${issue.message}`);
@@ -24,7 +24,7 @@ export function readProcessFile(file: string): ProcessFile {
 
 /** @throws EndProcess badFile; the message never quotes the file */
 export function readSecret(file: string): string {
-  const secret = textOf(file).trim();
+  const secret = read(file, (text) => text.trim());
   if (randomId(secret) !== null) throw badFile(file, "must hold 32 hexadecimal digits");
   return secret;
 }
@@ -64,18 +64,9 @@ function checkHostFile(
   }
 }
 
-function jsonOf(file: string): unknown {
-  const text = textOf(file);
+function read<Value>(file: string, parse: (text: string) => Value): Value {
   try {
-    return JSON.parse(text);
-  } catch (error: unknown) {
-    throw badFile(file, codeOf(error), error);
-  }
-}
-
-function textOf(file: string): string {
-  try {
-    return readFileSync(file, "utf8");
+    return parse(readFileSync(file, "utf8"));
   } catch (error: unknown) {
     throw badFile(file, codeOf(error), error);
   }

@@ -88,9 +88,9 @@ export function wordOf<Word>(words: readonly Word[], code: number): Word | null 
   return words[code] ?? null;
 }
 
-/** A view of a block inside its frame. */
-export function viewBlock(frame: Buffer, from: number): Uint8Array {
-  return new Uint8Array(frame.buffer, frame.byteOffset + from, BLOCK_SIZE);
+/** A view inside a frame, by default of one block. */
+export function viewOf(frame: Buffer, from: number, length = BLOCK_SIZE): Uint8Array {
+  return new Uint8Array(frame.buffer, frame.byteOffset + from, length);
 }
 
 /** Copies a block into a slab (`Buffer.poolSize`), for a block that outlives its frame. */

@@ -6,7 +6,7 @@
 import { sumOfBlock } from "../core/block-sum.ts";
 import { COPY_MAX, type CopiedBlock, type PeerFrame } from "../core/pair/contract/frames.ts";
 import { BLOCK_SIZE, ZERO_BLOCK_SUM } from "../core/units.ts";
-import { countAt, firstUnsafe, ownBlock, putCount, viewBlock } from "./bytes.ts";
+import { countAt, firstUnsafe, ownBlock, putCount, viewOf } from "./bytes.ts";
 import { FRAME_TYPE, seal } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";
 import { type BodyOf, type Head, headOf, openHeaded, vmLengthOf } from "./peer-head.ts";
@@ -52,7 +52,7 @@ export function parseWrite(frame: Buffer): Parsed<PeerFrame> {
   };
   const unsafe = firstUnsafe(counts);
   if (unsafe !== null) return refuse(`wrong field ${unsafe}`);
-  const data = viewBlock(frame, dataAt);
+  const data = viewOf(frame, dataAt);
   const sum = frame.readUInt32LE(WRITE.sum);
   if (sumOfBlock(data) !== sum) return refuse("the block is not the one that was summed");
   const write = {
@@ -73,15 +73,10 @@ const COPY = { volume: 48, count: 50, flags: 51, vm: 52 } as const;
 /** The header of each block: address and checksum. */
 const ENTRY_BYTES = 8;
 
-export function encodeCopy(frame: PeerFrame, { volume, blocks }: BodyOf<"copy">): Uint8Array {
-  return encodeBlocks(FRAME_TYPE.peerCopy, frame, volume, blocks);
-}
-
-function encodeBlocks(
-  type: number,
+export function encodeCopy(
   frame: PeerFrame,
-  volume: number,
-  blocks: readonly CopiedBlock[],
+  { volume, blocks }: Omit<Blocks, "head">,
+  type: number = FRAME_TYPE.peerCopy,
 ): Uint8Array {
   const size = COPY.vm + frame.vm.length + blocks.length * (ENTRY_BYTES + BLOCK_SIZE);
   const bytes = openHeaded(type, frame, size, COPY.vm);
@@ -98,7 +93,7 @@ function encodeBlocks(
 }
 
 export function parseCopy(frame: Buffer): Parsed<PeerFrame> {
-  const parsed = parseBlocks(frame, viewBlock);
+  const parsed = parseBlocks(frame, viewOf);
   if (!parsed.ok) return parsed;
   const { head, volume, blocks } = parsed.value;
   if (frame.readUInt8(COPY.flags) !== 0) return refuse("wrong reserved bits");
@@ -142,7 +137,9 @@ const IS_MISSING = 1;
 export function encodeFetched(frame: PeerFrame, body: BodyOf<"fetched">): Uint8Array {
   const { volume, lba, block } = body;
   const content = block ?? { lba, sum: ZERO_BLOCK_SUM, data: ZEROS };
-  const bytes = Buffer.from(encodeBlocks(FRAME_TYPE.peerFetched, frame, volume, [content]));
+  const bytes = Buffer.from(
+    encodeCopy(frame, { volume, blocks: [content] }, FRAME_TYPE.peerFetched),
+  );
   if (block !== null) return bytes;
   bytes[COPY.flags] = IS_MISSING;
   return seal(bytes);
@@ -158,11 +155,7 @@ export function parseFetched(frame: Buffer): Parsed<PeerFrame> {
   const flags = frame.readUInt8(COPY.flags);
   if (block === undefined || blocks.length !== 1 || flags > IS_MISSING)
     return refuse("a fetched frame has one block");
-  return {
-    ok: true,
-    value: {
-      ...head,
-      body: { kind: "fetched", volume, lba: block.lba, block: flags === IS_MISSING ? null : block },
-    },
-  };
+  const found = flags === IS_MISSING ? null : block;
+  const body = { kind: "fetched", volume, lba: block.lba, block: found } as const;
+  return { ok: true, value: { ...head, body } };
 }

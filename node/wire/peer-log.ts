@@ -3,10 +3,11 @@
  * docs/internals/protocol/wire.md has the offsets. Client data and snapshot parts are views of the
  * received frame.
  */
+
 import { invariant } from "../core/invariant.ts";
 import type { Entry, EntryPayload, Segment } from "../core/machine/entry.ts";
 import type { PeerFrame } from "../core/pair/contract/frames.ts";
-import { countAt, ID_BYTES, idAt, ownBytes, putCount, putId, wordOf } from "./bytes.ts";
+import { countAt, ID_BYTES, idAt, ownBytes, putCount, putId, viewOf, wordOf } from "./bytes.ts";
 import { encodeDr, parseCopyRequest } from "./dr.ts";
 import { FRAME_TYPE, seal } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";
@@ -267,10 +268,6 @@ function takeSegments(rest: Rest): Segment[] | null {
     segments.push({ session, position, bytes: viewOf(rest.frame, at, length) });
   }
   return segments;
-}
-
-function viewOf(frame: Buffer, at: number, length: number): Uint8Array {
-  return new Uint8Array(frame.buffer, frame.byteOffset + at, length);
 }
 
 const PART = { flags: 48, zero: 49, vm: 52 } as const;

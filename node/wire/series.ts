@@ -3,10 +3,11 @@
  * session's fields. It holds the first frame whole, and a short record for each of the others. A
  * group commit of 32 requests thus takes three messages instead of 96.
  */
+
 import type { FromSwitch, ToSwitch } from "../core/switch/frames.ts";
 import { countAt, ownBytes, putCount } from "./bytes.ts";
 import { ENVELOPE_BYTES, FRAME_TYPE, openEnvelope, openFrame, seal, typeOf } from "./envelope.ts";
-import { type Parsed, refuse } from "./parsed.ts";
+import { mapParsed, type Parsed, refuse } from "./parsed.ts";
 import { encodeFromSwitch, encodeToSwitch, parseFromSwitch, parseToSwitch } from "./switch.ts";
 
 type LanFrame = ToSwitch | FromSwitch;
@@ -56,8 +57,7 @@ function codecOf<Frame extends LanFrame>(
     },
     parse(bytes) {
       if (typeOf(bytes) === type) return parseSeries(bytes, parseAlone);
-      const parsed = parseAlone(bytes);
-      return parsed.ok ? { ok: true, value: [parsed.value] } : parsed;
+      return mapParsed(parseAlone(bytes), (frame) => [frame]);
     },
   };
 }

@@ -57,7 +57,8 @@ export function parseTrunk(bytes: Uint8Array): Parsed<TrunkFrame> {
   if (type !== FRAME_TYPE.trunkFrom && type !== FRAME_TYPE.trunkTo) {
     return refuse(`type ${type} is no frame between switches`);
   }
-  const host = hostOf(frame);
+  if (frame.length < CARRIED.host) return refuse("a carried frame without its header");
+  const host = nameAt(frame, CARRIED.host, frame.readUInt8(CARRIED.hostLength));
   if (!host.ok) return host;
   const inner = frame.subarray(CARRIED.host + host.value.length);
   if (type === FRAME_TYPE.trunkFrom) return from(host.value, inner);
@@ -70,11 +71,6 @@ function carry(type: number, host: string, inner: Uint8Array): Uint8Array {
   bytes.write(host, CARRIED.host, "latin1");
   bytes.set(inner, CARRIED.host + host.length);
   return seal(bytes);
-}
-
-function hostOf(frame: Buffer): Parsed<string> {
-  if (frame.length < CARRIED.host) return refuse("a carried frame without its header");
-  return nameAt(frame, CARRIED.host, frame.readUInt8(CARRIED.hostLength));
 }
 
 function from(host: string, inner: Uint8Array): Parsed<TrunkFrame> {

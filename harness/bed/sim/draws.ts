@@ -13,16 +13,11 @@ export interface Draws extends Random {
 export function forkDraws(seed: number, purpose: string): Draws {
   const random = forkRandom(seed, `sim/${purpose}`);
   const below = (count: number): number => random.below(count);
+  const word = (): string => below(0x1_0000_0000).toString(16).padStart(8, "0");
   return {
     below,
     between: (min, max) => min + below(max - min + 1),
     chance: (perMille) => below(1_000) < perMille,
-    id() {
-      let text = "";
-      for (let part = 0; part < 4; part += 1) {
-        text += below(0x1_0000_0000).toString(16).padStart(8, "0");
-      }
-      return text;
-    },
+    id: () => Array.from({ length: 4 }, word).join(""),
   };
 }

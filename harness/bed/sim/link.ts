@@ -18,7 +18,7 @@ export interface LinkEnd<In> {
   up(conn: number): void;
   down(conn: number): void;
   /** Dialler only: the connection was refused or closed before the handshake. */
-  refused(): void;
+  refused?(): void;
   frame(conn: number, frame: In): void;
 }
 
@@ -217,8 +217,7 @@ export class SimLink<Forward, Backward> implements AnyLink {
   }
 
   #find(conn: number): Connection<Forward, Backward> | undefined {
-    for (const connection of this.#connections) if (connection.id === conn) return connection;
-    return undefined;
+    return this.#connections.find(({ id }) => id === conn);
   }
 
   #delay(way: Way): Micros {
@@ -343,14 +342,14 @@ export class SimLink<Forward, Backward> implements AnyLink {
     }
     if (this.#dialler?.isAlive() !== true) return;
     if (before === "up") this.#dialler.down(connection.id);
-    else this.#dialler.refused();
+    else this.#dialler.refused?.();
     // At once when a connection that lived breaks; in turns when each one ends as soon as it began.
     const isShort = this.#clock.now() - connection.dialledAt < this.#options.redialUs;
     this.#dialAfter(before === "up" && !isShort ? 0 : this.#options.redialUs);
   }
 
   #refuse(): void {
-    this.#dialler?.refused();
+    this.#dialler?.refused?.();
     this.#dialAfter(this.#options.redialUs);
   }
 

@@ -113,7 +113,7 @@ export function parcelOf<Frame extends object>(
     : { open: () => frame, size: () => codec.encode(frame).length };
 }
 
-export function parcelOfBytes<Frame>(
+function parcelOfBytes<Frame>(
   bytes: Uint8Array,
   parse: (bytes: Uint8Array) => Parsed<Frame>,
 ): Parcel<Frame> {
@@ -126,11 +126,16 @@ export function parcelOfBytes<Frame>(
   };
 }
 
-/** The total bytes of a frame that is sent in parts. */
-export function sizeOfAll(frames: Iterable<Uint8Array>): number {
-  let size = 0;
-  for (const { length } of frames) size += length;
-  return size;
+/** As `parcelOf`, for a codec that cuts data above the limit of one frame into several. */
+export function parcelsOf<Frame>(
+  world: World,
+  frame: Frame,
+  encode: (frame: Frame) => readonly Uint8Array[],
+  parse: (bytes: Uint8Array) => Parsed<Frame>,
+): readonly Parcel<Frame>[] {
+  if (world.isEncoded) return encode(frame).map((bytes) => parcelOfBytes(bytes, parse));
+  const size = (): number => encode(frame).reduce((sum, { length }) => sum + length, 0);
+  return [{ open: () => frame, size }];
 }
 
 export const millis = (ms: number): Micros => Math.round(ms * 1_000);

@@ -137,7 +137,6 @@ export class SimPoolProcess implements SimProcess {
       isPaused: () => this.isPaused(),
       up: (conn) => this.#pause.all.pass(() => up(conn)),
       down: () => undefined,
-      refused: () => undefined,
       frame: (_conn, frame) => this.#dispatch(eventOf(frame)),
     };
   }

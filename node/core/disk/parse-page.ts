@@ -14,8 +14,17 @@ import {
   text,
   unfit,
 } from "./fields.ts";
-import type { Arbiter, CopyState, Hold, Lineage, Page, PeerMemory, Right } from "./page.ts";
-import { LEVELS, PROTECTIONS } from "./page.ts";
+import {
+  type Arbiter,
+  type CopyState,
+  type Hold,
+  LEVELS,
+  type Lineage,
+  type Page,
+  type PeerMemory,
+  PROTECTIONS,
+  type Right,
+} from "./page.ts";
 
 const RIGHTS: readonly Right[] = ["open", "elected", "ceded", "sole", "none"];
 const COPIES: readonly CopyState[] = ["in-sync", "ahead", "behind", "inconsistent", "blank"];

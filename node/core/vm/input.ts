@@ -24,7 +24,8 @@ const WALL_EVERY: Milliseconds = 16_000;
 
 /** Takes the next batch of input. The first batch boots the guest. */
 export function nextInput(host: VmHost, vm: Vm): readonly EntryPayload[] {
-  return vm.last === 0 ? [bootPayload(vm), wallPayload(host, vm)] : takeInput(host, vm);
+  if (vm.last !== 0) return takeInput(host, vm);
+  return [{ kind: "boot", vmBoot: vm.vmBoot, seed: vm.seed }, wallPayload(host, vm)];
 }
 
 /** Numbers and timestamps the payloads, and records when each was accepted. */
@@ -67,10 +68,6 @@ export function setSuspended(host: VmHost, vm: Vm, isSuspended: boolean): void {
     boot: vm.vmBoot.id,
     why: isSuspended ? "not allowed to accept input" : "allowed to accept input",
   });
-}
-
-function bootPayload(vm: Vm): EntryPayload {
-  return { kind: "boot", vmBoot: vm.vmBoot, seed: vm.seed };
 }
 
 /** Drains the inbox up to `BATCH_MAX`, skips retransmissions, and adds the entries that are due. */

@@ -140,7 +140,7 @@ export function onSwitchFrame(
  * Rejects a `fin` after a gap, which a broken trunk can cause. The machine detects gaps before
  * data, but its `fin` entry has no position.
  */
-function isUnbroken(vm: Vm, frame: FromSwitch & { readonly kind: "client" }): boolean {
+function isUnbroken(vm: Vm, frame: ClientFrame): boolean {
   const { session, position, what, bytes } = frame;
   const to = what === "open" ? 0 : vm.unbrokenTo.get(session);
   if (to === undefined || position > to) return what !== "fin";
@@ -148,6 +148,7 @@ function isUnbroken(vm: Vm, frame: FromSwitch & { readonly kind: "client" }): bo
   return true;
 }
 
+type ClientFrame = Extract<FromSwitch, { readonly kind: "client" }>;
 type PositionsFrame = Extract<FromSwitch, { readonly kind: "positions" }>;
 
 /**
@@ -254,16 +255,12 @@ function endSession(host: VmHost, vm: Vm, session: SessionId, route: number): vo
 }
 
 /** Detects retransmissions. The machine does so too, but not for sessions that have ended. */
-export function isReceived(vm: Vm, frame: FromSwitch & { readonly kind: "client" }): boolean {
+export function isReceived(vm: Vm, frame: ClientFrame): boolean {
   return frame.what !== "reset" && endOf(frame) <= (vm.received.get(frame.session) ?? 0);
 }
 
 /** Any frame other than data takes one position. */
-function endOf({
-  position,
-  what,
-  bytes,
-}: Pick<MachineOutput, "position" | "bytes"> & { readonly what: string }): number {
+function endOf({ position, what, bytes }: MachineOutput | ClientFrame): number {
   return position + (what === "data" ? bytes.length : 1);
 }
 

@@ -75,14 +75,8 @@ export class Vm {
 }
 
 export function drawSeed(host: VmHost): Uint8Array {
-  return seedFrom(drawId(host) + drawId(host));
-}
-
-function seedFrom(hex: string): Uint8Array {
-  const seed = new Uint8Array(hex.length / 2);
-  for (let at = 0; at < seed.length; at += 1)
-    seed[at] = Number.parseInt(hex.slice(2 * at, 2 * at + 2), 16);
-  return seed;
+  const hex = drawId(host) + drawId(host);
+  return Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));
 }
 
 /** Ended sessions to remember, since their last frames may have been lost. */

@@ -205,11 +205,9 @@ export class DiskImage {
   }
 
   #volumeAt(offset: number): Volume | null {
-    for (const volume of this.#volumes) {
-      const { data, blocks } = volume.layout;
-      if (offset >= data && offset < data + BLOCK_SIZE * blocks) return volume;
-    }
-    return null;
+    const isAround = ({ data, blocks }: VolumeLayout): boolean =>
+      offset >= data && offset < data + BLOCK_SIZE * blocks;
+    return this.#volumes.find(({ layout }) => isAround(layout)) ?? null;
   }
 
   /** @returns whether a bit was cleared */

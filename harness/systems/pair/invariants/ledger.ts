@@ -62,7 +62,8 @@ class Boot {
   releasedCause = 0;
   readonly outputs = new Map<number, SessionOutputs>();
   #writes: GuestVersion[] = [];
-  #forgottenWrites = 0;
+  /** How many of the oldest writes were dropped. */
+  forgotten = 0;
   /**
    * The last write of epoch e, at index e − `#forgottenEpochs`. An empty epoch repeats the
    * previous.
@@ -77,12 +78,7 @@ class Boot {
 
   /** The number of writes so far. */
   get count(): number {
-    return this.#forgottenWrites + this.#writes.length;
-  }
-
-  /** How many of the oldest writes were dropped. */
-  get forgotten(): number {
-    return this.#forgottenWrites;
+    return this.forgotten + this.#writes.length;
   }
 
   get size(): number {
@@ -91,12 +87,12 @@ class Boot {
 
   /** The write with this index, from 1; undefined if it has not happened yet or was dropped. */
   write(number: number): GuestVersion | undefined {
-    return this.#writes[number - 1 - this.#forgottenWrites];
+    return this.#writes[number - 1 - this.forgotten];
   }
 
   /** The index of an epoch's last write, or of its latest write if it is still open. */
   epochEnd(epoch: number): number {
-    if (epoch < this.#forgottenEpochs) return this.#forgottenWrites;
+    if (epoch < this.#forgottenEpochs) return this.forgotten;
     return this.#epochEnds[epoch - this.#forgottenEpochs] ?? this.count;
   }
 
@@ -117,7 +113,7 @@ class Boot {
     const copy = new Boot(id, order);
     copy.acknowledged = this.acknowledged;
     copy.releasedCause = this.releasedCause;
-    copy.#forgottenWrites = this.#forgottenWrites;
+    copy.forgotten = this.forgotten;
     copy.#forgottenEpochs = this.#forgottenEpochs;
     copy.#writes = this.#writes.filter(({ cause }) => cause <= exec);
     copy.#epochEnds = this.#epochEnds.filter((end) => end < copy.count);
@@ -131,11 +127,11 @@ class Boot {
 
   /** Drops the acknowledged writes up to `number`, and the epochs that end before them. */
   forget(number: number): void {
-    const count = Math.min(number, this.epochEnd(this.acknowledged)) - this.#forgottenWrites;
+    const count = Math.min(number, this.epochEnd(this.acknowledged)) - this.forgotten;
     if (count <= 0) return;
     this.#writes = this.#writes.slice(count);
-    this.#forgottenWrites += count;
-    const kept = this.#epochEnds.findIndex((end) => end >= this.#forgottenWrites);
+    this.forgotten += count;
+    const kept = this.#epochEnds.findIndex((end) => end >= this.forgotten);
     const epochs = Math.min(kept, this.acknowledged - this.#forgottenEpochs);
     if (epochs <= 0) return;
     this.#epochEnds = this.#epochEnds.slice(epochs);
@@ -255,13 +251,8 @@ export class Ledger {
    */
   versionOf(key: BlockKey, held: number | null): number {
     const sum = held ?? ZERO_BLOCK_SUM;
-    const known = this.#versions.get(key);
-    if (known !== undefined) {
-      for (let at = known.length - 1; at >= 0; at -= 1) {
-        const version = known[at];
-        if (version?.sum === sum) return version.index;
-      }
-    }
+    const found = this.#versions.get(key)?.findLast((version) => version.sum === sum);
+    if (found !== undefined) return found.index;
     return sum === ZERO_BLOCK_SUM ? 0 : UNKNOWN_VERSION;
   }
 

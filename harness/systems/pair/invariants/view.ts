@@ -41,8 +41,7 @@ export function mayAcceptInput({ peek, clock }: HostView, now: Micros): boolean 
 }
 
 export function peerIn(view: PairView, name: string): HostView | null {
-  for (const host of view.hosts) if (host.name !== name) return host;
-  return null;
+  return view.hosts.find((host) => host.name !== name) ?? null;
 }
 
 /**

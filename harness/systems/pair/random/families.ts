@@ -45,18 +45,12 @@ function linkStep(draws: PlanDraws, longest: number): DrawnStep {
     intoWriteUs: intoWrite(draws),
   };
   const way = draws.pick(["both", "both", "out", "in"]);
-  switch (kind) {
-    case "refuse-link":
-      return fault;
-    case "delay-link": {
-      const latencyMs = draws.chance(700) ? draws.between(1, 30) : draws.between(30, 400);
-      const jitterMs = draws.between(0, latencyMs);
-      const rateKBps = draws.chance(300) ? draws.between(50, 5_000) : 0;
-      return { ...fault, way, latencyMs, jitterMs, rateKBps };
-    }
-    default:
-      return { ...fault, way };
-  }
+  if (kind === "refuse-link") return fault;
+  if (kind !== "delay-link") return { ...fault, way };
+  const latencyMs = draws.chance(700) ? draws.between(1, 30) : draws.between(30, 400);
+  const jitterMs = draws.between(0, latencyMs);
+  const rateKBps = draws.chance(300) ? draws.between(50, 5_000) : 0;
+  return { ...fault, way, latencyMs, jitterMs, rateKBps };
 }
 
 /** Per mille of frame-delaying faults that delay all frames equally. */
@@ -115,6 +109,12 @@ function slowQuorum(draws: PlanDraws): DrawnStep {
   };
 }
 
+/** Cuts the links between the hosts. */
+function apart(draws: PlanDraws, forMs: number): DrawnStep {
+  const fault = draws.pick(["jam-link", "refuse-link", "blackhole-link"]);
+  return { fault, on: "a", channels: ["alink", "mgmt"], forMs };
+}
+
 /** Per mille of `doubt` faults that use `lateFramesDuringClaim`. */
 const LATE_FRAMES = 250;
 
@@ -126,12 +126,7 @@ function doubt(draws: PlanDraws): Episode {
   if (draws.chance(LATE_FRAMES)) return lateFramesDuringClaim(draws);
   const forMs = span(draws, 2_500);
   const separation = draws.chance(700)
-    ? {
-        fault: draws.pick(["jam-link", "refuse-link", "blackhole-link"]),
-        on: "a",
-        channels: ["alink", "mgmt"],
-        forMs,
-      }
+    ? apart(draws, forMs)
     : { fault: "restart-host", on: draws.pick(HOSTS), forMs: draws.between(10, 400) };
   return {
     steps: [
@@ -154,12 +149,12 @@ function lateFramesDuringClaim(draws: PlanDraws): Episode {
   const jam = { fault: "jam-link", way: "both" };
   // A gap shorter than `silence` goes unnoticed. A connection that is still silent that long after
   // the hosts reconnect is closed.
-  const apart = draws.between(210, 320);
-  const forMs = apart + draws.between(0, 160);
+  const gapMs = draws.between(210, 320);
+  const forMs = gapMs + draws.between(0, 160);
   return {
     steps: [
       { afterMs: 0, step: { ...jam, on: "all", channels: ["quorum"], forMs: 2_000 } },
-      { afterMs: 0, step: { ...jam, on: "a", channels: [other, "mgmt"], forMs: apart } },
+      { afterMs: 0, step: { ...jam, on: "a", channels: [other, "mgmt"], forMs: gapMs } },
       // Slightly later, or this connection would time out on its own.
       { afterMs: 30, step: { ...jam, on: "a", channels: [late], forMs } },
     ],
@@ -191,12 +186,7 @@ function silentFaultDuringClaim(draws: PlanDraws): Episode {
 function interruptedResync(draws: PlanDraws): Episode {
   const forMs = draws.between(50, 3_000);
   const separation = draws.chance(700)
-    ? {
-        fault: draws.pick(["jam-link", "refuse-link", "blackhole-link"]),
-        on: "a",
-        channels: ["alink", "mgmt"],
-        forMs,
-      }
+    ? apart(draws, forMs)
     : { fault: "restart-host", on: draws.pick(["active", "standby"]), forMs };
   const when = { after: "resync", atPercent: draws.between(0, 90), plusMs: draws.between(0, 20) };
   const crash = { fault: "restart-host", on: "standby", forMs: draws.between(200, 1_500) };
@@ -242,7 +232,7 @@ function staleGeneration(draws: PlanDraws): Episode {
   };
 }
 
-const EPISODES: Readonly<Record<Family, (draws: PlanDraws) => Episode>> = {
+export const EPISODES: Readonly<Record<Family, (draws: PlanDraws) => Episode>> = {
   kill: (draws) =>
     one({
       fault: "restart-host",
@@ -368,16 +358,6 @@ function silentDiskFault(draws: PlanDraws): DrawnStep {
   };
   const blocks = draws.chance(700) ? draws.between(1, 4) : draws.between(5, 64);
   const place = draws.between(0, 999);
-  switch (fault) {
-    case "rot-disk":
-      return { ...common, blocks, place };
-    case "misdirect-write":
-      return { ...common, place };
-    default:
-      return common;
-  }
-}
-
-export function drawEpisode(family: Family, draws: PlanDraws): Episode {
-  return EPISODES[family](draws);
+  if (fault === "rot-disk") return { ...common, blocks, place };
+  return fault === "misdirect-write" ? { ...common, place } : common;
 }

@@ -10,7 +10,7 @@ import type { ClusterSpec, SiteName } from "../../../rig/rig.ts";
 import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
 import { planDr } from "./dr-plan.ts";
 import type { DrawnStep, Episode } from "./episode.ts";
-import { drawEpisode, IMAGE_BEFORE, loseQuorum } from "./families.ts";
+import { EPISODES, IMAGE_BEFORE, loseQuorum } from "./families.ts";
 import { greySteps } from "./grey-steps.ts";
 import { drawBurst, drawFailureTimeout, drawLoad } from "./settings.ts";
 
@@ -183,7 +183,7 @@ function drawSteps(
   for (let episode = 0; episode < episodes && at < FAULTS_MAX; episode += 1) {
     const draws = planDraws(seed, `blow ${episode}`);
     const family = draws.pick([first, ...others]);
-    const { steps: drawn } = drawEpisode(family, planDraws(seed, `blow ${episode}/${family}`));
+    const { steps: drawn } = EPISODES[family](planDraws(seed, `blow ${episode}/${family}`));
     const parts =
       level === 3 ? inLockstep(drawn, planDraws(seed, `blow ${episode}/level 3`), flips) : drawn;
     const begin = steps.length === 0 ? null : drawWhen(draws);

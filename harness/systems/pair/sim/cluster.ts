@@ -67,7 +67,6 @@ export function buildCluster(bed: SimBed, options: ClusterOptions): Cluster {
   const { spec } = options;
   const topology = topologyOf(pairMembersOf(spec));
   const timing = timingOf(spec);
-  const links = new Map<string, AnyLink>();
   const ready = (name: string): void => bed.ready(name);
   const vms = buildVms(world, { ...options, topology, timing, ready });
   const hosts = new Map(
@@ -91,10 +90,9 @@ export function buildCluster(bed: SimBed, options: ClusterOptions): Cluster {
     }),
   );
   const makeLink = linkMaker(world, { spec, topology, timing });
-  for (const name of topology.links) {
-    const link = join(world, makeLink, { name, hosts, vms, services, switches });
-    links.set(link.id, link);
-  }
+  const links = topology.links.map((name) =>
+    join(world, makeLink, { name, hosts, vms, services, switches }),
+  );
   const processes = [...hosts.values(), ...services.values(), ...switches.values()];
   return {
     topology,
@@ -104,7 +102,7 @@ export function buildCluster(bed: SimBed, options: ClusterOptions): Cluster {
     services,
     switches,
     processes: new Map(processes.map((process) => [process.name, process])),
-    links,
+    links: new Map(links.map((link) => [link.id, link])),
   };
 }
 

@@ -11,15 +11,13 @@ import type { HostInput } from "./core.ts";
 
 /** The process at this end. */
 export interface LinkOwner {
-  isAlive(): boolean;
-  isPaused(): boolean;
+  readonly state: Pick<LinkEnd<unknown>, "isAlive" | "isPaused">;
   deliver(event: HostInput): void;
 }
 
 export function pathEnd(owner: LinkOwner, path: string): LinkEnd<PeerFrame> {
   return {
-    isAlive: () => owner.isAlive(),
-    isPaused: () => owner.isPaused(),
+    ...owner.state,
     up: (conn) => owner.deliver({ kind: "path-up", path, conn }),
     down: (conn) => owner.deliver({ kind: "path-down", path, conn }),
     refused: () => owner.deliver({ kind: "path-refused", path }),
@@ -29,22 +27,18 @@ export function pathEnd(owner: LinkOwner, path: string): LinkEnd<PeerFrame> {
 
 export function serviceEnd(owner: LinkOwner, service: string): LinkEnd<QuorumFrame<QuorumAnswer>> {
   return {
-    isAlive: () => owner.isAlive(),
-    isPaused: () => owner.isPaused(),
+    ...owner.state,
     up: (conn) => owner.deliver({ kind: "service-up", service, conn }),
     down: (conn) => owner.deliver({ kind: "service-down", service, conn }),
-    refused: () => undefined,
     frame: (conn, frame) => owner.deliver({ kind: "service-frame", service, conn, frame }),
   };
 }
 
 export function switchEnd(owner: LinkOwner, name: string): LinkEnd<FromSwitch> {
   return {
-    isAlive: () => owner.isAlive(),
-    isPaused: () => owner.isPaused(),
+    ...owner.state,
     up: (conn) => owner.deliver({ kind: "switch-up", switch: name, conn }),
     down: (conn) => owner.deliver({ kind: "switch-down", switch: name, conn }),
-    refused: () => undefined,
     frame: (conn, frame) => owner.deliver({ kind: "switch-frame", switch: name, conn, frame }),
   };
 }
@@ -67,14 +61,12 @@ export class SimWan {
   attach(send: (effect: WanEffect) => void): LinkEnd<WanFrame> {
     const owner = this.#owner;
     return {
-      isAlive: () => owner.isAlive(),
-      isPaused: () => owner.isPaused(),
+      ...owner.state,
       up: (conn) => {
         this.#senders.set(conn, send);
         owner.deliver({ kind: "wan", conn, what: "up" });
       },
       down: (conn) => owner.deliver({ kind: "wan", conn, what: "down" }),
-      refused: () => undefined,
       frame: (conn, frame) => owner.deliver({ kind: "wan", conn, what: "frame", frame }),
     };
   }

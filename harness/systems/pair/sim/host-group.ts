@@ -51,7 +51,7 @@ function sharedEnd<Frame extends { readonly vm: string }>(
     isPaused: () => all.some((end) => end.isPaused?.()),
     up: (conn) => each((end) => end.up(conn)),
     down: (conn) => each((end) => end.down(conn)),
-    refused: () => each((end) => end.refused()),
+    refused: () => each((end) => end.refused?.()),
     frame: (conn, frame) => ends.get(frame.vm)?.frame(conn, frame),
   };
 }

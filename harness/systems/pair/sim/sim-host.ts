@@ -204,8 +204,7 @@ export class SimHost implements SimProcess {
   }
 
   readonly #owner: LinkOwner = {
-    isAlive: () => this.core() !== null,
-    isPaused: () => this.#standstill.all.isClosed(),
+    state: { isAlive: () => this.core() !== null, isPaused: () => this.#standstill.all.isClosed() },
     deliver: (event) => {
       const isClient = event.kind === "switch-frame" && event.frame.kind === "client";
       if (isClient) this.#standstill.clients.pass(() => this.#deliver(event));

@@ -108,7 +108,6 @@ export class SimQuorum implements SimProcess {
         this.#links.delete(conn);
         this.#take({ kind: "closed", conn });
       },
-      refused: () => undefined,
       frame: (conn, frame) => this.#take({ kind: "frame", conn, frame }),
     };
   }

@@ -1,9 +1,10 @@
 /** Creates the simulated links of a topology, and joins hosts to their switches. */
+
 import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
 import type { Timing } from "../../../../node/core/timing.ts";
 import { encodeToSwitch, parseToSwitch } from "../../../../node/wire/switch.ts";
 import { type AnyLink, type LinkEnd, SimLink } from "../../../bed/sim/link.ts";
-import { drawsOf, millis, parcelOfBytes, sizeOfAll, type World } from "../../../bed/sim/world.ts";
+import { drawsOf, millis, parcelsOf, type World } from "../../../bed/sim/world.ts";
 import type { ClusterSpec, LinkName, Topology } from "../../../rig/rig.ts";
 import { distanceOf } from "../../../rig/sites.ts";
 import type { SimSwitch } from "./sim-switch.ts";
@@ -58,14 +59,8 @@ export function joinSwitch(
 ): AnyLink {
   const outlet: Outlet<ToSwitch> = {
     send(conn, frame) {
-      if (!world.isEncoded) {
-        link.sendForward(conn, { open: () => frame, size: () => sizeOfAll(encodeToSwitch(frame)) });
-        return;
-      }
-      // Data above the limit of one frame is cut into several.
-      for (const bytes of encodeToSwitch(frame)) {
-        link.sendForward(conn, parcelOfBytes(bytes, parseToSwitch));
-      }
+      for (const parcel of parcelsOf(world, frame, encodeToSwitch, parseToSwitch))
+        link.sendForward(conn, parcel);
     },
     close: (conn) => link.close("dialler", conn),
   };

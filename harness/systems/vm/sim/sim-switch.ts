@@ -17,9 +17,8 @@ import { logNote } from "../../../bed/sim/run-log.ts";
 import {
   drawsOf,
   parcelOf,
-  parcelOfBytes,
+  parcelsOf,
   type SimProcess,
-  sizeOfAll,
   type World,
 } from "../../../bed/sim/world.ts";
 import type { Micros } from "../../../record/types.ts";
@@ -131,30 +130,22 @@ export class SimSwitch implements SimProcess {
         this.#links.delete(conn);
         this.#take({ kind: "host-down", conn });
       },
-      refused: () => undefined,
       frame: (conn, frame) => this.#take({ kind: "host-frame", conn, frame }),
     };
   }
 
   /** @param side which end of the trunk this switch is */
   attachTrunk(side: Side, link: TrunkLink): LinkEnd<TrunkFrame> {
-    const send = (conn: number, parcel: Parcel<TrunkFrame>): void =>
-      side === "dialler" ? link.sendForward(conn, parcel) : link.sendBackward(conn, parcel);
     this.#sendOnTrunk = (conn, frame) => {
-      if (!this.#world.isEncoded) {
-        send(conn, { open: () => frame, size: () => sizeOfAll(encodeTrunk(frame)) });
-        return;
-      }
-      // Data above the limit of one frame is cut into several.
-      for (const bytes of encodeTrunk(frame)) {
-        send(conn, parcelOfBytes(bytes, parseTrunk));
+      for (const parcel of parcelsOf(this.#world, frame, encodeTrunk, parseTrunk)) {
+        if (side === "dialler") link.sendForward(conn, parcel);
+        else link.sendBackward(conn, parcel);
       }
     };
     return {
       isAlive: () => this.#isAlive,
       up: (conn) => this.#take({ kind: "trunk-up", conn }),
       down: (conn) => this.#take({ kind: "trunk-down", conn }),
-      refused: () => undefined,
       frame: (conn, frame) => this.#take({ kind: "trunk-frame", conn, frame }),
     };
   }

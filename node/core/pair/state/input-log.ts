@@ -27,8 +27,7 @@ export class InputLog {
 
   append(entries: readonly Entry[], isBuffered: boolean): void {
     this.#entries.push(...entries);
-    let size = 0;
-    for (const entry of entries) size += bytesOf(entry);
+    const size = entries.reduce((sum, entry) => sum + bytesOf(entry), 0);
     this.#bytes += size;
     if (isBuffered) this.bufferedBytes += size;
   }
@@ -51,7 +50,5 @@ export function bytesOf(entry: Entry): number {
   if (entry.kind === "dr" && entry.request.kind === "stage")
     return entry.request.blocks.length * BLOCK_SIZE;
   if (entry.kind !== "input") return 0;
-  let size = 0;
-  for (const { bytes } of entry.segments) size += bytes.length + SEGMENT_HEADER;
-  return size;
+  return entry.segments.reduce((sum, { bytes }) => sum + bytes.length + SEGMENT_HEADER, 0);
 }
