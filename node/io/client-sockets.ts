@@ -31,20 +31,7 @@ const ON_HEAP_BYTES_MAX = 64;
 const DRAINED_DELAY_MS = 40;
 const DRAINED_BYTES_MAX = 256 * 1024;
 
-export interface ClientSockets {
-  /** @throws EndProcess addressTaken when the address cannot be bound */
-  listen(vm: VmId, endpoint: Endpoint): Promise<void>;
-  perform(effect: ClientEffect): void;
-  /** Stops reading from clients and resets new connections. */
-  stopIntake(): void;
-  /** Undoes `stopIntake`. */
-  resumeIntake(): void;
-}
-
-export function createClientSockets(
-  site: SiteNumber,
-  step: (input: SwitchInput) => void,
-): ClientSockets {
+export function createClientSockets(site: SiteNumber, step: (input: SwitchInput) => void) {
   const { dispatch, drained } = batchEvents(step);
   const sockets = new Map<SessionId, Socket>();
   /** Sessions that the switch core has paused. */
@@ -72,14 +59,15 @@ export function createClientSockets(
   }
 
   return {
-    async listen(vm, endpoint) {
+    /** @throws EndProcess addressTaken when the address cannot be bound */
+    async listen(vm: VmId, endpoint: Endpoint): Promise<void> {
       const alive = { keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
       const server = createServer({ allowHalfOpen: true, noDelay: true, ...alive }, (socket) =>
         accept(vm, socket),
       );
       await bind(server, endpoint);
     },
-    perform(effect) {
+    perform(effect: ClientEffect): void {
       const { session } = effect;
       const socket = sockets.get(session);
       if (socket === undefined) return;
@@ -107,11 +95,13 @@ export function createClientSockets(
           return unreachable(effect);
       }
     },
-    stopIntake() {
+    /** Stops reading from clients and resets new connections. */
+    stopIntake(): void {
       isStopped = true;
       for (const socket of sockets.values()) socket.pause();
     },
-    resumeIntake() {
+    /** Undoes `stopIntake`. */
+    resumeIntake(): void {
       isStopped = false;
       for (const [session, socket] of sockets) if (!paused.has(session)) socket.resume();
     },

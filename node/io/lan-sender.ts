@@ -2,13 +2,9 @@
 import type { LanCodec } from "../wire/series.ts";
 import type { Link } from "./link.ts";
 
-export interface LanSender<Frame> {
-  /** Buffered until `flush` or the end of the event loop turn. */
-  send(frame: Frame): void;
-  flush(): void;
-}
+export type LanSender<Frame> = ReturnType<typeof createLanSender<Frame>>;
 
-export function createLanSender<Frame>(link: Link, codec: LanCodec<Frame>): LanSender<Frame> {
+export function createLanSender<Frame>(link: Link, codec: LanCodec<Frame>) {
   let frames: Frame[] = [];
 
   function flush(): void {
@@ -23,7 +19,8 @@ export function createLanSender<Frame>(link: Link, codec: LanCodec<Frame>): LanS
   }
 
   return {
-    send(frame) {
+    /** Buffered until `flush` or the end of the event loop turn. */
+    send(frame: Frame): void {
       if (frames.push(frame) === 1) process.nextTick(flush);
     },
     flush,

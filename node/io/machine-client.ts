@@ -184,14 +184,6 @@ type Threads = MachineClientOptions &
     readonly compiled: () => void;
   };
 
-interface Spares {
-  /** The spare, or else a new thread. */
-  take(): Worker;
-  /** Starts a spare soon. None is kept beside a running machine, since it takes several MiB. */
-  refill(): void;
-  close(): void;
-}
-
 /** The VMs of a host take turns, because starting all their threads at once delays heartbeats. */
 const SPARES_APART_MS = 250;
 let lastSpareAt = 0;
@@ -202,7 +194,7 @@ function spareDelayMs(): Milliseconds {
   return lastSpareAt - now;
 }
 
-function keepSpares(first: Worker, options: Threads): Spares {
+function keepSpares(first: Worker, options: Threads) {
   let spare: Worker | null = null;
   let timer: NodeJS.Timeout | null = null;
 
@@ -216,20 +208,22 @@ function keepSpares(first: Worker, options: Threads): Spares {
   keep(first);
 
   return {
-    take() {
+    /** The spare, or else a new thread. */
+    take(): Worker {
       const worker = spare ?? spawn(options);
       spare = null;
       if (timer !== null) clearTimeout(timer);
       timer = null;
       return worker;
     },
-    refill() {
+    /** Starts a spare soon. None is kept beside a running machine, since it takes several MiB. */
+    refill(): void {
       timer ??= setTimeout(() => {
         timer = null;
         if (spare === null) keep(spawn(options));
       }, spareDelayMs());
     },
-    close() {
+    close(): void {
       if (timer !== null) clearTimeout(timer);
       if (spare !== null) endWorker(spare);
       spare = null;

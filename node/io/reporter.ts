@@ -27,20 +27,10 @@ const REPLAYED_AT_ONCE = 500;
 
 type Listener = (event: ControlEvent) => void;
 
-export interface Reporter {
-  readonly log: Logger;
-  /** Stamped with the machine's monotonic clock, in this call. */
-  event(what: string, fields: Fields): void;
-  /** Counts a coverage point. The first hit also emits an event. */
-  mark(mark: string): void;
-  marks(): Readonly<Record<string, number>>;
-  /** Calls `listener` for the kept events, over several turns, then for each new one. */
-  follow(listener: Listener): void;
-  unfollow(listener: Listener): void;
-}
+export type Reporter = Readonly<ReturnType<typeof createReporter>>;
 
 /** @throws EndProcess badFile when the log file cannot be written */
-export function createReporter(logFile: string): Reporter {
+export function createReporter(logFile: string) {
   const log = openLog(logFile);
   const events: ControlEvent[] = [];
   /** The last `seq` delivered to each listener. A lagging listener catches up in later turns. */
@@ -48,6 +38,7 @@ export function createReporter(logFile: string): Reporter {
   const marks = new Map<string, number>();
   let seq = 0;
 
+  /** Stamped with the machine's monotonic clock, in this call. */
   function event(what: string, fields: Fields): void {
     seq += 1;
     const reported: ControlEvent = { kind: "event", seq, atUs: monotonicUs(), what, fields };
@@ -77,18 +68,20 @@ export function createReporter(logFile: string): Reporter {
   return {
     log,
     event,
-    mark(name) {
+    /** Counts a coverage point. The first hit also emits an event. */
+    mark(name: string): void {
       const mark = marks.size < MARKS_MAX || marks.has(name) ? name : "other";
       const count = (marks.get(mark) ?? 0) + 1;
       marks.set(mark, count);
       if (count === 1) event("mark", { mark });
     },
-    marks: () => Object.fromEntries(marks),
-    follow(listener) {
+    marks: (): Readonly<Record<string, number>> => Object.fromEntries(marks),
+    /** Calls `listener` for the kept events, over several turns, then for each new one. */
+    follow(listener: Listener): void {
       listeners.set(listener, 0);
       replayKept(listener);
     },
-    unfollow(listener) {
+    unfollow(listener: Listener): void {
       listeners.delete(listener);
     },
   };

@@ -29,21 +29,7 @@ const SPARES_MAX = 512;
 /** Limit of one vectored write (IOV_MAX). */
 const BUFFERS_MAX = 1_024;
 
-export interface WriteCache {
-  /** @param readSector reads an uncached sector that the write covers only in part */
-  put(offset: number, bytes: Uint8Array, readSector: ReadSector): void;
-  /** Caches a whole, aligned block without a copy. The caller must not change it any more. */
-  borrow(offset: number, bytes: Uint8Array): void;
-  /** Evicts whole sectors, because the file has newer data. */
-  drop(offset: number, length: number): void;
-  /** Puts the cached sectors into `into`, which was read at `offset`. */
-  overlay(offset: number, into: Uint8Array): void;
-  /** All cached sectors, in offset order. */
-  runs(): readonly Run[];
-  clear(): void;
-}
-
-export function createWriteCache(): WriteCache {
+export function createWriteCache() {
   const blocks = new Map<number, CachedBlock>();
   const spares: CachedBlock[] = [];
 
@@ -80,10 +66,12 @@ export function createWriteCache(): WriteCache {
   }
 
   return {
-    borrow(offset, bytes) {
+    /** Caches a whole, aligned block without a copy. The caller must not change it any more. */
+    borrow(offset: number, bytes: Uint8Array): void {
       blocks.set(offset / BLOCK_SIZE, { bytes, isBorrowed: true, sectors: WHOLE });
     },
-    put(offset, bytes, readSector) {
+    /** @param readSector reads an uncached sector that the write covers only in part */
+    put(offset: number, bytes: Uint8Array, readSector: ReadSector): void {
       if (offset % BLOCK_SIZE === 0 && bytes.length === BLOCK_SIZE) {
         const block = blockFor(offset / BLOCK_SIZE);
         block.bytes.set(bytes);
@@ -97,7 +85,8 @@ export function createWriteCache(): WriteCache {
         done += length;
       }
     },
-    drop(offset, length) {
+    /** Evicts whole sectors, because the file has newer data. */
+    drop(offset: number, length: number): void {
       for (let at = offset; at < offset + length; at += SECTOR_SIZE) {
         const index = Math.floor(at / BLOCK_SIZE);
         const block = blocks.get(index);
@@ -107,15 +96,17 @@ export function createWriteCache(): WriteCache {
         if (block.sectors === 0 && blocks.delete(index)) forget(block);
       }
     },
-    overlay(offset, into) {
+    /** Puts the cached sectors into `into`, which was read at `offset`. */
+    overlay(offset: number, into: Uint8Array): void {
       const last = Math.floor((offset + into.length - 1) / BLOCK_SIZE);
       for (let index = Math.floor(offset / BLOCK_SIZE); index <= last; index += 1) {
         const block = blocks.get(index);
         if (block !== undefined) overlayBlock(block, index * BLOCK_SIZE, offset, into);
       }
     },
-    runs: () => runsOf([...blocks].sort(([left], [right]) => left - right)),
-    clear() {
+    /** All cached sectors, in offset order. */
+    runs: (): readonly Run[] => runsOf([...blocks].sort(([left], [right]) => left - right)),
+    clear(): void {
       for (const block of blocks.values()) forget(block);
       blocks.clear();
     },

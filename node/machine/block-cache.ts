@@ -10,23 +10,7 @@ export interface BlockAddress {
   readonly lba: number;
 }
 
-export interface BlockCache {
-  /** A view that the next write may change. Undefined for a block that was never written. */
-  peek(at: BlockAddress): Uint8Array | undefined;
-  /** @throws GuestFault when there is no such block */
-  read(at: BlockAddress, target: Uint8Array): void;
-  /** @throws GuestFault when there is no such block */
-  write(at: BlockAddress, source: Uint8Array): void;
-  /** A volume's size in blocks, or 0 if it does not exist. */
-  count(volume: VolumeId): number;
-  /**
-   * Starts a copy-on-write snapshot of all written blocks, in address order, and ends any earlier
-   * one. Consume each block before requesting the next.
-   */
-  copy(): Iterable<BootBlock>;
-  /** All written blocks, in the same order. Do not write while iterating. */
-  blocks(): Iterable<BootBlock>;
-}
+export type BlockCache = ReturnType<typeof createBlockCache>;
 
 interface Volume {
   /** Index of its first block across all volumes. */
@@ -42,10 +26,7 @@ interface CopyInWork {
   readonly old: Map<number, Uint8Array | undefined>;
 }
 
-export function createBlockCache(
-  shapes: readonly VolumeShape[],
-  boot: readonly BootBlock[],
-): BlockCache {
+export function createBlockCache(shapes: readonly VolumeShape[], boot: readonly BootBlock[]) {
   const volumes = volumesOf(shapes, boot);
   let copy: CopyInWork | null = null;
 
@@ -63,25 +44,34 @@ export function createBlockCache(
   }
 
   return {
-    peek: (at) => volumeAt(at).blocks[at.lba],
-    read(at, target) {
+    /** A view that the next write may change. Undefined for a block that was never written. */
+    peek: (at: BlockAddress): Uint8Array | undefined => volumeAt(at).blocks[at.lba],
+    /** @throws GuestFault when there is no such block */
+    read(at: BlockAddress, target: Uint8Array): void {
       const block = volumeAt(at).blocks[at.lba];
       if (block === undefined) target.fill(0);
       else target.set(block);
     },
-    write(at, source) {
+    /** @throws GuestFault when there is no such block */
+    write(at: BlockAddress, source: Uint8Array): void {
       const { from, blocks } = volumeAt(at);
       const cached = blocks[at.lba];
       const isNew = isSaved(from + at.lba, cached) || cached === undefined;
       if (isNew) blocks[at.lba] = source.slice();
       else cached.set(source);
     },
-    count: (volume) => volumes.get(volume)?.blocks.length ?? 0,
-    copy() {
+    /** A volume's size in blocks, or 0 if it does not exist. */
+    count: (volume: VolumeId): number => volumes.get(volume)?.blocks.length ?? 0,
+    /**
+     * Starts a copy-on-write snapshot of all written blocks, in address order, and ends any earlier
+     * one. Consume each block before requesting the next.
+     */
+    copy(): Iterable<BootBlock> {
       copy = { at: 0, old: new Map() };
       return readAll(volumes, copy);
     },
-    blocks: () => readAll(volumes, { at: 0, old: new Map() }),
+    /** All written blocks, in the same order. Do not write while iterating. */
+    blocks: (): Iterable<BootBlock> => readAll(volumes, { at: 0, old: new Map() }),
   };
 }
 

@@ -8,24 +8,7 @@ import type { GuestWrite } from "../core/machine/entry.ts";
 import type { BlockAddress, BlockCache } from "./block-cache.ts";
 import type { Chain } from "./chain.ts";
 
-export interface BlockDevice {
-  readonly cache: Omit<BlockCache, "write">;
-  /** @throws GuestFault when there is no such block */
-  write(at: BlockAddress, data: Uint8Array, cause: number): void;
-  flush(): void;
-  /** Flushes since the boot. */
-  flushes(): number;
-  /** Writes since the last call of `take`, in order. */
-  pending(): number;
-  take(): readonly GuestWrite[];
-  /** Rolls back the writes and flushes of an entry that trapped, before the host receives them. */
-  rewind(to: { readonly pending: number; readonly flushes: number }): void;
-  registers(): BlockRegisters;
-  /** Adds the flush count, and the writes after the first `pending`, to the chain. */
-  sumUp(pending: number, into: Chain): void;
-  /** Feeds the device's whole state to `update`, in a deterministic order. */
-  digest(update: (part: Uint8Array | string) => void): void;
-}
+export type BlockDevice = Readonly<ReturnType<typeof createBlockDevice>>;
 
 /** Both count since the boot. */
 export interface BlockRegisters {
@@ -33,35 +16,41 @@ export interface BlockRegisters {
   readonly flushes: number;
 }
 
-export function createBlockDevice(cache: BlockCache, registers: BlockRegisters): BlockDevice {
+export function createBlockDevice(cache: BlockCache, registers: BlockRegisters) {
   let writes: GuestWrite[] = [];
   let { written: taken, flushes } = registers;
 
+  const readable: Omit<BlockCache, "write"> = cache;
   return {
-    cache,
-    write(at, source, cause) {
+    cache: readable,
+    /** @throws GuestFault when there is no such block */
+    write(at: BlockAddress, source: Uint8Array, cause: number): void {
       cache.write(at, source);
       const data = source.slice();
       const number = taken + writes.length + 1;
       writes.push({ number, epoch: flushes + 1, cause, ...at, data, sum: sumOfBlock(data) });
     },
-    flush() {
+    flush(): void {
       flushes += 1;
     },
-    flushes: () => flushes,
-    pending: () => writes.length,
-    take() {
+    /** Flushes since the boot. */
+    flushes: (): number => flushes,
+    /** Writes since the last call of `take`, in order. */
+    pending: (): number => writes.length,
+    take(): readonly GuestWrite[] {
       const given = writes;
       taken += given.length;
       writes = [];
       return given;
     },
-    rewind(to) {
+    /** Rolls back the writes and flushes of an entry that trapped, before the host receives them. */
+    rewind(to: { readonly pending: number; readonly flushes: number }): void {
       writes.length = to.pending;
       flushes = to.flushes;
     },
-    registers: () => ({ written: taken + writes.length, flushes }),
-    sumUp(pending, into) {
+    registers: (): BlockRegisters => ({ written: taken + writes.length, flushes }),
+    /** Adds the flush count, and the writes after the first `pending`, to the chain. */
+    sumUp(pending: number, into: Chain): void {
       into.add(flushes);
       for (const { number, volume, lba, sum } of writes.slice(pending)) {
         into.add(number);
@@ -70,7 +59,8 @@ export function createBlockDevice(cache: BlockCache, registers: BlockRegisters):
         into.add(sum);
       }
     },
-    digest(update) {
+    /** Feeds the device's whole state to `update`, in a deterministic order. */
+    digest(update: (part: Uint8Array | string) => void): void {
       update(JSON.stringify({ written: taken + writes.length, flushes }));
       for (const { volume: id, lba, data } of cache.blocks()) {
         update(JSON.stringify({ id, lba }));

@@ -12,19 +12,11 @@ const INLINE_MAX = 64;
 const LOW_SUM_BITS = 2 ** 32;
 const HIGH_SUM_MASK = 0x1f_ffff;
 
-export interface Chain {
-  /** Mixes in a whole number up to 2^53. */
-  add(value: number): void;
-  addBytes(bytes: Uint8Array): void;
-  /** Below 2^53. */
-  sum(): number;
-  /** Two whole numbers. */
-  state(): ChainState;
-}
+export type Chain = ReturnType<typeof createChain>;
 
 export type ChainState = readonly [number, number];
 
-export function createChain(from: ChainState): Chain {
+export function createChain(from: ChainState) {
   let [a, b] = from;
 
   function mix(word: number): void {
@@ -34,6 +26,7 @@ export function createChain(from: ChainState): Chain {
     b ^= b >>> 13;
   }
 
+  /** Mixes in a whole number up to 2^53. */
   function add(value: number): void {
     mix(value | 0);
     mix((value / LOW_SUM_BITS) | 0);
@@ -41,12 +34,14 @@ export function createChain(from: ChainState): Chain {
 
   return {
     add,
-    addBytes(bytes) {
+    addBytes(bytes: Uint8Array): void {
       mix(bytes.length);
       if (bytes.length > INLINE_MAX) mix(crc32(bytes));
       else for (const byte of bytes) mix(byte);
     },
-    sum: () => (b & HIGH_SUM_MASK) * LOW_SUM_BITS + (a >>> 0),
-    state: () => [a, b],
+    /** Below 2^53. */
+    sum: (): number => (b & HIGH_SUM_MASK) * LOW_SUM_BITS + (a >>> 0),
+    /** Two whole numbers. */
+    state: (): ChainState => [a, b],
   };
 }

@@ -8,16 +8,12 @@ export const SEED_BYTES = 32;
 /** Enough rounds for each bit of the seed to affect every word of the state. */
 const MIXING_ROUNDS = 16;
 
-export interface Entropy {
-  seed(bytes: Uint8Array): void;
-  fill(target: Uint8Array): void;
-  state(): EntropyState;
-}
+export type Entropy = ReturnType<typeof createEntropy>;
 
 /** Four unsigned 32-bit words. */
 export type EntropyState = readonly [number, number, number, number];
 
-export function createEntropy(from: EntropyState): Entropy {
+export function createEntropy(from: EntropyState) {
   let [a, b, c, counter] = from;
 
   function next(): number {
@@ -30,7 +26,7 @@ export function createEntropy(from: EntropyState): Entropy {
   }
 
   return {
-    seed(bytes) {
+    seed(bytes: Uint8Array): void {
       invariant(bytes.length === SEED_BYTES, "a seed has 32 bytes");
       const words = new DataView(bytes.buffer, bytes.byteOffset, SEED_BYTES);
       [a, b, c, counter] = [0, 0, 0, 1];
@@ -40,13 +36,13 @@ export function createEntropy(from: EntropyState): Entropy {
         for (let round = 0; round < MIXING_ROUNDS; round += 1) next();
       }
     },
-    fill(target) {
+    fill(target: Uint8Array): void {
       for (let at = 0; at < target.length; at += 4) {
         const drawn = next();
         const count = Math.min(4, target.length - at);
         for (let byte = 0; byte < count; byte += 1) target[at + byte] = drawn >>> (8 * byte);
       }
     },
-    state: () => [a >>> 0, b >>> 0, c >>> 0, counter >>> 0],
+    state: (): EntropyState => [a >>> 0, b >>> 0, c >>> 0, counter >>> 0],
   };
 }

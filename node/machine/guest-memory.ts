@@ -3,23 +3,13 @@ import { GuestFault } from "./guest-fault.ts";
 /** The WebAssembly page size. */
 export const PAGE_BYTES = 64 * 1024;
 
-export interface GuestMemory {
-  readonly pages: number;
-  readonly memory: WebAssembly.Memory;
-  all(): Uint8Array;
-  /**
-   * A view, valid until the guest runs again.
-   *
-   * @throws GuestFault when the range leaves the memory
-   */
-  range(pointer: number, length: number): Uint8Array;
-}
+export type GuestMemory = Readonly<ReturnType<typeof createGuestMemory>>;
 
 /**
  * Creates fixed-size memory. The machine's specification sets the size, and the guest cannot grow
  * it.
  */
-export function createGuestMemory(pages: number): GuestMemory {
+export function createGuestMemory(pages: number) {
   const memory = new WebAssembly.Memory({ initial: pages, maximum: pages });
   let view = new Uint8Array(memory.buffer);
 
@@ -33,7 +23,12 @@ export function createGuestMemory(pages: number): GuestMemory {
     pages,
     memory,
     all,
-    range(pointer, length) {
+    /**
+     * A view, valid until the guest runs again.
+     *
+     * @throws GuestFault when the range leaves the memory
+     */
+    range(pointer: number, length: number): Uint8Array {
       const bytes = all();
       const from = pointer >>> 0;
       const size = length >>> 0;

@@ -18,37 +18,14 @@ import { joined, type Outbox, type OutputStamp } from "./outbox.ts";
  */
 const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
-export interface Nic {
-  /** Accepts a session; false when it exists. */
-  open(session: SessionId, stamp: OutputStamp): boolean;
-  /** Returns a segment's new bytes. Empty if there are none or the session does not exist. */
-  receive(segment: Segment): Uint8Array;
-  /** Handles the client's FIN. Returns false for a duplicate or an unknown session. */
-  receiveFin(session: SessionId): boolean;
-  /** The client's reset; false when there is no such session. */
-  receiveReset(session: SessionId): boolean;
-  sentThrough(session: SessionId, position: Position): void;
-  /**
-   * Guest calls. All ignore an unknown session, and `send` and `close` also ignore one that the
-   * guest has closed. `bytes` is copied.
-   */
-  send(session: SessionId, bytes: Uint8Array, stamp: OutputStamp): void;
-  close(session: SessionId, stamp: OutputStamp): void;
-  reset(session: SessionId, stamp: OutputStamp): void;
-  /** Sessions that the machine itself reset since the last call. The guest must be notified. */
-  takeDropped(): readonly SessionId[];
-  /** A snapshot of the device, unaffected by later changes. */
-  copy(): NicCopy;
-  /** Feeds the device's whole state to `update`, in a deterministic order. */
-  digest(update: (part: Uint8Array | string) => void): void;
-}
+export type Nic = ReturnType<typeof createNic>;
 
 export interface NicCopy {
   readonly sessions: readonly ClientSession[];
   readonly dropped: readonly SessionId[];
 }
 
-export function createNic(outbox: Outbox, from: NicCopy): Nic {
+export function createNic(outbox: Outbox, from: NicCopy) {
   const sessions = new Map(from.sessions.map((session) => [session.id, session]));
   const dropped = [...from.dropped];
 
@@ -69,7 +46,8 @@ export function createNic(outbox: Outbox, from: NicCopy): Nic {
   }
 
   return {
-    open(id, stamp) {
+    /** Accepts a session; false when it exists. */
+    open(id: SessionId, stamp: OutputStamp): boolean {
       if (sessions.has(id)) return false;
       const session = openedSession(id);
       sessions.set(id, session);
@@ -77,28 +55,35 @@ export function createNic(outbox: Outbox, from: NicCopy): Nic {
       outbox.received({ session: id, position: session.nextReceive });
       return true;
     },
-    receive(segment) {
+    /** Returns a segment's new bytes. Empty if there are none or the session does not exist. */
+    receive(segment: Segment): Uint8Array {
       const session = sessions.get(segment.session);
       if (session === undefined) return NOTHING;
       const fresh = takeIn(session, segment);
       if (fresh.length > 0) outbox.received({ session: session.id, position: session.nextReceive });
       return fresh;
     },
-    receiveFin(id) {
+    /** Handles the client's FIN. Returns false for a duplicate or an unknown session. */
+    receiveFin(id: SessionId): boolean {
       const session = sessions.get(id);
       if (session === undefined || !finishReceiving(session)) return false;
       outbox.received({ session: id, position: session.nextReceive });
       if (isOver(session)) end(id);
       return true;
     },
+    /** The client's reset; false when there is no such session. */
     receiveReset: end,
-    sentThrough(id, position) {
+    sentThrough(id: SessionId, position: Position): void {
       const session = sessions.get(id);
       if (session === undefined) return;
       forgetSent(session, position);
       if (isOver(session)) end(id);
     },
-    send(id, bytes, stamp) {
+    /**
+     * Guest calls. All ignore an unknown session, and `send` and `close` also ignore one that the
+     * guest has closed. `bytes` is copied.
+     */
+    send(id: SessionId, bytes: Uint8Array, stamp: OutputStamp): void {
       const session = sendable(id);
       if (session === null || bytes.length === 0) return;
       if (session.bufferedBytes + bytes.length > KEPT_BYTES_MAX) {
@@ -110,21 +95,25 @@ export function createNic(outbox: Outbox, from: NicCopy): Nic {
       const { cause, barrier } = stamp;
       outbox.putData({ session: id, position: send(session, copy), bytes: copy, cause, barrier });
     },
-    close(id, stamp) {
+    close(id: SessionId, stamp: OutputStamp): void {
       const session = sendable(id);
       if (session === null) return;
       outbox.put({ session: id, position: finishSending(session), what: "fin", ...stamp });
     },
-    reset(id, stamp) {
+    reset(id: SessionId, stamp: OutputStamp): void {
       const session = sessions.get(id);
       if (session !== undefined) resetByUs(session, stamp);
     },
-    takeDropped: () => dropped.splice(0),
-    copy: () => ({
+    /** Sessions that the machine itself reset since the last call. The guest must be notified. */
+    takeDropped: (): readonly SessionId[] => dropped.splice(0),
+    /** A snapshot of the device, unaffected by later changes. */
+    copy: (): NicCopy => ({
       sessions: [...sessions.values()].map((it) => ({ ...it, kept: [...it.kept] })),
       dropped: [...dropped],
     }),
-    digest: (update) => digestSessions([...sessions.values()], update),
+    /** Feeds the device's whole state to `update`, in a deterministic order. */
+    digest: (update: (part: Uint8Array | string) => void): void =>
+      digestSessions([...sessions.values()], update),
   };
 }
 

@@ -20,20 +20,7 @@ export interface OutboxMark {
   readonly receives: number;
 }
 
-export interface Outbox {
-  put(output: Omit<MachineOutput, "bytes">): void;
-  /** `bytes` are not to be changed afterwards. */
-  putData(output: Omit<MachineOutput, "what">): void;
-  received(mark: ReceiveMark): void;
-  /** Records that the session was removed from the device. */
-  ended(session: SessionId): void;
-  mark(): OutboxMark;
-  /** Discards outputs and receive marks added after the mark. */
-  rewind(to: OutboxMark): void;
-  /** Adds outputs and receive marks after the mark to the chain. */
-  sumUp(from: OutboxMark, into: Chain): void;
-  take(): Pick<MachineResult, "outputs" | "receives" | "ended">;
-}
+export type Outbox = ReturnType<typeof createOutbox>;
 
 interface OutputInProgress {
   readonly head: Omit<MachineOutput, "bytes">;
@@ -42,16 +29,17 @@ interface OutputInProgress {
 
 const WHATS: readonly MachineOutput["what"][] = ["accept", "data", "fin", "reset"];
 
-export function createOutbox(): Outbox {
+export function createOutbox() {
   let outputs: OutputInProgress[] = [];
   let receives: ReceiveMark[] = [];
   let ended: SessionId[] = [];
 
   return {
-    put(output) {
+    put(output: Omit<MachineOutput, "bytes">): void {
       outputs.push({ head: output, parts: [] });
     },
-    putData({ session, position, bytes, cause, barrier }) {
+    /** `bytes` are not to be changed afterwards. */
+    putData({ session, position, bytes, cause, barrier }: Omit<MachineOutput, "what">): void {
       const last = outputs.at(-1);
       const isAdjacent =
         last?.head.session === session &&
@@ -63,18 +51,21 @@ export function createOutbox(): Outbox {
         outputs.push({ head: { session, position, what: "data", cause, barrier }, parts: [bytes] });
       }
     },
-    received(mark) {
+    received(mark: ReceiveMark): void {
       receives.push(mark);
     },
-    ended(session) {
+    /** Records that the session was removed from the device. */
+    ended(session: SessionId): void {
       ended.push(session);
     },
-    mark: () => ({ outputs: outputs.length, receives: receives.length }),
-    rewind(to) {
+    mark: (): OutboxMark => ({ outputs: outputs.length, receives: receives.length }),
+    /** Discards outputs and receive marks added after the mark. */
+    rewind(to: OutboxMark): void {
       outputs.length = to.outputs;
       receives.length = to.receives;
     },
-    sumUp(from, into) {
+    /** Adds outputs and receive marks after the mark to the chain. */
+    sumUp(from: OutboxMark, into: Chain): void {
       for (const { head, parts } of outputs.slice(from.outputs)) {
         const { session, position, what, barrier } = head;
         into.add(session);
@@ -88,7 +79,7 @@ export function createOutbox(): Outbox {
         into.add(position);
       }
     },
-    take() {
+    take(): Pick<MachineResult, "outputs" | "receives" | "ended"> {
       const given = { outputs: outputs.map(finished), receives: lastOfEach(receives), ended };
       outputs = [];
       receives = [];

@@ -10,18 +10,12 @@
  */
 const PACE = 2_000;
 
-export interface WallClock {
-  /** @param at virtual time. All values here are in microseconds. */
-  tell(offset: number, at: number): void;
-  /** Microseconds since 1970, or 0 until a host has set an offset. */
-  read(at: number): number;
-  state(): WallState | null;
-}
+export type WallClock = ReturnType<typeof createWallClock>;
 
 /** The current slew: its starting offset, its target offset, and the virtual time when it began. */
 export type WallState = readonly [from: number, to: number, at: number];
 
-export function createWallClock(restored: WallState | null): WallClock {
+export function createWallClock(restored: WallState | null) {
   let state = restored;
 
   function offsetAt([from, to, since]: WallState, at: number): number {
@@ -30,10 +24,12 @@ export function createWallClock(restored: WallState | null): WallClock {
   }
 
   return {
-    tell(offset, at) {
+    /** @param at virtual time. All values here are in microseconds. */
+    tell(offset: number, at: number): void {
       state = [state === null ? offset : offsetAt(state, at), offset, at];
     },
-    read: (at) => (state === null ? 0 : at + offsetAt(state, at)),
-    state: () => state,
+    /** Microseconds since 1970, or 0 until a host has set an offset. */
+    read: (at: number): number => (state === null ? 0 : at + offsetAt(state, at)),
+    state: (): WallState | null => state,
   };
 }

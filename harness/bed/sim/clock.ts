@@ -3,18 +3,7 @@ import { invariant } from "../../../node/core/invariant.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Random } from "../../workload/forked-random.ts";
 
-export interface SimClock {
-  now(): Micros;
-  /** Schedules `act`. Actions due at the same time run in random order. */
-  at(time: Micros, act: () => void): void;
-  after(span: Micros, act: () => void): void;
-  /** Instant of what happens next; null when nothing is planned. */
-  next(): Micros | null;
-  /** Moves to what happens next and does it. */
-  step(): void;
-  /** Moves to `time`, before which nothing may be planned. */
-  moveTo(time: Micros): void;
-}
+export type SimClock = ReturnType<typeof createClock>;
 
 interface Planned {
   readonly at: Micros;
@@ -26,7 +15,7 @@ interface Planned {
 
 const TIES = 1 << 30;
 
-export function createClock(ties: Random): SimClock {
+export function createClock(ties: Random) {
   const heap: Planned[] = [];
   let now: Micros = 0;
   let planned = 0;
@@ -36,17 +25,21 @@ export function createClock(ties: Random): SimClock {
     push(heap, { at: time, tie: ties.below(TIES), order: planned, act });
   };
   return {
-    now: () => now,
+    now: (): Micros => now,
+    /** Schedules `act`. Actions due at the same time run in random order. */
     at,
-    after: (span, act) => at(now + Math.max(0, Math.round(span)), act),
-    next: () => heap[0]?.at ?? null,
-    step() {
+    after: (span: Micros, act: () => void): void => at(now + Math.max(0, Math.round(span)), act),
+    /** Instant of what happens next; null when nothing is planned. */
+    next: (): Micros | null => heap[0]?.at ?? null,
+    /** Moves to what happens next and does it. */
+    step(): void {
       const first = pop(heap);
       invariant(first !== undefined, "a step needs something planned");
       now = first.at;
       first.act();
     },
-    moveTo(time) {
+    /** Moves to `time`, before which nothing may be planned. */
+    moveTo(time: Micros): void {
       invariant(time >= now && (heap[0]?.at ?? time) >= time, "time skips nothing that is planned");
       now = time;
     },

@@ -11,19 +11,9 @@ export type Standing =
   | "quiesced";
 
 /** The ways in which a host can be held; each ends on its own. */
-export interface Standstill {
-  hold(as: Standing): void;
-  /** Delivers the queued events, unless another hold remains. */
-  end(as: Standing): void;
-  is(as: Standing): boolean;
-  /** Closed while the host processes no events at all. */
-  readonly all: Gate;
-  readonly clients: Gate;
-  /** The process died: what waits is never done. */
-  reset(): void;
-}
+export type Standstill = Readonly<ReturnType<typeof createStandstill>>;
 
-export function createStandstill(draws: Draws): Standstill {
+export function createStandstill(draws: Draws) {
   const holds = new Set<Standing>();
   const all = createGate(draws);
   const clients = createGate(draws);
@@ -32,17 +22,20 @@ export function createStandstill(draws: Draws): Standstill {
     clients.setClosed(holds.has("quiesced"));
   };
   return {
-    hold(as) {
+    hold(as: Standing): void {
       holds.add(as);
       setGates();
     },
-    end(as) {
+    /** Delivers the queued events, unless another hold remains. */
+    end(as: Standing): void {
       if (holds.delete(as)) setGates();
     },
-    is: (as) => holds.has(as),
+    is: (as: Standing): boolean => holds.has(as),
+    /** Closed while the host processes no events at all. */
     all,
     clients,
-    reset() {
+    /** The process died: what waits is never done. */
+    reset(): void {
       holds.clear();
       all.reset();
       clients.reset();
@@ -50,35 +43,26 @@ export function createStandstill(draws: Draws): Standstill {
   };
 }
 
-interface Gate {
-  /** Runs the action now, or queues it in order until the process resumes. */
-  pass(act: () => void): void;
-  /** As `pass` for a timer, which may fire before or after all queued events. */
-  passTimer(act: () => void): void;
-  isClosed(): boolean;
-  /** Opening does everything that waits. */
-  setClosed(isClosed: boolean): void;
-  /** The process died: what waits is never done. */
-  reset(): void;
-}
-
-function createGate(draws: Draws): Gate {
+function createGate(draws: Draws) {
   let waiting: (() => void)[] = [];
   let timers: (() => void)[] = [];
   let isClosed = false;
   /** Grows with each death: what was to be done is not meant any more. */
   let life = 0;
   return {
-    pass(act) {
+    /** Runs the action now, or queues it in order until the process resumes. */
+    pass(act: () => void): void {
       if (isClosed) waiting.push(act);
       else act();
     },
-    passTimer(act) {
+    /** As `pass` for a timer, which may fire before or after all queued events. */
+    passTimer(act: () => void): void {
       if (isClosed) timers.push(act);
       else act();
     },
-    isClosed: () => isClosed,
-    setClosed(closed) {
+    isClosed: (): boolean => isClosed,
+    /** Opening does everything that waits. */
+    setClosed(closed: boolean): void {
       const isOpening = isClosed && !closed;
       isClosed = closed;
       if (!isOpening) return;
@@ -88,7 +72,8 @@ function createGate(draws: Draws): Gate {
       const own = life;
       for (const act of acts) if (own === life) act();
     },
-    reset() {
+    /** The process died: what waits is never done. */
+    reset(): void {
       life += 1;
       isClosed = false;
       waiting = [];

@@ -20,17 +20,7 @@ export type Item<Frame> =
 /** What a cut does to a lane. */
 export type Flow = "pass" | "drop" | "hold";
 
-export interface Lane<Frame> {
-  send(item: Item<Frame>): void;
-  /** Applies mid-link: a random number of the oldest items in flight has already passed. */
-  setFlow(flow: Flow): void;
-  /** The sender died. Drops a random number of the newest items, then closes. */
-  cutShort(closeAfter: Micros): void;
-  /** The receiver is gone: nothing arrives any more. */
-  clear(): void;
-  /** A rate limit was lifted: its backlog is sent at the new speed. */
-  reschedule(): void;
-}
+export type Lane<Frame> = ReturnType<typeof createLane<Frame>>;
 
 export interface LaneOptions<Frame> {
   readonly clock: SimClock;
@@ -80,7 +70,7 @@ function createUnsent<Frame>(loss: LaneOptions<Frame>["loss"], leave: (item: Ite
   };
 }
 
-export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
+export function createLane<Frame>(options: LaneOptions<Frame>) {
   const { clock, draws, delay, sending, arrive, stopped } = options;
   let queue: Queued<Frame>[] = [];
   const unsent = createUnsent(options.loss, leave);
@@ -127,11 +117,12 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
   }
 
   return {
-    send(item) {
+    send(item: Item<Frame>): void {
       if (flow === "pass") unsent.pass(item);
       else stop([item]);
     },
-    setFlow(next) {
+    /** Applies mid-link: a random number of the oldest items in flight has already passed. */
+    setFlow(next: Flow): void {
       if (next === flow) return;
       const wasPassing = flow === "pass";
       flow = next;
@@ -144,7 +135,8 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
       if (next === "drop") held = [];
       if (wasPassing) stop(takeYoungest());
     },
-    cutShort(closeAfter) {
+    /** The sender died. Drops a random number of the newest items, then closes. */
+    cutShort(closeAfter: Micros): void {
       if (flow !== "pass") {
         stop([{ kind: "close" }]);
         return;
@@ -152,13 +144,15 @@ export function createLane<Frame>(options: LaneOptions<Frame>): Lane<Frame> {
       takeYoungest();
       put({ kind: "close" }, closeAfter);
     },
-    reschedule() {
+    /** A rate limit was lifted: its backlog is sent at the new speed. */
+    reschedule(): void {
       if (sentAt <= clock.now()) return;
       const waiting = queue;
       [queue, lastAt, sentAt] = [[], 0, 0];
       for (const { item } of waiting) leave(item);
     },
-    clear() {
+    /** The receiver is gone: nothing arrives any more. */
+    clear(): void {
       queue = [];
       unsent.take();
       held = [];

@@ -8,39 +8,28 @@ import type { Item } from "./lane.ts";
 
 export type Way = Exclude<Direction, "both">;
 
-export interface Slowness {
-  /** In place of what was there. */
-  set(by: LinkDelay, direction: Direction): void;
-  clear(): void;
-  /** Items that waited for it. */
-  felt(): number;
-  /** Added to the way of the next item. */
-  added(way: Way): Micros;
-  /** The time to serialize an item. Only frames have a size. */
-  sending(way: Way, item: Item<unknown>): Micros;
-  /** Whether packets are lost in either direction. */
-  isLossy(): boolean;
-  /** @param baseUs the link's one-way delay without faults */
-  connection(clock: SimClock, baseUs: Micros): LossyConnection;
-}
+export type Slowness = ReturnType<typeof createSlowness>;
 
 /** Resolution of a chance. */
 const DRAWS = 100_000_000;
 
 /** @param distanceUs the link's own one-way delay, which jitter can shorten to zero */
-export function createSlowness(draws: Draws, distanceUs: Micros): Slowness {
+export function createSlowness(draws: Draws, distanceUs: Micros) {
   const put = new Map<Way, LinkDelay>();
   let felt = 0;
   const random = (): number => draws.below(DRAWS) / DRAWS;
   const lossOf = (way: Way): number => put.get(way)?.lossPercent ?? 0;
   return {
-    set(by, direction) {
+    /** In place of what was there. */
+    set(by: LinkDelay, direction: Direction): void {
       const ways: readonly Way[] = direction === "both" ? ["forward", "backward"] : [direction];
       for (const way of ways) put.set(way, by);
     },
-    clear: () => put.clear(),
-    felt: () => felt,
-    added(way) {
+    clear: (): void => put.clear(),
+    /** Items that waited for it. */
+    felt: (): number => felt,
+    /** Added to the way of the next item. */
+    added(way: Way): Micros {
       const by = put.size === 0 ? undefined : put.get(way);
       if (by === undefined) return 0;
       felt += 1;
@@ -52,8 +41,10 @@ export function createSlowness(draws: Draws, distanceUs: Micros): Slowness {
         if (100 * random() < percent) stall += Math.round(1_000 * maxMs * random());
       return Math.max(-distanceUs, Math.round(1_000 * latencyMs) + jitter) + stall;
     },
-    isLossy: () => put.size > 0 && lossOf("forward") + lossOf("backward") > 0,
-    connection: (clock, baseUs) =>
+    /** Whether packets are lost in either direction. */
+    isLossy: (): boolean => put.size > 0 && lossOf("forward") + lossOf("backward") > 0,
+    /** @param baseUs the link's one-way delay without faults */
+    connection: (clock: SimClock, baseUs: Micros): LossyConnection =>
       new LossyConnection({
         now: () => clock.now() / 1_000,
         after: (ms, act) => clock.after(Math.ceil(1_000 * ms), act),
@@ -63,7 +54,8 @@ export function createSlowness(draws: Draws, distanceUs: Micros): Slowness {
           lossPercent: lossOf(way),
         }),
       }),
-    sending(way, item) {
+    /** The time to serialize an item. Only frames have a size. */
+    sending(way: Way, item: Item<unknown>): Micros {
       const rateKBps = put.size === 0 ? 0 : (put.get(way)?.rateKBps ?? 0);
       if (rateKBps === 0 || item.kind !== "frame") return 0;
       return Math.ceil((1_000 * item.parcel.size()) / rateKBps);

@@ -6,14 +6,7 @@ import { invariant } from "../invariant.ts";
 import { SECTOR_SIZE } from "../units.ts";
 import { type Crc32, isBlank, viewOf } from "./slots.ts";
 
-export interface Bitmap {
-  set(index: number): void;
-  clear(index: number): void;
-  /** Set bits, ascending. */
-  indices(): ReadonlySet<number>;
-  /** Sectors changed since the last call, ascending. */
-  takeTouched(): readonly TouchedSector[];
-}
+export type Bitmap = ReturnType<typeof openBitmap>;
 
 export interface TouchedSector {
   /** Byte offset within the bitmap or table. */
@@ -35,7 +28,7 @@ export function bitmapSectors(count: number): number {
  * @param stored the bitmap's sectors as they are on the disk; not kept
  * @param count number of bits; stored bits beyond it are ignored
  */
-export function openBitmap(crc32: Crc32, stored: Uint8Array, count: number): Bitmap {
+export function openBitmap(crc32: Crc32, stored: Uint8Array, count: number) {
   const bytes = stored.slice();
   const touched = new Set<number>();
   for (let sector = 0; sector < bitmapSectors(count); sector += 1) {
@@ -56,10 +49,12 @@ export function openBitmap(crc32: Crc32, stored: Uint8Array, count: number): Bit
     touched.add(sector);
   };
   return {
-    set: (index) => change(index, true),
-    clear: (index) => change(index, false),
-    indices: () => setBits(bytes, count),
-    takeTouched: () =>
+    set: (index: number): void => change(index, true),
+    clear: (index: number): void => change(index, false),
+    /** Set bits, ascending. */
+    indices: (): ReadonlySet<number> => setBits(bytes, count),
+    /** Sectors changed since the last call, ascending. */
+    takeTouched: (): readonly TouchedSector[] =>
       takeAscending(touched).map((sector) => {
         const own = sectorOf(bytes, sector);
         seal(crc32, own, sector);

@@ -57,35 +57,7 @@ export type OpenResult =
     }
   | Unusable;
 
-export interface DiskStore {
-  /**
-   * Must be called first. Formats a blank disk (first block all zero) into the cache. Also formats
-   * a disk whose first format was interrupted: its superblock is unreadable and no host has ever
-   * started on it.
-   */
-  open(): OpenResult;
-  /** Writes to the cache, in order. Only the last page and the last applied record are written. */
-  apply(ops: readonly DiskOp[]): void;
-  /** Returns the blocks in the order requested. An unwritten block is valid and all zero. */
-  readBlocks(volume: VolumeId, lbas: readonly Lba[]): readonly VerifiedBlock[];
-  readRange(volume: VolumeId, run: BlockRun): VerifiedRange;
-  /** Reflects every op that was applied. */
-  sumsOf(volume: VolumeId): SumTable;
-  /**
-   * Every block ever written, by volume and address. Blocks with a wrong checksum, address or entry
-   * are in both lists. A block with an empty entry counts as unwritten, whatever its bytes, so a
-   * first write that lost its entry has no effect.
-   */
-  readAll(): AllBlocks;
-  /**
-   * Incremental `readAll`, so that a host keeps replying to its peer while it reads a large volume.
-   */
-  readInTurns(): Generator<void, AllBlocks>;
-  /** Reads back the page written last, and scrubs a slice. */
-  check(slice: ScrubSlice): DiskCheck;
-  /** Rewrites the first sector unchanged, which is safe whatever the disk holds. */
-  touch(): void;
-}
+export type DiskStore = ReturnType<typeof createStore>;
 
 export interface DiskCheck extends Scrubbed {
   readonly isPageIntact: boolean;
@@ -108,7 +80,7 @@ interface OpenVolume {
   readonly sums: SumTable;
 }
 
-export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity): DiskStore {
+export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity) {
   const medium: Medium = { raw, crc32 };
   const reader = { read: (offset: number, length: number) => raw.read(offset, length), crc32 };
   let disk: OpenDisk | null = null;
@@ -118,7 +90,12 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
   };
   const readInTurns = () => readVolumes(reader, opened().layout.volumes);
   return {
-    open: () => {
+    /**
+     * Must be called first. Formats a blank disk (first block all zero) into the cache. Also formats
+     * a disk whose first format was interrupted: its superblock is unreadable and no host has ever
+     * started on it.
+     */
+    open: (): OpenResult => {
       const found = findLayout(medium, identity);
       if (!found.ok) return found;
       const { layout, isFresh } = found;
@@ -127,25 +104,40 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
       const seal = isFresh ? (): void => writeSuperblock(medium, identity, layout) : null;
       return { ok: true, contents: loaded.contents, seal };
     },
-    apply: (ops) => applyAll(medium, opened(), ops),
-    readBlocks: (volume, lbas) => readBlocks(reader, volumeOf(opened(), volume).layout, lbas),
-    readRange: (volume, run) => readRange(reader, volumeOf(opened(), volume), run),
-    sumsOf: (volume) => volumeOf(opened(), volume).sums,
-    check: (slice) => {
+    /** Writes to the cache, in order. Only the last page and the last applied record are written. */
+    apply: (ops: readonly DiskOp[]): void => applyAll(medium, opened(), ops),
+    /** Returns the blocks in the order requested. An unwritten block is valid and all zero. */
+    readBlocks: (volume: VolumeId, lbas: readonly Lba[]): readonly VerifiedBlock[] =>
+      readBlocks(reader, volumeOf(opened(), volume).layout, lbas),
+    readRange: (volume: VolumeId, run: BlockRun): VerifiedRange =>
+      readRange(reader, volumeOf(opened(), volume), run),
+    /** Reflects every op that was applied. */
+    sumsOf: (volume: VolumeId): SumTable => volumeOf(opened(), volume).sums,
+    /** Reads back the page written last, and scrubs a slice. */
+    check: (slice: ScrubSlice): DiskCheck => {
       const { layout, pageSequence } = opened();
       const page = raw.read(turnOf(layout.page, pageSequence), layout.pageSize);
       const slot = decodeSlot(crc32, PAGE_MAGIC, page);
       const found = scrub(reader, volumeOf(opened(), slice.volume).layout, slice);
       return { isPageIntact: slot?.sequence === pageSequence, ...found };
     },
-    touch: () => raw.write(0, raw.read(0, SECTOR_SIZE)),
-    readAll: () => {
+    /** Rewrites the first sector unchanged, which is safe whatever the disk holds. */
+    touch: (): void => raw.write(0, raw.read(0, SECTOR_SIZE)),
+    /**
+     * Every block ever written, by volume and address. Blocks with a wrong checksum, address or entry
+     * are in both lists. A block with an empty entry counts as unwritten, whatever its bytes, so a
+     * first write that lost its entry has no effect.
+     */
+    readAll: (): AllBlocks => {
       const turns = readInTurns();
       for (;;) {
         const turn = turns.next();
         if (turn.done === true) return turn.value;
       }
     },
+    /**
+     * Incremental `readAll`, so that a host keeps replying to its peer while it reads a large volume.
+     */
     readInTurns,
   };
 }

@@ -23,19 +23,7 @@ const CHUNK_BLOCKS = 4_096;
 const CHUNK_SIZE = CHUNK_BLOCKS * SUM_SIZE;
 
 /** One volume's table. Its written parts are held in memory: 4 KiB per MiB of data. */
-export interface SumTable {
-  set(lba: Lba, sum: number): void;
-  /** The checksum in a block's entry, intact or not. Null if the block was never written. */
-  sumOf(lba: Lba): number | null;
-  /** As `readEntry`. */
-  entryOf(lba: Lba): WrittenEntry | null;
-  /** Blocks whose entry is not empty, ascending. */
-  written(): Iterable<Lba>;
-  /** The number of entries that are not empty. It never decreases. */
-  countWritten(): number;
-  /** Sectors changed since the last call, ascending. */
-  takeTouched(): readonly TouchedSector[];
-}
+export type SumTable = ReturnType<typeof openSums>;
 
 /** The on-disk table entry of a written block. */
 export type WrittenEntry =
@@ -50,7 +38,7 @@ export function sumTableSize(blocks: number): number {
 export function openSums(
   { read, crc32 }: DiskReader,
   of: { readonly volume: VolumeId; readonly blocks: number; readonly sums: number },
-): SumTable {
+) {
   const touched = new Set<number>();
   const size = sumTableSize(of.blocks);
   const chunks: (DataView | undefined)[] = [];
@@ -70,11 +58,16 @@ export function openSums(
   let count = 0;
   for (const _ of writtenIn(chunks, of.blocks)) count += 1;
   return {
+    /** The checksum in a block's entry, intact or not. Null if the block was never written. */
     sumOf,
-    entryOf: (lba) => readEntry(crc32, bytesAt(lba * SUM_SIZE, SUM_SIZE), of.volume, lba),
-    written: () => writtenIn(chunks, of.blocks),
-    countWritten: () => count,
-    set: (lba, sum) => {
+    /** As `readEntry`. */
+    entryOf: (lba: Lba): WrittenEntry | null =>
+      readEntry(crc32, bytesAt(lba * SUM_SIZE, SUM_SIZE), of.volume, lba),
+    /** Blocks whose entry is not empty, ascending. */
+    written: (): Iterable<Lba> => writtenIn(chunks, of.blocks),
+    /** The number of entries that are not empty. It never decreases. */
+    countWritten: (): number => count,
+    set: (lba: Lba, sum: number): void => {
       invariant(Number.isInteger(lba) && lba >= 0 && lba < of.blocks, "a block lies in its volume");
       if (sumOf(lba) === null) count += 1;
       const offset = lba * SUM_SIZE;
@@ -86,7 +79,8 @@ export function openSums(
       view.setUint32(at + SUMMED_SIZE, crc32(bytesAt(offset, SUMMED_SIZE)), true);
       touched.add(Math.floor(offset / SECTOR_SIZE));
     },
-    takeTouched: () =>
+    /** Sectors changed since the last call, ascending. */
+    takeTouched: (): readonly TouchedSector[] =>
       takeAscending(touched).map((sector) => {
         const offset = sector * SECTOR_SIZE;
         return { offset, bytes: bytesAt(offset, SECTOR_SIZE) };

@@ -8,11 +8,7 @@ import { type CommitQueueOptions, createCommitQueue } from "../../vm/sim/commit-
 
 type Failed = (code: string, why: string) => void;
 
-export interface HostDisk {
-  load(done: (contents: DiskContents) => void, failed: Failed): void;
-  perform(effect: DiskEffect): void;
-  isIdle(): boolean;
-}
+export type HostDisk = ReturnType<typeof createHostDisk>;
 
 interface Options extends CommitQueueOptions {
   readonly host: string;
@@ -23,7 +19,7 @@ interface Options extends CommitQueueOptions {
 const SAVE_US = 5_000;
 const CHECK_US = 100;
 
-export function createHostDisk(world: World, options: Options): HostDisk {
+export function createHostDisk(world: World, options: Options) {
   const { store, disk, tell: deliver, isAlive } = options;
   const queue = createCommitQueue(world, options);
   const later = (span: number, action: () => void): void => {
@@ -44,9 +40,10 @@ export function createHostDisk(world: World, options: Options): HostDisk {
   const reload = (): void =>
     load(options, (contents) => deliver({ kind: "start", disk: contents, ids: [] }), probed);
   return {
-    load: (done, failed) => load(options, done, failed),
-    isIdle: () => queue.isIdle(),
-    perform(effect) {
+    load: (done: (contents: DiskContents) => void, failed: Failed): void =>
+      load(options, done, failed),
+    isIdle: (): boolean => queue.isIdle(),
+    perform(effect: DiskEffect): void {
       switch (effect.kind) {
         case "commit":
           return queue.commit(effect.token, effect.ops);

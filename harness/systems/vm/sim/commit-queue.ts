@@ -13,15 +13,7 @@ import type { Draws } from "../../../bed/sim/draws.ts";
 import type { World } from "../../../bed/sim/world.ts";
 import type { HostInput } from "./host-input.ts";
 
-export interface CommitQueue {
-  commit(token: number, ops: readonly DiskOp[]): void;
-  /** As they are with every commit given before. */
-  readBlocks(token: number, volume: VolumeId, lbas: readonly Lba[]): void;
-  /** Once every commit given before is durable. */
-  readAll(token: number): void;
-  whenIdle(action: () => void): void;
-  isIdle(): boolean;
-}
+export type CommitQueue = ReturnType<typeof createCommitQueue>;
 
 export interface CommitQueueOptions {
   readonly disk: Pick<SimDisk, "flush">;
@@ -37,7 +29,7 @@ const READ_BLOCKS_US = { min: 20, max: 200 } as const;
 /** The share of block reads that are slow. */
 const SLOW_READ = { perMille: 300, maxUs: 5_000 } as const;
 
-export function createCommitQueue({ clock }: World, options: CommitQueueOptions): CommitQueue {
+export function createCommitQueue({ clock }: World, options: CommitQueueOptions) {
   const { disk, store, draws, isAlive, tell } = options;
   let waiting: { readonly token: number; readonly ops: readonly DiskOp[] }[] = [];
   const reads: (() => void)[] = [];
@@ -97,23 +89,25 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
   }
 
   return {
-    commit(token, ops) {
+    commit(token: number, ops: readonly DiskOp[]): void {
       waiting.push({ token, ops });
       goOn();
     },
-    readBlocks(token, volume, lbas) {
+    /** As they are with every commit given before. */
+    readBlocks(token: number, volume: VolumeId, lbas: readonly Lba[]): void {
       if (waiting.length > 0) blockReads.push(() => readBlocks(token, volume, lbas));
       else readBlocks(token, volume, lbas);
     },
-    readAll(token) {
+    /** Once every commit given before is durable. */
+    readAll(token: number): void {
       reads.push(() => read(token));
       goOn();
     },
-    whenIdle(action) {
+    whenIdle(action: () => void): void {
       reads.push(action);
       goOn();
     },
-    isIdle: () => !isFlushing && waiting.length === 0 && reads.length === 0,
+    isIdle: (): boolean => !isFlushing && waiting.length === 0 && reads.length === 0,
   };
 }
 
