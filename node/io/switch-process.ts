@@ -1,8 +1,9 @@
 /** The `switch` role: connects the switch core to client sockets and to the hosts. */
+
 import type { SwitchEffect, SwitchEvent } from "../core/switch/contract.ts";
 import type { FromSwitch } from "../core/switch/frames.ts";
-import type { SwitchState } from "../core/switch/state.ts";
-import { createSwitch, stepSwitch } from "../core/switch/switch.ts";
+import { SwitchState } from "../core/switch/state.ts";
+import { stepSwitch } from "../core/switch/switch.ts";
 import type { SwitchFile } from "../ports/process-file.ts";
 import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
 import { createClientSockets, type SwitchInput } from "./client-sockets.ts";
@@ -23,7 +24,7 @@ export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<Runni
   const vms = file.vms.map(({ vm }) => vm);
   // Uses wall time: the monotonic clock resets on reboot, but the hosts remember earlier routes.
   const firstRoute = Date.now() * 1_000;
-  const state = createSwitch({ site, vms, startedAtUs: monotonicUs(), firstRoute });
+  const state = new SwitchState({ site, vms, startedAtUs: monotonicUs(), firstRoute });
   let trunk: TrunkEnd | null = null;
   const dispatch = (input: SwitchInput): void => {
     for (const effect of stepSwitch(state, stamped(input))) perform(effect);

@@ -261,3 +261,5 @@ export type SwitchFile = Extract<ProcessFile, { role: "switch" }>;
 /** A pool host, or the pool's storage. */
 export type PoolFile = Extract<ProcessFile, { role: "pool" }>;
 export type WanFile = NonNullable<HostFile["dr"]>;
+
+export type Hardware = NonNullable<HostFile["hardware"]>;

@@ -10,8 +10,14 @@
  *   reported their state.
  */
 
-import type { Generation, HostId, RandomId, ServiceId, VmId } from "../identity.ts";
-import { sameGeneration } from "../identity.ts";
+import {
+  type Generation,
+  type HostId,
+  type RandomId,
+  type ServiceId,
+  sameGeneration,
+  type VmId,
+} from "../identity.ts";
 import { invariant, unreachable } from "../invariant.ts";
 import { reshaped } from "../shape.ts";
 import type {
@@ -98,36 +104,31 @@ interface Change {
   readonly record: QuorumRecord;
 }
 
-interface State {
+class State {
   readonly config: QuorumConfig;
   readonly records: Map<VmId, QuorumRecord>;
   /** VMs whose record a host contradicted, with the highest counter that a host reported. */
-  readonly forgotten: Map<VmId, number>;
+  readonly forgotten = new Map<VmId, number>();
   /** By VM: hosts that confirmed since this start. */
-  readonly confirmed: Map<VmId, Set<HostId>>;
+  readonly confirmed = new Map<VmId, Set<HostId>>();
   /** VMs that were registered since this start. */
-  readonly registered: Set<VmId>;
-  readonly connections: Map<number, { readonly host: HostId; readonly vms: Set<VmId> }>;
-  queue: readonly Asked[];
-  change: Change | null;
-  tokens: number;
+  readonly registered = new Set<VmId>();
+  readonly connections = new Map<number, { readonly host: HostId; readonly vms: Set<VmId> }>();
+  queue: readonly Asked[] = [];
+  change: Change | null = null;
+  tokens = 0;
+
+  constructor(config: QuorumConfig) {
+    this.config = config;
+    this.records = new Map(config.records.map((record) => [record.vm, record]));
+  }
 }
 
 export function createQuorumService(config: QuorumConfig): QuorumService {
   for (const record of config.records) {
     invariant(record.instance === config.instance, "a store's records carry its instance");
   }
-  const state: State = {
-    config,
-    records: new Map(config.records.map((record) => [record.vm, record])),
-    forgotten: new Map(),
-    confirmed: new Map(),
-    registered: new Set(),
-    connections: new Map(),
-    queue: [],
-    change: null,
-    tokens: 0,
-  };
+  const state = new State(config);
   return { step: (event) => step(state, event) };
 }
 

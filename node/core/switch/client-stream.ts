@@ -15,9 +15,8 @@ import {
   bootOf,
   forgetSession,
   type HostPath,
-  newSession,
   type Out,
-  type Session,
+  Session,
   type SwitchState,
   sendHost,
   type VmState,
@@ -37,7 +36,7 @@ export function acceptClient(
     out.push({ kind: "reset-client", session: id });
     return;
   }
-  const session = newSession(id, vm.vm);
+  const session = new Session(id, vm.vm);
   vm.sessions.set(id, session);
   state.sessions.set(id, vm);
   send(vm, session, { position: 0, what: "open", bytes: EMPTY }, out);

@@ -1,15 +1,12 @@
 /** The paths to each host, and their liveness (LAN4). */
+
 import type { HostId } from "../identity.ts";
 import { LAN_SILENCE_US } from "./contract.ts";
 import type { TrunkFrame } from "./frames.ts";
-import type { HostPath, Out, Silence, SwitchState, Trunk } from "./state.ts";
-
-export function newSilence(): Silence {
-  return { us: 0, askedAtUs: 0, roundTripMs: 0 };
-}
+import { type HostPath, type Out, Silence, type SwitchState, type Trunk } from "./state.ts";
 
 export function openLan(state: SwitchState, conn: number, host: HostId): void {
-  state.lan.set(conn, { host, via: "lan", conn, heard: new Map(), silence: newSilence() });
+  state.lan.set(conn, { host, via: "lan", conn, heard: new Map(), silence: new Silence() });
 }
 
 /** The path to a host over the trunk, created on first use. */

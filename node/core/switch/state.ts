@@ -4,44 +4,49 @@ import type { Position, SessionId } from "../machine/entry.ts";
 import type { OutputsNote, PathKind, SwitchConfig, SwitchEffect } from "./contract.ts";
 import type { Announcement, FromSwitch, SessionFrame, SessionPositions } from "./frames.ts";
 
-export interface Session {
+export class Session {
   readonly id: SessionId;
   readonly vm: VmId;
   /** Client → VM. Bytes from `max(freed, 1)` to `received`, without the fin. */
-  kept: Uint8Array[];
-  bufferedBytes: number;
-  freed: Position;
-  received: Position;
-  clientFinAt: Position | null;
-  isPaused: boolean;
+  kept: Uint8Array[] = [];
+  bufferedBytes = 0;
+  freed: Position = 0;
+  received: Position = 1;
+  clientFinAt: Position | null = null;
+  isPaused = false;
   /** The client is gone, and the followed host has not been notified yet. */
-  isGone: boolean;
+  isGone = false;
   /** VM → client: everything below was given to the client's socket. */
-  written: Position;
+  written: Position = 0;
   /** VM → client: the socket accepted everything below this position. */
-  delivered: Position;
+  delivered: Position = 0;
   /** The most recent bytes written. They end at `written`, not counting the FIN. */
-  recent: Uint8Array[];
+  recent: Uint8Array[] = [];
   /** Number of leading chunks in `recent` that have left the window. */
-  recentForgotten: number;
-  recentBytes: number;
-  hostFinAt: Position | null;
+  recentForgotten = 0;
+  recentBytes = 0;
+  hostFinAt: Position | null = null;
   /**
    * VM → client: the position of the last retransmission request, and the time of the tick before
    * it.
    */
-  askedFor: Position | null;
-  askedAtUs: number;
-  hasConflict: boolean;
+  askedFor: Position | null = null;
+  askedAtUs = 0;
+  hasConflict = false;
+
+  constructor(id: SessionId, vm: VmId) {
+    this.id = id;
+    this.vm = vm;
+  }
 }
 
 /** Time since the last proof of liveness, measured in the switch's own ticks. */
-export interface Silence {
-  us: number;
+export class Silence {
+  us = 0;
   /** Round trip of the last answered probe of a host. */
-  roundTripMs: number;
+  roundTripMs = 0;
   /** When this switch last sent a heartbeat. */
-  askedAtUs: number;
+  askedAtUs = 0;
 }
 
 /** A path to a host. */
@@ -75,12 +80,16 @@ export interface Followed {
   route: number;
 }
 
-export interface VmState {
+export class VmState {
   readonly vm: VmId;
-  followed: Followed | null;
-  readonly sessions: Map<SessionId, Session>;
+  followed: Followed | null = null;
+  readonly sessions = new Map<SessionId, Session>();
   /** Sessions whose client socket accepted bytes in this turn. */
-  readonly taken: Set<SessionId>;
+  readonly taken = new Set<SessionId>();
+
+  constructor(vm: VmId) {
+    this.vm = vm;
+  }
 }
 
 /** A running count. Reports are copies of it. */
@@ -95,22 +104,29 @@ interface Tally {
   isChanged: boolean;
 }
 
-export interface SwitchState {
+export class SwitchState {
   readonly config: SwitchConfig;
   readonly vms: ReadonlyMap<VmId, VmState>;
   /** VM of every session. */
-  readonly sessions: Map<SessionId, VmState>;
+  readonly sessions = new Map<SessionId, VmState>();
   /** Hosts' own connections, oldest first. */
-  readonly lan: Map<number, HostPath>;
-  trunk: Trunk | null;
+  readonly lan = new Map<number, HostPath>();
+  trunk: Trunk | null = null;
   nextRoute: number;
   /** By boot, generation and host. */
-  readonly tallies: Tally[];
+  readonly tallies: Tally[] = [];
   /** VMs whose followed host left a gap in this turn. */
-  readonly gaps: Set<VmId>;
-  isTurnWanted: boolean;
-  reportedAtUs: number;
+  readonly gaps = new Set<VmId>();
+  isTurnWanted = false;
+  reportedAtUs = -REPORT_EVERY_US;
   tickedAtUs: number;
+
+  constructor(config: SwitchConfig) {
+    this.config = config;
+    this.vms = new Map(config.vms.map((vm) => [vm, new VmState(vm)]));
+    this.nextRoute = config.firstRoute ?? config.startedAtUs;
+    this.tickedAtUs = config.startedAtUs;
+  }
 }
 
 /** A host's `data` frame and the path that it arrived on. */
@@ -121,29 +137,6 @@ export interface Arrival {
 
 /** The effects of the current step, in order. */
 export type Out = SwitchEffect[];
-
-export function newSession(id: SessionId, vm: VmId): Session {
-  return {
-    id,
-    vm,
-    kept: [],
-    bufferedBytes: 0,
-    freed: 0,
-    received: 1,
-    clientFinAt: null,
-    isPaused: false,
-    isGone: false,
-    written: 0,
-    delivered: 0,
-    recent: [],
-    recentForgotten: 0,
-    recentBytes: 0,
-    hostFinAt: null,
-    askedFor: null,
-    askedAtUs: 0,
-    hasConflict: false,
-  };
-}
 
 /** The boot that sessions belong to; null before the first announcement. */
 export function bootOf({ followed }: VmState): VmBoot | null {

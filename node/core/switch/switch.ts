@@ -1,12 +1,7 @@
 import { unreachable } from "../invariant.ts";
 import type { SessionId } from "../machine/entry.ts";
 import { acceptClient, onClientData, onClientFin, onClientLost } from "./client-stream.ts";
-import {
-  REPORT_EVERY_US,
-  type SwitchConfig,
-  type SwitchEffect,
-  type SwitchEvent,
-} from "./contract.ts";
+import { REPORT_EVERY_US, type SwitchEffect, type SwitchEvent } from "./contract.ts";
 import { onAnnouncement, onPathLost, onWithdrawal, sendPositions } from "./follow.ts";
 import { onDrained, sendTaken } from "./host-stream.ts";
 import { openLan } from "./paths.ts";
@@ -14,26 +9,6 @@ import { onLanTraffic, tickHeartbeats } from "./silence.ts";
 import type { Out, Session, SwitchState, VmState } from "./state.ts";
 import { countOutput, reportOutputs } from "./tally.ts";
 import { handleOrRelay, loseTrunk, onTrunkFrame, openTrunk } from "./trunk.ts";
-
-export function createSwitch(config: SwitchConfig): SwitchState {
-  const states = config.vms.map((vm): [string, VmState] => [
-    vm,
-    { vm, followed: null, sessions: new Map(), taken: new Set() },
-  ]);
-  return {
-    config,
-    vms: new Map(states),
-    sessions: new Map(),
-    lan: new Map(),
-    trunk: null,
-    nextRoute: config.firstRoute ?? config.startedAtUs,
-    tallies: [],
-    gaps: new Set(),
-    isTurnWanted: false,
-    reportedAtUs: -REPORT_EVERY_US,
-    tickedAtUs: config.startedAtUs,
-  };
-}
 
 /** Changes `state` in place. The effects are started in their order, none awaited. */
 export function stepSwitch(state: SwitchState, event: SwitchEvent): readonly SwitchEffect[] {

@@ -2,20 +2,21 @@
  * The trunk protocol. Each switch reports the hosts on its direct links, and relays frames to and
  * from them.
  */
+
 import { unreachable } from "../invariant.ts";
 import { onReceiveAck } from "./client-stream.ts";
 import { onAnnouncement, onAnnouncementLost, onPathLost } from "./follow.ts";
 import type { FromSwitch, SessionFrame, TrunkFrame } from "./frames.ts";
 import { homeOf } from "./home.ts";
 import { onHostOutput } from "./host-stream.ts";
-import { isUsable, newSilence, pathsTo, sendTrunk, trunkPath } from "./paths.ts";
+import { isUsable, pathsTo, sendTrunk, trunkPath } from "./paths.ts";
 import { noteBusy, onTrunkTraffic } from "./silence.ts";
-import type { HostPath, Out, SwitchState } from "./state.ts";
+import { type HostPath, type Out, Silence, type SwitchState } from "./state.ts";
 
 /** Replaces any older connection. */
 export function openTrunk(state: SwitchState, conn: number, out: Out): void {
   closeTrunk(state, out);
-  state.trunk = { conn, silence: newSilence(), unansweredUs: 0, paths: new Map() };
+  state.trunk = { conn, silence: new Silence(), unansweredUs: 0, paths: new Map() };
   for (const path of state.lan.values()) {
     if (!isUsable(path)) continue;
     for (const announcement of path.heard.values()) {

@@ -1,10 +1,6 @@
 /** Hand-built states of a pair and its guest's writes, as input for the invariants. */
 
-import {
-  type BlockKey,
-  type DiskImage,
-  keyOf,
-} from "../../../harness/systems/pair/invariants/disk-image.ts";
+import { type BlockKey, keyOf } from "../../../harness/systems/pair/invariants/disk-image.ts";
 import { Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { RuleWatch } from "../../../harness/systems/pair/invariants/rule-watch.ts";
 import type { HostView, PairView } from "../../../harness/systems/pair/invariants/view.ts";
@@ -58,7 +54,7 @@ export function pageOf(forged: Forged): Page {
 
 export function look(name: string, forged: Forged = {}): HostView {
   const page = pageOf(forged);
-  const image: DiskImage = {
+  const image: HostView["image"] = {
     page: () => page,
     applied: () => forged.applied ?? null,
     hasIntent: (key) => forged.intents?.includes(key) ?? false,

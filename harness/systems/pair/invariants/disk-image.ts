@@ -93,7 +93,7 @@ export class DiskImage {
   }
 
   /** The disk's applied record; null if no slot is valid. */
-  applied(): AppliedSlot | null {
+  applied(): Omit<AppliedSlot, "sequence"> | null {
     return this.#applied;
   }
 

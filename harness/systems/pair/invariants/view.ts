@@ -11,7 +11,7 @@ export interface HostView {
   readonly peek: HostPeek | null;
   /** Converts between true time and the host's clock. */
   readonly clock: { read(at: Micros): Instant; when(instant: Instant): number };
-  readonly image: DiskImage;
+  readonly image: Pick<DiskImage, keyof DiskImage>;
   /** The disk was damaged or replaced and is not yet resynced, so its contents are not checked. */
   readonly isUntrusted: boolean;
 }

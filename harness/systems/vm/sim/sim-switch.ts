@@ -6,8 +6,8 @@ import type { SessionId } from "../../../../node/core/machine/entry.ts";
 import type { SwitchEffect, SwitchEvent } from "../../../../node/core/switch/contract.ts";
 import type { FromSwitch, ToSwitch, TrunkFrame } from "../../../../node/core/switch/frames.ts";
 import { type SiteNumber, sessionOf } from "../../../../node/core/switch/home.ts";
-import type { SwitchState } from "../../../../node/core/switch/state.ts";
-import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
+import { SwitchState } from "../../../../node/core/switch/state.ts";
+import { stepSwitch } from "../../../../node/core/switch/switch.ts";
 import { encodeFromSwitch, parseFromSwitch } from "../../../../node/wire/switch.ts";
 import { encodeTrunk, parseTrunk } from "../../../../node/wire/trunk.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
@@ -285,7 +285,7 @@ export class SimSwitch implements SimProcess {
   #newState(): SwitchState {
     const startedAtUs = this.#world.clock.now() + 1;
     const { site, vms = [this.#world.vm] } = this.#options;
-    return createSwitch({ site, vms, startedAtUs });
+    return new SwitchState({ site, vms, startedAtUs });
   }
 }
 

@@ -3,7 +3,7 @@
 import type { RandomId } from "../../identity.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import { cancelClaim } from "../authority/claims.ts";
-import type { HelloView, PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
+import type { HelloView, PeerBody, PeerFrame } from "../contract/frames.ts";
 import { isStalledTooLong, peerDiskDead } from "../health/failed-disk.ts";
 import { compareSettings, settingsOf } from "../health/settings.ts";
 import { describeIncompatibility } from "../lockstep/compatibility.ts";
@@ -18,7 +18,7 @@ import { seenServices } from "../session/services.ts";
 import { persistPage } from "../state/commits.ts";
 import { note, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { keptVerdict, type OpenSession, type PathState } from "../state/session.ts";
+import { type Hellos, OpenSession, type PathState } from "../state/session.ts";
 import { hasPendingWrites } from "../storage/complete.ts";
 import { enterVerdict } from "./verdicts.ts";
 
@@ -221,51 +221,10 @@ export function answerHelloIfDue(host: HostState): void {
   host.session = { kind: "answered", path: hello.path, conn, id, mine, view, since: host.now };
 }
 
-function openSession(
-  host: HostState,
-  hello: {
-    readonly path: PathId;
-    readonly conn: number;
-    readonly id: RandomId;
-    readonly mine: HelloView;
-    readonly view: HelloView;
-  },
-): OpenSession {
+function openSession(host: HostState, hello: Hellos): OpenSession {
   const verdict = reconnect(hello.mine, hello.view);
-  const { page, running, vmBoot, intents, seen } = hello.view;
-  const session: OpenSession = {
-    kind: "open",
-    id: hello.id,
-    path: hello.path,
-    conn: hello.conn,
-    openedAt: host.now,
-    verdict: keptVerdict(verdict),
-    sent: 0,
-    received: 0,
-    peerRight: page.right,
-    peerGenNow: page.gen,
-    peerBoot: running ? vmBoot : null,
-    peerBootN: page.vmBoot?.n ?? 0,
-    peerIntentsEmpty: intents.length === 0,
-    peerBeat: 0,
-    peerSeen: seen,
-    isFavoured: false,
-    hasFavouredPeer: false,
-    peerLanSilentFor: null,
-    peerFlushMs: 0,
-    unlike: describeIncompatibility(hello.mine.machine, hello.view.machine),
-    isIncompatibilityReported: false,
-    step: null,
-    heldCede: null,
-    heldPair: null,
-    turn: host.config.preferred,
-    endedBoot: null,
-    resync: null,
-    isLeaving: false,
-    isLeaveSent: false,
-    areMapsSent: false,
-    levelSent: hello.mine.running ? hello.mine.level : null,
-  };
+  const unlike = describeIncompatibility(hello.mine.machine, hello.view.machine);
+  const session = new OpenSession(hello, verdict, unlike, host);
   host.session = session;
   host.lease.sessionOpened(host.now);
   compareSettings(host, hello.view);

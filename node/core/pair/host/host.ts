@@ -27,7 +27,7 @@ import { HostState } from "../state/host-state.ts";
 import { blocksRead, blocksSaved, committed } from "./durable.ts";
 import { onPeerFrame } from "./incoming.ts";
 import { onCommand } from "./operator.ts";
-import { type HostPeek, peekInto } from "./peek.ts";
+import { type HostPeek, Peek } from "./peek.ts";
 import { reconcile } from "./reconcile.ts";
 import { start } from "./start.ts";
 
@@ -39,7 +39,7 @@ export interface HostCore {
 
 export function createHost(config: HostConfig): HostCore {
   const host = new HostState(config);
-  const peek = peekInto(host);
+  const peek = new Peek(host);
   return {
     step(event) {
       const { now } = event;

@@ -9,43 +9,15 @@ import { isLockstepOn } from "../state/lockstep.ts";
 import { hasPendingWrites } from "../storage/complete.ts";
 
 /** A live, read-only view of the host for invariants and tests. */
-export interface HostPeek {
-  readonly page: Page;
-  readonly pageNext: Page;
-  /** Right and copy that this host acts on now. */
-  readonly right: Right;
-  readonly copy: CopyState;
-  readonly running: boolean;
-  readonly vmBoot: VmBoot | null;
-  /** Highest entry in the log of the VM that runs here; 0: none does. */
-  readonly lastEntry: number;
-  readonly leaseUntil: Instant | null;
-  readonly promiseUntil: Instant;
-  readonly session: {
-    readonly id: RandomId;
-    readonly peerRight: Right;
-    readonly peerGen: RandomId | null;
-    /** Numbered frames of this session. */
-    readonly sent: number;
-    readonly received: number;
-  } | null;
-  /** Write number durable here, and complete wherever it must be. */
-  readonly durable: number;
-  readonly completed: number;
-  /** The VM runs here and has incomplete writes. */
-  readonly hasPendingWrites: boolean;
-  /** Computed when asked for. */
-  readonly intents: ReadonlyMap<VolumeId, ReadonlySet<number>>;
-  readonly derived: DerivedState;
-  readonly barred: string | null;
-  /** A claim is pending. */
-  readonly isClaiming: boolean;
-  readonly isDiskGood: boolean;
-  /** Commits given to the disk and not yet durable. */
-  readonly commitsUnderWay: number;
-  /** Null without lockstep. */
-  readonly lockstep: LockstepPeek | null;
-  mayIntake(now: Instant): boolean;
+export type HostPeek = Pick<Peek, keyof Peek>;
+
+interface SessionPeek {
+  readonly id: RandomId;
+  readonly peerRight: Right;
+  readonly peerGen: RandomId | null;
+  /** Numbered frames of this session. */
+  readonly sent: number;
+  readonly received: number;
 }
 
 export interface LockstepPeek {
@@ -55,10 +27,6 @@ export interface LockstepPeek {
   readonly boot: VmBoot;
   /** Highest entry in the log. */
   readonly last: number;
-}
-
-export function peekInto(host: HostState): HostPeek {
-  return new Peek(host);
 }
 
 function lockstepOf({ vm, shadow }: HostState): LockstepPeek | null {
@@ -74,7 +42,7 @@ function lockstepOf({ vm, shadow }: HostState): LockstepPeek | null {
  * Invariants read this after every step. It is a class because V8 stores object literals with
  * accessors as dictionaries, which are much slower.
  */
-class Peek implements HostPeek {
+export class Peek {
   readonly #host: HostState;
 
   constructor(host: HostState) {
@@ -89,6 +57,7 @@ class Peek implements HostPeek {
     return this.#host.pageNext;
   }
 
+  /** Right and copy that this host acts on now. */
   get right(): Right {
     return rightOf(this.#host);
   }
@@ -106,6 +75,7 @@ class Peek implements HostPeek {
     return vm.kind === "none" ? null : vm.vmBoot;
   }
 
+  /** Highest entry in the log of the VM that runs here; 0: none does. */
   get lastEntry(): number {
     const { vm } = this.#host;
     return vm.kind === "running" ? vm.last : 0;
@@ -119,13 +89,14 @@ class Peek implements HostPeek {
     return this.#host.lease.promiseUntil;
   }
 
-  get session(): HostPeek["session"] {
+  get session(): SessionPeek | null {
     const { session } = this.#host;
     if (session.kind !== "open") return null;
     const { id, peerRight, peerGenNow, sent, received } = session;
     return { id, peerRight, peerGen: peerGenNow?.id ?? null, sent, received };
   }
 
+  /** Write number durable here, and complete wherever it must be. */
   get durable(): number {
     return this.#host.writer.durable;
   }
@@ -134,11 +105,13 @@ class Peek implements HostPeek {
     return this.#host.mirror.completed;
   }
 
+  /** The VM runs here and has incomplete writes. */
   get hasPendingWrites(): boolean {
     return this.#host.vm.kind === "running" && hasPendingWrites(this.#host);
   }
 
-  get intents(): HostPeek["intents"] {
+  /** Computed when asked for. */
+  get intents(): ReadonlyMap<VolumeId, ReadonlySet<number>> {
     return this.#host.intents.byVolume();
   }
 
@@ -150,10 +123,12 @@ class Peek implements HostPeek {
     return this.#host.eligibility.barred?.why ?? null;
   }
 
+  /** A claim is pending. */
   get isClaiming(): boolean {
     return this.#host.claim.pending !== null;
   }
 
+  /** Null without lockstep. */
   get lockstep(): LockstepPeek | null {
     return lockstepOf(this.#host);
   }
@@ -162,6 +137,7 @@ class Peek implements HostPeek {
     return this.#host.disk.isGood;
   }
 
+  /** Commits given to the disk and not yet durable. */
   get commitsUnderWay(): number {
     return this.#host.disk.commits.size;
   }

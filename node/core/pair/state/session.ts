@@ -4,7 +4,7 @@ import type { Right } from "../../disk/page.ts";
 import type { Generation, HostId, RandomId, ServiceId, VmBoot } from "../../identity.ts";
 import type { QuorumRecord } from "../../quorum/messages.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
-import type { PathConfig } from "../contract/contract.ts";
+import type { HostConfig, PathConfig } from "../contract/contract.ts";
 import type { HelloView, Level, PathId, PeerBody } from "../contract/frames.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import type { ResyncSource } from "./resync-source.ts";
@@ -59,6 +59,15 @@ export interface ServiceRequestRef {
   readonly request: number;
 }
 
+/** A completed exchange of hellos. `view` is the peer's. */
+export interface Hellos {
+  readonly path: PathId;
+  readonly conn: number;
+  readonly id: RandomId;
+  readonly mine: HelloView;
+  readonly view: HelloView;
+}
+
 export type SessionState =
   | { readonly kind: "none" }
   /** The opening hello is out. */
@@ -74,27 +83,19 @@ export type SessionState =
    * The hello is answered; the session opens at the opener's first frame, which proves that its
    * hello was not a late one.
    */
-  | {
-      readonly kind: "answered";
-      readonly path: PathId;
-      readonly conn: number;
-      readonly id: RandomId;
-      readonly mine: HelloView;
-      readonly view: HelloView;
-      readonly since: Instant;
-    }
+  | ({ readonly kind: "answered"; readonly since: Instant } & Hellos)
   | OpenSession;
 
-export interface OpenSession {
-  readonly kind: "open";
+export class OpenSession {
+  readonly kind = "open";
   readonly id: RandomId;
   readonly path: PathId;
   readonly conn: number;
   readonly openedAt: Instant;
   /** Becomes `par` when a pairing ends. */
   verdict: Verdict;
-  sent: number;
-  received: number;
+  sent = 0;
+  received = 0;
   peerRight: Right;
   peerGenNow: Generation | null;
   /** The boot that runs on the peer, or null. */
@@ -103,39 +104,62 @@ export interface OpenSession {
   readonly peerBootN: number;
   peerIntentsEmpty: boolean;
   /** Highest number of a heartbeat of the peer; 0: none was received. */
-  peerBeat: number;
+  peerBeat = 0;
   peerSeen: readonly ServiceId[];
   /** The peer's newest heartbeat asks this host to be the elected one (P32). */
-  isFavoured: boolean;
+  isFavoured = false;
   /** This host has asked that of the peer in this session, and so must accept its `cede`. */
-  hasFavouredPeer: boolean;
+  hasFavouredPeer = false;
   /** The peer's `Lan.silentFor`, once reported. */
-  peerLanSilentFor: number | null;
+  peerLanSilentFor: number | null = null;
   /** The peer's `DiskHealth.flushMs`. */
-  peerFlushMs: Milliseconds;
+  peerFlushMs: Milliseconds = 0;
   /** Why the hosts' machines are incompatible for lockstep; null if they match. */
   readonly unlike: string | null;
   /** The alert has been raised. */
-  isIncompatibilityReported: boolean;
-  step: PendingStep | null;
+  isIncompatibilityReported = false;
+  step: PendingStep | null = null;
   /**
    * A `cede` that came while a page was in flight, or that was refused for the VM that ran here.
    */
-  heldCede: { readonly gen: Generation; readonly from: RandomId | null } | null;
+  heldCede: { readonly gen: Generation; readonly from: RandomId | null } | null = null;
   /** A `pair` that arrived before the page `inconsistent` was durable, as no block differed. */
-  heldPair: { readonly body: PeerBody & { kind: "pair" }; readonly from: RandomId | null } | null;
+  heldPair: { readonly body: PeerBody & { kind: "pair" }; readonly from: RandomId | null } | null =
+    null;
   /** The host that boots the VM: the preferred one, or the receiver of a handover. */
   turn: HostId;
   /** The boot that the peer handed over. Its late heartbeats are ignored. */
-  endedBoot: RandomId | null;
-  resync: Readonly<ResyncSource> | Readonly<ResyncTarget> | null;
+  endedBoot: RandomId | null = null;
+  resync: Readonly<ResyncSource> | Readonly<ResyncTarget> | null = null;
   /** The peer is draining, so this host gets elected and goes standalone. */
-  isLeaving: boolean;
-  isLeaveSent: boolean;
+  isLeaving = false;
+  isLeaveSent = false;
   /** The discarding host has sent its maps. */
-  areMapsSent: boolean;
+  areMapsSent = false;
   /** The protection level last sent to the peer, or null. */
   levelSent: Level | null;
+
+  constructor(
+    { id, path, conn, mine, view }: Hellos,
+    verdict: Verdict,
+    unlike: string | null,
+    { now, config }: { readonly now: Instant; readonly config: HostConfig },
+  ) {
+    this.id = id;
+    this.path = path;
+    this.conn = conn;
+    this.openedAt = now;
+    this.verdict = keptVerdict(verdict);
+    this.peerRight = view.page.right;
+    this.peerGenNow = view.page.gen;
+    this.peerBoot = view.running ? view.vmBoot : null;
+    this.peerBootN = view.page.vmBoot?.n ?? 0;
+    this.peerIntentsEmpty = view.intents.length === 0;
+    this.peerSeen = view.seen;
+    this.unlike = unlike;
+    this.turn = config.preferred;
+    this.levelSent = mine.running ? mine.level : null;
+  }
 }
 
 export type OpeningSession = Extract<SessionState, { readonly kind: "hello-sent" | "answered" }>;

@@ -8,7 +8,8 @@ import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { SwitchEffect, SwitchEvent } from "../../../../node/core/switch/contract.ts";
 import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
 import { sessionOf } from "../../../../node/core/switch/home.ts";
-import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
+import { SwitchState } from "../../../../node/core/switch/state.ts";
+import { stepSwitch } from "../../../../node/core/switch/switch.ts";
 import { createNic, type Nic, untaken } from "../../../../node/machine/nic.ts";
 import { createOutbox } from "../../../../node/machine/outbox.ts";
 import { boot, openAll } from "./world.ts";
@@ -167,7 +168,7 @@ function lanOf(world: World): Lan {
   const mute = new Set<number>();
   const jammed = new Map<Host, FromSwitch[]>();
   const switchFrom = (firstRoute: number) =>
-    createSwitch({ site: 1, vms: ["vm1"], startedAtUs: FIRST_ROUTE, firstRoute });
+    new SwitchState({ site: 1, vms: ["vm1"], startedAtUs: FIRST_ROUTE, firstRoute });
   let state = switchFrom(FIRST_ROUTE);
   const toSwitch = (conn: number, frame: ToSwitch): void => {
     if (lan.brokenFrom?.(frame) === true) {

@@ -2,9 +2,10 @@
  * Adds a real switch to the scripted world (world.ts). Both hosts announce to it, and its only
  * clients are those that a schedule adds.
  */
+
 import type { SessionId } from "../../../../node/core/machine/entry.ts";
-import type { SwitchState } from "../../../../node/core/switch/state.ts";
-import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
+import { SwitchState } from "../../../../node/core/switch/state.ts";
+import { stepSwitch } from "../../../../node/core/switch/switch.ts";
 import { tell } from "./world-effects.ts";
 import { after, type Host, type World } from "./world-state.ts";
 
@@ -24,7 +25,7 @@ export interface RealSwitch {
 
 /** @param isHeard whether the hosts are notified when it ignores an announcement */
 export function addSwitch(world: World, isHeard = true): RealSwitch {
-  const state = createSwitch({ site: 1, vms: ["vm1"], startedAtUs: 1 });
+  const state = new SwitchState({ site: 1, vms: ["vm1"], startedAtUs: 1 });
   const resets: SessionId[] = [];
   const known = new Set<number>();
   world.onSwitchFrame = (frame, name) => {

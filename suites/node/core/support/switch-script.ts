@@ -2,6 +2,7 @@
  * Plays lines of text as events to one switch, or to two with a trunk. The hosts are `a` and `b`,
  * clients are numbers, and ids are one letter. Frames on the trunk wait until a line delivers them.
  */
+
 import type { Generation, VmBoot } from "../../../../node/core/identity.ts";
 import { unreachable } from "../../../../node/core/invariant.ts";
 import type {
@@ -16,8 +17,8 @@ import type {
   TrunkFrame,
 } from "../../../../node/core/switch/frames.ts";
 import { sessionOf } from "../../../../node/core/switch/home.ts";
-import type { SwitchState } from "../../../../node/core/switch/state.ts";
-import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
+import { SwitchState } from "../../../../node/core/switch/state.ts";
+import { stepSwitch } from "../../../../node/core/switch/switch.ts";
 
 const VM = "vm1";
 const HOSTS: Readonly<Record<string, number>> = { a: 1, b: 2 };
@@ -309,7 +310,7 @@ export function playTwo(script: string): Played {
 function playOn(names: readonly string[], script: string): Played {
   const sides = names.map((name, index): Side => {
     const config = { site: index + 1, vms: [VM], startedAtUs: 1 };
-    return { name, site: index + 1, state: createSwitch(config), said: [] };
+    return { name, site: index + 1, state: new SwitchState(config), said: [] };
   });
   const scene: Scene = { sides, nowUs: 0, trunks: 0 };
   const lines = script

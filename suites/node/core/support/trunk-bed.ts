@@ -8,7 +8,8 @@ import type { Entry, SessionId } from "../../../../node/core/machine/entry.ts";
 import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { SwitchEffect, SwitchEvent } from "../../../../node/core/switch/contract.ts";
 import type { FromSwitch, ToSwitch, TrunkFrame } from "../../../../node/core/switch/frames.ts";
-import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
+import { SwitchState } from "../../../../node/core/switch/state.ts";
+import { stepSwitch } from "../../../../node/core/switch/switch.ts";
 import { createNic } from "../../../../node/machine/nic.ts";
 import { createOutbox } from "../../../../node/machine/outbox.ts";
 import { boot, openAll } from "./world.ts";
@@ -111,8 +112,8 @@ function switchPair(wires: Wires, toHost: (frame: FromSwitch) => void): SwitchPa
   const { world } = wires;
   const started = { vms: ["vm1"], startedAtUs: 400_000, firstRoute: 1_000_000 };
   const switches = {
-    s1: createSwitch({ ...started, site: 1 }),
-    s2: createSwitch({ ...started, site: 2 }),
+    s1: new SwitchState({ ...started, site: 1 }),
+    s2: new SwitchState({ ...started, site: 2 }),
   };
   const got = new Map<SessionId, number>();
   const reset: SessionId[] = [];

@@ -4,14 +4,15 @@
  * NIC. Frames wait until the schedule delivers them. The host is connected only to s2, and the
  * client to s1.
  */
+
 import t from "tap";
 import type { Entry } from "../../../../node/core/machine/entry.ts";
 import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { SwitchEvent } from "../../../../node/core/switch/contract.ts";
 import type { FromSwitch, ToSwitch, TrunkFrame } from "../../../../node/core/switch/frames.ts";
 import { sessionOf } from "../../../../node/core/switch/home.ts";
-import type { SwitchState } from "../../../../node/core/switch/state.ts";
-import { createSwitch, stepSwitch } from "../../../../node/core/switch/switch.ts";
+import { SwitchState } from "../../../../node/core/switch/state.ts";
+import { stepSwitch } from "../../../../node/core/switch/switch.ts";
 import { createNic } from "../../../../node/machine/nic.ts";
 import { createOutbox } from "../../../../node/machine/outbox.ts";
 import { play, playTwo } from "../support/switch-script.ts";
@@ -69,7 +70,7 @@ function sites(): Sites {
   };
   const restart = (name: Name, startedAtUs: number, firstRoute: number): void => {
     const site = name === "s1" ? 1 : 2;
-    switches.set(name, createSwitch({ site, vms: ["vm1"], startedAtUs, firstRoute }));
+    switches.set(name, new SwitchState({ site, vms: ["vm1"], startedAtUs, firstRoute }));
   };
   host.core = withNic(host.core, read, toSwitch);
   for (const name of ["s1", "s2"] as const) restart(name, 1_000_000, 1_000_000);
