@@ -3,13 +3,19 @@
  * docs/internals/protocol/wire.md has the offsets. A block that goes straight to disk is a view of
  * the received frame, since it is too short-lived to need a copy.
  */
+
 import { sumOfBlock } from "../core/block-sum.ts";
-import { COPY_MAX, type CopiedBlock, type PeerFrame } from "../core/pair/contract/frames.ts";
+import {
+  type BodyOf,
+  COPY_MAX,
+  type CopiedBlock,
+  type PeerFrame,
+} from "../core/pair/contract/frames.ts";
 import { BLOCK_SIZE, ZERO_BLOCK_SUM } from "../core/units.ts";
 import { countAt, firstUnsafe, ownBlock, putCount, viewOf } from "./bytes.ts";
 import { FRAME_TYPE, seal } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";
-import { type BodyOf, type Head, headOf, openHeaded, vmLengthOf } from "./peer-head.ts";
+import { type Head, headOf, openHeaded, vmLengthOf } from "./peer-head.ts";
 
 const WRITE = {
   write: 48,

@@ -1,11 +1,9 @@
 /** The common header of binary peer frames. docs/internals/protocol/wire.md has the offsets. */
 import type { RandomId } from "../core/identity.ts";
-import type { PeerBody, PeerFrame } from "../core/pair/contract/frames.ts";
+import type { PeerFrame } from "../core/pair/contract/frames.ts";
 import { countAt, firstUnsafe, ID_BYTES, idAt, nameAt, putCount, putId, putName } from "./bytes.ts";
 import { ENVELOPE_BYTES, openFrame } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";
-
-export type BodyOf<Kind extends PeerBody["kind"]> = Extract<PeerBody, { readonly kind: Kind }>;
 
 /** Header of every frame; what follows depends on the type. */
 const AT = {

@@ -6,12 +6,12 @@
 
 import { invariant } from "../core/invariant.ts";
 import type { Entry, EntryPayload, Segment } from "../core/machine/entry.ts";
-import type { PeerFrame } from "../core/pair/contract/frames.ts";
+import type { BodyOf, PeerFrame } from "../core/pair/contract/frames.ts";
 import { countAt, ID_BYTES, idAt, ownBytes, putCount, putId, viewOf, wordOf } from "./bytes.ts";
 import { encodeDr, parseCopyRequest } from "./dr.ts";
 import { FRAME_TYPE, seal } from "./envelope.ts";
 import { type Parsed, refuse } from "./parsed.ts";
-import { type BodyOf, headOf, openHeaded, vmLengthOf } from "./peer-head.ts";
+import { headOf, openHeaded, vmLengthOf } from "./peer-head.ts";
 
 /** Maximum entries in one `log`. */
 export const LOG_ENTRIES_MAX = 256;

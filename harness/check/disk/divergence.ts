@@ -158,13 +158,9 @@ function checkSameShape(left: Formatted, right: Formatted): void {
 function shapeOf({ vms, blocksPerExtent }: Formatted): string {
   const shapes = vms.map(({ vm, volumes }) => {
     const sizes = volumes.map(({ volume, blocks }) => `${volume}: ${blocks}`);
-    return `${vm}: ${sizes.sort(byText).join(", ")}`;
+    return `${vm}: ${sizes.sort().join(", ")}`;
   });
-  return `${blocksPerExtent}; ${shapes.sort(byText).join("; ")}`;
-}
-
-function byText(left: string, right: string): number {
-  return left < right ? -1 : 1;
+  return `${blocksPerExtent}; ${shapes.sort().join("; ")}`;
 }
 
 function areBothSole(left: DiskImage, right: DiskImage): boolean {

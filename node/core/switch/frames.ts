@@ -28,6 +28,14 @@ export interface Announcement {
   readonly routes: readonly { readonly home: SiteNumber; readonly route: number }[];
 }
 
+/** A position in one session of a boot. */
+interface StreamPlace {
+  readonly vm: VmId;
+  readonly vmBoot: VmBoot;
+  readonly session: SessionId;
+  readonly position: Position;
+}
+
 /** One session as the switch sees it. */
 export interface SessionPositions {
   readonly session: SessionId;
@@ -43,13 +51,9 @@ export interface SessionPositions {
  * A frame for one session. It is routed to the session's home switch, whichever one receives it.
  */
 export type SessionFrame =
-  | {
+  | (StreamPlace & {
       readonly kind: "data";
-      readonly vm: VmId;
-      readonly vmBoot: VmBoot;
       readonly gen: Generation;
-      readonly session: SessionId;
-      readonly position: Position;
       readonly what: "accept" | "data" | "fin" | "reset";
       readonly bytes: Uint8Array;
       /**
@@ -57,14 +61,8 @@ export type SessionFrame =
        * monotonic clock (virtual in `sim`).
        */
       readonly intakeAtUs: number;
-    }
-  | {
-      readonly kind: "rack";
-      readonly vm: VmId;
-      readonly vmBoot: VmBoot;
-      readonly session: SessionId;
-      readonly position: Position;
-    };
+    })
+  | ({ readonly kind: "rack" } & StreamPlace);
 
 export type ToSwitch =
   | { readonly kind: "announce"; readonly announcement: Announcement }
@@ -120,25 +118,15 @@ export type FromSwitch =
       /** The DR epoch of the followed announcement. A site with a lower one has been replaced. */
       readonly epoch?: number;
     }
-  | {
+  | (StreamPlace & {
       readonly kind: "client";
-      readonly vm: VmId;
-      readonly vmBoot: VmBoot;
       /** The route of the preceding `positions`. A frame with any other route is stale. */
       readonly route: number;
-      readonly session: SessionId;
-      readonly position: Position;
       readonly what: "open" | "data" | "fin" | "reset";
       readonly bytes: Uint8Array;
-    }
+    })
   /** The client's socket accepted everything below `position`. */
-  | {
-      readonly kind: "taken";
-      readonly vm: VmId;
-      readonly vmBoot: VmBoot;
-      readonly session: SessionId;
-      readonly position: Position;
-    };
+  | ({ readonly kind: "taken" } & StreamPlace);
 
 /** Sent in both directions over the trunk. */
 export type TrunkFrame =

@@ -4,7 +4,7 @@
  */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";
-import type { HostConfig, HostEffect, HostEvent } from "../../pair/contract/contract.ts";
+import type { EventOf, HostConfig, HostEffect, HostEvent } from "../../pair/contract/contract.ts";
 import type { HostCore } from "../../pair/host/host.ts";
 import type { Announcement } from "../../switch/frames.ts";
 import type { DrCommand, DrConfig, WanEvent } from "../contract/messages.ts";
@@ -13,8 +13,6 @@ import type { SitePort } from "../port.ts";
 import { Site } from "../site.ts";
 import { Wan } from "../wan.ts";
 import { MachineCalls } from "./machine-calls.ts";
-
-type EventOf<Kind> = HostEvent & { readonly kind: Kind };
 
 /** The state that ends when the machine stops or moves to the peer. */
 interface Running {

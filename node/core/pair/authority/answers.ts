@@ -6,7 +6,7 @@ import { mark } from "../../vm/host.ts";
 import { historyIndexOf } from "../reconnect/stale-snapshot.ts";
 import { currentQuorumService, override, seenCounter } from "../session/services.ts";
 import { persistPage } from "../state/commits.ts";
-import { note } from "../state/context.ts";
+import { alert } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ServiceState } from "../state/session.ts";
 import { answerClaim, cancelClaim } from "./claims.ts";
@@ -76,11 +76,8 @@ function noteRecord(
   }
   if (isForgetful && body.kind !== "behind" && body.kind !== "registered") {
     mark(host, "service-forgot");
-    note(host, {
-      what: "alert",
-      code: "quorum-behind",
-      detail: `${service.id} is at ${record.counter}, this host saw ${seen.counter}`,
-    });
+    const detail = `${service.id} is at ${record.counter}, this host saw ${seen.counter}`;
+    alert(host, "quorum-behind", detail);
     host.claim.requireRearm();
     service.record = record;
     // Only this host can tell a reset service that the generation was already granted.

@@ -2,10 +2,11 @@
  * P30: drops a peer that responds but acknowledges so late that clients time out. Heartbeats do not
  * show this: they are small, and any one path is enough for them.
  */
+
 import type { Milliseconds } from "../../units.ts";
 import { closeSession } from "../session/close.ts";
 import { seenServices } from "../session/services.ts";
-import { isHalted, note, peerFlushMs, rightOf } from "../state/context.ts";
+import { alert, isHalted, peerFlushMs, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { knownToStandby } from "../state/lockstep.ts";
 import { mayStayArmed } from "./claims.ts";
@@ -36,7 +37,7 @@ export function watchReplication(host: HostState, counted: Milliseconds): void {
   if (!isLate || lag.laggingFor < stepTimeout) return;
   if (host.suspicion.isSuspected || !mayContinue(host)) return;
   const detail = `the peer's acknowledgements have lagged for ${Math.round(lag.laggingFor)} ms: continuing without it`;
-  note(host, { what: "alert", code: "replication-slow", detail });
+  alert(host, "replication-slow", detail);
   lag.reset();
   const why = "replication is too slow";
   if (rightOf(host) === "sole") closeSession(host, why);

@@ -6,23 +6,19 @@
 import type { Lineage } from "../../disk/page.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
-import type { BlockRuns, PeerBody } from "../contract/frames.ts";
+import type { BlockRuns, BodyOf } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { commit, expectRead, persistPage } from "../state/commits.ts";
-import { emit, note } from "../state/context.ts";
+import { alert, emit, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf, blocksOfRuns } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
 import { withHigherNumber } from "./claims.ts";
 
 export function handleSplitBrain(host: HostState, session: OpenSession): void {
-  note(host, {
-    what: "alert",
-    code: "split-brain",
-    detail: "both hosts ran standalone: run resolve --keep to choose a copy",
-  });
+  alert(host, "split-brain", "both hosts ran standalone: run resolve --keep to choose a copy");
   if (isChosenCopy(host)) {
     sendStream(host, session, { kind: "discard" });
     return;
@@ -74,11 +70,11 @@ export function onDiscard(host: HostState, session: OpenSession): void {
   if (isChosenCopy(host)) {
     // Both commands stay in force until one is reversed.
     mark(host, "words-contradict");
-    note(host, {
-      what: "alert",
-      code: "split-brain",
-      detail: "each host was told to keep its own copy: run resolve --keep again to choose one",
-    });
+    alert(
+      host,
+      "split-brain",
+      "each host was told to keep its own copy: run resolve --keep again to choose one",
+    );
     return;
   }
   stopVm(host, "an operator chose the peer's copy", true);
@@ -126,11 +122,7 @@ export function sendMapsIfDue(host: HostState): void {
  * The kept host marks these blocks first. Otherwise a crash could leave a resync target with
  * differences that no map records.
  */
-export function onMaps(
-  host: HostState,
-  session: OpenSession,
-  body: PeerBody & { kind: "maps" },
-): void {
+export function onMaps(host: HostState, session: OpenSession, body: BodyOf<"maps">): void {
   const { verdict } = session;
   if (verdict.kind !== "discard" || verdict.keeper !== host.config.host) {
     mark(host, "maps-ignored");
@@ -166,11 +158,7 @@ export function sendMapped(host: HostState, session: OpenSession): void {
   sendStream(host, session, { kind: "mapped", blocks });
 }
 
-export function onMapped(
-  host: HostState,
-  session: OpenSession,
-  body: PeerBody & { kind: "mapped" },
-): void {
+export function onMapped(host: HostState, session: OpenSession, body: BodyOf<"mapped">): void {
   const { verdict } = session;
   if (verdict.kind !== "discard" || verdict.loser !== host.config.host) {
     mark(host, "mapped-ignored");
@@ -210,10 +198,7 @@ export function giveUpCopy(
 
 export function couldNotSave(host: HostState, code: string): void {
   host.rejoin.saveFailed(host.now);
-  note(host, {
-    what: "alert",
-    code: "save-failed",
-    detail: `could not save the blocks to discard (${code}): the copy is unchanged`,
-  });
+  const detail = `could not save the blocks to discard (${code}): the copy is unchanged`;
+  alert(host, "save-failed", detail);
   closeSession(host, "the discarded blocks could not be saved");
 }

@@ -7,7 +7,7 @@ import { succeed } from "../../disk/page.ts";
 import { type HostId, type RandomId, sameGeneration } from "../../identity.ts";
 import type { QuorumAnswer } from "../../quorum/messages.ts";
 import { drawId, mark } from "../../vm/host.ts";
-import type { PeerBody } from "../contract/frames.ts";
+import type { BodyOf } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { isLower, sendStream } from "../session/send.ts";
 import { ask, favoursPeer, seenServices, unseenUntilLost } from "../session/services.ts";
@@ -152,7 +152,7 @@ export function sendArmed(host: HostState, session: OpenSession): void {
 export function onArmed(
   host: HostState,
   session: OpenSession,
-  body: PeerBody & { kind: "armed" },
+  body: BodyOf<"armed">,
   from: RandomId | null,
 ): void {
   if (rightOf(host) !== "ceded" || from !== host.page.gen?.id || isRightChanging(host)) {
@@ -244,7 +244,7 @@ function isServiceLost(host: HostState, session: OpenSession): boolean {
 export function onCede(
   host: HostState,
   session: OpenSession,
-  body: PeerBody & { kind: "cede" },
+  body: BodyOf<"cede">,
   from: RandomId | null,
 ): void {
   if (isRightChanging(host)) {
@@ -287,7 +287,7 @@ export function resumeHeldCede(host: HostState): void {
 export function onCeded(
   host: HostState,
   session: OpenSession,
-  body: PeerBody & { kind: "ceded" },
+  body: BodyOf<"ceded">,
   from: RandomId | null,
 ): void {
   const { step } = session;

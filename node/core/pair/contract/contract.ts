@@ -89,6 +89,21 @@ export interface HostConfig {
   readonly policy?: Policy | undefined;
 }
 
+interface OnPath {
+  readonly path: PathId;
+  readonly conn: number;
+}
+
+interface OnService {
+  readonly service: ServiceId;
+  readonly conn: number;
+}
+
+interface OnSwitch {
+  readonly switch: SwitchId;
+  readonly conn: number;
+}
+
 export type HostEvent = {
   readonly now: Instant;
   /**
@@ -108,35 +123,20 @@ export type HostEvent = {
    * A connection of this path passed the transport's hello. `conn` is new for every connection of
    * this process.
    */
-  | { readonly kind: "path-up"; readonly path: PathId; readonly conn: number }
-  | { readonly kind: "path-down"; readonly path: PathId; readonly conn: number }
+  | ({ readonly kind: "path-up" } & OnPath)
+  | ({ readonly kind: "path-down" } & OnPath)
   /**
    * A dial of this path was refused, or accepted and closed before its hello. The driver redials by
    * itself every `redial` ms.
    */
   | { readonly kind: "path-refused"; readonly path: PathId }
-  | {
-      readonly kind: "peer-frame";
-      readonly path: PathId;
-      readonly conn: number;
-      readonly frame: PeerFrame;
-    }
-  | { readonly kind: "service-up"; readonly service: ServiceId; readonly conn: number }
-  | { readonly kind: "service-down"; readonly service: ServiceId; readonly conn: number }
-  | {
-      readonly kind: "service-frame";
-      readonly service: ServiceId;
-      readonly conn: number;
-      readonly frame: QuorumFrame<QuorumAnswer>;
-    }
-  | { readonly kind: "switch-up"; readonly switch: SwitchId; readonly conn: number }
-  | { readonly kind: "switch-down"; readonly switch: SwitchId; readonly conn: number }
-  | {
-      readonly kind: "switch-frame";
-      readonly switch: SwitchId;
-      readonly conn: number;
-      readonly frame: FromSwitch;
-    }
+  | ({ readonly kind: "peer-frame"; readonly frame: PeerFrame } & OnPath)
+  | ({ readonly kind: "service-up" } & OnService)
+  | ({ readonly kind: "service-down" } & OnService)
+  | ({ readonly kind: "service-frame"; readonly frame: QuorumFrame<QuorumAnswer> } & OnService)
+  | ({ readonly kind: "switch-up" } & OnSwitch)
+  | ({ readonly kind: "switch-down" } & OnSwitch)
+  | ({ readonly kind: "switch-frame"; readonly frame: FromSwitch } & OnSwitch)
   /** Everything given to the disk up to the commit with this token is durable. */
   | { readonly kind: "disk-done"; readonly token: number }
   /** A write or flush failed: the disk is out of service until it is reloaded. */
@@ -149,12 +149,7 @@ export type HostEvent = {
       readonly kind: "volumes-read";
       readonly token: number;
       readonly blocks: readonly BootBlock[];
-      readonly bad: readonly {
-        readonly volume: VolumeId;
-        readonly lba: Lba;
-        readonly data: Uint8Array;
-        readonly sum: number;
-      }[];
+      readonly bad: readonly ReadBlock[];
     }
   /** Answer to `read-blocks`, in the order asked for. */
   | {
@@ -185,25 +180,17 @@ export type HostEvent = {
   | { readonly kind: "machine-restored"; readonly vmBoot: VmBoot; readonly state: RestoredMachine }
 );
 
+export type EventOf<Kind extends HostEvent["kind"]> = HostEvent & { readonly kind: Kind };
+
 export type HostEffect =
   | WanEffect
   /**
    * Best effort: dropped when that connection is gone. Frames of one connection keep their order.
    */
-  | {
-      readonly kind: "send-peer";
-      readonly path: PathId;
-      readonly conn: number;
-      readonly frame: PeerFrame;
-    }
+  | ({ readonly kind: "send-peer"; readonly frame: PeerFrame } & OnPath)
   /** Drops the connection; the path's `path-down` follows. */
-  | { readonly kind: "close-path"; readonly path: PathId; readonly conn: number }
-  | {
-      readonly kind: "send-service";
-      readonly service: ServiceId;
-      readonly conn: number;
-      readonly frame: QuorumFrame<QuorumRequest>;
-    }
+  | ({ readonly kind: "close-path" } & OnPath)
+  | ({ readonly kind: "send-service"; readonly frame: QuorumFrame<QuorumRequest> } & OnService)
   | VmEffect
   | DiskUpkeepEffect
   /**

@@ -309,6 +309,8 @@ export type PeerBody =
   | { readonly kind: "reserved"; readonly shortage: string | null }
   | { readonly kind: "bye"; readonly reason: string };
 
+export type BodyOf<Kind extends PeerBody["kind"]> = Extract<PeerBody, { readonly kind: Kind }>;
+
 export interface PeerFrame {
   readonly vm: VmId;
   /** Null in a hello; else the session that the frame belongs to. */

@@ -5,7 +5,7 @@ import { invariant } from "../../invariant.ts";
 import { type BootBlock, NATIVE_ENGINE } from "../../machine/entry.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import { isPeerForced, isPromiseOver } from "../authority/claims.ts";
-import type { HostEvent } from "../contract/contract.ts";
+import type { EventOf } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { backOff } from "../session/close.ts";
 import { sendHeartbeat } from "../session/heartbeats.ts";
@@ -13,6 +13,7 @@ import { isPeerSilent, mustSendHello } from "../session/paths.ts";
 import { isPeerRunning, sendStream } from "../session/send.ts";
 import { commit, persistPage } from "../state/commits.ts";
 import {
+  alert,
   copyOf,
   emit,
   isHalted,
@@ -76,11 +77,8 @@ function alertEarlierMismatch(host: HostState): void {
   const { differedAt } = host.mismatch;
   if (differedAt === null || rightOf(host) !== "sole") return;
   host.mismatch.machineReplaced();
-  note(host, {
-    what: "alert",
-    code: "boot-after-mismatch",
-    detail: `${differedAt} the machines differed: this copy may hold writes of the faulty one`,
-  });
+  const detail = `${differedAt} the machines differed: this copy may hold writes of the faulty one`;
+  alert(host, "boot-after-mismatch", detail);
 }
 
 /** A hold applies as soon as it is requested. `force` and `keep` allow a boot. */
@@ -126,7 +124,7 @@ function isLeftToPeer(host: HostState): boolean {
   return now - eligibility.backOff.until < config.timing.stepTimeout;
 }
 
-export function volumesRead(host: HostState, event: HostEvent & { kind: "volumes-read" }): void {
+export function volumesRead(host: HostState, event: EventOf<"volumes-read">): void {
   const { vm } = host;
   if (vm.kind !== "booting" || vm.readToken !== event.token) return;
   vm.blocks = [...event.blocks];
@@ -134,11 +132,11 @@ export function volumesRead(host: HostState, event: HostEvent & { kind: "volumes
   const [first] = event.bad;
   if (first === undefined) return;
   const session = fetchSession(host);
-  note(host, {
-    what: "alert",
-    code: "bad-block",
-    detail: `${event.bad.length} blocks do not match their checksums, the first is ${first.volume}/${first.lba}`,
-  });
+  alert(
+    host,
+    "bad-block",
+    `${event.bad.length} blocks do not match their checksums, the first is ${first.volume}/${first.lba}`,
+  );
   if (session === null) {
     host.vm = { kind: "none" };
     // A paired host is only reconnecting, and fetches the block on its next attempt.
@@ -222,7 +220,7 @@ export function startMachineIfDue(host: HostState): void {
   emit(host, { kind: "machine-start", vmBoot: vm.vmBoot, blocks, delay: host.config.bootDelay });
 }
 
-export function machineReady(host: HostState, event: HostEvent & { kind: "machine-ready" }): void {
+export function machineReady(host: HostState, event: EventOf<"machine-ready">): void {
   const { vm } = host;
   if (vm.kind !== "booting" || vm.vmBoot.id !== event.vmBoot.id) return;
   invariant(host.writer.durable === 0, "a boot has written nothing before it runs");

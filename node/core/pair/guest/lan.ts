@@ -1,11 +1,11 @@
 /** Handles the switches. An active host that loses them all migrates the VM to its peer. */
 
 import { announceTo, onSwitchFrame, withdraw } from "../../vm/sessions.ts";
-import type { HostEvent } from "../contract/contract.ts";
+import type { EventOf } from "../contract/contract.ts";
 import { closeSession } from "../session/close.ts";
 import { isLanLost } from "../session/paths.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { isHalted, isRedirected, note, rightOf, syncedSession } from "../state/context.ts";
+import { alert, isHalted, isRedirected, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 
@@ -30,11 +30,7 @@ export function leaveSilentLanIfDue(host: HostState): void {
   if (handover !== null || host.move.isDraining || session === null || session.isLeaving) return;
   if (!hasPeerClients(session)) return;
   if (session.verdict.kind === "par" && session.verdict.equalise !== null) return;
-  note(host, {
-    what: "alert",
-    code: "lan-lost",
-    detail: "no switch is reachable: moving the VM to the peer, which can reach one",
-  });
+  alert(host, "lan-lost", "no switch is reachable: moving the VM to the peer, which can reach one");
   host.move.begin({ op: null, isLive: session.unlike === null, since: host.now });
 }
 
@@ -43,7 +39,7 @@ function giveUpRedirectIfDue(host: HostState): void {
   if (host.session.kind !== "open" || !hasPeerClients(host.session)) return;
   const why = "no switch is reachable";
   const detail = `${why}: the peer, whose disk the VM uses, will reboot it`;
-  note(host, { what: "alert", code: "lan-lost", detail });
+  alert(host, "lan-lost", detail);
   stopVm(host, why);
   closeSession(host, why);
 }
@@ -58,7 +54,7 @@ export function isPeerUnreached(host: HostState, { peerLanSilentFor }: OpenSessi
 
 export function onSwitchEvent(
   host: HostState,
-  event: HostEvent & { kind: "switch-up" | "switch-down" | "switch-frame" },
+  event: EventOf<"switch-up" | "switch-down" | "switch-frame">,
 ): void {
   const vm = host.vm.kind === "running" ? host.vm : null;
   if (event.kind === "switch-up") {

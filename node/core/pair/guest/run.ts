@@ -20,7 +20,7 @@ import { mustPauseInput } from "../resync/source.ts";
 import { backOff } from "../session/close.ts";
 import { mayIntake } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { isHalted, isStandalone, note } from "../state/context.ts";
+import { alert, isHalted, isStandalone, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { isLockstepOn, releasableTo } from "../state/lockstep.ts";
 import { RunningVm } from "../state/vm.ts";
@@ -81,11 +81,7 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
     note(host, { what: "console", boot: boot.id, line: result.bootLine });
   if (result.trap !== null) {
     note(host, { what: "vm", state: "trapped", boot: vm.vmBoot.id, why: result.trap.why });
-    note(host, {
-      what: "alert",
-      code: "guest-trapped",
-      detail: `entry ${result.trap.at}: ${result.trap.why}`,
-    });
+    alert(host, "guest-trapped", `entry ${result.trap.at}: ${result.trap.why}`);
     const isInherited = isStandalone(host) && result.trap.at <= vm.inheritedTo;
     stopVm(host, "the guest trapped");
     // An inherited entry would trap on either host, so reboot without a back-off.

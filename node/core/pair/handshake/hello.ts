@@ -3,7 +3,7 @@
 import type { RandomId } from "../../identity.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import { cancelClaim } from "../authority/claims.ts";
-import type { HelloView, PeerBody, PeerFrame } from "../contract/frames.ts";
+import type { BodyOf, HelloView, PeerFrame } from "../contract/frames.ts";
 import { isStalledTooLong, peerDiskDead } from "../health/failed-disk.ts";
 import { compareSettings, settingsOf } from "../health/settings.ts";
 import { describeIncompatibility } from "../lockstep/compatibility.ts";
@@ -142,11 +142,7 @@ export function giveUpHelloIfDue(host: HostState): void {
   host.session = { kind: "none" };
 }
 
-export function onHello(
-  host: HostState,
-  path: PathState,
-  body: PeerBody & { kind: "hello" },
-): void {
+export function onHello(host: HostState, path: PathState, body: BodyOf<"hello">): void {
   resetSilence(path);
   if (path.conn === null || path.config.role !== "alink") return;
   if (body.answers === null) {

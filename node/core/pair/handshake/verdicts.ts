@@ -18,7 +18,7 @@ import { fetchTorn } from "../resync/torn.ts";
 import { followBoot, sendHeartbeat } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { commit, persistPage, persistTwice } from "../state/commits.ts";
-import { note, rightOf } from "../state/context.ts";
+import { alert, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { clearAllIntents } from "../storage/bitmaps.ts";
@@ -100,8 +100,7 @@ function repairChecksumEntries(host: HostState, mine: HelloView, peer: HelloView
 function refuse(host: HostState, verdict: Refusal): void {
   const { host: self } = host.config;
   const detail = `${verdict.row}: ${verdict.why}`;
-  if (host.handshake.refusedFor !== detail)
-    note(host, { what: "alert", code: verdict.code, detail });
+  if (host.handshake.refusedFor !== detail) alert(host, verdict.code, detail);
   host.handshake.refused(detail);
   if (verdict.quarantine.includes(self)) {
     stopVm(host, "this disk is a stale snapshot or a clone");

@@ -7,7 +7,7 @@ import { isUpAlink, pathOf } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { abandonPages } from "../state/commits.ts";
-import { note, peerFlushMs, rightOf } from "../state/context.ts";
+import { alert, peerFlushMs, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 /**
@@ -21,7 +21,7 @@ export function diskFailed(host: HostState, code: string): void {
   abandonPages(host);
   // A pending claim would block the handshake that reports the failure.
   cancelClaim(host, "the disk failed");
-  note(host, { what: "alert", code: "disk-dead", detail: code });
+  alert(host, "disk-dead", code);
   if (host.vm.kind === "booting") host.vm = { kind: "none" };
   const { session } = host;
   if (session.kind === "open") {
@@ -54,7 +54,7 @@ export function watchDisk(host: HostState, counted: number): void {
     const detail = `${silent}; waiting for the disk because ${why}`;
     const limit = diskStall + lead;
     const isFirst = disk.silentFor >= limit && disk.silentFor - counted < limit;
-    if (isFirst) note(host, { what: "alert", code: "disk-stands-still", detail });
+    if (isFirst) alert(host, "disk-stands-still", detail);
     if (isStalledTooLong(host) && isNeeded(host) && host.paths.some(isUpAlink)) {
       stopVm(host, "the disk is stalled");
       // A required hello prevents a new claim, and a pending claim would prevent the hello.
@@ -87,11 +87,7 @@ function isNeeded({ page, pageNext, pages, session, config }: HostState): boolea
 /** P23: the host with the good disk claims. Only a boot has to wait for its promise. */
 export function peerDiskDead(host: HostState): void {
   mark(host, "peer-disk-dead");
-  note(host, {
-    what: "alert",
-    code: "peer-disk-dead",
-    detail: "this host will try to continue standalone",
-  });
+  alert(host, "peer-disk-dead", "this host will try to continue standalone");
   const right = rightOf(host);
   if (right !== "open" && right !== "elected") return;
   host.suspicion.excludeAsGone("its disk is dead", host.now);

@@ -4,11 +4,11 @@ import type { Scrubbed } from "../../disk/scrub.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCK_SIZE, type Milliseconds } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
-import type { HostEvent } from "../contract/contract.ts";
+import type { EventOf } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { sendStream } from "../session/send.ts";
 import { commit, persistPage } from "../state/commits.ts";
-import { emit, note, peerFlushMs, syncedSession } from "../state/context.ts";
+import { alert, emit, note, peerFlushMs, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf } from "../state/keys.ts";
 import { CHECK_EVERY } from "../state/validation.ts";
@@ -27,10 +27,7 @@ export function checkDisk(host: HostState): void {
   emit(host, { kind: "check-disk", slice: validation.slice });
 }
 
-export function diskChecked(
-  host: HostState,
-  { result }: HostEvent & { kind: "disk-checked" },
-): void {
+export function diskChecked(host: HostState, { result }: EventOf<"disk-checked">): void {
   const { validation, disk, config } = host;
   const { slice, cursor } = validation;
   validation.slice = null;
@@ -68,11 +65,7 @@ export function requestRepairs(
     if (session !== null) sendStream(host, session, { kind: "fetch", volume, lba });
   }
   if (host.corrupt.count === known) return;
-  note(host, {
-    what: "alert",
-    code: "bad-block",
-    detail: `${finder} found corrupt blocks: ${host.corrupt.count - known}`,
-  });
+  alert(host, "bad-block", `${finder} found corrupt blocks: ${host.corrupt.count - known}`);
 }
 
 /**

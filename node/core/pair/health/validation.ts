@@ -2,7 +2,7 @@
 
 import type { Milliseconds } from "../../units.ts";
 import type { ComponentHealth, Problem } from "../contract/health.ts";
-import { note } from "../state/context.ts";
+import { alert, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { CHECK_EVERY } from "../state/validation.ts";
 import { assess, type Finding } from "./components.ts";
@@ -57,6 +57,6 @@ function report(host: HostState, components: readonly ComponentHealth[]): void {
     // A disk failure has raised its alert already.
     if (it.state === "ok" || it.code === "disk-dead" || it.code === problemOf(before[at])?.code)
       continue;
-    note(host, { what: "alert", code: it.code, detail: it.detail });
+    alert(host, it.code, it.detail);
   }
 }

@@ -1,13 +1,13 @@
 /** Continues the protocol once a commit is durable, or blocks have been read or saved. */
 
-import type { ReadBlock } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
+import type { VerifiedBlock } from "../../disk/read-blocks.ts";
 import { invariant } from "../../invariant.ts";
 import { mark } from "../../vm/host.ts";
 import { announceIfDue } from "../../vm/sessions.ts";
 import { couldNotSave, giveUpCopy, sendMapped } from "../authority/split-brain.ts";
 import { sendArmed } from "../authority/steps.ts";
-import type { HostEvent } from "../contract/contract.ts";
+import type { EventOf } from "../contract/contract.ts";
 import { endChoice } from "../lockstep/mismatch.ts";
 import { takeOverFromMemory } from "../lockstep/takeover.ts";
 import { roundSettled } from "../mirror/mirror.ts";
@@ -73,7 +73,7 @@ export function committed(host: HostState, token: number): void {
   }
 }
 
-export function blocksRead(host: HostState, event: HostEvent & { kind: "blocks-read" }): void {
+export function blocksRead(host: HostState, event: EventOf<"blocks-read">): void {
   const then = host.disk.reads.get(event.token);
   host.disk.reads.delete(event.token);
   const session = then === undefined ? null : openSessionOf(host, then.session);
@@ -87,7 +87,7 @@ function answerFetch(
   host: HostState,
   session: OpenSession,
   volume: number,
-  blocks: readonly (ReadBlock & { readonly isBad: boolean })[],
+  blocks: readonly VerifiedBlock[],
 ): void {
   for (const { lba, sum, data, isBad } of blocks) {
     const block = isBad ? null : { lba, sum, data };
@@ -95,10 +95,7 @@ function answerFetch(
   }
 }
 
-export function blocksSaved(
-  host: HostState,
-  event: HostEvent & { kind: "blocks-saved" | "save-failed" },
-): void {
+export function blocksSaved(host: HostState, event: EventOf<"blocks-saved" | "save-failed">): void {
   const then = host.disk.reads.get(event.token);
   host.disk.reads.delete(event.token);
   const session = then === undefined ? null : openSessionOf(host, then.session);

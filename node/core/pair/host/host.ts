@@ -8,7 +8,7 @@ import { invariant, unreachable } from "../../invariant.ts";
 import { onAnswer, serviceDown } from "../authority/answers.ts";
 import { probeQuorumIfDue } from "../authority/pre-vote.ts";
 import { watchReplication } from "../authority/slow-peer.ts";
-import type { HostConfig, HostEffect, HostEvent } from "../contract/contract.ts";
+import type { EventOf, HostConfig, HostEffect, HostEvent } from "../contract/contract.ts";
 import { machineReady, volumesRead } from "../guest/boot.ts";
 import { onSwitchEvent, withdrawPassedIfDue } from "../guest/lan.ts";
 import { machineResult } from "../guest/run.ts";
@@ -167,7 +167,7 @@ function tick(host: HostState): void {
 
 function onServiceEvent(
   host: HostState,
-  event: HostEvent & { kind: "service-up" | "service-down" | "service-frame" },
+  event: EventOf<"service-up" | "service-down" | "service-frame">,
 ): void {
   const service = serviceOf(host, event.service);
   if (service === undefined) return;

@@ -4,7 +4,7 @@ import type { RandomId } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
 import { cancelDiscard, onDiscard, onMapped, onMaps } from "../authority/split-brain.ts";
 import { onArmed, onCede, onCeded } from "../authority/steps.ts";
-import type { PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
+import type { BodyOf, PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
 import { onFetched } from "../guest/boot.ts";
 import { onBye, onHandover } from "../guest/handover.ts";
 import { acceptFrame, onHello } from "../handshake/hello.ts";
@@ -58,7 +58,6 @@ interface Arrived {
   readonly from: RandomId | null;
 }
 
-type BodyOf<Kind extends PeerBody["kind"]> = Extract<PeerBody, { readonly kind: Kind }>;
 type FrameHandlers = {
   readonly [Kind in Exclude<PeerBody["kind"], "hello">]: (
     host: HostState,
@@ -125,11 +124,7 @@ const FRAME_HANDLERS: FrameHandlers = {
   },
 };
 
-function fetchFor(
-  host: HostState,
-  session: OpenSession,
-  { volume, lba }: PeerBody & { kind: "fetch" },
-): void {
+function fetchFor(host: HostState, session: OpenSession, { volume, lba }: BodyOf<"fetch">): void {
   const token = expectRead(host, { kind: "fetch", session: session.id, volume });
   emit(host, { kind: "read-blocks", token, volume, lbas: [lba] });
 }

@@ -23,7 +23,7 @@ import { isPeerSilent, mustSendHello } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { persistPage, persistTwice } from "../state/commits.ts";
-import { isHalted, isRightChanging, note, syncedSession } from "../state/context.ts";
+import { alert, isHalted, isRightChanging, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 import { beginProtect, beginUnprotect, refusalByProtection } from "./protect.ts";
@@ -268,11 +268,8 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
   const joint = pageNext.gen?.kind === "joint" ? pageNext.gen : null;
   const parent = pageNext.parent?.kind === "joint" ? pageNext.parent : null;
   const ops = [...markIntentsDirty(host), ...sealBadBlocks(host), ...sealTorn(host)];
-  note(host, {
-    what: "alert",
-    code: isDamaged ? "forced-damaged" : "forced",
-    detail: `an operator boots a copy that was ${pageNext.right}, ${pageNext.copy}`,
-  });
+  const detail = `an operator boots a copy that was ${pageNext.right}, ${pageNext.copy}`;
+  alert(host, isDamaged ? "forced-damaged" : "forced", detail);
   persistTwice(
     host,
     {

@@ -4,11 +4,11 @@ import type { DiskContents } from "../../disk/ops.ts";
 import { blankPage, type Page, UNPROTECTED, withoutProtection } from "../../disk/page.ts";
 import { isBlank } from "../../disk/slots.ts";
 import { drawId, mark } from "../../vm/host.ts";
-import type { HostEvent } from "../contract/contract.ts";
+import type { EventOf } from "../contract/contract.ts";
 import { sealTorn } from "../resync/torn.ts";
 import { resetSilence } from "../session/paths.ts";
 import { persistStart } from "../state/commits.ts";
-import { isHalted, note } from "../state/context.ts";
+import { alert, isHalted, note } from "../state/context.ts";
 import { CopyParts, HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 
@@ -16,7 +16,7 @@ import { markIntentsDirty } from "../storage/bitmaps.ts";
  * `starts` is durable before anything else happens (P1), and a host behaves as if it had promised
  * just now (P5).
  */
-export function start(host: HostState, event: HostEvent & { kind: "start" }): void {
+export function start(host: HostState, event: EventOf<"start">): void {
   const { config } = host;
   // After a reload, the level in memory is newer than the stored one.
   if (host.disk.isGood) host.protection.follow(event.disk.page?.commandedLevel ?? config.level);
@@ -24,12 +24,12 @@ export function start(host: HostState, event: HostEvent & { kind: "start" }): vo
   host.ids.push(...event.ids);
   host.lease.promise(host.now);
   host.handshake.begin(host.now);
-  const identity = { cluster: config.cluster, vm: config.vm, volumes: config.volumes };
+
   if (disk.page === null) {
     mark(host, "both-pages-bad");
-    note(host, { what: "alert", code: "quarantine", detail: "both metadata pages are unreadable" });
+    alert(host, "quarantine", "both metadata pages are unreadable");
   }
-  const stored: Page = disk.page ?? { ...blankPage(identity), copy: "inconsistent" };
+  const stored: Page = disk.page ?? { ...blankPage(config), copy: "inconsistent" };
   const found = disk.lostEntries > 0 ? quarantine(host, stored) : stored;
   host.protection.resume(found);
   loadCopy(host, disk);
@@ -62,7 +62,7 @@ function quarantine(host: HostState, page: Page): Page {
       ? `run force-boot on ${peer} for its older copy, or force-boot --damaged here`
       : `start host ${peer}, and run force-boot there if it does not take over`;
   const detail = `the disk is truncated or has lost checksums: ${next}`;
-  note(host, { what: "alert", code: "quarantine", detail });
+  alert(host, "quarantine", detail);
   return {
     ...withoutProtection(page),
     right: "none",
@@ -83,7 +83,7 @@ function alertBadBlocks(host: HostState, { torn, rotten }: DiskContents, { right
       ? "this copy is the only current one, so acknowledged writes may be lost"
       : `they are repaired only if host ${host.config.peer} has intact copies; start it if it is down, or run force-boot if it is lost`;
   const code = torn.length > 0 ? "torn-block" : "bad-block";
-  note(host, { what: "alert", code, detail: `${found}: ${next}` });
+  alert(host, code, `${found}: ${next}`);
 }
 
 function loadCopy(host: HostState, disk: DiskContents): void {

@@ -6,7 +6,7 @@
 import type { Entry, EntryPayload, MachineResult } from "../../machine/entry.ts";
 import { mark } from "../../vm/host.ts";
 import { acknowledge } from "../../vm/output.ts";
-import type { PeerBody } from "../contract/frames.ts";
+import type { BodyOf } from "../contract/frames.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { isLockstepWanted } from "../state/context.ts";
@@ -76,7 +76,7 @@ export function sendLog(host: HostState, session: OpenSession, entries: readonly
     sendStream(host, session, { kind: "log", entries: entries.slice(from) });
 }
 
-export function onLogged(host: HostState, body: PeerBody & { kind: "logged" }): void {
+export function onLogged(host: HostState, body: BodyOf<"logged">): void {
   const { vm } = host;
   const lock = vm.kind === "running" ? vm.lock : null;
   if (vm.kind !== "running" || lock === null) {

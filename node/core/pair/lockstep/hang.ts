@@ -6,7 +6,7 @@ import { mark } from "../../vm/host.ts";
 import { backOff } from "../session/close.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { isHalted, note } from "../state/context.ts";
+import { alert, isHalted } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { RunningVm } from "../state/vm.ts";
 
@@ -36,7 +36,7 @@ export function watchMachine(host: HostState, counted: number): void {
   machineStill.for += counted;
   if (machineStill.for < limit.max) return;
   const detail = `the machine hangs after entry ${exec}; ${limit.why}`;
-  note(host, { what: "alert", code: "machine-hangs", detail });
+  alert(host, "machine-hangs", detail);
   const isFirst = limit.of === "begin" && machineStill.hung === 0;
   host.machineStill = { exec: 0, for: 0, hung: limit.of === "begin" ? machineStill.hung + 1 : 0 };
   stopVm(host, "its machine hangs");

@@ -3,11 +3,13 @@
 import type { VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
 import { guestTime } from "../../vm/input.ts";
-import type { EndedSession, PeerBody } from "../contract/frames.ts";
+import type { EventOf } from "../contract/contract.ts";
+import type { BodyOf, EndedSession } from "../contract/frames.ts";
 import { resend } from "../mirror/mirror.ts";
 import { endLockstep, leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import {
+  alert,
   emit,
   followingSession,
   isHalted,
@@ -45,7 +47,7 @@ export function joinIfDue(host: HostState): void {
   if (vm.kind !== "running" || session === null || vm.last === 0 || vm.backlog.length > 0) return;
   const { lock } = vm;
   if (lock !== null) {
-    continueJoin(host, session, vm, lock);
+    continueJoin(host, { session, vm, lock });
     return;
   }
   if (!isJoinWanted(host, session) || isJoinPostponed(host)) return;
@@ -76,15 +78,17 @@ function isJoinPostponed(host: HostState): boolean {
 function alertIncompatible(host: HostState, session: OpenSession, why: string): void {
   if (session.isIncompatibilityReported) return;
   session.isIncompatibilityReported = true;
-  note(host, { what: "alert", code: "hosts-unlike", detail: why });
+  alert(host, "hosts-unlike", why);
 }
 
-function continueJoin(
-  host: HostState,
-  session: OpenSession,
-  vm: RunningVm,
-  lock: Readonly<ActiveLockstep>,
-): void {
+interface Joining {
+  readonly session: OpenSession;
+  readonly vm: RunningVm;
+  readonly lock: Readonly<ActiveLockstep>;
+}
+
+function continueJoin(host: HostState, joining: Joining): void {
+  const { vm, lock } = joining;
   if (lock.phase === "leaving") return;
   // Checked on every step, since input and output may be waiting.
   if (lock.stalledFor(vm.exec, host.now) >= STALL_MAX) {
@@ -105,17 +109,12 @@ function continueJoin(
     leaveLockstep(host, "input exceeded the standby's buffer");
     return;
   }
-  if (lock.phase === "copying") sendParts(host, session, vm, lock);
-  else barrierIfDue(host, session, vm, lock);
+  if (lock.phase === "copying") sendParts(host, joining);
+  else barrierIfDue(host, joining);
 }
 
 /** Pauses input until both hosts have finished everything, then starts lockstep. */
-function barrierIfDue(
-  host: HostState,
-  session: OpenSession,
-  vm: RunningVm,
-  lock: Readonly<ActiveLockstep>,
-): void {
+function barrierIfDue(host: HostState, { session, vm, lock }: Joining): void {
   if (lock.phase === "following") {
     if (lock.exec === 0 || vm.last - lock.exec > NEAR || host.now < lock.barrierAt) return;
     lock.beginBarrier(host.handshake.roundTrip, host.now);
@@ -205,10 +204,7 @@ function endedOf({ ended, received, sent, held }: RunningVm): readonly EndedSess
   });
 }
 
-function joiningOf(
-  host: HostState,
-  vmBoot: VmBoot,
-): { session: OpenSession; vm: RunningVm; lock: Readonly<ActiveLockstep> } | null {
+function joiningOf(host: HostState, vmBoot: VmBoot): Joining | null {
   const { vm } = host;
   const session = followingSession(host);
   if (vm.kind !== "running" || vm.vmBoot.id !== vmBoot.id || vm.lock === null) return null;
@@ -216,12 +212,7 @@ function joiningOf(
 }
 
 /** Sends as much of the copy as the pacer allows, and reads more when all is sent. */
-function sendParts(
-  host: HostState,
-  session: OpenSession,
-  vm: RunningVm,
-  lock: Readonly<ActiveLockstep>,
-): void {
+function sendParts(host: HostState, { session, vm, lock }: Joining): void {
   // A migration ignores the resync rate: clients may be waiting, and a redirected VM would reboot.
   const isMigration = host.move.handover !== null || isRedirected(host);
   const rateKBps = isMigration ? 0 : host.policy.resyncKBps;
@@ -235,10 +226,7 @@ function sendParts(
   emit(host, { kind: "machine-read", vmBoot: vm.vmBoot });
 }
 
-export function machinePart(
-  host: HostState,
-  part: { readonly vmBoot: VmBoot; readonly bytes: Uint8Array; readonly isLast: boolean },
-): void {
+export function machinePart(host: HostState, part: EventOf<"machine-part">): void {
   const joining = joiningOf(host, part.vmBoot);
   if (joining === null || joining.lock.phase !== "copying" || !joining.lock.copy.isReading) {
     mark(host, "machine-part-late");
@@ -258,7 +246,7 @@ export function onNextPart(host: HostState): void {
 export function onLeft(
   host: HostState,
   session: OpenSession,
-  { why }: PeerBody & { kind: "left-lockstep" },
+  { why }: BodyOf<"left-lockstep">,
 ): void {
   const { vm } = host;
   if (vm.kind !== "running" || vm.lock === null) return;

@@ -5,14 +5,14 @@
 
 import type { HostId } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
-import type { HelloView, PeerBody } from "../contract/frames.ts";
+import type { BodyOf, HelloView } from "../contract/frames.ts";
 import { halt, sendMismatch } from "../mirror/divergence.ts";
 import { differencesOf } from "../reconnect/equality.ts";
 import { hasRestarted, neverRestarted } from "../reconnect/source.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { persistPage } from "../state/commits.ts";
-import { isHalted, note, rightOf, syncedSession } from "../state/context.ts";
+import { alert, isHalted, note, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ActiveLockstep } from "../state/lockstep.ts";
 import { keptVerdict, type OpenSession } from "../state/session.ts";
@@ -26,11 +26,7 @@ export function machinesDiffer(host: HostState, vm: RunningVm, where: string): v
     ? "both are halted until an operator runs resolve --keep"
     : "keeping the active machine";
   mark(host, "machines-differ");
-  note(host, {
-    what: "alert",
-    code: "machines-differ",
-    detail: `${where} the machines of boot ${vm.vmBoot.id} differ; ${what}`,
-  });
+  alert(host, "machines-differ", `${where} the machines of boot ${vm.vmBoot.id} differ; ${what}`);
   if (!isStop) leaveLockstep(host, "the machines differ");
 }
 
@@ -64,17 +60,14 @@ export function checkPeerCopy(host: HostState, mine: HelloView, peer: HelloView)
   if (inside + outside.length === 0) host.mirror.trustPeer();
 }
 
-export function onMismatch(
-  host: HostState,
-  { where, isStop }: PeerBody & { kind: "mismatch" },
-): void {
+export function onMismatch(host: HostState, { where, isStop }: BodyOf<"mismatch">): void {
   host.mismatch.diverged(where);
   if (isStop) halt(host);
   else host.shadow?.diverged();
 }
 
 /** The standby's guest trapped. That is a mismatch unless this guest traps at the same entry. */
-export function onTrapped(host: HostState, { at }: PeerBody & { kind: "trapped" }): void {
+export function onTrapped(host: HostState, { at }: BodyOf<"trapped">): void {
   const { vm } = host;
   if (vm.kind !== "running" || vm.lock === null) return;
   vm.lock.comparison.standbyTrapped(at);

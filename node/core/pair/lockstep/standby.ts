@@ -10,7 +10,7 @@ import {
 } from "../../machine/entry.ts";
 import { mark } from "../../vm/host.ts";
 import { forgetTaken, noteEnded } from "../../vm/sessions.ts";
-import type { EndedSession, PeerBody } from "../contract/frames.ts";
+import type { BodyOf, EndedSession } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
@@ -22,11 +22,7 @@ import { RunningVm } from "../state/vm.ts";
 import { settle } from "../storage/complete.ts";
 import { enqueue } from "../storage/writer.ts";
 
-export function onJoin(
-  host: HostState,
-  session: OpenSession,
-  body: PeerBody & { kind: "join" },
-): void {
+export function onJoin(host: HostState, session: OpenSession, body: BodyOf<"join">): void {
   const { verdict } = session;
   const isCurrent =
     verdict.kind === "par" ? verdict.equalise === null : verdict.kind === "redirect";
@@ -53,7 +49,7 @@ export function onJoin(
 export function onPart(
   host: HostState,
   session: OpenSession,
-  { bytes, isLast }: PeerBody & { kind: "machine-part" },
+  { bytes, isLast }: BodyOf<"machine-part">,
 ): void {
   const { shadow } = host;
   if (shadow?.phase !== "receiving") {
@@ -82,11 +78,7 @@ export function machineRestored(host: HostState, vmBoot: VmBoot, state: Restored
 }
 
 /** The log is taken whole or not at all: a gap is a damaged stream. */
-export function onLog(
-  host: HostState,
-  session: OpenSession,
-  { entries }: PeerBody & { kind: "log" },
-): void {
+export function onLog(host: HostState, session: OpenSession, { entries }: BodyOf<"log">): void {
   const { shadow } = host;
   if (shadow === null) {
     mark(host, "log-without-a-machine");
@@ -212,7 +204,7 @@ function keepOutputs({ vm }: Readonly<Shadow>, outputs: readonly MachineOutput[]
 export function onLeave(
   host: HostState,
   session: OpenSession,
-  { level, why }: PeerBody & { kind: "leave-lockstep" },
+  { level, why }: BodyOf<"leave-lockstep">,
 ): void {
   host.protection.follow(level);
   const { shadow } = host;

@@ -4,7 +4,7 @@ import type { MachineOutput } from "../../machine/entry.ts";
 import { mark } from "../../vm/host.ts";
 import { announceIfDue } from "../../vm/sessions.ts";
 import { mayStayArmed } from "../authority/claims.ts";
-import type { HelloView, LockstepView, PeerBody } from "../contract/frames.ts";
+import type { BodyOf, HelloView, LockstepView } from "../contract/frames.ts";
 import { sendMismatch } from "../mirror/divergence.ts";
 import { hasRestarted } from "../reconnect/source.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
@@ -113,7 +113,7 @@ function becomeStandby(host: HostState, vm: RunningVm): void {
 export function onPass(
   host: HostState,
   session: OpenSession,
-  { term, level }: PeerBody & { kind: "pass" },
+  { term, level }: BodyOf<"pass">,
 ): void {
   host.protection.follow(level);
   const { shadow } = host;

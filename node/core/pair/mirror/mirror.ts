@@ -6,10 +6,10 @@
 import { sameBoot } from "../../identity.ts";
 import type { GuestWrite, MachineResult } from "../../machine/entry.ts";
 import { mark } from "../../vm/host.ts";
-import type { HelloView, PeerBody } from "../contract/frames.ts";
+import type { BodyOf, HelloView } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
-import { flowSession, isHalted, isStandalone, note } from "../state/context.ts";
+import { alert, flowSession, isHalted, isStandalone } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey } from "../state/keys.ts";
 import { isLockstepOn } from "../state/lockstep.ts";
@@ -78,7 +78,7 @@ function sendWrites(host: HostState, session: OpenSession, writes: readonly Gues
   }
 }
 
-export function onWrote(host: HostState, body: PeerBody & { kind: "wrote" }): void {
+export function onWrote(host: HostState, body: BodyOf<"wrote">): void {
   const { mirror } = host;
   // A later number would complete the write that differs.
   if (isHalted(host)) return;
@@ -95,11 +95,7 @@ function giveUpPeer(host: HostState, number: number): void {
   const { vm } = host;
   if (isHalted(host)) return;
   mark(host, "sums-differ");
-  note(host, {
-    what: "alert",
-    code: "sums-differ",
-    detail: `write ${number} is stored differently at the peer`,
-  });
+  alert(host, "sums-differ", `write ${number} is stored differently at the peer`);
   const isLocked = vm.kind === "running" && isLockstepOn(vm);
   if (isLocked && sendMismatch(host, vm, `in write ${number}`)) return;
   host.mirror.storedDifferently(number);
@@ -139,10 +135,7 @@ export function resend(host: HostState, session: OpenSession, stated: number): v
 }
 
 /** The standby takes a mirrored write onto its disk. */
-export function onMirrored(
-  host: HostState,
-  { write, isMoreDue }: PeerBody & { kind: "write" },
-): void {
+export function onMirrored(host: HostState, { write, isMoreDue }: BodyOf<"write">): void {
   const session = flowSession(host);
   if (
     session === null ||

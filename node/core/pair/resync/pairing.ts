@@ -16,7 +16,7 @@ import {
 } from "../../identity.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import { nextGeneration } from "../authority/claims.ts";
-import type { PeerBody } from "../contract/frames.ts";
+import type { BodyOf } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
 import { persistPage } from "../state/commits.ts";
@@ -82,7 +82,7 @@ function isCaughtUp({ mirror }: HostState, { resync }: OpenSession): boolean {
 export function onPair(
   host: HostState,
   session: OpenSession,
-  body: PeerBody & { kind: "pair" },
+  body: BodyOf<"pair">,
   from: RandomId | null,
 ): void {
   if (session.resync?.side === "target" && session.resync.phase === "merging") {
@@ -141,7 +141,7 @@ function isTarget(host: HostState, { verdict, resync }: OpenSession): boolean {
 export function onPaired(
   host: HostState,
   session: OpenSession,
-  body: PeerBody & { kind: "paired" },
+  body: BodyOf<"paired">,
   from: RandomId | null,
 ): void {
   const { step } = session;

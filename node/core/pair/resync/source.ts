@@ -8,12 +8,12 @@ import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, extentOf, SMALL_BLOCKS_MAX } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
-import { COPY_MAX, type ExtentList, type HelloView, type PeerBody } from "../contract/frames.ts";
+import { type BodyOf, COPY_MAX, type ExtentList, type HelloView } from "../contract/frames.ts";
 import { countExtents, differencesOf, digestOf } from "../reconnect/equality.ts";
 import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { commit, expectRead } from "../state/commits.ts";
-import { emit, isStandalone, isUnprotected, note } from "../state/context.ts";
+import { alert, emit, isStandalone, isUnprotected, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { type BlockKey, blockKey, blocksOf, lbaOfKey, volumeOfKey } from "../state/keys.ts";
 import { ResyncSource } from "../state/resync-source.ts";
@@ -61,14 +61,10 @@ export function suspect(host: HostState, silent: readonly ExtentList[]): void {
 
 function alertDivergence(host: HostState, what: string): void {
   const detail = `${what} differ but were not marked for resync`;
-  note(host, { what: "alert", code: "silent-divergence", detail });
+  alert(host, "silent-divergence", detail);
 }
 
-export function onReady(
-  host: HostState,
-  session: OpenSession,
-  body: PeerBody & { kind: "ready" },
-): void {
+export function onReady(host: HostState, session: OpenSession, body: BodyOf<"ready">): void {
   const { resync } = session;
   if (resync?.side !== "source" || resync.phase !== "unready") {
     mark(host, "ready-ignored");
@@ -140,11 +136,7 @@ export function merged(host: HostState, session: OpenSession): void {
 }
 
 /** Queues blocks whose checksums differ and clears the rest. */
-export function onSums(
-  host: HostState,
-  session: OpenSession,
-  body: PeerBody & { kind: "sums" },
-): void {
+export function onSums(host: HostState, session: OpenSession, body: BodyOf<"sums">): void {
   const { resync } = session;
   if (resync?.side !== "source" || resync.phase !== "copying") return;
   sendStream(host, session, { kind: "sums-next" });
@@ -240,7 +232,7 @@ export function sendCopies(
   if (rotten !== undefined) {
     mark(host, "bad-block-at-source");
     const detail = `${volume}/${rotten.lba} does not match its checksum: the target cannot become current`;
-    note(host, { what: "alert", code: "bad-block", detail });
+    alert(host, "bad-block", detail);
     const { resync } = session;
     if (resync?.side === "source")
       for (const { lba } of bad) resync.setAside(blockKey(volume, lba));
@@ -255,11 +247,7 @@ export function sendCopies(
  * P22: the bit of a block goes when the block is durable at the target and was not touched since it
  * was read.
  */
-export function onCopied(
-  host: HostState,
-  session: OpenSession,
-  body: PeerBody & { kind: "copied" },
-): void {
+export function onCopied(host: HostState, session: OpenSession, body: BodyOf<"copied">): void {
   const { resync } = session;
   if (resync?.side !== "source") return;
   const { volume } = body;

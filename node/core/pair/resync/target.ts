@@ -5,7 +5,7 @@ import type { Page } from "../../disk/page.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCKS_PER_EXTENT } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
-import type { CopiedBlockSum, PeerBody } from "../contract/frames.ts";
+import type { BodyOf, CopiedBlockSum } from "../contract/frames.ts";
 import { sendStream } from "../session/send.ts";
 import { commit, persistPage, persistTwice } from "../state/commits.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -59,11 +59,7 @@ export function sendReady(host: HostState, session: OpenSession): void {
 }
 
 /** The source has merged this host's intents. Clear them and mark the copy inconsistent. */
-export function onMerged(
-  host: HostState,
-  session: OpenSession,
-  body: PeerBody & { kind: "merged" },
-): void {
+export function onMerged(host: HostState, session: OpenSession, body: BodyOf<"merged">): void {
   const { resync } = session;
   if (resync?.side !== "target" || resync.phase !== "unmerged") {
     mark(host, "merged-ignored");
@@ -112,11 +108,7 @@ export function sendChecksumsIfDue(host: HostState): void {
   sendStream(host, target.session, { kind: "sums", volume, first: block, sums });
 }
 
-export function onCopy(
-  host: HostState,
-  session: OpenSession,
-  body: PeerBody & { kind: "copy" },
-): void {
+export function onCopy(host: HostState, session: OpenSession, body: BodyOf<"copy">): void {
   const { volume, blocks } = body;
   const size = blocksOf(host.config.volumes, volume);
   if (session.resync?.side !== "target" || session.resync.phase !== "receiving") {

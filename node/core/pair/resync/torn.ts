@@ -12,7 +12,7 @@ import { closeSession } from "../session/close.ts";
 import { mustSendHello } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { commit } from "../state/commits.ts";
-import { isStandalone, note, syncedSession } from "../state/context.ts";
+import { alert, isStandalone, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
@@ -47,7 +47,7 @@ function resolveStandaloneIfDue(host: HostState): void {
     if (torn.fetch?.pending.size !== 0) return;
   }
   const detail = `${torn.count} blocks had no intact copy and were accepted as torn by a crash: if they were corrupt instead, acknowledged writes may be lost`;
-  note(host, { what: "alert", code: "torn-block", detail });
+  alert(host, "torn-block", detail);
   commit(host, sealTorn(host), { kind: "clear" });
 }
 

@@ -1,4 +1,4 @@
-import { note } from "../state/context.ts";
+import { alert, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { markUnacked } from "../storage/complete.ts";
@@ -25,7 +25,7 @@ export function backOff(host: HostState, why: string): void {
   if (host.eligibility.vmFailed(boot, host.now, host.config.timing.stepTimeout)) {
     const detail =
       "the VM keeps failing: it stays down here until this host restarts or has resynced its peer";
-    note(host, { what: "alert", code: "vm-left-down", detail });
+    alert(host, "vm-left-down", detail);
   }
 
   barSelf(host, why);
@@ -75,5 +75,5 @@ function linkLost(host: HostState): void {
   host.protection.joinBy(host.now + flapBackOffMaxMs);
   if (!host.rejoin.linkLost(host.pageNext.peer?.startId ?? null, host.now)) return;
   const detail = `the A-links keep failing: a resync waits until they have been stable for up to ${flapBackOffMaxMs} ms`;
-  note(host, { what: "alert", code: "link-flapping", detail });
+  alert(host, "link-flapping", detail);
 }

@@ -2,7 +2,7 @@
 
 import { sameBoot, type VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
-import type { PeerBody } from "../contract/frames.ts";
+import type { BodyOf } from "../contract/frames.ts";
 import { persistPage } from "../state/commits.ts";
 import { copyOf, isHalted, isRedirected, isStandalone, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -52,7 +52,7 @@ export function onHeartbeat(
   host: HostState,
   session: OpenSession,
   path: PathState,
-  beat: PeerBody & { kind: "beat" },
+  beat: BodyOf<"beat">,
 ): void {
   if (beat.vmBoot !== null && beat.vmBoot.id === session.endedBoot) {
     mark(host, "beat-of-an-ended-boot");
@@ -78,11 +78,7 @@ export function onHeartbeat(
 }
 
 /** Only the newest heartbeat counts. One from a slower path could name an earlier boot. */
-function applyHeartbeat(
-  host: HostState,
-  session: OpenSession,
-  beat: PeerBody & { kind: "beat" },
-): void {
+function applyHeartbeat(host: HostState, session: OpenSession, beat: BodyOf<"beat">): void {
   session.peerBeat = beat.seq;
   session.peerSeen = beat.seen;
   session.peerFlushMs = beat.flushMs ?? 0;
@@ -134,7 +130,7 @@ export function onHeartbeatAck(
   host: HostState,
   session: OpenSession,
   path: PathState,
-  answer: PeerBody & { kind: "beat-ok" },
+  answer: BodyOf<"beat-ok">,
 ): void {
   session.peerSeen = answer.seen;
   session.peerFlushMs = answer.flushMs ?? 0;
@@ -154,7 +150,7 @@ export function onHeartbeatAck(
 function isAckValid(
   host: HostState,
   { verdict, turn }: OpenSession,
-  answer: PeerBody & { kind: "beat-ok" },
+  answer: BodyOf<"beat-ok">,
 ): boolean {
   if (verdict.kind === "redirect")
     return host.vm.kind === "running" && sameBoot(answer.vmBoot, host.vm.vmBoot);

@@ -4,7 +4,7 @@
 
 import { mark } from "../../vm/host.ts";
 import type { PathId } from "../contract/frames.ts";
-import { note } from "../state/context.ts";
+import { alert } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PathState } from "../state/session.ts";
 import { isLower } from "./send.ts";
@@ -41,11 +41,11 @@ function noteStarved(host: HostState, gap: number): void {
   host.ticks.starved.uncounted += gap;
   if (host.ticks.starved.uncounted > STARVED_WINDOW / 2 && !host.ticks.starved.isReported) {
     host.ticks.starved.isReported = true;
-    note(host, {
-      what: "alert",
-      code: "watcher-starved",
-      detail: `this host was stalled for ${Math.round(host.ticks.starved.uncounted)} ms of the last 2 s, which delays failure detection`,
-    });
+    alert(
+      host,
+      "watcher-starved",
+      `this host was stalled for ${Math.round(host.ticks.starved.uncounted)} ms of the last 2 s, which delays failure detection`,
+    );
   }
 }
 

@@ -1,7 +1,7 @@
 /** P33: a session leaves a slow A-link for a faster one. */
 
 import { mark } from "../../vm/host.ts";
-import { note } from "../state/context.ts";
+import { alert } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
 import { closeSession } from "./close.ts";
@@ -27,7 +27,7 @@ export function leaveSlowPathIfDue(host: HostState): void {
   if (!handshake.leavePath(faster.config.id, now)) return;
   const why = `${session.path} is slower than ${faster.config.id}`;
   mark(host, "slow-path-left");
-  note(host, { what: "alert", code: "link-slow", detail: `${why}: moving replication there` });
+  alert(host, "link-slow", `${why}: moving replication there`);
   // On the slow link this would queue behind the backlog, while the lease runs out.
   sendUnordered(host, faster, session.id, { kind: "bye", reason: why });
   closeSession(host, why);

@@ -1,7 +1,6 @@
 /** Effects and queries shared by the pair's modules. */
 
-import type { CopyState, Right } from "../../disk/page.ts";
-import { UNPROTECTED } from "../../disk/page.ts";
+import { type CopyState, type Right, UNPROTECTED } from "../../disk/page.ts";
 import type { HostEffect, HostNote } from "../contract/contract.ts";
 import type { HostState } from "./host-state.ts";
 import type { OpenSession } from "./session.ts";
@@ -12,6 +11,10 @@ export function emit(host: HostState, effect: HostEffect): void {
 
 export function note(host: HostState, what: HostNote): void {
   emit(host, { kind: "note", note: what });
+}
+
+export function alert(host: HostState, code: string, detail: string): void {
+  note(host, { what: "alert", code, detail });
 }
 
 /** After a mismatch nothing runs, boots or claims until an operator's choice is durable. */

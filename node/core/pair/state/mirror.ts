@@ -5,9 +5,9 @@
 
 import type { GuestWrite, MachineResult, RestoredMachine } from "../../machine/entry.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
-import type { PeerBody } from "../contract/frames.ts";
+import type { BodyOf } from "../contract/frames.ts";
 
-type Wrote = PeerBody & { readonly kind: "wrote" };
+type Wrote = BodyOf<"wrote">;
 
 const TIDY_EVERY: Milliseconds = 250;
 

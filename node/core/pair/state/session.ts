@@ -5,7 +5,7 @@ import type { Generation, HostId, RandomId, ServiceId, VmBoot } from "../../iden
 import type { QuorumRecord } from "../../quorum/messages.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
 import type { HostConfig, PathConfig } from "../contract/contract.ts";
-import type { HelloView, Level, PathId, PeerBody } from "../contract/frames.ts";
+import type { BodyOf, HelloView, Level, PathId } from "../contract/frames.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import type { ResyncSource } from "./resync-source.ts";
 import type { ResyncTarget } from "./resync-target.ts";
@@ -124,8 +124,7 @@ export class OpenSession {
    */
   heldCede: { readonly gen: Generation; readonly from: RandomId | null } | null = null;
   /** A `pair` that arrived before the page `inconsistent` was durable, as no block differed. */
-  heldPair: { readonly body: PeerBody & { kind: "pair" }; readonly from: RandomId | null } | null =
-    null;
+  heldPair: { readonly body: BodyOf<"pair">; readonly from: RandomId | null } | null = null;
   /** The host that boots the VM: the preferred one, or the receiver of a handover. */
   turn: HostId;
   /** The boot that the peer handed over. Its late heartbeats are ignored. */
