@@ -4,11 +4,7 @@
  * a fault return the run clock immediately before it.
  */
 
-import type {
-  ClockError,
-  ClockFault,
-  DiskFault as PortFault,
-} from "../../node/core/faults/hardware.ts";
+import type { ClockError, ClockFault, DiskFault } from "../../node/core/faults/hardware.ts";
 import type { Endpoint } from "../../node/ports/process-file.ts";
 import type { BedName } from "../record/beds.ts";
 import type { FieldsOf } from "../record/events.ts";
@@ -175,7 +171,7 @@ export interface SavedDisk {
 }
 
 /** A fault of the disk device. */
-export type DiskFault = PortFault;
+export type { DiskFault };
 
 export interface BrokenDisks {
   /** Replaces the current fault, also on a dead host. Returns the run clock just before. */

@@ -152,122 +152,102 @@ export function parseLog(frame: Buffer): Parsed<PeerFrame> {
   const first = countAt(frame, LOG.first);
   if (!Number.isSafeInteger(first + count)) return refuse("wrong field first");
   if (count === 0 && first !== 0) return refuse("the number of an entry that is not there");
-  const rest: Rest = { frame, at: start };
+  const rest = new EntryReader(frame, start);
   const entries: Entry[] = [];
-  for (let index = 0; index < count; index += 1) {
-    const entry = takeEntry(rest, first + index);
-    if (entry === null) return refuse(`wrong entry ${index}`);
-    entries.push(entry);
+  try {
+    while (entries.length < count) entries.push(rest.entry(first + entries.length));
+  } catch (error: unknown) {
+    if (error instanceof WrongEntry) return refuse(`wrong entry ${entries.length}`);
+    throw error;
   }
   if (rest.at !== frame.length) return refuse("bytes after the last entry");
   return { ok: true, value: { body: { kind: "log", entries }, ...head.value } };
 }
 
-/** A read cursor. The `take` functions return null if the frame is truncated or invalid. */
-interface Rest {
-  readonly frame: Buffer;
+class WrongEntry extends Error {}
+
+/** Reads entries in order. Throws WrongEntry if the frame is truncated or invalid. */
+class EntryReader {
   at: number;
-}
+  readonly #frame: Buffer;
 
-/** Consumes `size` bytes and returns their offset. */
-function take(rest: Rest, size: number): number | null {
-  const { at } = rest;
-  if (size > rest.frame.length - at) return null;
-  rest.at = at + size;
-  return at;
-}
-
-function takeCount(rest: Rest): number | null {
-  const at = take(rest, COUNT_BYTES);
-  const count = at === null ? null : countAt(rest.frame, at);
-  return Number.isSafeInteger(count) ? count : null;
-}
-
-function takeUint32(rest: Rest): number | null {
-  const at = take(rest, 4);
-  return at === null ? null : rest.frame.readUInt32LE(at);
-}
-
-/** Copies the seed, since a 32-byte view would keep the whole frame allocated. */
-function takeSeed(rest: Rest): Uint8Array | null {
-  const at = take(rest, SEED_BYTES);
-  return at === null ? null : ownBytes(rest.frame.subarray(0, at + SEED_BYTES), at);
-}
-
-function takeEntry(rest: Rest, i: number): Entry | null {
-  const at = take(rest, 1);
-  const kind = at === null ? null : wordOf(KINDS, rest.frame.readUInt8(at));
-  const t = takeCount(rest);
-  const payload = kind === null ? null : takePayload(rest, kind);
-  return payload === null || t === null ? null : { i, t, ...payload };
-}
-
-function takePayload(rest: Rest, kind: EntryPayload["kind"]): EntryPayload | null {
-  switch (kind) {
-    case "boot":
-      return takeBoot(rest);
-    case "input": {
-      const segments = takeSegments(rest);
-      return segments === null ? null : { kind, segments };
-    }
-    case "session": {
-      const session = takeCount(rest);
-      const at = take(rest, 1);
-      const what = at === null ? null : wordOf(SESSION_WORDS, rest.frame.readUInt8(at));
-      return session === null || what === null ? null : { kind, session, what };
-    }
-    case "sent-through": {
-      const session = takeCount(rest);
-      const position = takeCount(rest);
-      return session === null || position === null ? null : { kind, session, position };
-    }
-    case "tick":
-      return { kind };
-    case "seed": {
-      const seed = takeSeed(rest);
-      return seed === null ? null : { kind, seed };
-    }
-    case "digest": {
-      const first = takeUint32(rest);
-      const count = takeUint32(rest);
-      return first === null || count === null ? null : { kind, first, count };
-    }
-    case "dr": {
-      const length = takeUint32(rest) ?? 0;
-      const at = take(rest, length);
-      const parsed = at === null ? null : parseCopyRequest(viewOf(rest.frame, at, length));
-      return parsed?.ok === true ? { kind, request: parsed.value } : null;
-    }
-    case "wall": {
-      const offset = takeCount(rest);
-      return offset === null ? null : { kind, offset };
-    }
-    default:
-      return kind satisfies never;
+  constructor(frame: Buffer, at: number) {
+    this.#frame = frame;
+    this.at = at;
   }
-}
 
-function takeBoot(rest: Rest): EntryPayload | null {
-  const at = take(rest, ID_BYTES);
-  const n = takeCount(rest);
-  const seed = takeSeed(rest);
-  if (at === null || n === null || seed === null) return null;
-  return { kind: "boot", vmBoot: { id: idAt(rest.frame, at), n }, seed };
-}
-
-function takeSegments(rest: Rest): Segment[] | null {
-  const count = takeUint32(rest);
-  if (count === null) return null;
-  const segments: Segment[] = [];
-  for (let index = 0; index < count; index += 1) {
-    const session = takeCount(rest);
-    const position = takeCount(rest);
-    const length = takeUint32(rest);
-    const at = length === null ? null : take(rest, length);
-    if (session === null || position === null || length === null || at === null) return null;
-    segments.push({ session, position, bytes: viewOf(rest.frame, at, length) });
+  entry(i: number): Entry {
+    const kind = this.#word(KINDS);
+    return { i, t: this.#count(), ...this.#payload(kind) };
   }
-  return segments;
+
+  #payload(kind: EntryPayload["kind"]): EntryPayload {
+    switch (kind) {
+      case "boot": {
+        const id = idAt(this.#frame, this.#take(ID_BYTES));
+        return { kind, vmBoot: { id, n: this.#count() }, seed: this.#seed() };
+      }
+      case "input":
+        return { kind, segments: this.#segments() };
+      case "session":
+        return { kind, session: this.#count(), what: this.#word(SESSION_WORDS) };
+      case "sent-through":
+        return { kind, session: this.#count(), position: this.#count() };
+      case "tick":
+        return { kind };
+      case "seed":
+        return { kind, seed: this.#seed() };
+      case "digest":
+        return { kind, first: this.#uint32(), count: this.#uint32() };
+      case "dr": {
+        const parsed = parseCopyRequest(this.#bytes());
+        if (!parsed.ok) throw new WrongEntry();
+        return { kind, request: parsed.value };
+      }
+      case "wall":
+        return { kind, offset: this.#count() };
+    }
+  }
+
+  #segments(): Segment[] {
+    const segments: Segment[] = [];
+    for (let left = this.#uint32(); left > 0; left -= 1)
+      segments.push({ session: this.#count(), position: this.#count(), bytes: this.#bytes() });
+    return segments;
+  }
+
+  /** Consumes `size` bytes and returns their offset. */
+  #take(size: number): number {
+    if (size > this.#frame.length - this.at) throw new WrongEntry();
+    this.at += size;
+    return this.at - size;
+  }
+
+  #word<Word>(words: readonly Word[]): Word {
+    const word = wordOf(words, this.#frame.readUInt8(this.#take(1)));
+    if (word === null) throw new WrongEntry();
+    return word;
+  }
+
+  #count(): number {
+    const count = countAt(this.#frame, this.#take(COUNT_BYTES));
+    if (!Number.isSafeInteger(count)) throw new WrongEntry();
+    return count;
+  }
+
+  #uint32(): number {
+    return this.#frame.readUInt32LE(this.#take(4));
+  }
+
+  #bytes(): Uint8Array {
+    const length = this.#uint32();
+    return viewOf(this.#frame, this.#take(length), length);
+  }
+
+  /** Copies the seed, since a 32-byte view would keep the whole frame allocated. */
+  #seed(): Uint8Array {
+    return ownBytes(this.#frame, this.#take(SEED_BYTES), this.at);
+  }
 }
 
 const PART = { flags: 48, zero: 49, vm: 52 } as const;

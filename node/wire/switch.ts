@@ -267,18 +267,11 @@ function parseClient(frame: Buffer): Parsed<FromSwitch> {
   const unsafe = firstUnsafe(counts);
   if (unsafe !== null) return refuse(`wrong field ${unsafe}`);
   const { session, position, route } = counts;
+  const boot: VmBoot = { id: idAt(frame, IN.boot), n: counts.bootN };
+  const bytes = payload.value;
   return {
     ok: true,
-    value: {
-      kind: "client",
-      vm: vm.value,
-      vmBoot: { id: idAt(frame, IN.boot), n: counts.bootN },
-      route,
-      session,
-      position,
-      what,
-      bytes: payload.value,
-    },
+    value: { kind: "client", vm: vm.value, vmBoot: boot, route, session, position, what, bytes },
   };
 }
 

@@ -35,25 +35,7 @@ export interface LinkOptions {
 }
 
 /** A link, independent of its frame types. */
-export interface AnyLink {
-  readonly id: string;
-  cut(kind: CutKind, direction: Direction): void;
-  mend(): void;
-  stopped(): number;
-  /** Added to the link's own delay; its rate holds for each connection and direction. */
-  delay(by: LinkDelay, direction: Direction): void;
-  undelay(): void;
-  /** Items that waited for the added delay. */
-  delayed(): number;
-  /** Draws the time that a ping would take now. */
-  roundTrip(): Micros;
-  /** That process is dead from now on. */
-  died(process: string): void;
-  /** The process starts to accept and dial connections. */
-  ready(process: string): void;
-  /** The paused process resumes. */
-  resumed(process: string): void;
-}
+export type AnyLink = Omit<SimLink<never, never>, "attach" | "close" | `send${string}`>;
 
 export type Side = "dialler" | "listener";
 
@@ -82,7 +64,7 @@ const CLOSE_US = { min: 50, max: 1_000 } as const;
 /** The handshake timeout. */
 const GREETING_MAX_US = 1_000_000;
 
-export class SimLink<Forward, Backward> implements AnyLink {
+export class SimLink<Forward, Backward> {
   readonly id: string;
   readonly #options: LinkOptions;
   readonly #clock: SimClock;
@@ -157,6 +139,7 @@ export class SimLink<Forward, Backward> implements AnyLink {
     return this.#stopped;
   }
 
+  /** Added to the link's own delay; its rate holds for each connection and direction. */
   delay(by: LinkDelay, direction: Direction): void {
     this.#slow.set(by, direction);
     if (!this.#slow.isLossy()) for (const { tcp } of this.#connections) tcp.flush();
@@ -171,14 +154,17 @@ export class SimLink<Forward, Backward> implements AnyLink {
     }
   }
 
+  /** Items that waited for the added delay. */
   delayed(): number {
     return this.#slow.felt();
   }
 
+  /** Draws the time that a ping would take now. */
   roundTrip(): Micros {
     return this.#delay("forward") + this.#delay("backward");
   }
 
+  /** That process is dead from now on. */
   died(process: string): void {
     const side = this.#sideOf(process);
     if (side === null) return;
@@ -193,10 +179,12 @@ export class SimLink<Forward, Backward> implements AnyLink {
     if (side === "dialler") this.#turn += 1;
   }
 
+  /** The process starts to accept and dial connections. */
   ready(process: string): void {
     if (this.#sideOf(process) === "dialler") this.#dialAfter(0);
   }
 
+  /** The paused process resumes. */
   resumed(process: string): void {
     const side = this.#sideOf(process);
     const due = this.#deferred.filter((one) => one.side === side);

@@ -81,10 +81,6 @@ class Boot {
     return this.forgotten + this.#writes.length;
   }
 
-  get size(): number {
-    return this.#writes.length + this.#epochEnds.length;
-  }
-
   /** The write with this index, from 1; undefined if it has not happened yet or was dropped. */
   write(number: number): GuestVersion | undefined {
     return this.#writes[number - 1 - this.forgotten];
@@ -310,18 +306,6 @@ export class Ledger {
   /** The order of the newest boot that released any output; −1 if none has. */
   lastServingBoot(): number {
     return this.#lastServingBoot;
-  }
-
-  /** The number of records in memory. */
-  size(): number {
-    let size = 0;
-    for (const versions of this.#versions.values()) size += versions.length;
-    for (const torn of this.#torn.values()) size += torn.size;
-    for (const boot of this.#boots.values()) {
-      size += boot.size;
-      for (const { waiting } of boot.outputs.values()) size += 1 + waiting.length;
-    }
-    return size;
   }
 
   forget(keep: Retention): void {

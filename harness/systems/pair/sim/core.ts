@@ -6,23 +6,17 @@ import type {
   HostEffect,
   HostEvent,
 } from "../../../../node/core/pair/contract/contract.ts";
-import { createHost } from "../../../../node/core/pair/host/host.ts";
-import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
+import { createHost, type HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { Instant } from "../../../../node/core/units.ts";
 import type { HostClock } from "../../../bed/sim/host-clock.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { HostInput } from "../../vm/sim/host-input.ts";
 
-export interface Core {
-  step(event: HostEvent): readonly HostEffect[];
-  peek(): HostPeek;
-}
-
-export type { HostInput };
+export type { HostCore as Core, HostInput };
 
 /** Stamps the event in place, because copying it would cost more than many steps do. */
 export function stepAt(
-  core: Core,
+  core: HostCore,
   event: HostInput,
   clock: HostClock,
   at: Micros,
@@ -33,6 +27,6 @@ export function stepAt(
   return core.step(timed);
 }
 
-export type MakeCore = (config: HostConfig) => Core;
+export type MakeCore = (config: HostConfig) => HostCore;
 
 export const makeCore: MakeCore = (config) => withDisasterRecovery(createHost(config), config);

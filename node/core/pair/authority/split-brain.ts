@@ -11,7 +11,7 @@ import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { commit, expectRead, persistPage } from "../state/commits.ts";
-import { alert, emit, note } from "../state/context.ts";
+import { alert, emit, note, noteOperator } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf, blocksOfRuns } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
@@ -41,8 +41,7 @@ export function endHold(host: HostState): void {
   if (hold?.kind !== "split-brain" && hold?.kind !== "discard") return;
   mark(host, "hold-outlived");
   const why = "the peer discarded its copy";
-  if (hold.kind === "discard")
-    note(host, { what: "operator", op: "resolve", state: "refused", why });
+  if (hold.kind === "discard") noteOperator(host, "resolve", "refused", why);
   persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
 }
 
@@ -53,7 +52,7 @@ export function expireResolve(host: HostState, { verdict }: OpenSession): void {
   if (verdict.kind === "discard") return;
   mark(host, "nothing-to-resolve");
   const why = "the peer is not standalone";
-  note(host, { what: "operator", op: "resolve", state: "refused", why });
+  noteOperator(host, "resolve", "refused", why);
 }
 
 /** Persists the operator's choice of the peer's copy before acting on it. */

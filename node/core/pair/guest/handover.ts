@@ -4,11 +4,11 @@ import type { RandomId, VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
 import { passIfDue } from "../lockstep/takeover.ts";
 import { sendClean } from "../mirror/mirror.ts";
-import { barSelf, closeSession } from "../session/close.ts";
+import { barSelf, reopenSession } from "../session/close.ts";
 import { endMove } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { isRightChanging, note, syncedSession } from "../state/context.ts";
+import { isRightChanging, noteOperator, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { clearIdleIntents } from "../storage/bitmaps.ts";
@@ -51,8 +51,7 @@ export function handOverIfDue(host: HostState): void {
   stopVm(host, op ?? "no switch is heard");
   passTurn(host, session, vmBoot);
   if (op === "drain") host.move.beginDrain();
-  else if (op !== null)
-    note(host, { what: "operator", op, state: "done", why: "the VM was handed over" });
+  else if (op !== null) noteOperator(host, op, "done", "the VM was handed over");
 }
 
 /** The peer stopped the VM with both copies in sync. This host boots once it has a lease. */
@@ -117,11 +116,10 @@ export function onBye(
   const isReleased =
     host.move.isDraining && session.isLeaveSent && right === "ceded" && from === gen?.id;
   if (isReleased) host.move.endDrain();
-  closeSession(host, `the peer said bye: ${reason}`);
-  host.handshake.schedule(host.now);
+  reopenSession(host, `the peer said bye: ${reason}`);
   if (!isReleased) return;
   // The VM may have been passed here while `leave` was in flight.
   stopVm(host, DRAINED);
-  note(host, { what: "operator", op: "drain", state: "done", why: "the peer is elected" });
+  noteOperator(host, "drain", "done", "the peer is elected");
   barSelf(host, DRAINED);
 }

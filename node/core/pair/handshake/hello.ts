@@ -11,7 +11,7 @@ import { isCopySuspect, isCopyUnverified } from "../lockstep/mismatch.ts";
 import { lockstepView } from "../lockstep/takeover.ts";
 import { reconnect } from "../reconnect/reconnect.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
-import { closeSession } from "../session/close.ts";
+import { closeSession, reopenSession } from "../session/close.ts";
 import { isUpAlink, pathOf, resetSilence } from "../session/paths.ts";
 import { isLower, sendStream, sendUnordered } from "../session/send.ts";
 import { seenServices } from "../session/services.ts";
@@ -82,8 +82,7 @@ export function compareAgainIfDue(host: HostState): void {
   // On a slow disk the new hello could be so late that the peer takes over.
   if (!isReadyForHello(host)) return;
   mark(host, "compared-again");
-  closeSession(host, "the copies are compared again");
-  host.handshake.schedule(host.now);
+  reopenSession(host, "the copies are compared again");
 }
 
 /**

@@ -3,7 +3,7 @@
 import { mark } from "../../vm/host.ts";
 import { cancelClaim } from "../authority/claims.ts";
 import type { PathId } from "../contract/frames.ts";
-import { closeSession } from "../session/close.ts";
+import { reopenSession } from "../session/close.ts";
 import { isUpAlink, pathOf } from "../session/paths.ts";
 import { isLower } from "../session/send.ts";
 import { emit } from "../state/context.ts";
@@ -65,8 +65,7 @@ export function giveUpSilentPaths(host: HostState): void {
     path.conn = null;
     path.isRefused = false;
     if (config.id !== session.path) continue;
-    closeSession(host, `${config.id} is silent`);
-    host.handshake.schedule(host.now);
+    reopenSession(host, `${config.id} is silent`);
   }
 }
 
@@ -74,6 +73,5 @@ export function giveUpSilentPaths(host: HostState): void {
 function pathClosed(host: HostState, path: PathState, conn: number): void {
   const { session } = host;
   if (session.kind === "none" || session.conn !== conn || session.path !== path.config.id) return;
-  closeSession(host, `${path.config.id} closed`);
-  host.handshake.schedule(host.now);
+  reopenSession(host, `${path.config.id} closed`);
 }

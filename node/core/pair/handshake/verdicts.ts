@@ -13,13 +13,13 @@ import { isExtentEqual } from "../reconnect/equality.ts";
 import type { InSyncVerdict, Refusal, Verdict } from "../reconnect/verdict.ts";
 import { protect } from "../resync/pairing.ts";
 import { beginSource, suspect } from "../resync/source.ts";
-import { beginTarget } from "../resync/target.ts";
 import { fetchTorn } from "../resync/torn.ts";
 import { followBoot, sendHeartbeat } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { commit, persistPage, persistTwice } from "../state/commits.ts";
 import { alert, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
+import { ResyncTarget } from "../state/resync-target.ts";
 import type { OpenSession } from "../state/session.ts";
 import { clearAllIntents } from "../storage/bitmaps.ts";
 
@@ -150,7 +150,7 @@ function connectStandalone(
     return;
   }
   stopVm(host, "the peer is standalone");
-  beginTarget(session);
+  session.resync = new ResyncTarget();
 }
 
 function connectInSync(

@@ -2,7 +2,7 @@
 
 import { mark } from "../../vm/host.ts";
 import { cancelClaim, mayStayArmed } from "../authority/claims.ts";
-import { closeSession } from "../session/close.ts";
+import { closeSession, reopenSession } from "../session/close.ts";
 import { isUpAlink, pathOf } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
@@ -29,8 +29,7 @@ export function diskFailed(host: HostState, code: string): void {
     // The peer ignores hellos while it claims. A retry must arrive before it boots the VM.
     host.handshake.capRoundTrip(pathOf(host, session.path)?.roundTrip ?? null);
   }
-  closeSession(host, "the disk failed");
-  host.handshake.schedule(host.now);
+  reopenSession(host, "the disk failed");
 }
 
 /** Fails a stalled, slow or unreadable disk. Only on-time ticks count against it. */

@@ -13,13 +13,13 @@ import { takeOverFromMemory } from "../lockstep/takeover.ts";
 import { roundSettled } from "../mirror/mirror.ts";
 import { merged, sendCopies } from "../resync/source.ts";
 import { noteCopied, receive, sendReady } from "../resync/target.ts";
-import { closeSession } from "../session/close.ts";
+import { reopenSession } from "../session/close.ts";
 import { endLockstep } from "../session/end-lockstep.ts";
 import { sendHeartbeat } from "../session/heartbeats.ts";
 import { sendStream } from "../session/send.ts";
 import { override, watchService } from "../session/services.ts";
 import { pageStored, persistPage } from "../state/commits.ts";
-import { note } from "../state/context.ts";
+import { note, noteOperator } from "../state/context.ts";
 import type { AfterPage } from "../state/disk-health.ts";
 import type { HostState } from "../state/host-state.ts";
 import { keptVerdict, type OpenSession } from "../state/session.ts";
@@ -141,17 +141,17 @@ function follow(host: HostState, then: AfterPage): void {
     case "again":
       return;
     case "kept":
-      noteDone(host, "resolve", "this copy is kept");
+      noteOperator(host, "resolve", "done", "this copy is kept");
       return;
     case "quarantined":
     case "chosen":
     case "discarded":
-      if (then.kind === "discarded") noteDone(host, "resolve", "this copy was discarded");
+      if (then.kind === "discarded")
+        noteOperator(host, "resolve", "done", "this copy was discarded");
       // A stale snapshot holds nothing to save.
       if (then.kind === "chosen" && host.page.right === "none")
-        noteDone(host, "resolve", "this copy will be resynced from the peer");
-      closeSession(host, `the page changed: ${then.kind}`);
-      host.handshake.schedule(host.now);
+        noteOperator(host, "resolve", "done", "this copy will be resynced from the peer");
+      reopenSession(host, `the page changed: ${then.kind}`);
       return;
     case "stepped-down":
     case "inconsistent": {
@@ -163,7 +163,8 @@ function follow(host: HostState, then: AfterPage): void {
       return;
     }
     case "sole":
-      if (then.why === "forced") noteDone(host, "force-boot", "this host is standalone");
+      if (then.why === "forced")
+        noteOperator(host, "force-boot", "done", "this host is standalone");
       for (const service of host.services) override(host, service);
       host.claim.rearmed();
       host.suspicion.readmit();
@@ -226,10 +227,6 @@ function answer(
   session.peerRight = "elected";
   session.peerGenNow = currentGeneration(host);
   sendStream(host, session, { kind: "ceded", gen: currentGeneration(host) }, then.from);
-}
-
-function noteDone(host: HostState, op: "resolve" | "force-boot", why: string): void {
-  note(host, { what: "operator", op, state: "done", why });
 }
 
 function currentGeneration(host: HostState): NonNullable<Page["gen"]> {

@@ -23,7 +23,7 @@ import { isPeerSilent, mustSendHello } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { persistPage, persistTwice } from "../state/commits.ts";
-import { alert, isHalted, isRightChanging, note, syncedSession } from "../state/context.ts";
+import { alert, isHalted, isRightChanging, noteOperator, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 import { beginProtect, beginUnprotect, refusalByProtection } from "./protect.ts";
@@ -38,9 +38,9 @@ export function onCommand(host: HostState, command: OperatorCommand): void {
   // `protect` is accepted only after the peer has admitted the VM.
   if (command.op === "protect" && why === null) return;
   const state = why === null ? "accepted" : "refused";
-  note(host, { what: "operator", op: command.op, state, why: why ?? "" });
+  noteOperator(host, command.op, state, why ?? "");
   if (command.op === "undrain" && why === null)
-    note(host, { what: "operator", op: "undrain", state: "done", why: "reconnecting to the peer" });
+    noteOperator(host, "undrain", "done", "reconnecting to the peer");
 }
 
 /** @returns why the command is refused, or null */

@@ -15,7 +15,7 @@ import {
   isAtLevel,
   isRightChanging,
   isUnprotected,
-  note,
+  noteOperator,
   rightOf,
   syncedSession,
 } from "../state/context.ts";
@@ -166,12 +166,7 @@ function persisted(host: HostState, op: ProtectionChange["op"]): void {
     return;
   }
   host.protection.advance({ op, phase: "copying" });
-  note(host, {
-    what: "operator",
-    op,
-    state: "accepted",
-    why: `copying to host ${host.config.peer}`,
-  });
+  noteOperator(host, op, "accepted", `copying to host ${host.config.peer}`);
 }
 
 /** A pair stays pre-elected if it reaches no quorum service. */
@@ -187,6 +182,6 @@ function isRedundant(host: HostState): boolean {
 
 function finish(host: HostState, state: "done" | "refused", why: string): void {
   const { change } = host.protection;
-  if (change !== null) note(host, { what: "operator", op: change.op, state, why });
+  if (change !== null) noteOperator(host, change.op, state, why);
   host.protection.advance(null);
 }

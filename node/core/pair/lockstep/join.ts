@@ -16,6 +16,7 @@ import {
   isLockstepWanted,
   isRedirected,
   note,
+  noteOperator,
 } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { ActiveLockstep, isLockstepOn } from "../state/lockstep.ts";
@@ -163,7 +164,7 @@ export function reportLevelChangeIfDue(host: HostState): void {
   const why = isDone
     ? `the VM is protected at Level ${level}`
     : (unlike ?? "the VM does not run here any more");
-  note(host, { what: "operator", op: "level", state: isDone ? "done" : "refused", why });
+  noteOperator(host, "level", isDone ? "done" : "refused", why);
 }
 
 /**

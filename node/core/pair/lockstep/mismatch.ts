@@ -12,7 +12,7 @@ import { hasRestarted, neverRestarted } from "../reconnect/source.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { persistPage } from "../state/commits.ts";
-import { alert, isHalted, note, rightOf, syncedSession } from "../state/context.ts";
+import { alert, isHalted, noteOperator, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ActiveLockstep } from "../state/lockstep.ts";
 import { keptVerdict, type OpenSession } from "../state/session.ts";
@@ -155,7 +155,7 @@ function continueStandalone(host: HostState): string | null {
 
 export function onKeep(host: HostState): void {
   const why = isHalted(host) ? continueStandalone(host) : "this host is not halted";
-  if (why !== null) note(host, { what: "operator", op: "resolve", state: "refused", why });
+  if (why !== null) noteOperator(host, "resolve", "refused", why);
 }
 
 /** @param kept the machine that continues, or null if both stay halted */
@@ -163,5 +163,5 @@ export function endChoice(host: HostState, kept: "own" | "peer" | null, why: str
   if (host.mismatch.choice === null) return;
   const state = host.mismatch.choice === kept ? "done" : "refused";
   host.mismatch.choiceEnded();
-  note(host, { what: "operator", op: "resolve", state, why });
+  noteOperator(host, "resolve", state, why);
 }

@@ -11,9 +11,10 @@ import {
 import { mark } from "../../vm/host.ts";
 import { forgetTaken, noteEnded } from "../../vm/sessions.ts";
 import type { BodyOf, EndedSession } from "../contract/frames.ts";
-import { closeSession } from "../session/close.ts";
+import { reopenSession } from "../session/close.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
+import type { MachineSums } from "../state/comparison.ts";
 import { emit, followingSession, isHalted } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
@@ -74,7 +75,7 @@ export function machineRestored(host: HostState, vmBoot: VmBoot, state: Restored
   noteReceived(vm, state.receives);
   vm.isBusy = false;
   const session = followingSession(host);
-  if (session !== null) sendLogged(host, session, shadow, null);
+  if (session !== null) sendLogged(host, session, shadow);
 }
 
 /** The log is taken whole or not at all: a gap is a damaged stream. */
@@ -89,16 +90,15 @@ export function onLog(host: HostState, session: OpenSession, { entries }: BodyOf
     giveUp(host, "the log has a gap");
     return;
   }
-  sendLogged(host, session, shadow, null);
+  sendLogged(host, session, shadow);
 }
 
 function sendLogged(
   host: HostState,
   session: OpenSession,
   { vm }: Readonly<Shadow>,
-  result: MachineResult | null,
+  { chains, pages }: MachineSums = { chains: [], pages: [] },
 ): void {
-  const { chains, pages } = result ?? { chains: [], pages: [] };
   sendStream(host, session, { kind: "logged", received: vm.last, exec: vm.exec, chains, pages });
 }
 
@@ -111,15 +111,8 @@ export function resendExecuted(
   session: OpenSession,
   shadow: Readonly<Shadow>,
 ): void {
-  const { vm, sum, trappedAt } = shadow;
-  const chains = sum === null ? [] : [sum];
-  sendStream(host, session, {
-    kind: "logged",
-    received: vm.last,
-    exec: vm.exec,
-    chains,
-    pages: [],
-  });
+  const { sum, trappedAt } = shadow;
+  sendLogged(host, session, shadow, { chains: sum === null ? [] : [sum], pages: [] });
   if (trappedAt !== null) sendStream(host, session, { kind: "trapped", at: trappedAt });
 }
 
@@ -212,16 +205,11 @@ export function onLeave(
   if (shadow !== null) dropShadow(host, why);
   if (!wasOn) return;
   if (host.writer.isIdle) sendStream(host, session, { kind: "left-lockstep", why });
-  else closeAfterDrop(host, why);
+  else reopenSession(host, why);
 }
 
 /** Falls back to Level 2. The new handshake waits for an idle disk (P17). */
 export function giveUp(host: HostState, why: string): void {
   dropShadow(host, why);
-  closeAfterDrop(host, why);
-}
-
-function closeAfterDrop(host: HostState, why: string): void {
-  closeSession(host, why);
-  host.handshake.schedule(host.now);
+  reopenSession(host, why);
 }

@@ -11,7 +11,7 @@ import type { Verdict } from "../reconnect/verdict.ts";
 import { dropShadow, endLockstep, endMove } from "../session/end-lockstep.ts";
 import { sendHeartbeat } from "../session/heartbeats.ts";
 import { isLower, sendStream } from "../session/send.ts";
-import { isRightChanging, note, rightOf } from "../state/context.ts";
+import { isRightChanging, note, noteOperator, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { ActiveLockstep, isLockstepOn, releasableTo } from "../state/lockstep.ts";
 import { keptVerdict, type OpenSession } from "../state/session.ts";
@@ -88,12 +88,8 @@ export function passIfDue(host: HostState, session: OpenSession): void {
   host.lease.surrender();
   session.turn = host.config.peer;
   sendStream(host, session, { kind: "pass", term, level: host.protection.level });
-  note(host, {
-    what: "lockstep",
-    state: "passed",
-    entry: vm.last,
-    why: handover.op ?? "no switch is heard",
-  });
+  const why = handover.op ?? "no switch is heard";
+  note(host, { what: "lockstep", state: "passed", entry: vm.last, why });
 }
 
 /** This host can take the VM back until the peer confirms the pass. */
@@ -145,13 +141,7 @@ export function onTookOver(host: HostState): void {
   host.move.endHandover();
   if (handover === null || handover.op === null) return;
   if (handover.op === "drain") host.move.beginDrain();
-  else
-    note(host, {
-      what: "operator",
-      op: handover.op,
-      state: "done",
-      why: "the VM runs at the peer",
-    });
+  else noteOperator(host, handover.op, "done", "the VM runs at the peer");
 }
 
 export function lockstepView({ vm, shadow }: HostState): LockstepView | null {

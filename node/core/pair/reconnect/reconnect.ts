@@ -3,6 +3,7 @@
  * the two views, so both compute the same. The first row that applies counts.
  */
 
+import { isSameShape } from "../../disk/format.ts";
 import type { Lineage } from "../../disk/page.ts";
 import { type Generation, type HostId, sameBoot, sameGeneration } from "../../identity.ts";
 import type { ExtentList, HelloView } from "../contract/frames.ts";
@@ -26,6 +27,10 @@ export function reconnect(one: HelloView, two: HelloView): Verdict {
     withQuarantined(low, high) ??
     inSync(low, high)
   );
+}
+
+function bothWays(low: HelloView, high: HelloView): readonly (readonly [HelloView, HelloView])[] {
+  return [[low, high] as const, [high, low] as const];
 }
 
 function refusal(
@@ -57,11 +62,7 @@ function foreign(low: HelloView, high: HelloView): Verdict | null {
   const same =
     low.page.cluster === high.page.cluster &&
     low.page.vm === high.page.vm &&
-    low.page.volumes.length === high.page.volumes.length &&
-    low.page.volumes.every((volume, index) => {
-      const other = high.page.volumes[index];
-      return other !== undefined && other.id === volume.id && other.blocks === volume.blocks;
-    });
+    isSameShape(low.page.volumes, high.page.volumes);
   return same ? null : refusal("D1", "foreign", "cluster, VM or volumes differ");
 }
 
@@ -94,7 +95,7 @@ function withBlankDisk(other: HelloView, empty: HelloView): Verdict {
 
 /** D4: a disk with fewer starts than the peer remembers is a stale snapshot or a clone. */
 function checkRememberedStarts(low: HelloView, high: HelloView): Verdict | null {
-  const old = [[low, high] as const, [high, low] as const].flatMap(([watcher, seen]) =>
+  const old = bothWays(low, high).flatMap(([watcher, seen]) =>
     isStaleSnapshot(watcher.page, seen.page) ? [{ watcher, seen }] : [],
   );
   const [first] = old;
@@ -107,10 +108,7 @@ function checkRememberedStarts(low: HelloView, high: HelloView): Verdict | null 
 
 /** D9: a standalone page from a generation that the pair has since left. */
 function staleStandalone(low: HelloView, high: HelloView): Verdict | null {
-  for (const [past, other] of [
-    [low, high],
-    [high, low],
-  ] as const) {
+  for (const [past, other] of bothWays(low, high)) {
     if (past.page.right !== "sole" || !hasLeft(other.page, past.page)) continue;
     return refusal("D9", "old-image", `${past.host} restarted from a stale snapshot`, {
       quarantine: [past.host],
@@ -273,10 +271,7 @@ function inSync(low: HelloView, high: HelloView): Verdict {
  * also finds snapshots taken since the last start, which D4 misses.
  */
 function withStaleCopy(low: HelloView, high: HelloView): Verdict {
-  for (const [old, other] of [
-    [low, high],
-    [high, low],
-  ] as const) {
+  for (const [old, other] of bothWays(low, high)) {
     const isPast = historyIndexOfCopy(other.page, old.page) !== null;
     if (!isPast || other.page.copy !== "in-sync" || other.page.gen?.kind !== "joint") continue;
     const why = `${old.host} restarted from an obsolete generation`;

@@ -2,25 +2,8 @@
 import type { HostId } from "../../identity.ts";
 import type { ExtentList } from "../contract/frames.ts";
 
-export type Row =
-  | "D1"
-  | "D2"
-  | "D3"
-  | "D4"
-  | "D5"
-  | "D6"
-  | "D7"
-  | "D8"
-  | "D9"
-  | "D10"
-  | "D11"
-  | "D12"
-  | "D13"
-  | "D14"
-  | "D15"
-  | "D16"
-  | "D17"
-  | "dead-disk";
+type RowNumber = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17;
+export type Row = `D${RowNumber}` | "dead-disk";
 
 export interface Refusal {
   readonly kind: "refuse";

@@ -10,13 +10,9 @@ import { sendStream } from "../session/send.ts";
 import { commit, persistPage, persistTwice } from "../state/commits.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf } from "../state/keys.ts";
-import { ResyncTarget } from "../state/resync-target.ts";
+import type { ResyncTarget } from "../state/resync-target.ts";
 import type { OpenSession } from "../state/session.ts";
 import { forgetBoot, startRoundIfDue } from "../storage/writer.ts";
-
-export function beginTarget(session: OpenSession): void {
-  session.resync = new ResyncTarget();
-}
 
 function targetOf(
   host: HostState,

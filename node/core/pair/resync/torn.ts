@@ -8,7 +8,7 @@ import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
-import { closeSession } from "../session/close.ts";
+import { reopenSession } from "../session/close.ts";
 import { mustSendHello } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { commit } from "../state/commits.ts";
@@ -30,8 +30,7 @@ function endRepairIfDue(host: HostState): void {
   if (torn.fetch?.session !== session.id || torn.fetch.pending.size > 0) return;
   if (host.disk.commits.size > 0) return;
   torn.wasFetched = true;
-  closeSession(host, "the copies are compared again");
-  host.handshake.schedule(host.now);
+  reopenSession(host, "the copies are compared again");
 }
 
 /** Asks the resync target for each block, and seals those that it cannot supply. */

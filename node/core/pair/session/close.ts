@@ -37,6 +37,12 @@ export function endBackOffIfDue(host: HostState): void {
   host.handshake.schedule(host.now);
 }
 
+/** Closes the session, and lets the next handshake begin at once. */
+export function reopenSession(host: HostState, why: string): void {
+  closeSession(host, why);
+  host.handshake.schedule(host.now);
+}
+
 /** Ends the session and drops the peer's queued writes. */
 export function closeSession(host: HostState, why: string): void {
   const { session } = host;

@@ -1,7 +1,7 @@
 /** Ends lockstep and moves, by request or with their session. */
 
 import { acknowledge } from "../../vm/output.ts";
-import { emit, isLockstepWanted, note } from "../state/context.ts";
+import { emit, isLockstepWanted, note, noteOperator } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { isLockstepOn } from "../state/lockstep.ts";
 import { JOIN_WAIT_MAX } from "../state/protection.ts";
@@ -53,7 +53,7 @@ export function endMove(host: HostState, why: string): void {
   const op = host.move.handover === null ? "drain" : host.move.handover.op;
   host.move.endHandover();
   host.move.endDrain();
-  if (op !== null) note(host, { what: "operator", op, state: "refused", why });
+  if (op !== null) noteOperator(host, op, "refused", why);
 }
 
 /** The session ended. Established lockstep can resume or take over; a join is abandoned. */

@@ -17,6 +17,17 @@ export function alert(host: HostState, code: string, detail: string): void {
   note(host, { what: "alert", code, detail });
 }
 
+type Operator = Extract<HostNote, { readonly what: "operator" }>;
+
+export function noteOperator(
+  host: HostState,
+  op: Operator["op"],
+  state: Operator["state"],
+  why: string,
+): void {
+  note(host, { what: "operator", op, state, why });
+}
+
 /** After a mismatch nothing runs, boots or claims until an operator's choice is durable. */
 export function isHalted({ page, pageNext }: HostState): boolean {
   return page.hold?.kind === "mismatch" || pageNext.hold?.kind === "mismatch";
