@@ -100,8 +100,6 @@ function selfOf(file: ProcessFile): Self {
       return { ...base, role: file.role, name: file.switch, series: true };
     case "pool":
       return { ...base, role: "host", name: file.name };
-    default:
-      return file satisfies never;
   }
 }
 
@@ -116,8 +114,6 @@ function runRole(file: ProcessFile, self: Self, to: Reporter): Promise<RunningRo
       return runSwitch({ ...common, file });
     case "pool":
       return runPoolProcess({ ...common, file });
-    default:
-      return file satisfies never;
   }
 }
 

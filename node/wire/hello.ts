@@ -49,16 +49,8 @@ const hello: Check<Hello> = shape<Hello>({
 });
 
 export function encodeHello({ cluster, role, name: own, path, secret, series }: Hello): string {
-  return JSON.stringify({
-    hello: 1,
-    protocol: PROTOCOL_VERSION,
-    cluster,
-    role,
-    name: own,
-    path,
-    secret,
-    series,
-  });
+  const sender = { cluster, role, name: own, path, secret, series };
+  return JSON.stringify({ hello: 1, protocol: PROTOCOL_VERSION, ...sender });
 }
 
 /**

@@ -83,8 +83,6 @@ function sizeOf(entry: EntryPayload): number {
       return ENTRY_BYTES + 4 + encodeDr(entry.request).length;
     case "wall":
       return ENTRY_BYTES + COUNT_BYTES;
-    default:
-      return entry satisfies never;
   }
 }
 

@@ -3,8 +3,13 @@ import { setImmediate } from "node:timers/promises";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { FieldsOf } from "../../record/events.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
-import type { EventName, HistoryLine, Micros, RunEvent } from "../../record/types.ts";
-import { RECORD_SCHEMA } from "../../record/types.ts";
+import {
+  type EventName,
+  type HistoryLine,
+  type Micros,
+  RECORD_SCHEMA,
+  type RunEvent,
+} from "../../record/types.ts";
 import { openHistory } from "../../record/writer.ts";
 import type { Bed, Simulator } from "../../rig/bed.ts";
 import type { CutKind, Direction, LinkDelay, ProcessExit } from "../../rig/rig.ts";
@@ -210,10 +215,10 @@ export class SimBed implements Bed {
   /** Returns once all processes have been idle for a while, and for `inFlightUs` more. */
   async quiesce(inFlightUs: Micros): Promise<void> {
     const processes = [...this.#processes.values()].filter((process) => process.isAlive());
-    for (const process of processes) process.quiesce();
+    for (const process of processes) process.quiesce?.();
     let busyAt = this.now();
     const areQuiet = (): boolean => {
-      if (!processes.every((process) => process.isQuiet())) busyAt = this.now();
+      if (!processes.every((process) => process.isQuiet?.() ?? true)) busyAt = this.now();
       return this.now() - busyAt >= QUIET_US + inFlightUs;
     };
     const isDone = this.runUntil(areQuiet, this.now() + QUIESCE_MAX_US);

@@ -80,8 +80,9 @@ export interface SimProcess {
   start(): void;
   kill(): void;
   /** Stops accepting work. `isQuiet` becomes true when the work in progress is done. */
-  quiesce(): void;
-  isQuiet(): boolean;
+  quiesce?(): void;
+  /** Absent if there is nothing to drain for an audit. */
+  isQuiet?(): boolean;
   /** Undoes `quiesce`. */
   release?(): void;
   /** SIGSTOP and SIGCONT, for a process that can hang. */

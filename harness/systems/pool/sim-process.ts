@@ -39,6 +39,7 @@ interface Options {
 
 const START_MAX_US = 30_000;
 
+/** There is no second copy to compare, so nothing has to be drained for an audit. */
 export class SimPoolProcess implements SimProcess {
   readonly name: string;
   readonly source: string;
@@ -101,13 +102,6 @@ export class SimPoolProcess implements SimProcess {
 
   isPaused(): boolean {
     return this.#pause.is("paused");
-  }
-
-  /** There is no second copy to compare, so nothing has to be drained for an audit. */
-  quiesce(): void {}
-
-  isQuiet(): boolean {
-    return true;
   }
 
   attachPeer(peer: string, send: Outlet<PoolMessage>["send"]): LinkEnd<PoolMessage> {

@@ -23,12 +23,8 @@ export function readBlocks(
     const run = read(start + BLOCK_SIZE * first, BLOCK_SIZE * count);
     return Array.from({ length: count }, (_, at): VerifiedBlock => {
       const lba = first + at;
-      const entry = readEntry(
-        crc32,
-        entries.subarray(SUM_SIZE * at, SUM_SIZE * (at + 1)),
-        volume,
-        lba,
-      );
+      const stored = entries.subarray(SUM_SIZE * at, SUM_SIZE * (at + 1));
+      const entry = readEntry(crc32, stored, volume, lba);
       if (entry === null) {
         const data = new Uint8Array(BLOCK_SIZE);
         return { volume, lba, data, sum: ZERO_BLOCK_SUM, isBad: false };

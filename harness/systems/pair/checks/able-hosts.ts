@@ -36,47 +36,41 @@ const SWITCH_AT = { a: "s1", b: "s2" } as const;
 const RECORD_CHANGES = ["registered", "granted", "overridden"];
 const CHANGES = ["state", "page", "vm", "exit", "started", "fault", "dr-role", ...RECORD_CHANGES];
 
-interface Cluster extends Pick<VmRecord, "spec" | "clientSites"> {
-  readonly states: Map<string, unknown>;
-  readonly pages: Map<string, RunEvent>;
+class Cluster {
+  readonly spec: VmRecord["spec"];
+  readonly clientSites: VmRecord["clientSites"];
+  readonly states = new Map<string, unknown>();
+  readonly pages = new Map<string, RunEvent>();
   /** The last change of each quorum service's record. */
-  readonly records: Map<string, RunEvent>;
+  readonly records = new Map<string, RunEvent>();
   /** The service that registered each generation. */
-  readonly registrars: Map<unknown, string>;
-  readonly down: Set<unknown>;
+  readonly registrars = new Map<unknown, string>();
+  readonly down = new Set<unknown>();
   /** Hosts that back off after their guest failed. */
-  readonly crashed: Set<string>;
+  readonly crashed = new Set<string>();
   /** Hosts that started with a block that fails its checksum, and have not been in sync since. */
-  readonly torn: Set<unknown>;
-  faults: readonly Impairment[];
-  changedAt: Micros;
+  readonly torn = new Set<unknown>();
+  faults: readonly Impairment[] = [];
+  changedAt: Micros = 0;
   /** A host that took the grant under the current faults and then served nothing. */
-  blocker: unknown;
+  blocker: unknown = null;
   /** With a recovery site: the record of the site that was promoted last. */
   promoted?: RunEvent;
+
+  constructor({ spec, clientSites }: VmRecord) {
+    this.spec = spec;
+    this.clientSites = clientSites;
+  }
 }
 
 export function periodsOf(record: VmRecord): readonly Period[] {
-  const { spec, clientSites, operations, events, watchedTo } = record;
+  const { spec, operations, events, watchedTo } = record;
   if (watchedTo === null) return [];
   const changes = events
     .filter((event) => (CHANGES.includes(event.what) || isTorn(event)) && event.at <= watchedTo)
     .sort((left, right) => left.at - right.at);
   const impairments = record.impairments();
-  const cluster: Cluster = {
-    spec,
-    clientSites,
-    states: new Map(),
-    pages: new Map(),
-    records: new Map(),
-    registrars: new Map(),
-    down: new Set(),
-    crashed: new Set(),
-    faults: [],
-    changedAt: 0,
-    blocker: null,
-    torn: new Set(),
-  };
+  const cluster = new Cluster(record);
   // A host cannot know of a fault that came just before its claim.
   const noticeUs = 1_000 * (timingOf(spec).silence * 0.75);
   return changes.map((event, index) => {

@@ -365,8 +365,7 @@ export class RuleWatch implements Watch {
 
   #find(name: string): Watched | null {
     if (this.#watched.length === 0) this.#currentView();
-    for (const host of this.#watched) if (host.name === name) return host;
-    return null;
+    return this.#watched.find((host) => host.name === name) ?? null;
   }
 
   #refresh(name: string): Watched | null {

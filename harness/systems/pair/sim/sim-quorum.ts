@@ -81,12 +81,6 @@ export class SimQuorum implements SimProcess {
     this.#underWay = null;
   }
 
-  quiesce(): void {}
-
-  isQuiet(): boolean {
-    return true;
-  }
-
   /** The records that survive a restart. */
   durable(): readonly QuorumRecord[] {
     return this.#durable;

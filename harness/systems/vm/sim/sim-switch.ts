@@ -115,10 +115,6 @@ export class SimSwitch implements SimProcess {
     this.#take({ kind: "report" });
   }
 
-  isQuiet(): boolean {
-    return true;
-  }
-
   attach(host: string, link: SimLink<ToSwitch, FromSwitch>): LinkEnd<ToSwitch> {
     return {
       isAlive: () => this.#isAlive,

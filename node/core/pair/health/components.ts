@@ -15,16 +15,13 @@ export type Finding = readonly [name: string, problem: Problem | null];
 /** Several missed probes of the switches. */
 const NIC_SILENT: Milliseconds = 350;
 
-const failed = (code: Problem["code"], detail: string): Problem => ({
-  state: "failed",
-  code,
-  detail,
-});
-const degraded = (code: Problem["code"], detail: string): Problem => ({
-  state: "degraded",
-  code,
-  detail,
-});
+function failed(code: Problem["code"], detail: string): Problem {
+  return { state: "failed", code, detail };
+}
+
+function degraded(code: Problem["code"], detail: string): Problem {
+  return { state: "degraded", code, detail };
+}
 
 export function assess(host: HostState): readonly Finding[] {
   const seen = seenServices(host);

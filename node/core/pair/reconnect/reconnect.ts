@@ -39,16 +39,8 @@ function refusal(
   why: string,
   more: Partial<Pick<Refusal, "quarantine" | "keep" | "survivor">> = {},
 ): Refusal {
-  return {
-    kind: "refuse",
-    row,
-    code,
-    why,
-    quarantine: [],
-    keep: "inconsistent",
-    survivor: null,
-    ...more,
-  };
+  const plain = { quarantine: [], keep: "inconsistent", survivor: null } as const;
+  return { kind: "refuse", row, code, why, ...plain, ...more };
 }
 
 /** The host, if it may go standalone once the session is closed. */
