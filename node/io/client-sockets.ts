@@ -67,7 +67,7 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
       );
       await bind(server, endpoint);
     },
-    perform(effect: ClientEffect): void {
+    perform(effect: ClientEffect) {
       const { session } = effect;
       const socket = sockets.get(session);
       if (socket === undefined) return;

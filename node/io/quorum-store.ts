@@ -47,18 +47,6 @@ const storeFile: Check<StoreFile> = shape<StoreFile>({
   crc: uint32,
 });
 
-export interface QuorumStore {
-  readonly instance: RandomId;
-  readonly records: readonly QuorumRecord[];
-  /**
-   * Returns when the records are durable: a power failure at any moment leaves the old file or the
-   * new one.
-   *
-   * @throws EndProcess diskFailed
-   */
-  persist(records: readonly QuorumRecord[]): void;
-}
-
 export interface StoreOwner {
   readonly cluster: string;
   readonly service: string;
@@ -71,7 +59,7 @@ export interface StoreOwner {
  *   has another owner. The file is left untouched and the process grants nothing.
  * @throws EndProcess diskFailed if the store cannot be created
  */
-export function openQuorumStore(file: string, owner: StoreOwner): QuorumStore {
+export function openQuorumStore(file: string, owner: StoreOwner) {
   const found = readStore(file, owner);
   const instance = found?.instance ?? randomBytes(16).toString("hex");
   const orEnd = (act: () => void): void => {
@@ -81,6 +69,12 @@ export function openQuorumStore(file: string, owner: StoreOwner): QuorumStore {
       throw new EndProcess("diskFailed", `store ${file}: ${codeOf(error)}`, error);
     }
   };
+  /**
+   * Returns when the records are durable: a power failure at any moment leaves the old file or the
+   * new one.
+   *
+   * @throws EndProcess diskFailed
+   */
   const persist = (records: readonly QuorumRecord[]): void =>
     orEnd(() => replaceFile(file, textOf({ format: FORMAT, ...owner, instance, records })));
   // The instance is durable before the first answer carries it.

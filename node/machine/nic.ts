@@ -20,6 +20,8 @@ const KEPT_BYTES_MAX = 64 * 1024 * 1024;
 
 export type Nic = ReturnType<typeof createNic>;
 
+type DigestUpdate = (part: Uint8Array | string) => void;
+
 export interface NicCopy {
   readonly sessions: readonly ClientSession[];
   readonly dropped: readonly SessionId[];
@@ -112,8 +114,7 @@ export function createNic(outbox: Outbox, from: NicCopy) {
       dropped: [...dropped],
     }),
     /** Feeds the device's whole state to `update`, in a deterministic order. */
-    digest: (update: (part: Uint8Array | string) => void): void =>
-      digestSessions([...sessions.values()], update),
+    digest: (update: DigestUpdate): void => digestSessions([...sessions.values()], update),
   };
 }
 
@@ -135,10 +136,7 @@ export function untaken(
   return outputs;
 }
 
-function digestSessions(
-  sessions: readonly ClientSession[],
-  update: (part: Uint8Array | string) => void,
-): void {
+function digestSessions(sessions: readonly ClientSession[], update: DigestUpdate): void {
   for (const { kept, ...positions } of sessions) {
     update(JSON.stringify(positions));
     for (const { position, bytes } of kept) {

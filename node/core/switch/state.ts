@@ -1,7 +1,13 @@
 /** A switch's whole state. The modules of this folder mutate it in place. */
 import type { HostId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";
-import type { OutputsNote, PathKind, SwitchConfig, SwitchEffect } from "./contract.ts";
+import {
+  type OutputsNote,
+  type PathKind,
+  REPORT_EVERY_US,
+  type SwitchConfig,
+  type SwitchEffect,
+} from "./contract.ts";
 import type { Announcement, FromSwitch, SessionFrame, SessionPositions } from "./frames.ts";
 
 export class Session {

@@ -43,7 +43,7 @@ export function createHostDisk(world: World, options: Options) {
     load: (done: (contents: DiskContents) => void, failed: Failed): void =>
       load(options, done, failed),
     isIdle: (): boolean => queue.isIdle(),
-    perform(effect: DiskEffect): void {
+    perform(effect: DiskEffect) {
       switch (effect.kind) {
         case "commit":
           return queue.commit(effect.token, effect.ops);

@@ -4,7 +4,6 @@
  */
 
 import { isSameShape } from "../../disk/format.ts";
-import type { Lineage } from "../../disk/page.ts";
 import { type Generation, type HostId, sameBoot, sameGeneration } from "../../identity.ts";
 import type { ExtentList, HelloView } from "../contract/frames.ts";
 import { countExtents, differencesOf, extentsIn } from "./equality.ts";
@@ -209,12 +208,9 @@ function isDeltaValid(sole: HelloView, other: HelloView): boolean {
   const { copy, gen, parent, resyncFrom } = other.page;
   if (sameGeneration(resyncFrom, sole.page.gen)) return true;
   if (copy === "inconsistent") return false;
-  const known = [...lineage(sole.page.base), sole.page.gen];
+  const { base } = sole.page;
+  const known = base === null ? [sole.page.gen] : [base.gen, base.parent, sole.page.gen];
   return [gen, parent].some((own) => known.some((candidate) => sameGeneration(candidate, own)));
-}
-
-function lineage(base: Lineage | null): readonly (Generation | null)[] {
-  return base === null ? [] : [base.gen, base.parent];
 }
 
 /** One copy is quarantined, and the other is not standalone. */

@@ -107,11 +107,7 @@ export class HostState extends CopyParts {
   /** The standby's copy of the peer's running VM (lockstep/). `vm` is `none` meanwhile. */
   shadow: Readonly<Shadow> | null = null;
   /** Time spent at entry `exec`, and boots in a row that hung (lockstep/hang.ts). */
-  machineStill: { readonly exec: number; for: number; readonly hung: number } = {
-    exec: 0,
-    for: 0,
-    hung: 0,
-  };
+  machineStill = { exec: 0, for: 0, hung: 0 };
 
   constructor(given: HostConfig) {
     super(given);
