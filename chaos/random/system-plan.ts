@@ -117,11 +117,9 @@ function menuOf(profile: ProfileName, choice: SystemChoice, seed: number) {
   const supported = new WeakMap<RandomFault, boolean>();
   const isSupported = (fault: RandomFault): boolean => {
     const trial = { ...fields, steps: [{ ...fault, when: { after: "calm" } }] };
-    supported.set(
-      fault,
-      supported.get(fault) ?? mistakeOf(() => scenarioFrom("a", trial)) === null,
-    );
-    return supported.get(fault) === true;
+    const isFit = supported.get(fault) ?? mistakeOf(() => scenarioFrom("a", trial)) === null;
+    supported.set(fault, isFit);
+    return isFit;
   };
   // Damage to stored data is beyond what most servers promise, so a system must ask for it.
   const isTolerated = (fault: string): boolean => system.tolerates?.[fault] ?? !damagesData(fault);

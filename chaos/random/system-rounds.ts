@@ -96,12 +96,8 @@ export const RECIPES: readonly Recipe[] = [
   {
     draw(it) {
       const cut = depose(it, "isolate-host");
-      const deaf = {
-        fault: "blackhole-link",
-        on: cut["on"],
-        way: "in",
-        forMs: shareOf(it, 40, 50),
-      };
+      const forMs = shareOf(it, 40, 50);
+      const deaf = { fault: "blackhole-link", on: cut["on"], way: "in", forMs };
       return [deaf, during(cut, shareOf(it, 2, 8))];
     },
   },

@@ -76,11 +76,8 @@ export function allOperationsOf(lines: readonly HistoryLine[]): readonly AnyOper
       if (entry === undefined) throw malformed(line.op, "ends without having been invoked");
       if (entry.end !== null) throw malformed(line.op, "ends twice");
       if (line.at < entry.invoke.at) throw malformed(line.op, "ends before it is invoked");
-      if (
-        line.type === "ok" &&
-        entry.invoke.workload === undefined &&
-        !isKeyValueResult(line.value)
-      )
+      const isBuiltIn = entry.invoke.workload === undefined;
+      if (line.type === "ok" && isBuiltIn && !isKeyValueResult(line.value))
         throw malformed(line.op, "must return a string, null or an array of strings");
       entry.end = endOf(line);
     }

@@ -32,6 +32,17 @@ export function summarize(values: readonly number[]): Summary {
   };
 }
 
+/** How often each item occurs, in the order of first occurrence. */
+export function countsOf<Item>(items: readonly Item[]): ReadonlyMap<Item, number> {
+  const counts = new Map<Item, number>();
+  for (const item of items) counts.set(item, (counts.get(item) ?? 0) + 1);
+  return counts;
+}
+
+export function commonestFirst<Item>(items: readonly Item[]): readonly [Item, number][] {
+  return [...countsOf(items)].sort(([, left], [, right]) => right - left);
+}
+
 /** Binary search: the index of the first item for which `isBefore` is false. */
 export function partitionPoint<It>(sorted: readonly It[], isBefore: (item: It) => boolean): number {
   let [low, high] = [0, sorted.length];

@@ -29,14 +29,9 @@ export function hasSecrets(): boolean {
 
 /** The longest goes first, because it may contain another. */
 export function hideSecrets(text: string): string {
-  return [...patterns]
-    .sort(([left], [right]) => right.length - left.length)
-    .reduce(
-      (rest, [secret, pattern]) =>
-        (secret.length > PATTERN_LENGTH_MAX ? rest.replaceAll(secret, HIDDEN) : rest).replace(
-          pattern,
-          HIDDEN,
-        ),
-      text,
-    );
+  const longestFirst = [...patterns].sort(([left], [right]) => right.length - left.length);
+  return longestFirst.reduce((rest, [secret, pattern]) => {
+    const isLong = secret.length > PATTERN_LENGTH_MAX;
+    return (isLong ? rest.replaceAll(secret, HIDDEN) : rest).replace(pattern, HIDDEN);
+  }, text);
 }

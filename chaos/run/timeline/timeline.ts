@@ -139,23 +139,16 @@ class Timeline {
     const rig = this.#rig;
     await this.#injections.healAll();
     // Duplex must be stable: during a change of rights, a host may have given up its own.
-    if (
-      !(await this.#holds(
-        () => mirror.isInSync(rig),
-        IN_SYNC_FOR_US,
-        rig.now() + IN_SYNC_WITHIN_US,
-      ))
-    ) {
+    const isInSync = (): boolean => mirror.isInSync(rig);
+    if (!(await this.#holds(isInSync, IN_SYNC_FOR_US, rig.now() + IN_SYNC_WITHIN_US))) {
       this.#skip(step, number, "it would destroy the last good copy");
       return;
     }
     await this.#take(step, number);
     await this.#injections.untilHealed();
     const host = this.#injections.all.at(-1)?.target ?? "";
-    await this.#injections.waitFor(
-      () => mirror.hasRejoined(rig, host),
-      rig.now() + IN_SYNC_WITHIN_US,
-    );
+    const hasRejoined = (): boolean => mirror.hasRejoined(rig, host);
+    await this.#injections.waitFor(hasRejoined, rig.now() + IN_SYNC_WITHIN_US);
   }
 
   async #take(step: PlanStep, number: number): Promise<void> {

@@ -53,22 +53,16 @@ export async function bringUp(
     copyFolders(project, copies, { image, limitMB }),
     startHolders(project, clients),
   ]);
-  const published = await project.docker(
-    "port",
-    project.holderOf(clients[0] ?? ""),
-    `${PORTS.gateway}`,
-  );
+  const gateway = project.holderOf(clients[0] ?? "");
+  const published = await project.docker("port", gateway, `${PORTS.gateway}`);
   const port = Number(/\d+$/.exec(published)?.[0]);
   const isEmbedded = asksForEmbedded(setup.env);
   bed.proxy = `toxiproxy ${await network.wire(port, clients, (error) => bed.breakBy(error), isEmbedded)}`;
   await bed.links.applyDistances();
   onProgress(`starting ${topology.hosts.join(", ")}`);
   const deadline = bed.now() + 1_000 * setup.startMs;
-  await untilHealthy(
-    bed,
-    project.compose(file, "up", "-d", "--no-recreate", "--no-build"),
-    deadline,
-  );
+  const starting = project.compose(file, "up", "-d", "--no-recreate", "--no-build");
+  await untilHealthy(bed, starting, deadline);
   containers.begin();
   return deadline;
 }
@@ -109,13 +103,9 @@ async function holderImage(
   writeFileSync(join(context, "holder.mjs"), program);
   const { isOk, all } = await project.attempt(["docker", "build", "-t", tag, context]);
   if (isOk) return tag;
-  throw new HarnessError(
-    "COMPOSE_FAILED",
-    `cannot build the holder image:${project.excerpt(all)}`,
-    {
-      hint: `Docker must be able to pull ${BASE_IMAGE} and ${PROXY_IMAGE}, and to reach Debian's packages.`,
-    },
-  );
+  const message = `cannot build the holder image:${project.excerpt(all)}`;
+  const hint = `Docker must be able to pull ${BASE_IMAGE} and ${PROXY_IMAGE}, and to reach Debian's packages.`;
+  throw new HarnessError("COMPOSE_FAILED", message, { hint });
 }
 
 /** Fixed addresses are claimed first, or Docker could give them to another holder. */

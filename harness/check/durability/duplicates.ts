@@ -1,7 +1,9 @@
 /** Finds writes that were sent once and stored twice, in the listing of a request file. */
+
 import type { CheckResult } from "../../record/types.ts";
 import { listValue } from "../linearizability/models.ts";
 import type { Operation } from "../operations.ts";
+import { countsOf } from "../stats.ts";
 import { notJudged } from "../verdict.ts";
 import { counted, grouped } from "../wording.ts";
 
@@ -11,9 +13,7 @@ const EXAMPLES = 3;
 export function checkDuplicates(operations: readonly Operation[]): CheckResult {
   if (!operations.some(({ f }) => f === "append"))
     return notJudged(name, "only a read that lists all writes can show duplicates");
-  const copies = new Map<string, number>();
-  for (const id of operations.flatMap((it) => (it.f === "list" ? listValue(it) : [])))
-    copies.set(id, (copies.get(id) ?? 0) + 1);
+  const copies = countsOf(operations.flatMap((it) => (it.f === "list" ? listValue(it) : [])));
   if (copies.size === 0) return { name, verdict: "unknown", why: "no write was listed" };
   const repeated = [...copies].filter(([, count]) => count > 1);
   const listed = counted(copies.size, "listed write");

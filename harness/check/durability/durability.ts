@@ -2,9 +2,11 @@
  * Durability: finds acknowledged writes that are missing or changed when read back. An overwrite
  * hides a lost write, so only lists and keys written once are checked (read-back.ts).
  */
+
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { faultsOf } from "../events.ts";
 import type { Operation } from "../operations.ts";
+import { commonestFirst } from "../stats.ts";
 import { counted, grouped } from "../wording.ts";
 import { type AcknowledgedWrite, checkWrites } from "./read-back.ts";
 
@@ -113,11 +115,7 @@ function describeFailures(unanswered: readonly AcknowledgedWrite[]): string {
     outcome.kind === "unanswered" ? outcome.errors : [],
   );
   const ofSystem = errors.filter((error) => !ABANDONED.has(error));
-  const counts = new Map<string, number>();
-  for (const error of ofSystem.length > 0 ? ofSystem : errors) {
-    counts.set(error, (counts.get(error) ?? 0) + 1);
-  }
-  const [commonest] = [...counts].sort(([, left], [, right]) => right - left);
+  const [commonest] = commonestFirst(ofSystem.length > 0 ? ofSystem : errors);
   if (commonest === undefined) return "";
   const [error, count] = commonest;
   const key = JSON.stringify(unanswered[0]?.operation.key);

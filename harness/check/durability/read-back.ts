@@ -54,11 +54,8 @@ function noteUse(keys: Map<string, KeyUse>, operation: Operation): void {
   const { f, key, role, end } = operation;
   const isReadBack = role === "readback" && (f === "read" || f === "list");
   if (end.kind === "fail" && !isReadBack) return;
-  let use = keys.get(key);
-  if (use === undefined) {
-    use = { writes: 0, appends: 0, deletes: [], reads: [] };
-    keys.set(key, use);
-  }
+  const use = keys.get(key) ?? { writes: 0, appends: 0, deletes: [], reads: [] };
+  keys.set(key, use);
   if (isWrite(operation)) use.writes += 1;
   else if (f === "append") use.appends += 1;
   else if (f === "delete") use.deletes.push(operation);

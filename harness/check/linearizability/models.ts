@@ -5,8 +5,10 @@
  * it. An `info` operation whose unique value was observed becomes a definite one that ends with its
  * first observer. Only deletes and repeated values stay unfinished.
  */
+
 import type { Micros } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
+import { countsOf } from "../stats.ts";
 import { createPending, type Pending } from "./pending.ts";
 import { ANY, isRequired, NOWHERE, type Step, UNSEEN } from "./step.ts";
 
@@ -31,10 +33,7 @@ export function registerModel(operations: readonly Operation[]): Model {
   const states = new Map<string | null, number>([[null, 0]]);
   for (const value of observed) if (!states.has(value)) states.set(value, states.size);
   const happened = operations.filter((operation) => mayHaveHappened(operation, observed));
-  const writes = new Map<string | null, number>();
-  for (const { f, value } of happened) {
-    if (f !== "read") writes.set(value, (writes.get(value) ?? 0) + 1);
-  }
+  const writes = countsOf(happened.filter(({ f }) => f !== "read").map(({ value }) => value));
   const stateOf = (value: string | null): number => states.get(value) ?? UNSEEN;
   const steps = happened.map((operation) => {
     const { f, value, expected } = operation;
@@ -54,8 +53,8 @@ export function registerModel(operations: readonly Operation[]): Model {
       argument: isUnread ? UNSEEN : stateOf(isRead ? seen : value),
     };
   });
-  const required = createPending(steps, needOf, ({ endedAt }) => endedAt);
-  const writers = createPending(steps, writtenState, ({ invokedAt }) => invokedAt);
+  const required = createPending(steps, needOf, "endedAt");
+  const writers = createPending(steps, writtenState, "invokedAt");
   return {
     steps,
     initial: 0,
@@ -93,10 +92,8 @@ export function together(all: readonly Pending[]): Pick<Model, "place" | "putBac
 export function listModel(operations: readonly Operation[]): Model {
   const trie = createListTrie();
   const nodes = addLists(trie, operations);
-  const appends = new Map<string | null, number>();
-  for (const { f, value, end } of operations) {
-    if (f === "append" && end.kind !== "fail") appends.set(value, (appends.get(value) ?? 0) + 1);
-  }
+  const sent = operations.filter(({ f, end }) => f === "append" && end.kind !== "fail");
+  const appends = countsOf(sent.map(({ value }) => value));
   const steps = operations.flatMap((operation): readonly Step[] => {
     const { f, value, end } = operation;
     const element = f === "append" ? trie.element(value ?? "") : undefined;
@@ -158,15 +155,10 @@ function listDeadEnds(
   trie: ListTrie,
   isUnique: readonly boolean[],
 ): Pick<Model, "place" | "putBack" | "isDeadEnd"> {
-  const endOf = ({ endedAt }: Step): number => endedAt;
-  const here = createPending(steps, needOf, endOf);
-  const anywhere = createPending(steps, ({ isRead }) => (isRead ? 0 : UNSEEN), endOf);
-  const below = createPending(steps, (step) => trie.rootOf(needOf(step)), endOf);
-  const deletes = createPending(
-    steps,
-    ({ isReset }) => (isReset ? 0 : UNSEEN),
-    ({ invokedAt }) => invokedAt,
-  );
+  const here = createPending(steps, needOf, "endedAt");
+  const anywhere = createPending(steps, ({ isRead }) => (isRead ? 0 : UNSEEN), "endedAt");
+  const below = createPending(steps, (step) => trie.rootOf(needOf(step)), "endedAt");
+  const deletes = createPending(steps, ({ isReset }) => (isReset ? 0 : UNSEEN), "invokedAt");
   return {
     ...together([here, anywhere, below, deletes]),
     isDeadEnd(from, to) {
@@ -237,26 +229,13 @@ function effectiveEnd({ end, invokedAt }: Operation, firstSeen: Micros | undefin
   return firstSeen === undefined ? known : Math.min(known, Math.max(firstSeen, invokedAt));
 }
 
-export interface ListElement {
+interface ListElement {
   readonly id: number;
   /** End of the first read that returned it. */
   readonly firstSeen: Micros;
 }
 
-export interface ListTrie {
-  /** Node of this list, made where it is missing. Lists come in the order of their reads' ends. */
-  add(list: readonly string[], endedAt: Micros): number;
-  /** Undefined: in no list. */
-  element(text: string): ListElement | undefined;
-  /** In the order of their ids. */
-  elements(): readonly string[];
-  /** Id of the node's last element. */
-  elementAt(node: number): number;
-  /** The node of the list's first element; the node itself if it is empty or not a list. */
-  rootOf(node: number): number;
-  /** The node of the list with this element appended; −1 if no read has that prefix. */
-  child(node: number, element: number): number;
-}
+type ListTrie = ReturnType<typeof createListTrie>;
 
 const NONE = -1;
 
@@ -264,7 +243,7 @@ const NONE = -1;
  * A trie of all lists that were read. Lists that grow by appending share their prefixes. The empty
  * list is node 0.
  */
-function createListTrie(): ListTrie {
+function createListTrie() {
   const elements = new Map<string, ListElement>();
   const texts: string[] = [""];
   const ids: number[] = [NONE];
@@ -289,7 +268,8 @@ function createListTrie(): ListTrie {
   }
 
   return {
-    add(list, endedAt) {
+    /** Node of this list, made where it is missing. Lists come in the order of their reads' ends. */
+    add(list: readonly string[], endedAt: Micros): number {
       let node = 0;
       for (const text of list) {
         // Siblings are few: comparing texts is cheaper than hashing them.
@@ -299,11 +279,16 @@ function createListTrie(): ListTrie {
       }
       return node;
     },
-    element: (text) => elements.get(text),
+    /** Undefined: in no list. */
+    element: (text: string) => elements.get(text),
+    /** In the order of their ids. */
     elements: () => [...elements.keys()],
-    elementAt: (node) => ids[node] ?? NONE,
-    rootOf: (node) => roots[node] ?? node,
-    child(node, element) {
+    /** Id of the node's last element. */
+    elementAt: (node: number) => ids[node] ?? NONE,
+    /** The node of the list's first element; the node itself if it is empty or not a list. */
+    rootOf: (node: number) => roots[node] ?? node,
+    /** The node of the list with this element appended; −1 if no read has that prefix. */
+    child(node: number, element: number): number {
       if (node < 0) return NONE;
       let child = firstChild[node] ?? NONE;
       while (child !== NONE && ids[child] !== element) child = sibling[child] ?? NONE;

@@ -10,16 +10,16 @@ export interface Pending {
 
 /**
  * @param stateOf below 0: the step is none of these
- * @param keyOf a time
+ * @param time the key of a step
  */
 export function createPending(
   steps: readonly Step[],
   stateOf: (step: Step) => number,
-  keyOf: (step: Step) => number,
+  time: "invokedAt" | "endedAt",
 ): Pending {
   const members = steps.flatMap((step, index) => {
     const state = stateOf(step);
-    return state < 0 ? [] : [{ index, state, key: keyOf(step) }];
+    return state < 0 ? [] : [{ index, state, key: step[time] }];
   });
   members.sort((left, right) => left.state - right.state || left.key - right.key);
   const states = (members.at(-1)?.state ?? -1) + 1;

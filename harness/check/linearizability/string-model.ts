@@ -18,16 +18,8 @@ export function stringModel(operations: readonly Operation[]): Model {
   const steps = possible
     .map((operation) => stepOf(operation, strings))
     .filter(({ isUnobserved, operation }) => !isUnobserved || operation.end.kind === "ok");
-  const reads = createPending(
-    steps,
-    (step) => (isRequired(step) ? 0 : UNSEEN),
-    (step) => step.endedAt,
-  );
-  const resets = createPending(
-    steps,
-    (step) => (step.isReset ? 0 : UNSEEN),
-    (step) => step.invokedAt,
-  );
+  const reads = createPending(steps, (step) => (isRequired(step) ? 0 : UNSEEN), "endedAt");
+  const resets = createPending(steps, (step) => (step.isReset ? 0 : UNSEEN), "invokedAt");
   return {
     steps,
     initial: strings.stateOf(""),

@@ -262,11 +262,8 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
 }
 
 function worstLag(gap: Gap, lags: readonly Lag[]): number {
-  let worst = 0;
-  for (const { at, lagUs } of lags) {
-    if (at >= gap.from && at <= gap.to + LAG_REPORTED_WITHIN) worst = Math.max(worst, lagUs);
-  }
-  return worst;
+  const within = lags.filter(({ at }) => at >= gap.from && at <= gap.to + LAG_REPORTED_WITHIN);
+  return within.reduce((worst, { lagUs }) => Math.max(worst, lagUs), 0);
 }
 
 function availabilityOf(
@@ -275,14 +272,11 @@ function availabilityOf(
   to: Micros,
 ): number | null {
   if (from === null) return null;
-  let slots = 0;
-  let served = 0;
-  for (const { invokedAt, end } of probing) {
-    if (invokedAt < from || invokedAt > to) continue;
-    slots += 1;
-    if (end.kind === "ok" && end.at - invokedAt <= PROBE_DEADLINE_US) served += 1;
-  }
-  return slots === 0 ? null : served / slots;
+  const slots = probing.filter(({ invokedAt }) => invokedAt >= from && invokedAt <= to);
+  const served = slots.filter(
+    ({ invokedAt, end }) => end.kind === "ok" && end.at - invokedAt <= PROBE_DEADLINE_US,
+  );
+  return slots.length === 0 ? null : served.length / slots.length;
 }
 
 /** Counts the probe writes lost after the last fault, unless one survived. */

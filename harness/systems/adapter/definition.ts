@@ -31,10 +31,7 @@ const FAULT_OPTIONS = { ...DEVICE_OPTIONS, libfaketime: v.optional(v.picklist(["
 export function defineSystem(adapter: Adapter): SystemDefinition {
   const { name, summary = name, options = {}, variants = {} } = adapter;
   const contenders = Object.entries({ [name]: {}, ...variants }).map(
-    ([variant, given]): [string, Contender] => [
-      variant,
-      (step) => ({ options: given, steps: [step] }),
-    ],
+    ([key, given]): [string, Contender] => [key, (step) => ({ options: given, steps: [step] })],
   );
   return {
     ...recordedSystem(name),

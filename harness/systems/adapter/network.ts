@@ -127,10 +127,8 @@ export class NodeNetwork {
 
   async #route(socket: Socket, node: AdapterNode, port: number): ReturnType<Router> {
     // Peers redial a dead node many times a second, and a lookup is not cheap.
-    if (
-      this.#bed.processes.lives(node.name) === 0 ||
-      this.#bed.processes.child(node.name).exit() !== null
-    )
+    const { processes } = this.#bed;
+    if (processes.lives(node.name) === 0 || processes.child(node.name).exit() !== null)
       return undefined;
     const from = { address: socket.remoteAddress ?? "", port: socket.remotePort ?? 0 };
     const to = { address: node.advertised, port };

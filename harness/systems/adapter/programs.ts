@@ -16,9 +16,8 @@ export function pathOf({ requires }: Pick<Adapter, "requires">, env: Env): strin
   // With several versions installed, the tools beside the first program are the matching ones.
   const [first] = requires?.programs ?? [];
   const found = first === undefined ? undefined : findIn(absolute, first);
-  return [...(found === undefined ? [] : [dirname(realpathSync(found))]), ...absolute].join(
-    delimiter,
-  );
+  const beside = found === undefined ? [] : [dirname(realpathSync(found))];
+  return [...beside, ...absolute].join(delimiter);
 }
 
 /** The absolute path of a required program. Any other word is returned as it is. */
@@ -42,11 +41,8 @@ export async function installedVersion(
   });
   if (adapter.unprivileged === true && process.getuid?.() === 0) await requireReachable(paths);
   const { execa } = await import("execa");
-  const { stdout } = await execa(paths[0] ?? "", ["--version"], {
-    reject: false,
-    timeout: 10_000,
-    stdin: "ignore",
-  });
+  const how = { reject: false, timeout: 10_000, stdin: "ignore" } as const;
+  const { stdout } = await execa(paths[0] ?? "", ["--version"], how);
   const version = /\d+(\.\d+)+/.exec(stdout)?.[0];
   if (version === undefined || minVersion === undefined) return version;
   if (version.localeCompare(minVersion, "en", { numeric: true }) >= 0) return version;

@@ -57,15 +57,8 @@ export async function startAdapter(
   });
   let system: AdapterSystem | undefined;
   try {
-    system = new AdapterSystem(bed, {
-      ...context,
-      adapter,
-      spec,
-      version,
-      dataDir,
-      devices,
-      clocks,
-    });
+    const settings = { ...context, adapter, spec, version, dataDir, devices, clocks };
+    system = new AdapterSystem(bed, settings);
     const isOnTmpfs = statfsSync(dataDir).type === TMPFS_MAGIC;
     const isSingle = bed.plan.control.size === 1;
     const facts = { name, version: version ?? null, isOnTmpfs, isSingle };

@@ -2,11 +2,11 @@
 import { WrittenKeys } from "../../check/copies.ts";
 import { AUDIT } from "../../check/disk/audit-event.ts";
 import type { Operation } from "../../check/operations.ts";
-import type { Address } from "../../rig/connection.ts";
 import type { Examination } from "../../rig/system.ts";
 import { messageOf } from "../../support/errors.ts";
 import { toJson } from "../../workload/choice.ts";
 import { discard, inTime } from "../../workload/clients/driver-session.ts";
+import type { Servers } from "./clients.ts";
 import { compareCopies } from "./copies.ts";
 import type { RoleWatch, WatchedBed } from "./watch.ts";
 
@@ -17,13 +17,7 @@ const ASK_MAX_MS = 30_000;
 export interface Examined {
   readonly bed: WatchedBed;
   readonly watch: RoleWatch;
-  readonly servers: {
-    readonly failoverMs: number;
-    readonly options?: Readonly<Record<string, unknown>> | undefined;
-    reach(from: null, node: string): Address | Promise<Address>;
-    readonly onMisuse: (message: string) => void;
-    readonly redact?: (text: string) => string;
-  };
+  readonly servers: Pick<Servers, "failoverMs" | "options" | "reach" | "onMisuse" | "redact">;
   operations(): readonly Operation[];
 }
 

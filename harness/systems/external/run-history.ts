@@ -1,7 +1,9 @@
 /** The history file of a run on external servers, and what its clients need to know of it. */
+
 import { join } from "node:path";
 import { checkWrites } from "../../check/durability/read-back.ts";
 import { type Operation, operationsOf } from "../../check/operations.ts";
+import { commonestFirst } from "../../check/stats.ts";
 import { readHistory } from "../../record/reader.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
 import type { HistoryLine } from "../../record/types.ts";
@@ -50,13 +52,9 @@ export class RunHistory {
   }
 
   commonestErrors(): string {
-    const counts = new Map<string, number>();
-    for (const line of this.#lines()) {
-      if (line.type !== "fail" && line.type !== "info") continue;
-      const error = line.error.slice(0, ERROR_LENGTH_MAX);
-      counts.set(error, (counts.get(error) ?? 0) + 1);
-    }
-    const commonest = [...counts].sort((left, right) => right[1] - left[1]).slice(0, ERRORS_MAX);
+    const ends = this.#lines().filter((line) => line.type === "fail" || line.type === "info");
+    const errors = ends.map(({ error }) => error.slice(0, ERROR_LENGTH_MAX));
+    const commonest = commonestFirst(errors).slice(0, ERRORS_MAX);
     return commonest.map(([error, count]) => `${count} × ${error}`).join("; ") || "no reply";
   }
 

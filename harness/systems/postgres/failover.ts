@@ -85,11 +85,9 @@ export class Failover {
   }
 
   async #promote(): Promise<void> {
-    await this.#hasRows(
-      this.#standby.address,
-      "SELECT pg_promote(false) WHERE pg_is_in_recovery()",
-    );
-    if (await this.#hasRows(this.#standby.address, "SELECT WHERE pg_is_in_recovery()")) return;
+    const { address } = this.#standby;
+    await this.#hasRows(address, "SELECT pg_promote(false) WHERE pg_is_in_recovery()");
+    if (await this.#hasRows(address, "SELECT WHERE pg_is_in_recovery()")) return;
     [this.primary, this.#standby] = [this.#standby, this.primary];
     this.isArmed = false;
     this.#isPromoting = false;

@@ -2,9 +2,11 @@
  * Decides what the requests depend on, by comparing each link's traffic under load with its traffic
  * in the idle stack. See docs/internals/compose-stacks.md.
  */
+
 import { faultsOf } from "../../check/events.ts";
 import { phaseStart } from "../../check/operations.ts";
 import { overloadIn } from "../../check/recovery/overload.ts";
+import { commonestFirst } from "../../check/stats.ts";
 import type { Flow, Traffic } from "../../record/event-fields.ts";
 import { eventsNamed } from "../../record/events.ts";
 import { ABORTED, type Call, type HistoryLine, type Micros } from "../../record/types.ts";
@@ -87,10 +89,8 @@ function labelOf(error: string): string {
 
 /** The commonest first. */
 function tally(failures: readonly Failure[]): NonNullable<SystemFindings["failures"]> {
-  const counts = new Map<string, number>();
-  for (const { label } of failures) counts.set(label, (counts.get(label) ?? 0) + 1);
-  const all = [...counts].map(([status, count]) => ({ status, count }));
-  all.sort((left, right) => right.count - left.count);
+  const counts = commonestFirst(failures.map(({ label }) => label));
+  const all = counts.map(([status, count]) => ({ status, count }));
   const kept = all.filter(({ status }) => status !== "other").slice(0, LABELS_MAX);
   const count = kept.reduce((left, it) => left - it.count, failures.length);
   return count === 0 ? kept : [...kept, { status: "other", count }];

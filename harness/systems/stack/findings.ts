@@ -95,19 +95,14 @@ function checkProxied(events: readonly RunEvent[]): CheckResult {
 }
 
 export function findingsOf({ spec, events, lines }: SystemRecord): SystemFindings {
-  const {
-    name,
-    warnings = [],
-    notes = [],
-    withoutPolicy = [],
-  } = eventsNamed(events, "stack").at(-1) ?? {};
+  const reported = eventsNamed(events, "stack").at(-1);
+  const { name, warnings = [], notes = [], withoutPolicy = [] } = reported ?? {};
   const exercise = exerciseOf({ events, lines });
   const { changes, warning, hasPeers = false } = leadersIn(events, lines);
-  const has = (test: (line: (typeof lines)[number]) => boolean): boolean => lines.some(test);
   const hasData =
     operationsOfStack(spec).includes("write") ||
-    has((line) => line.type === "invoke" && line.role === "probe" && line.f !== "ping");
-  const isOwn = has((line) => line.type === "invoke" && "workload" in line);
+    lines.some((line) => line.type === "invoke" && line.role === "probe" && line.f !== "ping");
+  const isOwn = lines.some((line) => line.type === "invoke" && "workload" in line);
   const scope = isOwn
     ? "downtime shows only whether the port accepted connections"
     : "only the replies' status was checked, not lost writes or stale reads";

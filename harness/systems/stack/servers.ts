@@ -14,7 +14,7 @@ import { PROTOCOLS } from "../external/protocols/registry.ts";
 import type { RoleWatch } from "../external/watch.ts";
 import { contentOf } from "./file/secrets.ts";
 import { CLIENT_NODES, nodesNamed, type Stack, type StackNode } from "./file/stack.ts";
-import { operationsOfStack, optionsOf, type StackOptions } from "./setup/options.ts";
+import { type ClientUrl, operationsOfStack, optionsOf } from "./setup/options.ts";
 import { requireNodes } from "./setup/topology.ts";
 
 /** A service without a health check may accept connections before it can serve. */
@@ -49,15 +49,14 @@ export class StackServers implements Servers {
   readonly readyMs: number;
   readonly #bed: ContainerBed;
   readonly #stack: Stack;
-  readonly #options: StackOptions;
+  readonly #url: ClientUrl | null;
   readonly #watch: RoleWatch;
   readonly #env: StartContext["env"];
   #turn = 0;
 
   constructor(bed: ContainerBed, watch: RoleWatch, { stack, spec, scenario, env }: StackRun) {
-    const options = optionsOf(spec);
-    [this.#stack, this.#options] = [stack, options];
-    const { client: url, failoverMs, startMs } = options;
+    const { client: url, failoverMs, startMs } = optionsOf(spec);
+    [this.#stack, this.#url] = [stack, url];
     [this.#bed, this.#watch, this.#env, this.scenario] = [bed, watch, env, scenario];
     this.protocol = PROTOCOLS.get(url?.scheme ?? "");
     this.targets = (url?.hosts ?? []).flatMap(({ host, port }) =>
@@ -158,9 +157,9 @@ export class StackServers implements Servers {
   }
 
   #settingsOf(name: string): Settings | undefined {
-    const [stack, options] = [this.#stack, this.#options];
+    const [stack, url] = [this.#stack, this.#url];
     const node = this.members.get(name)?.node;
-    if (node === undefined || options.client === null) return undefined;
+    if (node === undefined || url === null) return undefined;
     /** A variable is set directly, or with `_FILE` and a secret. */
     const variableOf = ({ config: { environment } }: StackNode, variable: string): string => {
       const secret = environment[`${variable}_FILE`]?.split("/").at(-1) ?? "";
@@ -169,7 +168,7 @@ export class StackServers implements Servers {
     const firstIn = (nodes: readonly StackNode[], names: readonly string[]): string | undefined =>
       nodes.flatMap((it) => names.map((variable) => variableOf(it, variable))).find(Boolean);
     return this.protocol?.settingsOf?.({
-      url: options.client,
+      url,
       env: this.#env,
       command: [node.config.command ?? []].flat().join(" "),
       own: (...names) => firstIn([node], names),

@@ -1,5 +1,7 @@
 /** The ids of writes, and how often a reply holds each of them. */
+
 import { randomInt } from "node:crypto";
+import { countsOf } from "../../check/stats.ts";
 import { entriesOf, parseJson } from "./json.ts";
 
 /**
@@ -39,7 +41,7 @@ export function listingOf(body: string): Listing {
     const children = entriesOf(value).map(([key, it]) => [
       ...new Set([...idsIn(key), ...visit(it)]),
     ]);
-    const own = tally(children.flat());
+    const own = countsOf(children.flat());
     const isCollection = Array.isArray(value)
       ? own.size > 1
       : own.size > 2 && children.every(({ length }) => length <= 1);
@@ -49,11 +51,5 @@ export function listingOf(body: string): Listing {
     return [...own.keys()];
   };
   visit(json);
-  return { counts: rows > 0 || counts.size === 1 ? counts : tally(idsIn(body)), rows };
-}
-
-function tally(ids: readonly number[]): ReadonlyMap<number, number> {
-  const counts = new Map<number, number>();
-  for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + 1);
-  return counts;
+  return { counts: rows > 0 || counts.size === 1 ? counts : countsOf(idsIn(body)), rows };
 }

@@ -100,11 +100,8 @@ export class RequestLoad {
         return Array<string>(copies).fill(String(id));
       };
       const listed = { kind: "ok", value: this.#sent.flatMap(copiesOf) } as const;
-      record(
-        slot,
-        readBack("list", this.#listKey),
-        this.#acknowledged.map(failureOf).find(Boolean) ?? listed,
-      );
+      const failure = this.#acknowledged.map(failureOf).find(Boolean);
+      record(slot, readBack("list", this.#listKey), failure ?? listed);
       return;
     }
     for (const write of this.#acknowledged) {

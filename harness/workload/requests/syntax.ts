@@ -61,10 +61,8 @@ export function parseSyntax(text: string, file: string): Syntax {
     const code = lines.filter((it) => !COMMENT.test(it.text));
     const isRequest = (it: Line): boolean => it.text.trim() !== "" && !VARIABLE.test(it.text);
     const first = code.findIndex(isRequest);
-    const [start, ...rest] = code.splice(
-      first,
-      code.findLastIndex(isRequest) + 1 - Math.max(first, 0),
-    );
+    const count = code.findLastIndex(isRequest) + 1 - Math.max(first, 0);
+    const [start, ...rest] = code.splice(first, count);
     for (const line of code) define(variables, line);
     return start === undefined ? [] : { title, ...directivesOf(lines), ...requestOf(start, rest) };
   });
@@ -102,13 +100,8 @@ function requestOf(start: Line, rest: Line[]): Omit<RawRequest, "name" | "flags"
   if (prefix === "" && /^([a-z]+|<)(\s|$)/i.test(target))
     throw mistake(start, "expected a request such as POST http://shop:8080/orders");
   if (/\sHTTP\/[23]/i.test(target)) throw mistake(start, "only HTTP/1.1 is supported");
-  const url = {
-    ...start,
-    text: target
-      .slice(prefix.length)
-      .replace(/\sHTTP\/[\d.]+$/i, "")
-      .trim(),
-  };
+  const address = target.slice(prefix.length).replace(/\sHTTP\/[\d.]+$/i, "");
+  const url = { ...start, text: address.trim() };
   const blank = rest.findIndex(({ text }) => text.trim() === "");
   const headers = rest.splice(0, blank < 0 ? rest.length : blank).map((line) => {
     const [, name, value = ""] = HEADER.exec(line.text) ?? [];

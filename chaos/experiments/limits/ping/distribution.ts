@@ -74,11 +74,6 @@ function ofSummary({ min, mean: all, max, deviation }: Summary, count: number): 
   // Many tails fit a summary. This takes the most frequent one: all other replies are fastest.
   const meanMs = Math.min(max - min, (0.75 * (variance + above ** 2)) / above);
   const tail = [{ share: above / meanMs, meanMs }];
-  return {
-    ...known,
-    typicalMs: min,
-    deviationMs: 0,
-    tail,
-    outliers: Number(max > min + 2 * meanMs),
-  };
+  const outliers = Number(max > min + 2 * meanMs);
+  return { ...known, typicalMs: min, deviationMs: 0, tail, outliers };
 }

@@ -83,14 +83,8 @@ export function readFping(lines: readonly string[], refuse: Refuse): PingRun | n
   const times = listed.map(numberOf).filter((ms) => ms >= 0);
   // Older releases print nothing for a probe that timed out.
   const span = Number(probes.at(-1)?.[2] ?? 0) - Number(probes[0]?.[2] ?? 0) + 1;
-  const [
-    ,
-    ,
-    sent = Math.max(span, listed.length),
-    received = times.length,
-    min,
-    mean = 0,
-    max = 0,
-  ] = (counts[0] ?? []).map((it: string | undefined) => (it === undefined ? it : numberOf(it)));
+  const given = (counts[0] ?? []).map((it?: string) => (it === undefined ? it : numberOf(it)));
+  const [, , sent = Math.max(span, listed.length), received = times.length] = given;
+  const [min, mean = 0, max = 0] = given.slice(4);
   return { sent, received, times, summary: min === undefined ? null : { min, mean, max } };
 }

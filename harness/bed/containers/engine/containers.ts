@@ -25,37 +25,42 @@ const KILLED = 137;
 /** Longer than any grace period of a fault, which sends the SIGKILL itself. */
 const STOP_WITHIN_S = "3600";
 
-export interface Container {
+export class Container {
   readonly node: ContainerNode;
   readonly name: string;
-  isRunning: boolean;
-  isPaused: boolean;
+  isRunning = false;
+  isPaused = false;
   /** Of its last exit. Null until it has exited. */
-  status: number | null;
+  status: number | null = null;
   /** It has done its work: it exited with 0 before any fault. */
-  isFinished: boolean;
-  isKilled: boolean;
-  lives: number;
+  isFinished = false;
+  isKilled = false;
+  lives = 0;
   /** Docker restarts it after a crash. */
-  isRestarted: boolean;
+  isRestarted = false;
   /** A fault has crashed it, and only Docker may start it. */
-  isLeftToDocker: boolean;
+  isLeftToDocker = false;
   /** When it last started during this run, by `performance.now`. */
-  restartedAt: number | null;
-  crashesSinceFault: number;
+  restartedAt: number | null = null;
+  crashesSinceFault = 0;
   /** Its health check, from the file or the image. */
-  check: readonly string[] | null;
-  health: "unknown" | "healthy" | "unhealthy";
+  check: readonly string[] | null = null;
+  health: "unknown" | "healthy" | "unhealthy" = "unknown";
   /** When its health was last put in doubt, by `performance.now`. */
-  doubtedAt: number;
+  doubtedAt = 0;
   /** From the end of one of Docker's health checks to the start of the next. */
-  intervalMs: number;
+  intervalMs = INTERVAL_MS;
   /** When the last command in it ended, by `performance.now`. Null while one runs. */
-  idleSince: number | null;
+  idleSince: number | null = 0;
   /** Our own commands in it that have not ended. Docker reports their start too late. */
-  commands: number;
+  commands = 0;
   /** A pause is about to begin, so none of our commands may start. */
-  isPausing: boolean;
+  isPausing = false;
+
+  constructor(node: ContainerNode, project: RunProject) {
+    this.node = node;
+    this.name = project.containerOf(node.name);
+  }
 }
 
 interface Observer {
@@ -91,27 +96,7 @@ export class Containers {
   constructor(project: RunProject, observer: Observer) {
     this.#project = project;
     this.#observer = observer;
-    this.all = project.deployment.nodes.map((node) => ({
-      node,
-      name: project.containerOf(node.name),
-      isRunning: false,
-      isPaused: false,
-      status: null,
-      isFinished: false,
-      isKilled: false,
-      lives: 0,
-      isRestarted: false,
-      isLeftToDocker: false,
-      restartedAt: null,
-      crashesSinceFault: 0,
-      check: null,
-      health: "unknown",
-      doubtedAt: 0,
-      intervalMs: INTERVAL_MS,
-      idleSince: 0,
-      commands: 0,
-      isPausing: false,
-    }));
+    this.all = project.deployment.nodes.map((node) => new Container(node, project));
   }
 
   /** Call it once the containers exist, before they start. */
@@ -148,10 +133,8 @@ export class Containers {
   of(node: string): Container {
     const found = this.all.find((it) => it.node.name === node);
     if (found !== undefined) return found;
-    throw noProcess(
-      node,
-      this.all.map((it) => it.node.name),
-    );
+    const known = this.all.map((it) => it.node.name);
+    throw noProcess(node, known);
   }
 
   /** The nodes that have completed, although the compose file does not mark them as jobs. */
@@ -186,10 +169,8 @@ export class Containers {
     if (!container.isRunning) return;
     Object.assign(container, { isKilled: true, isLeftToDocker: false });
     const stopping = this.#project.attempt(["docker", "stop", "-t", STOP_WITHIN_S, container.name]);
-    this.#stops.set(
-      container,
-      stopping.finally(() => this.#stops.delete(container)),
-    );
+    const stopped = stopping.finally(() => this.#stops.delete(container));
+    this.#stops.set(container, stopped);
     this.doubt();
   }
 
@@ -261,14 +242,8 @@ export class Containers {
 
   /** It may hold secrets. */
   async logOf(name: string): Promise<string> {
-    const command = [
-      "docker",
-      "logs",
-      "--tail",
-      LOG_LINES,
-      `--since=${this.#logsSince}`,
-      name,
-    ] as const;
+    const since = `--since=${this.#logsSince}`;
+    const command = ["docker", "logs", "--tail", LOG_LINES, since, name] as const;
     return (await this.#project.attempt(command, { withinMs: SETTLE_MS })).all;
   }
 

@@ -6,6 +6,7 @@
 import type { RunProject } from "./project.ts";
 
 const WITHIN_MS = 60_000;
+const RIGHTS = ["--pid=host", "--network=none", "--read-only", "--cap-drop=ALL", "--cap-add=KILL"];
 /** It signals the process only if that still belongs to the container. */
 const PROGRAM = `const [pid, id] = process.argv.slice(1);
 if (!require("fs").readFileSync("/proc/" + pid + "/cgroup", "latin1").includes(id)) process.exit(1);
@@ -23,14 +24,7 @@ export async function crashContainer(
   const format = "{{.State.Pid}} {{.Id}} {{.Image}}";
   const lines = (await project.docker("inspect", "--format", format, name, holder)).split("\n");
   const [[pid = "", id = ""] = [], [, , image = ""] = []] = lines.map((line) => line.split(" "));
-  const rights = [
-    "--pid=host",
-    "--network=none",
-    "--read-only",
-    "--cap-drop=ALL",
-    "--cap-add=KILL",
-  ];
-  const run = ["run", "--rm", `--name=${name}_crash`, ...rights, "--entrypoint=node"];
+  const run = ["run", "--rm", `--name=${name}_crash`, ...RIGHTS, "--entrypoint=node"];
   const command = ["docker", ...run, image, "-e", PROGRAM, pid, id] as const;
   return (await project.attempt(command, { withinMs: WITHIN_MS })).isOk;
 }

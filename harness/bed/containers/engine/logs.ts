@@ -9,15 +9,10 @@ const POLL_MS = 200;
 /** A longer file starts again empty. */
 const CHARACTERS_MAX = 20_000_000;
 
-interface Source {
-  readonly name: string;
-  readonly lives: number;
-}
-
 /** `docker logs --follow` ends with the container's life, so each life needs its own. */
 export async function followLog(
   project: RunProject,
-  container: Source,
+  container: { readonly name: string; readonly lives: number },
   { file, isOpen }: { readonly file: string; readonly isOpen: () => boolean },
 ): Promise<void> {
   let [seen, size, latest] = [0, 0, "1970-01-02T00:00:00Z"];

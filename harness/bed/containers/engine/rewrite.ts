@@ -122,12 +122,9 @@ function serviceOf(node: ContainerNode, { project, copies }: Rewriting): Fields 
   const { deployment } = project;
   const { config } = node;
   const owner = networkOwner(deployment, node);
-  const builder = [
-    config,
-    ...Object.values(deployment.config.services).filter(
-      (it) => it.image && it.image === node.image,
-    ),
-  ].find(({ build }) => build !== undefined);
+  const services = Object.values(deployment.config.services);
+  const alike = services.filter((it) => it.image && it.image === node.image);
+  const builder = [config, ...alike].find(({ build }) => build !== undefined);
   const needed = deployment.nodes.filter(({ service }) => service in config.depends_on);
   const mountOf = (mount: ServiceConfig["volumes"][number]): Fields => {
     const copy = copies.find(({ source }) => mount.type === "bind" && source === mount.source);

@@ -60,10 +60,8 @@ async function startProxy(isEmbedded: boolean): Promise<string> {
   proxy.once("exit", () => process.exit(1));
   for (; ; await sleep(20)) {
     const body = await new Promise<string | null>((resolve) => {
-      get(`http://127.0.0.1:${PORTS.api}/version`, (reply) => resolve(text(reply))).on(
-        "error",
-        () => resolve(null),
-      );
+      const url = `http://127.0.0.1:${PORTS.api}/version`;
+      get(url, (reply) => resolve(text(reply))).on("error", () => resolve(null));
     });
     if (body !== null) return /"version"\s*:\s*"([^"]+)"/.exec(body)?.[1] ?? body;
   }

@@ -1,10 +1,11 @@
 /** What a holder can observe of its network. */
+
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
-import { readFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { networkInterfaces } from "node:os";
 import type { Address } from "../../../rig/connection.ts";
+import { readOrEmpty } from "../../../support/read-or-empty.ts";
 import { PORTS } from "./protocol.ts";
 
 const CONNECT_MS = 2_000;
@@ -14,14 +15,8 @@ const LISTENER = /^ *\d+: (\w+):(\w{4}) \w+:0000 0A /gm;
 /** 127.0.0.0/8, also mapped to IPv6, and ::1. */
 const LOOPBACK = /^(0{16}FFFF0000)?\w{6}7F$|^0{24}01000000$/;
 
-function table(name: string): string {
-  try {
-    return readFileSync(`/proc/net/${name}`, "latin1");
-  } catch {
-    // The kernel has no IPv6.
-    return "";
-  }
-}
+/** Empty if the kernel has no IPv6. */
+const table = (name: string): string => readOrEmpty(`/proc/net/${name}`);
 
 /**
  * Changes when a TCP socket opens or closes, or a packet is dropped, such as the SYN for a port

@@ -129,10 +129,8 @@ export class HolderNetwork {
   #way(from: string, to: string, port: number): readonly [holder: string, to: Address] {
     const [holder, target] = [this.holderOf(from), this.holderOf(to)];
     const [own = ""] = (holder.addresses.find((it) => !it.includes(":")) ?? "").split("/");
-    return [
-      holder.name,
-      { address: holder === target ? own : holder.addressOf(target.name), port },
-    ];
+    const address = holder === target ? own : holder.addressOf(target.name);
+    return [holder.name, { address, port }];
   }
 
   async #connect(name: string, onError: (error: unknown) => void): Promise<Holder> {

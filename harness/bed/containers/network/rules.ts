@@ -121,9 +121,8 @@ export function lossRules(routes: readonly Route[], percents: ReadonlyMap<string
 /** @param saved the output of `iptables-save -c` */
 export function countersIn(saved: string, unit: "packets" | "bytes" = "packets"): Counters {
   const counters = new Map<string, number>();
-  for (const [, packets, bytes, name = ""] of saved.matchAll(
-    /^\[(\d+):(\d+)\].*--comment "([^"]+)"/gm,
-  ))
+  const rules = saved.matchAll(/^\[(\d+):(\d+)\].*--comment "([^"]+)"/gm);
+  for (const [, packets, bytes, name = ""] of rules)
     counters.set(name, (counters.get(name) ?? 0) + Number({ packets, bytes }[unit]));
   return counters;
 }

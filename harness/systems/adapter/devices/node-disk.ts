@@ -111,20 +111,10 @@ export class NodeDisk {
       fsyncSync(synced);
       closeSync(synced);
       const enter = ["nsenter", `--target=${holder}`, "--mount", "--ipc"];
-      if (!isLoop)
-        return [
-          ...enter,
-          "--user",
-          "--preserve-credentials",
-          "--",
-          ...withSyncRelay(installed, words),
-        ];
-      const { relaysNames } = this.#options;
-      return [
-        ...enter,
-        "--",
-        ...(relaysNames ? withNameRelay(this.#mountPoint, this.#names, words) : words),
-      ];
+      const asUser = ["--user", "--preserve-credentials"];
+      if (!isLoop) return [...enter, ...asUser, "--", ...withSyncRelay(installed, words)];
+      if (!this.#options.relaysNames) return [...enter, "--", ...words];
+      return [...enter, "--", ...withNameRelay(this.#mountPoint, this.#names, words)];
     });
   }
 

@@ -45,10 +45,8 @@ export class UnsyncedNames {
     writeFileSync(this.#log, "");
     let changes: Change[] = [];
     for (let at = 0; at + FIELDS < fields.length; at += FIELDS) {
-      const [kind, seconds, path = "", from = "", ino, replaced = ""] = fields.slice(
-        at,
-        at + FIELDS,
-      );
+      const record = fields.slice(at, at + FIELDS);
+      const [kind, seconds, path = "", from = "", ino, replaced = ""] = record;
       this.#syncsFolders ||= kind === "folder";
       if (kind === "sync") changes = [];
       else if (kind === "folder")

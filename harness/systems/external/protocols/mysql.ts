@@ -163,12 +163,10 @@ async function createTables(pool: MysqlPool): Promise<void> {
 function clientOf(pool: MysqlPool): NodeClient {
   const value = async (table: string, key: string): Promise<string | undefined> =>
     (await pool.query<string[][]>(`SELECT v FROM ${table} WHERE k = ?`, [key]))[0]?.[0];
-  const upsert = (table: string, update: string, key: string, text: string) =>
-    pool.query(`INSERT INTO ${table} VALUES (?, ?) ON DUPLICATE KEY UPDATE v = ${update}`, [
-      key,
-      text,
-      text,
-    ]);
+  const upsert = (table: string, update: string, key: string, text: string) => {
+    const insert = `INSERT INTO ${table} VALUES (?, ?) ON DUPLICATE KEY UPDATE v = ${update}`;
+    return pool.query(insert, [key, text, text]);
+  };
   const transaction = transactionsOn(pool);
   return {
     role: () => roleOf(pool),

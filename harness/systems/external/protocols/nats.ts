@@ -218,10 +218,8 @@ class Copy {
     };
     const { server_name: own } = this.#nc.info ?? {};
     for (let tries = 0; tries < 30; tries += 1) {
-      const reply = await api(this.#nc, `CONSUMER.CREATE.${STREAM}`, {
-        stream_name: STREAM,
-        config,
-      });
+      const request = { stream_name: STREAM, config };
+      const reply = await api(this.#nc, `CONSUMER.CREATE.${STREAM}`, request);
       const { name = "", cluster } = checked(reply);
       if (this.#nc.info?.cluster === undefined || cluster?.leader === own) return name;
       await api(this.#nc, `CONSUMER.DELETE.${STREAM}.${name}`);

@@ -115,14 +115,11 @@ export function nodesOf({ services }: Config): readonly StackNode[] {
 
 /** The nodes that answer to a host name. */
 export function nodesNamed({ nodes }: Pick<Stack, "nodes">, host: string): readonly StackNode[] {
-  const isNamed = ({ aliases, config }: StackNode): boolean =>
-    [
-      ...aliases,
-      ...Object.values(config.networks).flatMap((it) => [
-        ...(it?.aliases ?? []),
-        it?.ipv4_address ?? "",
-      ]),
-    ].some((name) => name.toLowerCase() === host.toLowerCase());
+  const isNamed = ({ aliases, config }: StackNode): boolean => {
+    const networks = Object.values(config.networks);
+    const names = networks.flatMap((it) => [...(it?.aliases ?? []), it?.ipv4_address ?? ""]);
+    return [...aliases, ...names].some((name) => name.toLowerCase() === host.toLowerCase());
+  };
   return nodes.filter((node) => !node.isJob && isNamed(node));
 }
 

@@ -98,6 +98,7 @@ export function httpPortsOf(
   if (GATEWAY.test(`${base} ${image} ${command}`))
     return [...proven, ...from("its ports or expose", node.ports).filter((it) => it.port === 80)];
   const known = Object.entries(KNOWN_IMAGES).filter(([, it]) => it.test(imageNameOf(node)));
+  const usual = known.map(([port]) => Number(port));
   const listened = [...command.matchAll(LISTENS)].map(([, port]) => Number(port));
   const all = [
     ...proven,
@@ -105,11 +106,7 @@ export function httpPortsOf(
     ...from("its command or environment", [...listened, ...valuesOf(PORT_VARIABLE)]),
     ...from("EXPOSE in its Dockerfile", tcp(exposed)),
     ...from("EXPOSE in its image", tcp(ofImage)),
-    ...from(
-      "its image's usual port",
-      known.map(([port]) => Number(port)),
-      true,
-    ),
+    ...from("its image's usual port", usual, true),
   ];
   // A health check may use a management port beside the published one.
   const isDeclared = ({ port }: HttpPort): boolean => node.ports.includes(port);

@@ -32,14 +32,9 @@ export const OPTIONS = {
 
 type Given = v.InferOutput<v.ObjectSchema<typeof OPTIONS, undefined>>;
 
-export interface StackOptions extends Pick<Given, "primary" | "siteA" | "siteB" | "siteThird"> {
-  readonly client: ClientUrl | null;
-  readonly failoverMs: number;
-  readonly startMs: number;
-  readonly copyMB: number;
-}
+export type StackOptions = Readonly<ReturnType<typeof optionsOf>>;
 
-export function optionsOf({ options }: Pick<SystemSpec, "options">): StackOptions {
+export function optionsOf({ options }: Pick<SystemSpec, "options">) {
   const given = (options ?? {}) as Given;
   const url = parseClientUrl(given.client ?? "");
   return {

@@ -30,13 +30,10 @@ function refuse(message: string, hint: string): never {
 /** A node that shares the network of another is at that node's site. */
 function sitesOf(stack: Nodes, { siteA, siteB, siteThird }: StackOptions): Map<string, Site> {
   const sites = new Map<string, Site>();
-  const lists = [
-    ["a", siteA],
-    ["b", siteB],
-    ["third", siteThird],
-  ] as const;
-  for (const [site, list] of lists) {
-    for (const node of list?.split(",").flatMap((it) => requireNodes(stack, it.trim())) ?? []) {
+  const lists = { a: siteA, b: siteB, third: siteThird };
+  for (const site of ["a", "b", "third"] as const) {
+    const names = lists[site]?.split(",") ?? [];
+    for (const node of names.flatMap((it) => requireNodes(stack, it.trim()))) {
       const { name } = networkOwner(stack, node);
       if ((sites.get(name) ?? site) !== site)
         refuse(`${name} cannot be at two sites`, "Name each service once.");

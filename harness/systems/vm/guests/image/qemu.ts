@@ -56,12 +56,8 @@ export function bootCommand(
       ? ["-accel", "kvm", "-cpu", "host"]
       : ["-accel", "tcg,tb-size=128", "-cpu", "Nehalem"]),
     ...["-m", String(options["memoryMB"]), "-smp", String(options["cpus"])],
-    ...[
-      "-blockdev",
-      `${VOLUME},node-name=disk`,
-      "-device",
-      "virtio-blk-pci,drive=disk,bootindex=0",
-    ],
+    ...["-blockdev", `${VOLUME},node-name=disk`],
+    ...["-device", "virtio-blk-pci,drive=disk,bootindex=0"],
     ...["-netdev", network, "-device", "virtio-net-pci,netdev=net,romfile="],
     // Some boot loaders hang without a screen.
     ...["-device", "VGA", "-device", "virtio-rng-pci"],
