@@ -21,7 +21,6 @@ import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
 import { Injections } from "./timeline/injections.ts";
-import { awaitLateRecovery } from "./timeline/late.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/evidence.ts";
 
@@ -213,4 +212,28 @@ export function afterReplies(workload: Workload, replies?: number): () => boolea
   const from = workload.probeReplies?.();
   if (from === undefined || replies === undefined) return () => false;
   return () => (workload.probeReplies?.() ?? from) >= from + replies;
+}
+
+const LATE_MAX_US = 20_000_000;
+
+/**
+ * A recovery that misses its deadline is still measured, so that the user can allow for it.
+ * Call it after the wait for convergence and for a reply.
+ * @returns null if the system recovered in time, or still does not
+ */
+async function awaitLateRecovery(
+  rig: Rig,
+  plan: Plan,
+  { convergedAt, last }: { readonly convergedAt: Micros | null; readonly last: Micros },
+): Promise<{ readonly convergedAtUs: Micros; readonly lateAfterMs: number } | null> {
+  const hasReplied = (since: Micros): boolean => rig.hasRepliedSince?.(since) ?? true;
+  if (systemOf(plan.topology).recoverMs === undefined || plan.budget !== "inside") return null;
+  if (convergedAt !== null && hasReplied(convergedAt)) return null;
+  const missedAt = rig.now();
+  const isBack = (): boolean =>
+    hasReplied(missedAt) && (plan.converge === "service" || rig.isRedundant());
+  if (!(await rig.waitFor(isBack, missedAt + LATE_MAX_US))) return null;
+  const lateAfterMs = Math.round((rig.now() - last) / 1_000);
+  const convergedAtUs = await waitForConvergence(rig, plan, rig.now());
+  return convergedAtUs === null ? null : { convergedAtUs, lateAfterMs };
 }

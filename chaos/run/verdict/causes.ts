@@ -1,6 +1,6 @@
 /** Adds the likely cause to a server's lost writes or stale reads. */
-import { describeIncidents } from "../../../harness/check/causes/describe.ts";
 import {
+  describeIncidents,
   type FaultPeriod,
   type Incident,
   lossesIn,

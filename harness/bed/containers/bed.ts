@@ -17,9 +17,8 @@ import { RealTime } from "../local/real-time.ts";
 import type { Deployment, Env } from "./deployment.ts";
 import { Containers } from "./engine/containers.ts";
 import { RunProject } from "./engine/project.ts";
-import { flowsBetween } from "./network/flows.ts";
 import { HolderLinks } from "./network/links.ts";
-import { HolderNetwork } from "./network/network.ts";
+import { flowsBetween, HolderNetwork } from "./network/network.ts";
 
 export interface ContainerSetup {
   readonly deployment: Deployment;

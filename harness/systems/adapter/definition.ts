@@ -3,9 +3,11 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import { topologyOf } from "../../bed/local/address-plan.ts";
+import { numberField } from "../../check/events.ts";
 import { leadersIn } from "../../check/leaders.ts";
-import { checkProxied } from "../../check/proxied.ts";
+import { counted } from "../../check/wording.ts";
 import { eventsNamed } from "../../record/events.ts";
+import type { CheckResult, RunEvent } from "../../record/types.ts";
 import { extensionEntries } from "../../rig/custom-fault.ts";
 import type {
   Contender,
@@ -21,9 +23,8 @@ import { CLIENT_OPTIONS } from "../external/options.ts";
 import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
 import type { Adapter, AdapterOptions } from "./adapter.ts";
 import { chooseStorage, DEVICE_OPTIONS, storageNotes, tearNotes } from "./devices/choice.ts";
-import { membersOfAdapter, operationsOfAdapter } from "./members.ts";
+import { failoverMsOfAdapter, membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { installedVersion } from "./programs.ts";
-import { failoverMsOfAdapter } from "./settings.ts";
 
 /** Without `libfaketime`, the planned faults decide. */
 const FAULT_OPTIONS = { ...DEVICE_OPTIONS, libfaketime: v.optional(v.picklist(["on", "off"])) };
@@ -202,4 +203,24 @@ const adapterSchema = v.pipe(
 export function importAdapter(path: string): Promise<Adapter> {
   const guide = "docs/guides/adapters.md";
   return importUserModule(path, { noun: "adapter", schema: adapterSchema, guide });
+}
+
+/**
+ * Whether the nodes of an adapter's system talked to each other only through the proxies.
+ * A bypass is the adapter's mistake, not the system's. It makes the run `unknown`.
+ */
+export function checkProxied(events: readonly RunEvent[]): CheckResult {
+  const name = "proxied";
+  const last = eventsNamed(events, "connections").at(-1);
+  const direct = last?.direct;
+  if (Array.isArray(direct) && direct.length > 0) {
+    const why = `link faults and delays miss these direct connections: ${direct.join(", ")}`;
+    return { name, verdict: "unknown", why };
+  }
+  if (last === undefined || numberField(last, "proxied") === 0) {
+    return { name, verdict: "unknown", why: "no node was seen to connect through a proxy" };
+  }
+  const connections = counted(numberField(last, "proxied"), "connection");
+  const samples = counted(numberField(last, "samples"), "sample");
+  return { name, verdict: "pass", why: `${connections} between nodes in ${samples}, none direct` };
 }

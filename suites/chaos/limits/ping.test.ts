@@ -1,8 +1,7 @@
 /** `--ping` reads the ping of every system. The samples were written for this test. */
 import t from "tap";
 import { impairmentOf } from "../../../chaos/experiments/limits/flags.ts";
-import { distributionOf } from "../../../chaos/experiments/limits/ping/distribution.ts";
-import { withLink } from "../../../chaos/experiments/limits/ping/link.ts";
+import { distributionOf, withLink } from "../../../chaos/experiments/limits/ping/link.ts";
 import { parsePing } from "../../../chaos/experiments/limits/ping/output.ts";
 
 const LINUX = `PING 192.0.2.7 (192.0.2.7) 56(84) bytes of data.

@@ -1,8 +1,9 @@
 /** The likely cause of lost writes and stale reads follows from the evidence alone. */
 import t from "tap";
-import { describeIncidents, leadingIncident } from "../../../harness/check/causes/describe.ts";
 import {
+  describeIncidents,
   type FaultPeriod,
+  leadingIncident,
   lossesIn,
   staleReadsIn,
 } from "../../../harness/check/causes/incidents.ts";

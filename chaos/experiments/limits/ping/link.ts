@@ -1,11 +1,10 @@
 /** Turns the file of `--ping` into a round trip, jitter and loss. */
 import { resolve } from "node:path";
+import { mean, quantileSorted, standardDeviation } from "simple-statistics";
 import { MIB, readTextSync } from "../../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 import { badFlag, rangeOf, type SweepFlags } from "../flags.ts";
-import { type Distribution, distributionOf } from "./distribution.ts";
-import { parsePing } from "./output.ts";
-import type { PingRun } from "./reports.ts";
+import { type PingRun, parsePing, type Summary } from "./output.ts";
 
 export interface Linked {
   /** With `rtt`, `jitter` and `loss` filled in. The user's own jitter and loss take precedence. */
@@ -97,4 +96,81 @@ function read(path: string, cwd: string): string {
   } catch (error: unknown) {
     throw error instanceof UsageError ? badFlag(error.message, EXAMPLE) : error;
   }
+}
+
+/** Milliseconds. */
+interface Distribution {
+  readonly typicalMs: number;
+  /** The standard deviation of the usual replies. */
+  readonly deviationMs: number;
+  /** Each is a share of the replies, late by `meanMs` on average. */
+  readonly tail: readonly { readonly share: number; readonly meanMs: number }[];
+  /** The slowest replies, which are too few to give a rate. */
+  readonly outliers: number;
+  readonly maxMs: number;
+  /** The file lists no replies, so the tail is an estimate. */
+  readonly isFromSummary: boolean;
+}
+
+/** Windows prints whole milliseconds. */
+const LATE_MIN_MS = 1;
+/** Late replies give a rate from this count and share. */
+const RATE_MIN = { count: 2, share: 0.001 } as const;
+/** Each band of the tail reaches this many times as far as the one before. */
+const BAND = 4;
+
+/** Splits the round trips of a ping run into the usual ones and a tail of late ones. */
+export function distributionOf({ times, summary, received }: PingRun): Distribution {
+  // The summary covers the whole run, even if lines were left out.
+  return summary !== null && times.length < received
+    ? ofSummary(summary, received)
+    : ofTimes(times);
+}
+
+function ofTimes(times: readonly number[]): Distribution {
+  const sorted = times.toSorted((left, right) => left - right);
+  const typicalMs = quantileSorted(sorted, 0.5);
+  // A delay has a floor, so the faster half shows the usual spread whatever the tail is.
+  const lateMs = Math.max(LATE_MIN_MS, 2 * (typicalMs - quantileSorted(sorted, 0.05)));
+  const late = sorted.map((ms) => ms - typicalMs).filter((ms) => ms > lateMs);
+  const least = Math.max(RATE_MIN.count, Math.ceil(RATE_MIN.share * sorted.length));
+  const bandOf = (ms: number): number => Math.floor(Math.log(ms / lateMs) / Math.log(BAND));
+  // The farthest band that enough replies reach. Later ones count as if they were in it.
+  const farthest = late.length < least ? -1 : bandOf(late.at(-least) ?? lateMs);
+  const tail = Array.from({ length: farthest + 1 }, (_, band) =>
+    late.filter((ms) => Math.min(farthest, bandOf(ms)) === band),
+  ).filter(({ length }) => length > 0);
+  const reachMs = lateMs * BAND ** (farthest + 1);
+  return {
+    typicalMs,
+    deviationMs: standardDeviation(sorted.slice(0, sorted.length - late.length)),
+    tail: tail.map((band) => ({
+      share: band.length / sorted.length,
+      meanMs: mean(band.map((ms) => Math.min(ms, reachMs))),
+    })),
+    outliers: late.filter((ms) => bandOf(ms) > farthest).length,
+    maxMs: sorted.at(-1) ?? 0,
+    isFromSummary: false,
+  };
+}
+
+function ofSummary({ min, mean: all, max, deviation }: Summary, count: number): Distribution {
+  // The slowest reply is known exactly, so the others' mean and variance follow.
+  const others = Math.max(1, count - 1);
+  const rest = Math.max(min, all - (max - all) / others);
+  const above = rest - min;
+  const known = { maxMs: max, isFromSummary: true, tail: [] };
+  // Without a deviation, the usual replies are taken to be spread evenly.
+  const evenMs = (max - min) / Math.sqrt(12);
+  if (max - rest <= Math.max(LATE_MIN_MS, 3 * above))
+    return { ...known, typicalMs: all, deviationMs: deviation ?? evenMs, outliers: 0 };
+  const squares = deviation === undefined ? null : deviation ** 2 - (max - all) ** 2 / others;
+  const variance = squares === null ? above ** 2 / 3 : Math.max(0, (count * squares) / others);
+  if (Math.sqrt(variance) <= Math.max(above, LATE_MIN_MS / 2))
+    return { ...known, typicalMs: rest, deviationMs: Math.sqrt(variance), outliers: 1 };
+  // Many tails fit a summary. This takes the most frequent one: all other replies are fastest.
+  const meanMs = Math.min(max - min, (0.75 * (variance + above ** 2)) / above);
+  const tail = [{ share: above / meanMs, meanMs }];
+  const outliers = Number(max > min + 2 * meanMs);
+  return { ...known, typicalMs: min, deviationMs: 0, tail, outliers };
 }
