@@ -128,7 +128,7 @@ async function qualifySystem(command: CommandUnknownOpts): Promise<void> {
   const isQualified = (envFile ?? without) !== undefined;
   const hasLevel = system !== undefined && command.getOptionValueSource("level") === "cli";
   if (!isQualified && !hasLevel) return;
-  const { systemOf } = await import("../../../harness/systems/registry.ts");
+  const { systemOf } = await import("../../harness/systems/registry.ts");
   const { level, hasContainers } = systemOf({ system });
   if (hasLevel && level === 0)
     throw new UsageError(

@@ -1,5 +1,5 @@
 /** A campaign's progress so far, stored so that the campaign can be resumed. */
-import { existsSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import * as v from "valibot";
 
 const count = v.pipe(v.number(), v.minValue(0));
@@ -66,12 +66,11 @@ export type CampaignFailure = v.InferOutput<typeof failureSchema>;
 
 /** Null if the file is missing, incomplete or invalid. */
 export function readCampaign(path: string): CampaignState | null {
-  if (!existsSync(path)) return null;
   try {
     const read = v.safeParse(stateSchema, JSON.parse(readFileSync(path, "utf8")));
     return read.success ? read.output : null;
   } catch {
-    // Truncated file.
+    // Missing or truncated.
     return null;
   }
 }

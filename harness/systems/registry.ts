@@ -13,6 +13,7 @@ import { timingOf } from "../rig/sites.ts";
 import { HarnessError } from "../support/errors.ts";
 import { joinSystem, splitSystem } from "../support/system-flags.ts";
 import { UsageError } from "../support/usage-error.ts";
+import { isModulePath } from "../support/user-module.ts";
 import { defineSystem, importAdapter, recordedSystem } from "./adapter/definition.ts";
 import { etcd } from "./etcd.ts";
 import { loadProtocol } from "./external/protocols/registry.ts";
@@ -36,10 +37,6 @@ export const SYSTEMS: readonly SystemDefinition[] = [
 /** Adapters by the absolute path of their file. */
 const loaded = new Map<string, SystemDefinition>();
 
-export function isAdapterFile(system: string): boolean {
-  return /[./]/.test(system);
-}
-
 /**
  * Loads an adapter or compose file, and returns the name under which `systemOf` finds the system. Call it
  * only with what the user typed: a scenario or a stored plan is data and must not execute code.
@@ -52,7 +49,7 @@ export async function loadSystem(
   // biome-ignore lint/style/noProcessEnv: Compose interpolates the caller's environment
   env: StartContext["env"] = process.env,
 ): Promise<string> {
-  if (!isAdapterFile(system)) return systemOf({ system }).name;
+  if (!isModulePath(system)) return systemOf({ system }).name;
   if (isComposeFile(system)) {
     const { files, envFile: typed, without } = splitSystem(system);
     const [paths, envFile] = [composePaths(files, cwd), typed.map((it) => resolve(cwd, it))];
@@ -109,7 +106,7 @@ export function failoverMsOf(spec: ClusterSpec): number {
 /** @throws HarnessError BAD_SCENARIO for an adapter or guest file that the user has not named */
 export function requireLoaded({ system = "", guest }: Pick<ClusterSpec, "system" | "guest">): void {
   requireGuestLoaded({ guest });
-  if (!isAdapterFile(system) || loaded.has(system)) return;
+  if (!isModulePath(system) || loaded.has(system)) return;
   const noun = isComposeFile(system) ? "compose file" : "adapter";
   throw new HarnessError("BAD_SCENARIO", `the ${noun} ${system} must be given with --system`, {
     hint: "Faultline runs no code that only a scenario or plan names.",
@@ -118,7 +115,7 @@ export function requireLoaded({ system = "", guest }: Pick<ClusterSpec, "system"
 
 /** @throws HarnessError BAD_SCENARIO for an unknown name */
 export function systemOf({ system = pair.name }: Pick<ClusterSpec, "system">): SystemDefinition {
-  if (isAdapterFile(system))
+  if (isModulePath(system))
     return (
       loaded.get(system) ??
       (isComposeFile(system) ? recordedStack(splitSystem(system).files) : recordedSystem(system))

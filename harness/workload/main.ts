@@ -162,12 +162,8 @@ async function main(): Promise<void> {
   const file = fileFromArguments();
   const now = (): number => Number(process.hrtime.bigint() / 1_000n) - file.runStartUs;
   const history = openHistory(file.historyFile);
-  history.write({
-    type: "header",
-    schema: RECORD_SCHEMA,
-    scenario: file.scenario,
-    seed: file.seed,
-  });
+  const { scenario, seed } = file;
+  history.write({ type: "header", schema: RECORD_SCHEMA, scenario, seed });
   const leave = (): void => {
     history.close();
     process.exit(0);

@@ -1,13 +1,25 @@
 /** The HTML report of any number of runs. Import it lazily: the chart library is slow to load. */
 
+import * as Plot from "@observablehq/plot";
 import { worstVerdict } from "../../harness/check/verdict.ts";
+import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import { decisive } from "../ci/cases.ts";
+import type { ScenarioNote } from "../ci/summary.ts";
 import type { ReportedRun } from "../model/details.ts";
-import { counted } from "../model/format.ts";
-import { type Batch, manyRunsPage } from "./many-runs.ts";
+import { figuresOf } from "../model/figures.ts";
+import { clipped, counted, formatMs, whole } from "../model/format.ts";
+import { groupBy, largest } from "../model/lists.ts";
+import { type Matrix, type MatrixCell, matrixOf } from "../model/matrix.ts";
+import { serviceTableOf } from "../model/service-table.ts";
+import { summaryView } from "../model/summary.ts";
+import { testedByAll } from "../model/tested.ts";
+import { caveatsOf, totalsOf, worstFirst } from "../model/totals.ts";
+import { decades, svg } from "./chart.ts";
 import { page } from "./page.ts";
-import { note } from "./parts.ts";
+import { badge, callout, cards, header, note, searchable, section, table } from "./parts.ts";
 import { runPage } from "./run.ts";
+import { callMap, findingsOf, type LinkToRun, tableSection } from "./service-table.ts";
+import { type Content, type Html, html } from "./template.ts";
 
 const EVENTS_MAX = 2_000;
 
@@ -29,4 +41,169 @@ export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch>
     `${word} ${counted(runs.length, "run")}`,
     manyRunsPage(runs, { verdict, skipped, notes, slower }),
   );
+}
+
+/** How many runs, worst first, get each level of detail. These bound the size of the file. */
+const SHOWN = { callouts: 3, charts: 20, pages: 200, rows: 2_000 } as const;
+const LINKED_EVENTS_MAX = 300;
+const REASON_LENGTH_MAX = 300;
+
+interface Batch {
+  /** May be worse than every run's, for example after a regression or with a missing shard. */
+  readonly verdict: Verdict;
+  readonly skipped: readonly ScenarioNote[];
+  readonly notes: readonly string[];
+  /** The scenarios that regressed against a baseline. */
+  readonly slower: readonly string[];
+}
+
+/** The overview of many runs, followed by the pages that it links to. */
+function manyRunsPage(unordered: readonly ReportedRun[], batch: Batch): Html {
+  const runs = worstFirst(unordered);
+  const pages = runs.slice(0, SHOWN.pages);
+  const link: LinkToRun = (run, content) => {
+    const index = pages.findIndex(({ verdict }) => verdict === run);
+    return index < 0 ? content : html`<a href="#run-${index + 1}">${content}</a>`;
+  };
+  const verdicts = runs.map(({ verdict }) => verdict);
+  return html`<div class="overview">${overview(verdicts, batch, link)}</div>${pages.map(linkedPage)}`;
+}
+
+function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRun): Content {
+  const scenarios = counted(new Set(runs.map(({ scenario }) => scenario)).size, "scenario");
+  const commits = [...new Set(runs.map(({ commit }) => commit))];
+  const origin = commits.length === 1 ? `commit ${commits[0]}` : counted(commits.length, "commit");
+  const services = serviceTableOf(runs, batch.slower);
+  const tested = batch.verdict === "pass" ? testedByAll(runs) : null;
+  const failed = runs
+    .filter(({ verdict }) => verdict !== "pass" && services === null)
+    .slice(0, SHOWN.callouts);
+  const skipped = batch.skipped.map(({ scenario, why }) => [scenario, why]);
+  return [
+    header(
+      [
+        badge(batch.verdict),
+        " ",
+        runs.length === 0 ? "No run records" : counted(runs.length, "run"),
+      ],
+      runs.length > 0 && `${scenarios} · ${origin}`,
+    ),
+    batch.notes.map((text) =>
+      batch.verdict === "pass" ? note(text) : callout("unknown", "Note", text),
+    ),
+    tested !== null && callout("pass", "Exercised", tested),
+    services !== null && [
+      findingsOf(services, link),
+      tableSection(services, link),
+      callMap(services.calls),
+    ],
+    failed.map((run) =>
+      callout(run.verdict, run.verdict, [
+        link(run, `${run.scenario}, seed ${run.seed}`),
+        `: ${reason(run)}`,
+      ]),
+    ),
+    runs.length > 0 &&
+      services === null && [
+        cards(totalsOf(runs)),
+        matrixSection(matrixOf(runs), link),
+        runList(runs, link),
+      ],
+    skipped.length > 0 && section("Skipped", table(["Scenario", "Reason"], skipped)),
+  ];
+}
+
+function runList(runs: readonly VerdictDocument[], link: LinkToRun): Html {
+  const rows = runs
+    .slice(0, SHOWN.rows)
+    .map((run) => [
+      badge(run.verdict),
+      link(run, html`<span class="nowrap">${run.scenario}</span>`),
+      run.seed,
+      html`<span class="nowrap">${formatMs(figuresOf(run).downtimeMs)}</span>`,
+      run.verdict !== "pass" && html`<div class="prose">${reason(run)}</div>`,
+    ]);
+  return section(
+    "Runs",
+    searchable("Search runs", table(["Result", "Scenario", "Seed", "Downtime", "Problem"], rows)),
+    runs.length > rows.length && note(`Showing the worst ${whole(rows.length)} runs.`),
+  );
+}
+
+function reason(run: VerdictDocument): string {
+  const [first, ...others] = summaryView(run).problems.filter(({ tone }) => tone !== undefined);
+  const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
+  return clipped(first?.value ?? "", REASON_LENGTH_MAX) + more;
+}
+
+function linkedPage(run: ReportedRun, index: number): Html {
+  const body = runPage(run, { hasCharts: index < SHOWN.charts, eventsMax: LINKED_EVENTS_MAX });
+  return html`<article class="run" id="run-${index + 1}"><p><a href="#">← All runs</a></p>${body}</article>`;
+}
+
+const BINS_PER_DECADE = 12;
+
+function matrixSection({ columns, rows }: Matrix, link: LinkToRun): Html {
+  const all = rows.flatMap(({ cells }) => cells.flatMap((cell) => cell?.downtimes ?? []));
+  const ticks = decades(1, Math.max(1, largest(all.filter(Number.isFinite)) ?? 1));
+  const body = rows.map(({ name, faults, cells }) => [
+    html`<strong>${name}</strong><br><span class="muted">${faults.join(", ")}</span>`,
+    ...cells.map((cell) => (cell === null ? note("not run") : distribution(cell, ticks, link))),
+  ]);
+  return section(
+    "Downtime by fault and level",
+    note("Runs passed, and a histogram of each run's longest downtime on a shared log scale."),
+    table(["Fault", ...columns], body),
+  );
+}
+
+function distribution(cell: MatrixCell, ticks: readonly number[], link: LinkToRun): Html {
+  const { verdict, passed, runs, downtimes } = cell;
+  const ended = downtimes.filter(Number.isFinite);
+  return html`<div class="distribution">
+${link(runs[0], badge(verdict, `${whole(passed)}/${whole(runs.length)}`))}
+${ended.length > 0 && histogram(ended, ticks)}<span>${figures(cell)}</span></div>
+<small class="unknown">${caveatsOf(runs).join(", ")}</small>`;
+}
+
+function figures({ downtime: { n, p50, max }, runs }: MatrixCell): Content {
+  if (n === 0) return "not measured";
+  const found = n === 1 ? formatMs(max) : html`p50 ${formatMs(p50)}<br>max ${formatMs(max)}`;
+  return [found, n < runs.length && html`<br>${whole(runs.length - n)} not measured`];
+}
+
+function histogram(downtimes: readonly number[], ticks: readonly number[]): Html {
+  const binOf = (ms: number): number => Math.floor(Math.log10(Math.max(ms, 1)) * BINS_PER_DECADE);
+  const edge = (bin: number): number => 10 ** (bin / BINS_PER_DECADE);
+  const bins = [...groupBy(downtimes, (ms) => String(binOf(ms)))].map(([bin, { length }]) => {
+    return { from: edge(Number(bin)), to: edge(Number(bin) + 1), runs: length };
+  });
+  return svg({
+    width: 230,
+    height: 36,
+    marginTop: 2,
+    marginBottom: 16,
+    marginLeft: 14,
+    marginRight: 14,
+    x: {
+      type: "log",
+      domain: [1, ticks.at(-1)],
+      ticks,
+      tickSize: 2,
+      label: null,
+      tickFormat: (ms: number) => (ms < 1_000 ? `${ms} ms` : `${ms / 1_000} s`),
+    },
+    y: { axis: null },
+    marks: [
+      Plot.ruleY([0], { stroke: "var(--line)" }),
+      // The outline keeps a single outlier visible beside a bin of thousands.
+      Plot.rectY(bins, {
+        x1: "from",
+        x2: "to",
+        y: "runs",
+        fill: "var(--blue)",
+        stroke: "var(--blue)",
+      }),
+    ],
+  });
 }

@@ -127,6 +127,8 @@ function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame
     { rtt: rttOfMiles(150, sweep.routeFactor), name: "150 miles", dy: 6 },
     { rtt: 10, name: "10 ms", dy: 20 },
   ].filter(() => asked === null);
+  const label = { frameAnchor: "left", dx: 4, dy: -9, fill: red } as const;
+  const floor = { x: Plot.identity, fill: guide, fillOpacity: 0.1, clip: true };
   const floorEnd = 0.9 * Math.min(frame.xMax, frame.yMax);
   return [
     landmarks.map(({ rtt, name, dy }) => [
@@ -150,22 +152,10 @@ function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame
         ],
     Plot.ruleY([0]),
     Plot.ruleY([bound], { stroke: red }),
-    Plot.text([text], {
-      y: bound,
-      frameAnchor: "left",
-      dx: 4,
-      dy: -9,
-      fill: red,
-      ...outline(colours),
-    }),
+    Plot.text([text], { y: bound, ...label, ...outline(colours) }),
     "percentile" in metric && metric.kind !== "request"
       ? [
-          Plot.areaY([0, frame.xMax], {
-            x: Plot.identity,
-            fill: guide,
-            fillOpacity: 0.1,
-            clip: true,
-          }),
+          Plot.areaY([0, frame.xMax], floor),
           Plot.text(["fibre floor"], { x: floorEnd * 0.9, y: floorEnd * 0.4, fill: guide }),
         ]
       : null,
@@ -223,17 +213,12 @@ function legend({ findings, objective, colours }: Panel, data: readonly Datum[])
   ];
   const corner = { frameAnchor: "bottom-left" } as const;
   return [
-    sweep.levels.map((level, index) =>
-      Plot.text(
-        [level < 3 ? `● ${sweep.system ?? "Level 2 (mirrored disk)"}` : "■ Level 3 (lockstep)"],
-        {
-          ...corner,
-          dx: 170 * index - 44,
-          dy: 56,
-          fill: colours[level < 3 ? 2 : 3],
-        },
-      ),
-    ),
+    sweep.levels.map((level, index) => {
+      const name =
+        level < 3 ? `● ${sweep.system ?? "Level 2 (mirrored disk)"}` : "■ Level 3 (lockstep)";
+      const fill = colours[level < 3 ? 2 : 3];
+      return Plot.text([name], { ...corner, dx: 170 * index - 44, dy: 56, fill });
+    }),
     Plot.text([notes.join(", ")], { ...corner, dx: -44, dy: 74, fill: colours.guide }),
   ];
 }

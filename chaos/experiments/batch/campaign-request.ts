@@ -1,9 +1,11 @@
 /** Finds the campaign that a command names. Other settings name another, so results never mix. */
+
 import { readFileSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { isAdapterFile, systemOf } from "../../../harness/systems/registry.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { workloadOf } from "../../../harness/workload/registry.ts";
 import { givenIn, wordsOf } from "../../plan/settings.ts";
@@ -69,7 +71,7 @@ function scopeOf(scenario: ScenarioRuns, flags: RunFlags): CampaignScope {
   const others = givenIn(asked).filter((it) => !SPELLED_OUT.includes(it.name));
   if (asked.name === `swarm/${scope.profile}` && isSimulated(bed) && others.length === 0)
     return scope;
-  const files = system !== undefined && isAdapterFile(system) ? (definition.files ?? [system]) : [];
+  const files = system !== undefined && isModulePath(system) ? (definition.files ?? [system]) : [];
   const contents = files.map((file) => readFileSync(file, "utf8"));
   const hash = hashOf([others.flatMap(wordsOf), plan, contents]).slice(0, 12);
   const named = system === undefined ? {} : { system: definition.name };

@@ -93,9 +93,7 @@ export class Campaign {
     const { last, early } = this.#state;
     while (early.includes(this.#nextToTake)) this.#nextToTake += 1;
     if (this.#nextToTake > last) return null;
-    const seed = this.#nextToTake;
-    this.#nextToTake += 1;
-    return seed;
+    return this.#nextToTake++;
   }
 
   /** @returns the failure to report, or null if the seed passed */

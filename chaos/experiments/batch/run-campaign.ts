@@ -56,17 +56,10 @@ export async function runCampaign(
   const state = withUndrawnFaults(campaign.state(), scenario);
   const { requireMarks = false, shard } = flags;
   const listed = coveragePointsOf(state);
-  const by = {
-    listed,
-    jobs,
-    requireMarks,
-    isShard: shard !== undefined,
-    isInterrupted: signal.aborted,
-  };
-  return {
-    summary: summaryOf(state, flags, signal.aborted),
-    campaign: summarizeCampaign(state, by),
-  };
+  const isShard = shard !== undefined;
+  const by = { listed, jobs, requireMarks, isShard, isInterrupted: signal.aborted };
+  const summary = summaryOf(state, flags, signal.aborted);
+  return { summary, campaign: summarizeCampaign(state, by) };
 }
 
 /** Adds the kinds of fault that no plan had, which the summary must name too. */

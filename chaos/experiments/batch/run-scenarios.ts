@@ -61,11 +61,8 @@ async function runOne(
   const files = prepareReports(options, context);
   context.progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
   const planned = { ...scenario, planFor: () => plan };
-  const runs = await runPlanned(
-    { scenario: planned, seed: plan.seed },
-    options.keepCluster === true,
-    context,
-  );
+  const task = { scenario: planned, seed: plan.seed };
+  const runs = await runPlanned(task, options.keepCluster === true, context);
   const baseline = await compare(runs, { ...request, scenarios: [planned] }, context);
   const problems = runs.length === 0 ? ["interrupted after 0 of 1 runs"] : [];
   const summary = summarizeResults({ command: "run", commit, runs, problems, baseline });

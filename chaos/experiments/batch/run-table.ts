@@ -78,17 +78,11 @@ function unconfirmed(
     `A fresh stack did not confirm it. It may be intermittent, or caused by ${before.join(", ")}.`,
     `record: ${first.record}`,
   ];
-  const { scenario, replay } = first.verdict;
+  const { scenario } = first.verdict;
   const words = [...new Set([...before, scenario])].join(" ");
-  return [
-    {
-      group: "used stack",
-      name: `during ${scenario}`,
-      status: hasFailed ? "fail" : "unknown",
-      why,
-      replay: replay.replace(` run ${scenario} `, ` run ${words} `),
-    },
-  ];
+  const replay = first.verdict.replay.replace(` run ${scenario} `, ` run ${words} `);
+  const status = hasFailed ? "fail" : "unknown";
+  return [{ group: "used stack", name: `during ${scenario}`, status, why, replay }];
 }
 
 class SharedStack {

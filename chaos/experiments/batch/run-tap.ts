@@ -126,9 +126,6 @@ function toCase([group = "", ...names]: readonly string[], result: Result): Test
   // The other diagnostics of a crashed file can include its environment, and so CI secrets.
   const { diff, at, exitCode, signal } = (result.diag ?? {}) as Record<string, unknown>;
   const details = stringify({ diff, at, exitCode, signal }).trimEnd().split("\n");
-  return {
-    ...label,
-    status: "fail",
-    why: [result.name, ...details.filter((line) => line !== "{}")],
-  };
+  const why = [result.name, ...details.filter((line) => line !== "{}")];
+  return { ...label, status: "fail", why };
 }

@@ -79,13 +79,9 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
     ...plans,
     planFor: (seed) => applyGates(plans.planFor(seed), asked),
     run: (plan, onProgress, how) => {
+      const replayOf = (folder: string): string => replayCommand(asked, plan, folder, cwd);
       const run = (isRecorded: boolean): Promise<RunOutcome> =>
-        runPlan(plan, {
-          ...how,
-          isRecorded,
-          replayOf: (folder) => replayCommand(asked, plan, folder, cwd),
-          onProgress,
-        });
+        runPlan(plan, { ...how, isRecorded, replayOf, onProgress });
       return asked.isLean === true && isSimulated(plan.bed) ? runLean(run) : run(true);
     },
   };

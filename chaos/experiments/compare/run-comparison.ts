@@ -10,16 +10,16 @@ import type { Contender } from "../../../harness/rig/definition.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
 import {
   bedFor,
   bedsOf,
   hasCapability,
-  isAdapterFile,
   loadSystem,
   SYSTEMS,
   systemOf,
 } from "../../../harness/systems/registry.ts";
-import { isGuestFile, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
+import { requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import {
   type ComparedSystem,
   type SystemComparison,
@@ -85,7 +85,7 @@ export async function runComparison(
     onProgress(`run ${index + 1} of ${turns.length}: ${entrant.name}, seed ${plan.seed}`);
     const adapter = entrant.file === undefined ? "" : ` --system ${quoted(entrant.file)}`;
     const { guest = "" } = plan.topology;
-    const files = isGuestFile(guest) ? ` --guest ${quoted(guest)}` : adapter;
+    const files = isModulePath(guest) ? ` --guest ${quoted(guest)}` : adapter;
     const outcome = await runPlan(plan, {
       replayOf: (record) => `${FAULTLINE} replay ${quoted(shortPath(record, place.cwd))}${files}`,
       onProgress: () => undefined,
@@ -209,7 +209,7 @@ async function entrantsOf(
     const scenario = scenarioOf(offer, conditions);
     requireGuestBed(scenario, conditions.bed);
     await system.installed?.(env);
-    entrants.push({ name, scenario, file: isAdapterFile(given) ? given : undefined });
+    entrants.push({ name, scenario, file: isModulePath(given) ? given : undefined });
   }
   if (
     conditions.guest !== undefined &&
@@ -228,7 +228,7 @@ async function entrantsOf(
 }
 
 async function offerOf(given: string, cwd: string): Promise<Offer> {
-  const isFile = isAdapterFile(given);
+  const isFile = isModulePath(given);
   const systems = isFile ? [await loadSystem(given, cwd)] : SYSTEMS.map(({ name }) => name);
   const offers = systems.flatMap((system) =>
     Object.entries(systemOf({ system }).contenders ?? {}).map(([name, contender]) => ({

@@ -6,24 +6,13 @@ import type { ClusterSpec, DiskSource } from "../../../harness/rig/rig.ts";
 import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
 import { systemWords } from "../../../harness/support/system-flags.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
-import { flagOf, type SweepFlags } from "./flags.ts";
+import { AXES, flagOf, type SweepFlags } from "./flags.ts";
 
 /** The start of a point's replay command. Its plan cannot express the experiment. */
 export const POINT_REPLAY = `${FAULTLINE} limits `;
 
 /** The flags that select points or outputs. All others are repeated as typed. */
-const NOT_REPEATED = new Set([
-  "distance",
-  "miles",
-  "km",
-  "rtt",
-  "ping",
-  "points",
-  "level",
-  "withDr",
-  "out",
-  "json",
-]);
+const NOT_REPEATED = new Set([...AXES, "ping", "points", "level", "withDr", "out", "json"]);
 const CHUNK = 64 * 1024;
 const ZEROS = Buffer.alloc(CHUNK);
 

@@ -9,7 +9,7 @@ import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import { readDuration, readDurationWithUnit } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 
-const AXES = ["distance", "miles", "km", "rtt"] as const;
+export const AXES = ["distance", "miles", "km", "rtt"] as const;
 export const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
 export const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
 

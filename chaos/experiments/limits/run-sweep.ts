@@ -6,9 +6,9 @@ import { isSimulated, usesContainers } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
-import { DOUBTS } from "../../../reports/limits/curves.ts";
+import { type Curve, DOUBTS } from "../../../reports/limits/curves.ts";
 import { brokenRequirement } from "../../../reports/limits/limit.ts";
-import { samplesNeeded } from "../../../reports/limits/objective.ts";
+import { type Objective, samplesNeeded } from "../../../reports/limits/objective.ts";
 import {
   askedRtt,
   isUsable,
@@ -22,9 +22,9 @@ import { startSession } from "../../run/compose/session.ts";
 import { planOf } from "../../run/suite/options.ts";
 import { decide } from "./decision.ts";
 import type { Method } from "./experiment.ts";
+import { curveOf } from "./findings.ts";
 import { saveSweep } from "./folder.ts";
 import { type PointJob, type PointResult, runPoint } from "./run-point.ts";
-import { nextRtt } from "./search.ts";
 import type { Settings } from "./settings.ts";
 import type { Context } from "./testbed.ts";
 
@@ -141,11 +141,8 @@ class Sweeper {
             it.level === level && it.setRttMs > 2 * sites.linkDelayMs && it.downtimeMs !== null,
         );
         const isSound = sweep.measurements.every((it) => brokenRequirement(it) === null);
-        const own = {
-          ...method,
-          samples,
-          isLatencyOnly: isLatency && isSound && (isCovered || isBrief),
-        };
+        const isLatencyOnly = isLatency && isSound && (isCovered || isBrief);
+        const own = { ...method, samples, isLatencyOnly };
         if (isBrief) await this.#add(this.#specOf(level, sites), own, "a brief look for the limit");
         else await this.#addUndisturbed(this.#specOf(level, sites), own, "search");
       }
@@ -227,4 +224,86 @@ async function runPointInCompose(
   } finally {
     await session.end(runDir);
   }
+}
+
+/** For one distance the limit is an aside, for which nobody should wait minutes. */
+const ADDED_MAX = { range: 6, simulated: 2, real: 1 } as const;
+/** An interval is tight at this share of the range. */
+const TIGHT = 0.05;
+/** Toxiproxy delays in whole milliseconds. */
+const RESOLUTION_MS = { real: 0.75, simulated: 0.1 } as const;
+
+/**
+ * Chooses the next distance of a level from the points so far.
+ * The round trip to measure next. Null when the search has ended.
+ */
+export function nextRtt(
+  sweep: Sweep,
+  level: number,
+  objectives: readonly Objective[],
+): number | null {
+  const curve = curveOf(sweep, level, objectives);
+  const { points } = curve;
+  const asked = askedRtt(sweep);
+  const added = points.length - sweep.rttsMs.length;
+  const time = isSimulated(sweep.bed) ? "simulated" : "real";
+  if (added >= ADDED_MAX[asked === null ? "range" : time]) return null;
+  if (curve.outcome === "unknown" || points.some(({ violations }) => violations.length > 0))
+    return null;
+  const resolution = RESOLUTION_MS[time];
+  // The bed adds to the round trip that is set, but limits are in measured round trips.
+  const excess = points.reduce((sum, it) => sum + it.rttMs - it.setRttMs, 0) / points.length;
+  const toSet = (rttMs: number): number => Math.max(0, rttMs - excess);
+  const candidates =
+    asked === null ? inRange(sweep, curve, objectives, toSet) : around(asked, curve, toSet);
+  const isNew = (rtt: number): boolean =>
+    points.every(({ setRttMs }) => Math.abs(setRttMs - rtt) >= resolution);
+  return candidates.map((rtt) => Number(rtt.toFixed(2))).find(isNew) ?? null;
+}
+
+type ToSet = (measuredMs: number) => number;
+
+function inRange(
+  sweep: Sweep,
+  curve: Curve,
+  objectives: readonly Objective[],
+  toSet: ToSet,
+): number[] {
+  const [from = 0, to = 0] = [sweep.rttsMs[0], sweep.rttsMs.at(-1)];
+  const { limit, points, level } = curve;
+  // Two points cannot show a bend, or noise.
+  if (limit === null) return points.length < 3 ? [(from + to) / 2] : [];
+  const tight = TIGHT * (to - from);
+  const width = limit.high - limit.low;
+  const isConfirmed = points.some(({ rttMs }) => Math.abs(rttMs - limit.rttMs) <= 2 * tight);
+  const added = points.length - sweep.rttsMs.length;
+  if (isConfirmed && added >= 1 && width <= tight) return [];
+  const below = points.findLast(({ rttMs }) => rttMs <= limit.rttMs);
+  const above = points.find(({ rttMs }) => rttMs > limit.rttMs);
+  const [near = 0, far = 0] = [below?.setRttMs, above?.setRttMs];
+  // On a bend, interpolation keeps landing on one side of the limit.
+  const isClear = below?.answer === "yes" && above?.answer === "no";
+  if (added >= 2 && isClear && far - near > 4 * tight) return [(near + far) / 2];
+  if (isConfirmed && added >= 2) {
+    const last = sweep.measurements.findLast((point) => point.level === level);
+    const measurements = sweep.measurements.filter((point) => point !== last);
+    const before = curveOf({ ...sweep, measurements }, level, objectives).limit;
+    // The last point hardly helped: what remains is noise.
+    if (before === null || width > 0.7 * (before.high - before.low)) return [];
+  }
+  return [limit.rttMs, (limit.low + limit.high) / 2, limit.low, limit.high]
+    .map(toSet)
+    .filter((rtt) => rtt > from && rtt < to);
+}
+
+/** Finds how much farther a yes holds, or whether a shorter distance would turn a no. */
+function around(asked: number, { decision, limit, points }: Curve, toSet: ToSet): number[] {
+  if (points.length > 1 && limit !== null) return [limit.rttMs, limit.low].map(toSet);
+  if (decision === null) return [];
+  const farthest = Math.max(...points.map(({ setRttMs }) => setRttMs));
+  if (decision.answer === "no") return points.length > 1 ? [] : [0, asked + 2];
+  if (decision.answer === "undecided") return points.length > 1 ? [] : [asked < 2 ? asked + 5 : 0];
+  // A latency grows at most in proportion to the round trip.
+  const factor = Math.min(4, Math.max(2, 1.25 / (1 - (decision.margin ?? 0))));
+  return [Math.max(farthest * factor, farthest + 3)];
 }

@@ -120,18 +120,12 @@ function methodOf(flags: SweepFlags, workload: Method["workload"]): Settings["me
   }
   const rate = flags.rate === undefined ? undefined : read("rate", flags.rate);
   const isAdaptive = flags.samples === undefined;
-  return {
-    objectives,
-    samples,
-    isAdaptive,
-    request,
-    workload,
-    rate,
-    // A VM's links keep their connections, and its clients are at its site.
-    impairment: hasCapability(flags, "vm")
-      ? impairmentOf(flags)
-      : { ...NO_DELAY, ...impairmentOf(flags), hasHandshake: true },
-  };
+  const link = impairmentOf(flags);
+  // A VM's links keep their connections, and its clients are at its site.
+  const impairment = hasCapability(flags, "vm")
+    ? link
+    : { ...NO_DELAY, ...link, hasHandshake: true };
+  return { objectives, samples, isAdaptive, request, workload, rate, impairment };
 }
 
 function descriptionOf(

@@ -37,6 +37,7 @@ const DRAWS = 2 ** 30;
 export class TimedRequests {
   /** Milliseconds, in the order in which the requests were due. */
   readonly latencies: number[] = [];
+  ended = 0;
   failed = 0;
   lastError = "";
   readonly #rig: Rig;
@@ -45,7 +46,6 @@ export class TimedRequests {
   readonly #slots: Slot;
   readonly #gapUs: () => number;
   #started = 0;
-  #ended = 0;
   #replies = 0;
   #isClosed = false;
 
@@ -72,18 +72,14 @@ export class TimedRequests {
     await untilDone(rig, isOpen, () => 0);
     if (this.#options.rate === undefined) this.#closedLoop(count);
     else this.#openLoop(count, rig.now());
-    const isBehind = (): boolean => this.#started - this.#ended > BACKLOG_MAX;
+    const isBehind = (): boolean => this.#started - this.ended > BACKLOG_MAX;
     await untilDone(
       rig,
-      () => this.#ended >= count || isBehind(),
+      () => this.ended >= count || isBehind(),
       // An open loop that waits for its next arrival has not stalled.
-      () => (this.#started === this.#ended ? rig.now() : this.#replies),
+      () => (this.#started === this.ended ? rig.now() : this.#replies),
     );
     if (isBehind()) throw new Incomplete(`it cannot serve ${this.#options.rate} requests a second`);
-  }
-
-  get ended(): number {
-    return this.#ended;
   }
 
   close(): void {
@@ -113,7 +109,7 @@ export class TimedRequests {
     const lane = this.#lanes.reduce((best, it) => (it.inFlight < best.inFlight ? it : best));
     const end = (ms: number): void => {
       lane.inFlight -= 1;
-      this.#ended += 1;
+      this.ended += 1;
       this.latencies[index] = ms;
       done();
     };

@@ -2,9 +2,11 @@
  * A lane is the queue of one system's simulated or real runs. A worker listens only on the lanes of
  * its systems, so it never receives a job that it cannot run.
  */
+
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
-import { isAdapterFile, systemOf } from "../../../harness/systems/registry.ts";
+import { isModulePath } from "../../../harness/support/user-module.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 
 export interface Lane {
   /** As `keyOf` returns it. */
@@ -18,7 +20,7 @@ export interface Lane {
  */
 export function keyOf(system: string | undefined): string {
   const { name, files } = systemOf({ system });
-  if (system === undefined || !isAdapterFile(system)) return name;
+  if (system === undefined || !isModulePath(system)) return name;
   const hash = createHash("sha256");
   for (const file of files ?? [system]) hash.update(readFileSync(file));
   return `${name.replaceAll(/[^\w-]/g, "-")}-${hash.digest("hex").slice(0, 8)}`;

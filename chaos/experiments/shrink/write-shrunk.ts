@@ -11,7 +11,6 @@ import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-l
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { systemWords } from "../../../harness/support/system-flags.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import { isAdapterFile } from "../../../harness/systems/registry.ts";
 import { isUrl } from "../../../harness/workload/registry.ts";
 import { loadScenario } from "../../plan/catalogue.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
@@ -41,7 +40,7 @@ export function fileFlagsOf({ topology, workload }: Plan, cwd: string): string {
   const { system = "", guest = "" } = topology;
   const shown = (name: string): string => (isUrl(name) ? name : shortPath(name, cwd));
   return Object.entries({ system, guest, workload: workload.name })
-    .filter(([flag, name]) => (flag === "system" ? isAdapterFile(name) : isModulePath(name)))
+    .filter(([flag, name]) => (flag === "system" ? isModulePath(name) : isModulePath(name)))
     .flatMap(([flag, name]) =>
       flag === "system" ? systemWords(name, shown) : [`--${flag}`, shown(name)],
     )

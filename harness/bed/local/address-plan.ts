@@ -169,11 +169,7 @@ function addressOf(number: number, network: number, place: number): string {
   return `127.${number}.${network}.${place}`;
 }
 
-function nameOfLink({
-  network: _network,
-  port: _port,
-  hasRelay: _relay,
-  ...link
-}: Route): LinkName {
+function nameOfLink(route: Route): LinkName {
+  const { network: _network, port: _port, hasRelay: _relay, ...link } = route;
   return { id: `${link.dialler}>${link.listener}/${link.channel}`, ...link };
 }

@@ -116,14 +116,12 @@ export class LocalLinks extends LinkTable<LinkPlan> {
     for (; link.cut === cut; await sleep(PROBE_EVERY_MS, null, { ref: false })) {
       // A short cut ends before the probe does. A later reply withdraws the early proof.
       let early = 0;
-      const timer = setTimeout(
-        () => {
-          early = Number(link.cut === cut && cut.kind !== "refuse");
-          link.stopped += early;
-          this.bed.wake();
-        },
-        EARLY_PROOF_MS + 4 * (this.#answered.get(link) ?? 0),
-      );
+      const earlyMs = EARLY_PROOF_MS + 4 * (this.#answered.get(link) ?? 0);
+      const timer = setTimeout(() => {
+        early = Number(link.cut === cut && cut.kind !== "refuse");
+        link.stopped += early;
+        this.bed.wake();
+      }, earlyMs);
       const result = await probeLink(link.name.listen, patience);
       clearTimeout(timer);
       if (link.cut === cut) link.stopped += Number(proofs.includes(result)) - early;

@@ -31,9 +31,7 @@ export function mounterHere(): Mounter {
 
 /** Debian keeps the file system tools off an ordinary user's PATH. */
 export function withSystemFolders(path: string | undefined): string {
-  return [...(path === undefined || path === "" ? [] : [path]), "/usr/sbin", "/sbin"].join(
-    delimiter,
-  );
+  return [...(path ? [path] : []), "/usr/sbin", "/sbin"].join(delimiter);
 }
 
 /** @throws HarnessError SERVER_NOT_FOUND, which names what is missing and how to get it */
@@ -56,10 +54,8 @@ export function requireMountTools(env: Env, purpose = "a native guest"): void {
   );
   if (absent.length > 0) {
     const packages = new Set(absent.map(([, name]) => name));
-    throw missing(
-      absent.map(([tool]) => tool).join(", "),
-      `Run apt install ${[...packages].join(" ")}.`,
-    );
+    const tools = absent.map(([tool]) => tool).join(", ");
+    throw missing(tools, `Run apt install ${[...packages].join(" ")}.`);
   }
   requireDevice("/dev/fuse", "Run modprobe fuse, or run as root.");
   if (mounter === "loop") requireDevice("/dev/loop-control", "Run modprobe loop.");

@@ -8,23 +8,11 @@ import { messageOf } from "../../support/errors.ts";
 import { PROXY_VERSION } from "./install-proxy.ts";
 
 /** SHA-256 of each archive of the pinned release, by platform and architecture of Node. */
-const ARCHIVES: Readonly<Record<string, { readonly name: string; readonly sha256: string }>> = {
-  "linux-x64": {
-    name: "linux_amd64",
-    sha256: "65e042d3fc2290c099527bc506446a6fd863a09f113b8944b636ece70221c2b3",
-  },
-  "linux-arm64": {
-    name: "linux_arm64",
-    sha256: "ab417dafc77ae8b54ec8461cc5da5180d0465a61dcbda86c72da72ee4ab843b7",
-  },
-  "darwin-x64": {
-    name: "darwin_amd64",
-    sha256: "52ac1f99d7204b4b523f910b791bc86318b50ef94822c79a6157606704003ced",
-  },
-  "darwin-arm64": {
-    name: "darwin_arm64",
-    sha256: "cece3905c06ad84d6b3bb4cd024c344e6466736b2a8cbaf9ef4fe45e62aba9b2",
-  },
+const SHA256: Readonly<Record<string, string>> = {
+  "linux-x64": "65e042d3fc2290c099527bc506446a6fd863a09f113b8944b636ece70221c2b3",
+  "linux-arm64": "ab417dafc77ae8b54ec8461cc5da5180d0465a61dcbda86c72da72ee4ab843b7",
+  "darwin-x64": "52ac1f99d7204b4b523f910b791bc86318b50ef94822c79a6157606704003ced",
+  "darwin-arm64": "cece3905c06ad84d6b3bb4cd024c344e6466736b2a8cbaf9ef4fe45e62aba9b2",
 };
 
 const RELEASES = "https://github.com/Shopify/toxiproxy/releases/download";
@@ -56,15 +44,16 @@ export async function downloadProxy(
 ): Promise<string | null> {
   const { env, folder, onProgress, releases = RELEASES } = options;
   const platform = `${process.platform}-${process.arch}`;
-  const archive = ARCHIVES[platform];
-  if (archive === undefined) return `there is no release for ${platform}`;
-  const url = `${releases}/v${PROXY_VERSION}/toxiproxy_${PROXY_VERSION}_${archive.name}.tar.gz`;
+  const sha256 = SHA256[platform];
+  if (sha256 === undefined) return `there is no release for ${platform}`;
+  const name = `${process.platform}_${process.arch.replace("x64", "amd64")}`;
+  const url = `${releases}/v${PROXY_VERSION}/toxiproxy_${PROXY_VERSION}_${name}.tar.gz`;
   onProgress(`looking for the release of Toxiproxy ${PROXY_VERSION} at ${new URL(url).host}`);
   const hasProxy = Boolean(env["HTTPS_PROXY"] || env["https_proxy"]);
   const arrived = await (hasProxy ? curlBytes(url, options) : fetchBytes(url, options.signal));
   if (typeof arrived === "string") return arrived;
   const found = createHash("sha256").update(arrived).digest("hex");
-  if (found !== archive.sha256) return `${url}: SHA-256 ${found}, expected ${archive.sha256}`;
+  if (found !== sha256) return `${url}: SHA-256 ${found}, expected ${sha256}`;
   return unpack(arrived, binary, folder);
 }
 

@@ -119,10 +119,8 @@ function cacheFolder(env: Readonly<Record<string, string | undefined>>): string 
 
 /** First executable of this name on PATH; null: none. */
 export function findOnPath(name: string, path: string | undefined): string | null {
-  for (const folder of (path ?? "").split(delimiter)) {
-    if (isAbsolute(folder) && isExecutable(join(folder, name))) return join(folder, name);
-  }
-  return null;
+  const folders = (path ?? "").split(delimiter).filter(isAbsolute);
+  return folders.map((folder) => join(folder, name)).find(isExecutable) ?? null;
 }
 
 function isExecutable(path: string): boolean {

@@ -81,11 +81,7 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
   // Toxiproxy answers an empty list with null, which its client cannot read.
   const populate = async (links: readonly ProxyLink[]): Promise<Proxies> =>
     links.length === 0 ? {} : server.populate(links.map((it) => bodyOf(it, it.delayMs === 0)));
-  const manage = (
-    links: readonly ProxyLink[],
-    proxies: Proxies,
-    areOld = false,
-  ): Promise<unknown> =>
+  const manage = (links: readonly ProxyLink[], proxies: Proxies, areOld = false) =>
     Promise.all(
       links.map(async ({ name, delayMs }) => {
         const proxy = proxies[name];

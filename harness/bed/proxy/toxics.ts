@@ -62,13 +62,8 @@ function streamToxics(stream: Stream, delay: LinkDelay, isEmbedded: boolean): re
     isEmbedded || lossPercent === 0 ? [] : [{ percent: lossPercent, maxMs: LOSS_STALL_MAX_MS }];
   const spikes = [...stalls, ...(delay.spikes ?? [])];
   const toxics: ToxicSpec[] = [];
-  const add = (
-    name: string,
-    type: ToxicSpec["type"],
-    attributes: ToxicSpec["attributes"],
-  ): void => {
+  const add = (name: string, type: ToxicSpec["type"], attributes: ToxicSpec["attributes"]) =>
     toxics.push({ name: `${name}-${stream}`, stream, type, attributes });
-  };
   // A spike shifts a chunk's timestamp, which would cancel a latency toxic added behind it later.
   if (latency + jitterMs + spikes.length > 0)
     add("latency", "latency", { latency, jitter: Math.ceil(jitterMs) });

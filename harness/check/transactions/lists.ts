@@ -62,11 +62,8 @@ export function microOperationsOf(operation: AnyOperation): readonly MicroOperat
     if (f === "w" || (f === "r" && value !== null && !isCollection(value)))
       return refuse(REGISTER_TRANSACTIONS);
     if (f !== "r" || (value !== null && !isList(value))) return refuse();
-    return [
-      f,
-      elementOf(key),
-      value === null || value.every(isPlain) ? value : value.map(elementOf),
-    ];
+    const elements = value === null || value.every(isPlain) ? value : value.map(elementOf);
+    return [f, elementOf(key), elements];
   });
 }
 
@@ -77,11 +74,8 @@ export function listsOf(operations: readonly AnyOperation[], found: Examples): r
   for (const [by, operation] of operations.entries()) {
     latest.clear();
     for (const [f, key, value] of microOperationsOf(operation)) {
-      let list = lists.get(key);
-      if (list === undefined) {
-        list = { key, appends: new Map(), reads: [] };
-        lists.set(key, list);
-      }
+      const list: List = lists.get(key) ?? { key, appends: new Map(), reads: [] };
+      lists.set(key, list);
       const previous = latest.get(list) ?? null;
       if (f === "append") {
         const append = { element: value, by, previous, isFinal: true, position: -1 };

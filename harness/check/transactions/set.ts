@@ -25,13 +25,9 @@ export const setChecker: Checker = {
     const possible = added(({ end, invokedAt }) => end.kind !== "fail" && invokedAt <= at);
     const lost = [...required].filter((element) => !present.has(element));
     const unexpected = [...present].filter((element) => !possible.has(element));
-    const problems = [
-      problem(
-        lost,
-        `of ${grouped(required.size)} acknowledged elements missing from the last read`,
-      ),
-      problem(unexpected, "in the last read whose add failed or was never sent"),
-    ].flat();
+    const missing = `of ${grouped(required.size)} acknowledged elements missing from the last read`;
+    const surplus = "in the last read whose add failed or was never sent";
+    const problems = [...problem(lost, missing), ...problem(unexpected, surplus)];
     if (problems.length > 0) {
       return { verdict: "fail", why: problems.join("; ") + changedType([...possible], unexpected) };
     }

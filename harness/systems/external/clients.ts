@@ -304,6 +304,7 @@ export class ExternalClients {
 const READS = ["read", "list"];
 
 /**
+ * Keeps a client's reads on a former primary for as long as that node claims the role.
  * Writes follow the new primary, or the harness itself would lose them. A read counts only if the
  * node still reports `primary` after it, since a standby may openly serve stale reads.
  */

@@ -43,6 +43,7 @@ export class RoleWatch {
   readonly nodes = new Map<string, WatchedNode>();
   /** Called at each change and every `POLL_MS`, once recording has begun. */
   onChecked: () => void = () => undefined;
+  isClosed = false;
   readonly #bed: WatchedBed;
   readonly #system: WatchedSystem;
   /** When each node's last completed check began, and its error. */
@@ -50,7 +51,6 @@ export class RoleWatch {
   readonly #recorded = new Map<string, unknown>([["redundancy", false]]);
   readonly #observers = new Map<string, Observer | Promise<Observer>>();
   #timer: NodeJS.Timeout | undefined;
-  #isClosed = false;
 
   constructor(bed: WatchedBed, system: WatchedSystem) {
     this.#bed = bed;
@@ -100,10 +100,6 @@ export class RoleWatch {
     return this.nodes.get(name)?.open() ?? Promise.reject(new Error(`there is no node ${name}`));
   }
 
-  get isClosed(): boolean {
-    return this.#isClosed;
-  }
-
   /** Every node has been asked since `at`. */
   isCurrent(at: number): boolean {
     return [...this.nodes.keys()].every((name) => (this.#checks.get(name)?.at ?? -1) > at);
@@ -118,13 +114,13 @@ export class RoleWatch {
 
   close(): void {
     clearInterval(this.#timer);
-    this.#isClosed = true;
+    this.isClosed = true;
     for (const observer of this.#observers.values()) discard(observer);
   }
 
   async #watch(name: string, { open, everyMs = POLL_MS, timeoutMs }: WatchedNode): Promise<void> {
     const ask = (): Promise<Role> => this.#ask(name, open);
-    const isClosed = (): boolean => this.#isClosed;
+    const isClosed = (): boolean => this.isClosed;
     for (; !isClosed(); await sleep(everyMs, null, { ref: false })) {
       const check = { at: this.#bed.now(), error: null as string | null };
       const failed = (error: unknown): null => {

@@ -2,7 +2,7 @@
 import t from "tap";
 import { decide } from "../../../chaos/experiments/limits/decision.ts";
 import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
-import { nextRtt } from "../../../chaos/experiments/limits/search.ts";
+import { nextRtt } from "../../../chaos/experiments/limits/run-sweep.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { DOUBTS } from "../../../reports/limits/curves.ts";

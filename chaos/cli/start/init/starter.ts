@@ -1,4 +1,5 @@
 /** The starter files that `faultline init` adds to a project. */
+
 import { lstatSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
@@ -9,7 +10,8 @@ import { reasonOf } from "../../../../harness/support/input/text-file.ts";
 import { packageRoot } from "../../../../harness/support/package-paths.ts";
 import { joinSystem, splitSystem, systemWords } from "../../../../harness/support/system-flags.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
-import { isAdapterFile, loadSystem, systemOf } from "../../../../harness/systems/registry.ts";
+import { isModulePath } from "../../../../harness/support/user-module.ts";
+import { loadSystem, systemOf } from "../../../../harness/systems/registry.ts";
 import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
 import type { Shell } from "../../shared/shell.ts";
 
@@ -127,7 +129,7 @@ export async function writeStackStarter(
   system: string,
   { cwd, env }: Pick<Shell, "cwd" | "env">,
 ): Promise<Starter> {
-  if (!isAdapterFile(system) || systemOf({ system }).hasContainers !== true) {
+  if (!isModulePath(system) || systemOf({ system }).hasContainers !== true) {
     const hint = "Example: --system ./docker-compose.yml. The scenarios any/* suit other systems.";
     throw new UsageError(`init --system takes a compose file, got ${system}`, hint);
   }

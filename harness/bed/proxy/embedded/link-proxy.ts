@@ -134,11 +134,8 @@ export class LinkProxy {
   }
 
   #accept(client: Socket): void {
-    const upstream = connect({
-      ...endpointOf(this.#settings.upstream),
-      allowHalfOpen: true,
-      noDelay: true,
-    });
+    const to = endpointOf(this.#settings.upstream);
+    const upstream = connect({ ...to, allowHalfOpen: true, noDelay: true });
     for (const socket of [client, upstream]) {
       this.#sockets.add(socket);
       // A `close` event always follows.

@@ -4,6 +4,7 @@ import { parse, resolve } from "node:path";
 import { type BedName, usesServices } from "../../../record/beds.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
+import { isModulePath } from "../../../support/user-module.ts";
 import type { GuestDefinition } from "./guest.ts";
 import { isImageFile, loadImageGuest, recordedImage } from "./image/definition.ts";
 import { isNativeFile, loadNativeGuest, recordedNative } from "./native/definition.ts";
@@ -18,10 +19,6 @@ export type GuestChoice = Pick<ClusterSpec, "guest">;
 /** Users' guests by the absolute path of their file. */
 const loaded = new Map<string, GuestDefinition>();
 
-export function isGuestFile(guest: string): boolean {
-  return /[./]/.test(guest);
-}
-
 /**
  * Loads a guest's file, and returns the name under which `guestOf` finds it. Call it only with
  * what the user typed: a scenario, plan or queue job is data and must not execute code.
@@ -33,7 +30,7 @@ export async function loadGuest(
   cwd: string,
 ): Promise<string | undefined> {
   if (guest === undefined) return undefined;
-  if (!isGuestFile(guest)) return guestOf({ guest }).name;
+  if (!isModulePath(guest)) return guestOf({ guest }).name;
   const path = resolve(cwd, guest);
   if (!loaded.has(path)) {
     const taken = GUESTS.map(({ name }) => name);
@@ -45,7 +42,7 @@ export async function loadGuest(
 
 /** @throws HarnessError BAD_SCENARIO for a guest's file that the user has not named */
 export function requireGuestLoaded({ guest = "" }: GuestChoice): void {
-  if (!isGuestFile(guest) || loaded.has(guest)) return;
+  if (!isModulePath(guest) || loaded.has(guest)) return;
   throw new HarnessError("BAD_SCENARIO", `the guest ${guest} must be given with --guest`, {
     hint: "Faultline runs no code that only a scenario or plan names.",
   });
@@ -55,7 +52,7 @@ export function requireGuestLoaded({ guest = "" }: GuestChoice): void {
 export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
   if (isNativeFile(guest)) return loaded.get(guest) ?? recordedNative(parse(guest).name);
   if (isImageFile(guest)) return loaded.get(guest) ?? recordedImage(guest);
-  if (isGuestFile(guest)) return loaded.get(guest) ?? recordedGuest(guest);
+  if (isModulePath(guest)) return loaded.get(guest) ?? recordedGuest(guest);
   const found = GUESTS.find(({ name }) => name === guest);
   if (found !== undefined) return found;
   const names = GUESTS.map(({ name }) => name).join(", ");

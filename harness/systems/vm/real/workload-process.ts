@@ -94,18 +94,10 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
   };
 }
 
-interface Received {
-  readonly ready: Promise<void>;
-  readonly done: Promise<void>;
-  inFlightWrites: number;
-  probeReplies: number;
-  /** How often it has reported that it is still reading back. */
-  heartbeats: number;
-}
-
-function listen(child: Child, { onChange, onError }: WorkloadOptions): Received {
+function listen(child: Child, { onChange, onError }: WorkloadOptions) {
   const ready = settleable();
   const done = settleable();
+  // `heartbeats`: how often it has reported that it is still reading back.
   const counts = { inFlightWrites: 0, probeReplies: 0, heartbeats: 0 };
   const received = { ...counts, ready: ready.promise, done: done.promise };
   const fail = (why: string): void => {
@@ -139,9 +131,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions): Received 
   if (stdout === null) throw failed(child, "its stdout is no pipe");
   readLines(stdout, onLine, () => fail("it wrote an endless line"));
   void child.ended.then((exit) => {
-    const report = (): void => {
-      fail(`it ended with ${nameOfExit(exit)}: ${lastLines(child.stderrFile)}`);
-    };
+    const report = () => fail(`it ended with ${nameOfExit(exit)}: ${lastLines(child.stderrFile)}`);
     // Its last lines may still be in the pipe.
     if (stdout.closed) report();
     else stdout.once("close", report);
@@ -149,11 +139,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions): Received 
   return received;
 }
 
-function settleable(): {
-  readonly promise: Promise<void>;
-  readonly resolve: () => void;
-  readonly reject: (error: Error) => void;
-} {
+function settleable() {
   let resolve: () => void = () => undefined;
   let reject: (error: Error) => void = () => undefined;
   const promise = new Promise<void>((onResolved, onRejected) => {
