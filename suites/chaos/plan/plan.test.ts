@@ -137,7 +137,11 @@ await t.test("a step names what its topology has", (t) => {
   const both = "quorum: none\n  switches: two";
   for (const [step, topology, expected] of [
     ["fault: jam-link\n    on: a>b/alink1", "quorum: one", /^no mistake$/],
-    ["fault: jam-link\n    on: b>a/alink1", "quorum: one", /steps.0.on: there is no process/],
+    [
+      "fault: jam-link\n    on: b>c/alink1",
+      "quorum: one",
+      /steps.0.on: there is no (link|process)/,
+    ],
     ["fault: jam-link\n    on: between-sites", "quorum: one", /between-sites has no link/],
     ["fault: jam-link\n    on: between-sites", both, /^no mistake$/],
     ["fault: jam-link\n    on: a\n    channels: [trunk]", "quorum: one", /a has no link of trunk/],

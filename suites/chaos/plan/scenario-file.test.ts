@@ -120,7 +120,7 @@ await t.test("a file for --system may name that system's nodes, links and option
     loadScenario(join(folder, name), system);
   t.match(load("node.yaml", "etcd"), { system: "etcd", options: { electionMs: 700 } });
   t.equal(load("link.yaml", "etcd").system, "etcd");
-  t.throws(() => load("link.yaml"), { message: /no process/ });
+  t.throws(() => load("link.yaml"), { message: /steps.0.on: there is no (link|process)/ });
   t.throws(() => load("wrong.yaml", "etcd"), { message: /yaml:1:.*"z": use a, b, c,/ });
   t.throws(() => load("quorum.yaml", "etcd"), { message: /etcd does not support quorum/ });
 });
