@@ -61,6 +61,9 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
     .allTextContents())
     t.ok(legend.includes(word) || word.includes(" of "), `the legend explains "${word}"`);
 
+  // Chromium lays a section out only once it is near the screen.
+  await region("Events").scrollIntoViewIfNeeded();
+  await region("Events").getByText("b is killed").first().scrollIntoViewIfNeeded();
   const story = await region("Events").locator("tbody tr:visible").allInnerTexts();
   t.match(story[0], "Fault: b is killed");
   t.notMatch(story.join("\n"), /page |gen \d|D11/, "protocol detail is folded away");

@@ -246,10 +246,19 @@ export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd:
   }
   const isStored = !isSimulated(bed) || asked.plan !== undefined;
   // A leading `./` tells a file from a name.
-  const typed = (path: string): string => shortPath(path, cwd).replace(/^(?!\/)/, "./");
+  const typed = (part: string): string =>
+    part.startsWith("/") ? shortPath(part, cwd).replace(/^(?!\/)/, "./") : part;
   const files = (["system", "guest", "workload"] as const).flatMap((name) =>
     asked[name]?.startsWith("/") === true
-      ? [[name, asked[name].split(",").map(typed).join()] as const]
+      ? [
+          [
+            name,
+            asked[name]
+              .split(/,(?=\/|--)/)
+              .map(typed)
+              .join(),
+          ] as const,
+        ]
       : [],
   );
   const settings = givenIn({ ...asked, ...Object.fromEntries(files), bed }).filter(

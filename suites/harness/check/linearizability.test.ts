@@ -30,7 +30,7 @@ await t.test("a violation names the key and the read that shows it", (t) => {
   t.match(whyOf("bad-phantom-read"), /returned "7", but no client wrote it/);
   t.match(whyOf("bad-lost-append"), /returned \["b"\], but it lacks .*operation 1/);
   t.match(whyOf("bad-list-order"), /they differ at element 0/);
-  t.match(whyOf("bad-only-the-search-sees"), /^a duplicate: the write of operation 1/);
+  t.match(whyOf("bad-only-the-search-sees"), /no order of its operations/);
   t.match(
     whyOf("bad-cas-found-what-was-gone"),
     /cas of operation 3 .*found "1", but .*overwritten .*operation 2/,

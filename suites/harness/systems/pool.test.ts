@@ -118,7 +118,7 @@ await t.test("sim, replay and shrink work on a pool", async (t) => {
   t.match(await run("sim --profile pool --level 3 --seeds 1..2"), { status: 4 });
   const slow =
     "run level1/kill-host --level 1 --bed sim --seed 1 --workload short --max-downtime 100ms";
-  t.match(await run(slow), { status: 1, out: /VM reboots +1\n/ });
+  t.match(await run(`${slow} --verbose`), { status: 1, out: /VM reboots +1\n/ });
   t.match(await run("check .faultline/runs/latest"), {
     status: 1,
     out: /same verdict and figures/,
