@@ -59,6 +59,6 @@ await t.test("the replay command selects one point and keeps the other flags", a
   );
   t.equal(
     pointReplay({ system: "etcd", option: { note: "a b" } }, { ...topology, system: "etcd" }),
-    `${FAULTLINE} limits --rtt 4ms --option 'note=a b' --system etcd`,
+    `${FAULTLINE} limits --rtt 4ms --system etcd --option 'note=a b'`,
   );
 });
