@@ -1,6 +1,6 @@
 /** The files in a node's folder. */
 import { type FileHandle, lstat, open, readdir } from "node:fs/promises";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 
 /** The unit that a disk writes atomically. */
 export const SECTOR_BYTES = 512;
@@ -13,16 +13,22 @@ export interface DataFile {
   readonly mtimeMs: number;
 }
 
-/** Regular files in the order of their paths. Links are not followed. */
-export async function filesBelow(dir: string): Promise<readonly DataFile[]> {
-  const entries = await readdir(dir, { recursive: true, withFileTypes: true });
-  const paths = entries.filter((it) => it.isFile()).map((it) => join(it.parentPath, it.name));
-  return Promise.all(
-    paths.sort().map(async (path) => {
-      const { ino, size, mtimeMs } = await lstat(path);
-      return { path: relative(dir, path), ino, size, mtimeMs };
-    }),
-  );
+/**
+ * Regular files in the order of their paths. Links are not followed.
+ *
+ * `withFileTypes` would call lstatSync on fuse2fs, which reports no types. That deadlocks the
+ * process that serves the disk.
+ */
+export async function filesBelow(dir: string, folder = ""): Promise<readonly DataFile[]> {
+  const found: DataFile[] = [];
+  for (const name of (await readdir(join(dir, folder))).sort()) {
+    const path = join(folder, name);
+    const stats = await lstat(join(dir, path));
+    if (stats.isDirectory()) found.push(...(await filesBelow(dir, path)));
+    if (stats.isFile())
+      found.push({ path, ino: stats.ino, size: stats.size, mtimeMs: stats.mtimeMs });
+  }
+  return found;
 }
 
 /** Undefined if there is no such file. */
