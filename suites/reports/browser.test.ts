@@ -61,16 +61,13 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
     .allTextContents())
     t.ok(legend.includes(word) || word.includes(" of "), `the legend explains "${word}"`);
 
-  // Chromium lays a section out only once it is near the screen.
-  await region("Events").scrollIntoViewIfNeeded();
-  await region("Events").getByText("b is killed").first().scrollIntoViewIfNeeded();
   const story = await region("Events").locator("tbody tr:visible").allInnerTexts();
   t.match(story[0], "Fault: b is killed");
   t.notMatch(story.join("\n"), /page |gen \d|D11/, "protocol detail is folded away");
   await page.getByText("Protocol detail").click();
   await page.getByRole("searchbox").fill("STANDALONE 3.57");
-  const found = await region("Events").locator("details tbody tr:visible").allInnerTexts();
-  t.match(found.join("\n"), /^3\.571\s+host a\s+.*standalone.*$/);
+  const found = await region("Events").locator("details tbody tr:visible").allTextContents();
+  t.match(found, { length: 1, 0: /^\s*3\.571\s*host a.*standalone/s });
   await page.getByRole("button", { name: "Copy" }).click();
   await page.getByRole("button", { name: "Copied" }).waitFor();
   t.equal(await page.evaluate("navigator.clipboard.readText()"), MARKUP);

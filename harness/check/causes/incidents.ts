@@ -185,7 +185,7 @@ const CAUSES = {
     "the application acknowledges a write although it could not store it. These were acknowledged during the fault",
   dropped: "recovery or compaction drops a stretch of the log. Later writes survived",
   single:
-    "a rare bug in the write path. Only single writes are gone, and their neighbours survived",
+    "a rare bug in the write path, or a reply that is sent just before its write is stored. Only single writes are gone",
   deposed: "a deposed primary serves reads. Its successor had already acknowledged newer values",
   "wall-clock": "a lease on the wall clock. A node served stale reads while a clock was wrong",
   duplicate:

@@ -1,5 +1,5 @@
 /** Built-in workloads, users' files and the load settings, through the command line in `sim`. */
-import { readFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { startCluster } from "../../../chaos/index.ts";
@@ -126,12 +126,14 @@ await t.test("what cannot be honoured gets exit 4, and nothing starts", async (t
     ["list --workload-option a=b", /a: unknown field/],
     ["probe --value-bytes 200", /writes no values/],
     ["list --rate 0", /from 1 to 10000/],
-    ["reference --rate 10000 --value-bytes 32768", /needs about \d+ MiB of memory/],
     ["lst", /no workload "lst"/],
   ] as const) {
     const { status, err } = await commandHere(dir, ...RUN, "--workload", ...flags.split(" "));
     t.match({ status, err: err.replaceAll(/\s+/g, " ") }, { status: 4, err: message }, flags);
   }
+  const heavy = "run ./long.yaml --workload reference --rate 10000 --value-bytes 32768";
+  writeFileSync(join(dir, "long.yaml"), KILL.replace("calmMs: 300", "calmMs: 60s"));
+  t.match(await commandHere(dir, ...heavy.split(" ")), { status: 4, err: /needs about \d+ MiB/ });
   t.match(await commandHere(dir, "run", "./code.yaml"), { status: 4, err: /workload: must be/ });
   t.throws(() => readFileSync(join(dir, LATEST, "plan.json")));
 });

@@ -91,7 +91,7 @@ await t.test("what a system cannot do is refused by name before anything starts"
     "run level2/drain --system etcd": /etcd does not support drain/,
     "run etcd/kill-leader --system postgres": /written for etcd/,
     "run etcd/kill-leader --bed sim": /does not run in bed sim/,
-    "run etcd/kill-leader --level 3": /etcd does not support level/,
+    "run etcd/kill-leader --level 3": /a system without protection levels/,
     "run etcd/kill-leader --option read=x": /did you mean.*reads/i,
     "run etcd/kill-leader --option electionMs=soon": /electionMs/,
     "run any --system zookeeper": /no system "zookeeper"/,
