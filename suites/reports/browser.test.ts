@@ -62,7 +62,7 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
     t.ok(legend.includes(word) || word.includes(" of "), `the legend explains "${word}"`);
 
   const story = await region("Events").locator("tbody tr:visible").allInnerTexts();
-  t.match(story[0], "Fault: b is killed");
+  t.match(story[0], `Fault: ${MARKUP} of b.`);
   t.notMatch(story.join("\n"), /page |gen \d|D11/, "protocol detail is folded away");
   await page.getByText("Protocol detail").click();
   await page.getByRole("searchbox").fill("STANDALONE 3.57");

@@ -1,9 +1,9 @@
 /**
  * Redraws the pictures in docs/images. The report and the distance chart come from the simulator.
- * The console shows a real cluster, so it needs an idle machine and a minute.
- * Usage: npm run pictures [-- report limits console]
+ * The console and the services are real, so they need an idle machine. The services need Docker.
+ * Usage: npm run pictures [-- report limits console services]
  */
-import { copyFileSync } from "node:fs";
+import { copyFileSync, cpSync } from "node:fs";
 import { join } from "node:path";
 import type { Browser } from "playwright-core";
 import { pause } from "../../../harness/bed/process/deadline.ts";
@@ -11,6 +11,7 @@ import { commandHere } from "../../chaos/cli/here.ts";
 import { launchBrowser, openFile } from "../../support/browser.ts";
 import { faultline } from "../../support/command.ts";
 import { becomes, confirm } from "../../support/console.ts";
+import { inProject } from "../../support/stacks.ts";
 import { withRecords } from "../bench/scenario-batch.ts";
 
 const IMAGES = "docs/images";
@@ -52,6 +53,16 @@ const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promi
     } finally {
       await up.stop();
     }
+  },
+  async services(cwd, browser) {
+    cpSync("docs/examples/shop", cwd, { recursive: true });
+    const file = join(cwd, "report.html");
+    const line = "run --system ./compose.yml --workload ./requests.http --reporter";
+    const { status, out, err } = await inProject(cwd, line, `html:${file}`);
+    if (status !== 1) throw new Error(`the shop should fail, but got ${status}\n${out}${err}`);
+    const { page } = await openFile(browser, file, { viewport: { width: 1_200, height: 1_080 } });
+    const table = page.getByRole("region", { name: "Services against faults" });
+    await table.screenshot({ path: `${IMAGES}/services.png` });
   },
 };
 
