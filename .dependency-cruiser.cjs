@@ -75,8 +75,9 @@ module.exports = {
     {
       name: "ports-are-interfaces",
       severity: "error",
+      comment: "A schema does no I/O. The process file's types are inferred from one.",
       from: { path: "^node/ports/" },
-      to: { dependencyTypes: OUTSIDE },
+      to: { dependencyTypes: OUTSIDE, pathNot: "node_modules/valibot/" },
     },
     {
       name: "bytes-need-no-io",

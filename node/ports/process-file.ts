@@ -3,7 +3,6 @@
  * never derives an address itself. JSON, mode 0600.
  */
 
-import { isIP } from "node:net";
 import * as v from "valibot";
 import { POOL_HOSTS_MAX, POOL_VMS_MAX, PRIORITIES } from "../core/pool/planner.ts";
 import { VOLUMES_MAX } from "../core/units.ts";
@@ -19,7 +18,7 @@ const span = v.pipe(v.number(), v.finite(), v.minValue(0));
 const address = v.pipe(
   v.string(),
   v.check(
-    (text) => isIP(text) !== 0 || /^[a-z][a-z0-9.-]*$/i.test(text),
+    (text) => v.IP_REGEX.test(text) || /^[a-z][a-z0-9.-]*$/i.test(text),
     "must be an IP address or a host name",
   ),
 );

@@ -2,7 +2,6 @@
 
 import { type HistoryLine, type Micros, RECORD_SCHEMA } from "../../record/types.ts";
 import {
-  type Address,
   type Clock,
   type DialOptions,
   type Ending,
@@ -21,42 +20,15 @@ import { createRecorder } from "../../workload/recorder.ts";
 import { sendsRequests } from "../../workload/registry.ts";
 import { READY_MS, RunningLoad } from "../../workload/workload.ts";
 import { examine } from "./examine.ts";
-import { type NodeClient, PROBE_PERIOD_MS, type ServedBy } from "./protocols/contract.ts";
+import { type NodeClient, PROBE_PERIOD_MS } from "./protocols/contract.ts";
 import { type HistoryBed, RunHistory } from "./run-history.ts";
+import type { Servers } from "./servers.ts";
 import type { RoleWatch, WatchedBed } from "./watch.ts";
 
 /** Allowance for a handshake, a login and the first replies. */
 const CONNECT_ROUND_TRIPS = 8;
 /** A system that acknowledges no probe for this long is not serving, whatever it reports. */
 const STALLED_MS = 750;
-
-/** What clients need to know of an adapter's cluster or a stack. */
-export interface Servers {
-  readonly scenario: string;
-  readonly operations: readonly string[];
-  readonly servedBy: ServedBy;
-  /** Where any node serves: the ones to use. Without any, `reach` chooses. */
-  readonly nodes: readonly string[];
-  readonly failoverMs: number;
-  /** The system's options, which include `CLIENT_OPTIONS`. */
-  readonly options?: Readonly<Record<string, unknown>> | undefined;
-  readonly probePeriodMs?: number | undefined;
-  /** How long the first reply may take. */
-  readonly readyMs?: number;
-  /** The longest between a client and a node. */
-  roundTripMs(): number;
-  /** @param from null for a connection that no distance or link fault affects */
-  reach(from: SiteName | null, node: string): Address | Promise<Address>;
-  connect(node: string, at: Address, from: SiteName): NodeClient | Promise<NodeClient>;
-  isRefusal(error: Error): boolean | undefined;
-  readonly onMisuse: (message: string) => void;
-  /** How an HTTP workload reaches the servers from a site. */
-  endpoint(site: SiteName): Pick<Endpoint, "address" | "tunnel">;
-  /** Hides secrets in a server's error. */
-  readonly redact?: (text: string) => string;
-  /** Called when clients have been served, before the first fault. */
-  onBaseline?(): Promise<void>;
-}
 
 export class ExternalClients {
   /** Null until the workload starts. */

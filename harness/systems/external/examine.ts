@@ -18,8 +18,8 @@ import { messageOf } from "../../support/errors.ts";
 import { toJson } from "../../workload/choice.ts";
 import { discard, inTime } from "../../workload/clients/driver-session.ts";
 import { DRIVER_PACE } from "../../workload/clients/guest-endpoint.ts";
-import type { Servers } from "./clients.ts";
 import type { Observer } from "./protocols/contract.ts";
+import type { Servers } from "./servers.ts";
 import type { RoleWatch, WatchedBed } from "./watch.ts";
 
 /** NATS has been seen to retry a catch-up for 29 s, and then to finish it. */
