@@ -168,16 +168,19 @@ export function callsOf(traffic: Traffic, requests: number): readonly Call[] {
       flow.bytes > SIZE.factor * usualBytes &&
       flow.bytes - usualBytes >= SIZE.bytesPerRequest * requests;
     const hasRisen = isBusier || isFuller || (CLIENTS.includes(from) && messages > 0);
+    // A batch is a few large messages. It counts in one direction only, unlike a scrape of metrics.
+    const isBatch = usual === 0 && flow.bytes >= SIZE.bytesPerRequest * Math.max(1, requests);
     const added = Math.max(0, roundTripsOf(flow) - scale * roundTripsOf(idle));
-    return { from, to, hasRisen, roundTrips: Number((added / Math.max(1, requests)).toFixed(2)) };
+    const roundTrips = Number((added / Math.max(1, requests)).toFixed(2));
+    return { from, to, hasRisen, isBatch, roundTrips };
   });
   // A worker or replica calls the server that feeds it, so dependence follows links both ways.
   const reached = new Set(CLIENTS);
   for (const node of reached)
-    for (const { from, to, hasRisen } of calls)
-      if (hasRisen && (from === node || to === node)) reached.add(from).add(to);
-  return calls.map(({ hasRisen, roundTrips, ...ends }) => {
-    const isExercised = hasRisen && reached.has(ends.from);
+    for (const { from, to, hasRisen, isBatch } of calls)
+      if (from === node ? hasRisen || isBatch : hasRisen && to === node) reached.add(from).add(to);
+  return calls.map(({ hasRisen, isBatch, roundTrips, ...ends }) => {
+    const isExercised = (hasRisen || isBatch) && reached.has(ends.from);
     return { ...ends, isExercised, roundTrips: isExercised ? roundTrips : 0 };
   });
 }

@@ -29,11 +29,13 @@ await t.test("traffic that grows with the load is dependence", async (t) => {
   t.match(usedLinks([flow("replica>db", 1)], [db, stream]), { 1: /^replica>db 0$/ }, "a replica");
   const polls = [flow("worker>db", 2, 20)];
   t.match(usedLinks(polls, [db, flow("worker>db", 3, 2_000)]), { 1: /^worker>db/ }, "a poller");
+  t.same(usedLinks([], [flow("app>db", 1, 5_000)]), ["app>db 0"], "writes in batches");
 });
 
 await t.test("background traffic is not", async (t) => {
   t.same(usedLinks([flow("check>app", 12)], [flow("check>app", 26)]), [], "health checks");
   t.same(usedLinks([flow("app>db", 1_500)], [flow("app>db", 2_700)]), [], "a fast keep-alive");
+  t.same(usedLinks([], [flow("app>db", 1)]), [], "a slow keep-alive");
   t.same(
     usedLinks([], [flow("metrics>app", 2, 100_000)]),
     [],
