@@ -125,12 +125,19 @@ export class ContainerBed extends RealTime implements Bed {
     }, nodes);
   }
 
-  crash(...nodes: readonly string[]): Promise<Micros> {
+  /** The fault begins with its signal, which can come a second after the command. */
+  async crash(...nodes: readonly string[]): Promise<Micros> {
     const holder = this.project.holderOf(this.setup.clients[0] ?? "");
     for (const node of nodes) this.ended.crashed.add(node);
-    return this.#inject(async () => {
-      await Promise.all(nodes.map((node) => this.containers.crash(node, holder)));
-    }, nodes);
+    let sentMs: readonly number[] = [];
+    const askedAt = await this.#inject(async () => {
+      sentMs = await Promise.all(nodes.map((node) => this.containers.crash(node, holder)));
+    });
+    const ageUs = 1_000 * (Date.now() - Math.min(...sentMs) + 1);
+    // An engine in a VM may have another clock.
+    const at = ageUs > 0 ? Math.max(askedAt, this.now() - ageUs) : askedAt;
+    this.hits.push({ at, parts: nodes.map((node) => [node]) });
+    return at;
   }
 
   alive(node: string): boolean {

@@ -85,7 +85,10 @@ function wasSurvived({ at, until }: FaultPeriod, operations: readonly Operation[
   );
   return operations.some(
     ({ f, key, invokedAt, end }) =>
-      f === "read" && invokedAt > until && end.kind === "ok" && last.has(`${key} ${end.value}`),
+      f === "read" &&
+      invokedAt > until &&
+      end.kind === "ok" &&
+      last.has(`${key} ${String(end.value)}`),
   );
 }
 
@@ -111,6 +114,8 @@ function classifyLoss(
   if (crash !== undefined) return { kind: "in-memory", fault: crash };
   const hasFailedOver = eventsNamed(events, "promoted").some(({ at }) => at > to && at < keptAfter);
   if (hasFailedOver) return { kind: "unreplicated", fault: around[0] };
+  const later = having("crash").find(({ at }) => at - from > Math.max(0, to - at));
+  if (later !== undefined) return { kind: "in-memory", fault: later };
   const outage = faults.find(
     ({ at, until }) => at < to && from > at - SAME_INCIDENT_US && from < until + SAME_INCIDENT_US,
   );

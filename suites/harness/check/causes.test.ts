@@ -64,6 +64,7 @@ await t.test("lost writes are classified by their extent and the faults around t
   const survivor = [operation("write", "w", 4_900), operation("read", "w", 6_000)];
   t.equal(causeOfLoss(both, cuts, survivor), "unsynced-folder", "the second cut took both");
   t.equal(causeOfLoss([[2_000, 3_000]], [fault("crash", [2_000, 2_900], false)]), "unstored");
+  t.equal(causeOfLoss([[1_000, 3_000]], [fault("crash", [3_000, 3_900], false)]), "in-memory");
   t.equal(causeOfLoss([[8_000, 10_000]], cuts), "unsynced-folder");
   t.equal(causeOfLoss([[6_000, 10_000]], cuts), "torn-record");
   t.equal(causeOfLoss([[9_900, 10_000]], cuts), "early-ack");

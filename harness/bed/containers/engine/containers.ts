@@ -173,22 +173,28 @@ export class Containers {
     this.doubt();
   }
 
-  /** @param holder the name of any holder's container */
-  async crash(node: string, holder: string): Promise<void> {
+  /**
+   * @param holder the name of any holder's container
+   * @returns when the signal was sent by the engine's wall clock, in ms, or 0 if that is unknown
+   */
+  async crash(node: string, holder: string): Promise<number> {
     const container = this.of(node);
-    if (!container.isRunning || !container.isRestarted) return this.kill([node]);
+    if (!container.isRunning || !container.isRestarted) return this.kill([node]).then(() => 0);
     const count = (): number => this.exits.filter(({ process }) => process === node).length;
     const before = count();
     container.isKilled = true;
-    if (await crashContainer(this.#project, container.name, holder)) {
+    const sentAt = await crashContainer(this.#project, container.name, holder);
+    if (sentAt !== null) {
       const deadline = performance.now() + SETTLE_MS;
       while (count() === before && performance.now() < deadline) await pause(2);
       Object.assign(container, { isKilled: false, isLeftToDocker: true });
-      return this.doubt();
+      this.doubt();
+      return sentAt;
     }
     this.imitated.push(node);
     await this.kill([node]);
     await this.start(node);
+    return 0;
   }
 
   async start(node: string): Promise<void> {
@@ -352,6 +358,7 @@ const RIGHTS = ["--pid=host", "--network=none", "--read-only", "--cap-drop=ALL",
 /** It signals the process only if that still belongs to the container. */
 const CRASH_PROGRAM = `const [pid, id] = process.argv.slice(1);
 if (!require("fs").readFileSync("/proc/" + pid + "/cgroup", "latin1").includes(id)) process.exit(1);
+console.log(String(Date.now()));
 process.kill(Number(pid), "SIGKILL");`;
 
 /**
@@ -359,13 +366,18 @@ process.kill(Number(pid), "SIGKILL");`;
  * kernel ignores a SIGKILL that a container sends to its own first process. So the signal comes
  * from a short-lived container that sees the engine's processes.
  * @param holder any holder, whose image has Node
- * @returns false if the engine does not allow it
+ * @returns the time of the signal, or null if the engine does not allow it
  */
-async function crashContainer(project: RunProject, name: string, holder: string): Promise<boolean> {
+async function crashContainer(
+  project: RunProject,
+  name: string,
+  holder: string,
+): Promise<number | null> {
   const format = "{{.State.Pid}} {{.Id}} {{.Image}}";
   const lines = (await project.docker("inspect", "--format", format, name, holder)).split("\n");
   const [[pid = "", id = ""] = [], [, , image = ""] = []] = lines.map((line) => line.split(" "));
   const run = ["run", "--rm", `--name=${name}_crash`, ...RIGHTS, "--entrypoint=node"];
   const command = ["docker", ...run, image, "-e", CRASH_PROGRAM, pid, id] as const;
-  return (await project.attempt(command, { withinMs: CRASH_WITHIN_MS })).isOk;
+  const { isOk, stdout } = await project.attempt(command, { withinMs: CRASH_WITHIN_MS });
+  return isOk ? Number(stdout) : null;
 }
