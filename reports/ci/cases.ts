@@ -8,7 +8,7 @@ import { scenarioOf } from "../model/campaign.ts";
 import { figuresOf, isIdle } from "../model/figures.ts";
 import type { Results, RunEntry, RunSummary, TestCase } from "./summary.ts";
 
-const NOTHING_COMPARED = "no passing run has a baseline run of the same scenario, bed and seed";
+const NOTHING_COMPARED = "no scenario, bed and seed passed both here and in the baseline";
 
 /** Adds the totals and the overall verdict. */
 export function summarizeResults(

@@ -1,4 +1,5 @@
 /** Looks for writes with a file's read, while queues drain. */
+import { hideSecrets } from "../../support/secrets.ts";
 import type { HttpSender } from "../clients/http.ts";
 import { type Application, type Exchange, lacking, type Write } from "./application.ts";
 import type { Request } from "./file.ts";
@@ -22,6 +23,8 @@ export const READ_TIMEOUT_MS = 10_000;
 const DRAINS_MAX = 12;
 const PAUSE_MS = { first: 50, max: 1_000 } as const;
 const IN_FLIGHT = 8;
+/** An error quotes this much of a reply. */
+const BODY_MAX = 120;
 /** These say that there is no such write. Any other failure says nothing about it. */
 const ABSENT = [404, 410];
 
@@ -107,7 +110,12 @@ export class Search {
     this.last = await application.read(via, this.#read, first);
     const { reply, failure } = this.last;
     if (failure !== null && !ABSENT.includes(reply?.status ?? 0)) {
-      for (const { id } of writes) this.errors.set(id, failure.error);
+      const said = hideSecrets(reply?.body ?? "")
+        .replace(/\s+/g, " ")
+        .trim()
+        .slice(0, BODY_MAX);
+      const error = said === "" ? failure.error : `${failure.error}: ${said}`;
+      for (const { id } of writes) this.errors.set(id, error);
       return;
     }
     const body = failure === null ? (reply?.body ?? "") : "";
