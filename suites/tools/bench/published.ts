@@ -2,7 +2,6 @@
  * The figures that the manual shows, by group. Each group here has markers on a page in
  * docs/internals/measurements. Any other row or group is printed only.
  */
-import { ACCURACY_COLUMNS } from "./accuracy/accuracy.ts";
 import { HEADLINE_COLUMNS } from "./headline.ts";
 import type { Selection } from "./report.ts";
 
@@ -18,11 +17,9 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "false-failovers": { rows: /^false failovers/ },
   "lockstep-false-failovers": { rows: /^false failovers/ },
   limits: { rows: /^Slope|^The same|at 150 miles|, miles$/ },
-  accuracy: { rows: /^(Level 2|PostgreSQL),/, columns: ACCURACY_COLUMNS },
   "guest-latency": { rows: /^guest p99/ },
   native: { rows: /slope|pgbench|against/ },
   "native-kills": { rows: /kills of the active/ },
-  "native-size": { rows: /^(Host memory|downtime)|lost writes/ },
   simulator: { rows: /^random plans/ },
   checker: { rows: /^check / },
   stacks: { rows: /added|^Memory/ },

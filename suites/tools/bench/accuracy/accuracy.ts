@@ -20,25 +20,13 @@ const WRITES_PER_REQUEST = 12;
 const LOSSES = [0, 0.1, 1];
 const TOLERANCE = { p50: 10, p99: 30 } as const;
 const CELLS_WANTED = 8;
-/** Short links keep the processors busy, so fewer of their cells run side by side. */
-const DISTANCES = [
-  { rttMs: 2, atOnce: 3 },
-  { rttMs: 5, atOnce: 4 },
-  { rttMs: 20, atOnce: 12 },
-];
+const DISTANCES_MS = [2, 5, 20];
 /** Without loss there is no tail to wait for. */
 const WRITES = { clean: 1_500, lossy: 7_200, simulated: 24_000 } as const;
 
 const BEDS = { pair: ["packets", "sim", "local"], postgres: ["packets", "local"] } as const;
 const NAMES = { pair: "Level 2", postgres: "PostgreSQL" } as const;
 const SYSTEMS = ["pair", "postgres"] as const;
-
-export const ACCURACY_COLUMNS = [
-  "System, round trip, loss",
-  "Packets: p50, p99",
-  "`sim`",
-  "`local`",
-];
 
 type Place = Omit<Cell, "writes">;
 type Figures = Readonly<Record<keyof typeof TOLERANCE, number>>;
@@ -98,17 +86,13 @@ async function measureAll(folder: string, bench: Bench): Promise<Table> {
     await Promise.all(Array.from({ length: atOnce }, work));
   };
   const isReal = ({ bed }: Place): boolean => bed !== "sim";
-  const all = [...placesAt(0, [0]), ...DISTANCES.flatMap(({ rttMs }) => placesAt(rttMs, LOSSES))];
+  const all = [...placesAt(0, [0]), ...DISTANCES_MS.flatMap((rttMs) => placesAt(rttMs, LOSSES))];
   await inTurns(
     all.filter((place) => !isReal(place)),
     2,
   );
-  await inTurns(placesAt(0, [0]).filter(isReal), 1);
-  for (const { rttMs, atOnce } of DISTANCES) {
-    // A cell's start would disturb the tail of a clean link, which has no other.
-    await inTurns(placesAt(rttMs, [0]).filter(isReal), rttMs < 20 ? 1 : 2);
-    await inTurns(placesAt(rttMs, LOSSES.slice(1)).filter(isReal), atOnce);
-  }
+  // Side by side, cells compete for the processors, and measure that instead of the link.
+  await inTurns(all.filter(isReal), 1);
   return table;
 }
 
@@ -126,7 +110,7 @@ function rowsOf(system: Cell["system"], table: Table): readonly Row[] {
   const at = (bed: Cell["bed"], rttMs = 0, lossPercent = 0): Figures =>
     table.get(keyOf({ system, bed, rttMs, lossPercent })) ?? UNKNOWN;
   const agreeing = { sim: 0, local: 0 };
-  const rows = DISTANCES.flatMap(({ rttMs }) =>
+  const rows = DISTANCES_MS.flatMap((rttMs) =>
     LOSSES.map((loss): Row => {
       const real = at("packets", rttMs, loss);
       const beds = (["sim", "local"] as const).map((bed) => {
