@@ -41,7 +41,8 @@ export async function untilReady(test: Test, signal: AbortSignal): Promise<void>
 /**
  * Resolves when the operating system of a VM answers on the port, if only with a reset, or once
  * `signal` has aborted. Until then the emulator accepts connections and leaves them silent.
- * Attempts overlap, since a slow reply cannot be told from none.
+ * Attempts overlap, since a slow reply cannot be told from none. An emulator that exits resets
+ * them too, so a reset counts only if the emulator still listens afterwards.
  */
 export async function untilReachable({ listen, ping }: Test, signal: AbortSignal): Promise<void> {
   const open: Socket[] = [];
@@ -53,6 +54,9 @@ export async function untilReachable({ listen, ping }: Test, signal: AbortSignal
     }).on("error", () => undefined);
     if (open.push(socket) > BOOT_ATTEMPTS_OPEN) open.shift()?.destroy();
     await setTimeout(BOOT_PAUSE_MS);
+    if (answers.size === 0 || answers.has("data")) continue;
+    await setTimeout(BOOT_PAUSE_MS / 2);
+    if (!(await isReady({ listen, ping: "", ready: null }))) answers.clear();
   }
   for (const socket of open) socket.destroy();
 }

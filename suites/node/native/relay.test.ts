@@ -3,7 +3,7 @@ import { once } from "node:events";
 import { type AddressInfo, createServer, type Socket } from "node:net";
 import t, { type Test } from "tap";
 import type { EntryPayload } from "../../../node/core/machine/entry.ts";
-import { isPortFree, untilReady } from "../../../node/native/readiness.ts";
+import { isPortFree, untilReachable, untilReady } from "../../../node/native/readiness.ts";
 import { Relay } from "../../../node/native/relay.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { waitFor } from "../../support/command.ts";
@@ -86,4 +86,20 @@ await t.test("a program is ready only when its reply matches", async (t) => {
   await untilReady(test, AbortSignal.timeout(60_000));
   t.same(replies, []);
   t.ok(await isPortFree({ address: at.address, port: 0 }));
+});
+
+await t.test("a reset shows a boot only if the emulator still listens", async (t) => {
+  const isReached = async (listen: Endpoint): Promise<boolean> => {
+    const signal = AbortSignal.timeout(2_000);
+    await untilReachable({ listen, ping: "00", ready: null }, signal);
+    return !signal.aborted;
+  };
+  const reset = (socket: Socket) => socket.once("data", () => socket.resetAndDestroy());
+  const exiting = createServer((socket) => {
+    reset(socket);
+    exiting.close();
+  }).listen(0, "127.0.0.1");
+  await once(exiting, "listening");
+  const endpoints = [await listen(t, reset), exiting.address() as AddressInfo];
+  t.same(await Promise.all(endpoints.map(isReached)), [true, false]);
 });
