@@ -24,6 +24,8 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   /** Calibration's ping. A system whose nodes do not speak WebSocket replaces it. */
   pinger: (link: LinkPlan["listen"], count: number) => Promise<readonly number[]> =
     measureRoundTrips;
+  /** Ports that a server opens on demand. It would take a probe for the peer that it awaits. */
+  idlePorts: readonly number[] = [];
   readonly #proxy: () => ProxyLinks;
   /** The links that passed a probe before their fault, so that silence proves the fault. In ms. */
   readonly #answered = new Map<Planned, number>();
@@ -63,6 +65,7 @@ export class LocalLinks extends LinkTable<LinkPlan> {
     if (by !== undefined && !isLong(by)) return;
     const whole = links.filter((link) => link.cut === null || !this.#answered.has(link));
     const probing = whole.map(async (link) => {
+      if (this.#isIdle(link)) return;
       const patience = Math.max(WHOLE_WITHIN_MS, silentAfterMs(link));
       const begin = performance.now();
       const result = await probeLink(link.name.listen, patience);
@@ -88,7 +91,7 @@ export class LocalLinks extends LinkTable<LinkPlan> {
 
   protected async proveDelay(link: Planned, by: LinkDelay): Promise<void> {
     const { added, delayed: before } = link;
-    if (added === null) return;
+    if (added === null || this.#isIdle(link)) return;
     const isOneWay = onlyGreets(link.name.listen);
     const leastMs = Math.floor((isOneWay ? 0 : leastOf(added.forward)) + leastOf(added.backward));
     if (isOneWay && leastMs === 0) return;
@@ -106,8 +109,13 @@ export class LocalLinks extends LinkTable<LinkPlan> {
     }
   }
 
+  #isIdle({ name }: Planned): boolean {
+    return this.idlePorts.includes(name.listen.port);
+  }
+
   async #watchCut(link: Planned): Promise<void> {
     const { cut } = link;
+    if (this.#isIdle(link)) return;
     if (cut === null || (cut.kind !== "refuse" && !this.#answered.has(link))) return;
     // The link worked before, so a close means a lost reply.
     const lost: ProbeResult[] = cut.direction === "backward" ? ["silent", "closed"] : ["silent"];

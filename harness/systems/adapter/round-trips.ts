@@ -54,12 +54,9 @@ export async function tryPing(
   return { silent: silent.map(({ port }) => port), idle: idle.map(({ port }) => port) };
 }
 
-/** No probe passes a link to an idle port. Those between the same nodes prove a fault of all. */
-export function proofsWith(
-  idle: readonly number[],
-  bed: RealBed,
-): Pick<Bed, "stopped" | "delayed"> {
-  const { links } = bed.plan;
+/** A link to an idle port gets no probe. Those between the same nodes prove a fault of all. */
+export function proofsWith(bed: RealBed): Pick<Bed, "stopped" | "delayed"> {
+  const [{ links }, idle] = [bed.plan, bed.links.idlePorts];
   const sum = (id: string, count: (link: string) => number): number => {
     const own = links.find((it) => it.id === id);
     if (own === undefined || !idle.includes(own.listen.port)) return count(id);

@@ -67,6 +67,7 @@ export async function startAdapter(
     await bed.bringUp(system);
     await system.untilRedundant(context.signal);
     const { silent: ports, idle } = await tryPing(adapter, bed.plan, greetings);
+    bed.links.idlePorts = idle;
     if (ports.length > 0) bed.report("ping-unanswered", { ports });
     else {
       bed.links.pinger = pingSeveral;
@@ -74,7 +75,7 @@ export async function startAdapter(
     }
     await system.placeLeader();
     devices.settleNames();
-    return { ...system.toRig(), ...proofsWith(idle, bed) };
+    return { ...system.toRig(), ...proofsWith(bed) };
   } catch (error: unknown) {
     await (system ?? bed).teardown();
     throw adapterError(adapter, error);

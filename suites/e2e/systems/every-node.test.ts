@@ -14,16 +14,25 @@ const RUN = "case.json --system ./mock.ts";
 const operationsIn = (cwd: string) =>
   allOperationsOf(readHistory(join(cwd, LATEST, "history.ndjson")).lines);
 
-/** Every node is a peer, and passes writes to c. Its second port is closed, and its ping empty. */
+/** Every node is a peer, and passes writes to c. Its ping is empty, and its second port opens late. */
 const PEERS = `failoverMs: () => 500, peerAddresses: true, ping: "", ports: [7490, 7491],
   checkers: [{
     name: "sources",
     ask: ({ client }) => client.sources(),
     check: ({ answers }) => ({ verdict: "pass", why: answers.a.join(" ") }),
+  }, {
+    name: "late-port",
+    check: () => ({ verdict: "pass", why: JSON.stringify(globalThis.late) }),
   }],
   async open(cluster) {
     const { dial } = await import(${JSON.stringify(new URL("mock/protocol.js", import.meta.url).href)});
+    const { createServer } = await import("node:net");
     const driver = mock.open(cluster);
+    const openLatePort = () => {
+      globalThis.late = { connections: 0 };
+      const count = (socket) => (socket.destroy(), (globalThis.late.connections += 1));
+      createServer(count).listen(7491, cluster.node("a").address).unref();
+    };
     return { ...driver, async connect(node, address) {
       const own = await dial(address);
       const leader = await driver.connect(cluster.node("c"));
@@ -31,7 +40,10 @@ const PEERS = `failoverMs: () => 500, peerAddresses: true, ping: "", ports: [749
       return {
         role,
         read: leader.read,
-        write: (key, value) => role().then(() => leader.write(key, value)),
+        write(key, value) {
+          if (globalThis.late === undefined) openLatePort();
+          return role().then(() => leader.write(key, value));
+        },
         readCopy: (keys) => Promise.all(keys.map((key) => own.ask({ op: "read", key }))),
         sources: () => own.ask({ op: "sources" }),
         close: () => [own, leader].forEach((it) => it.close()),
@@ -49,6 +61,7 @@ await Promise.all([
     t.same([run.system?.warnings, run.system?.figures], [undefined, {}]);
     t.match(whyOf("sources"), /^127\.\d+\.5\.2 127\.\d+\.5\.3$/);
     t.match(whyOf("divergence"), /^\d+ keys compared on a, b, c$/);
+    t.equal(whyOf("late-port"), '{"connections":0}', "a port that opens on demand gets no probe");
   }),
 
   t.test("the probe leaves a peer that hangs", async (t) => {
