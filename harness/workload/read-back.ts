@@ -18,7 +18,7 @@ export interface Replicas {
   /** Every running replica reports that it is in sync. */
   readonly isRedundant: () => boolean;
   /** The keys whose acknowledged writes the last reads did not find. */
-  readonly missingKeys: () => ReadonlySet<string>;
+  readonly missingKeys: () => Promise<ReadonlySet<string>>;
 }
 
 const REREADS_MAX = 5;
@@ -38,7 +38,7 @@ export async function readFromReplicas(
   await by.read();
   let before = Number.POSITIVE_INFINITY;
   for (let round = 0; round < REREADS_MAX && !by.isClosed(); round += 1) {
-    const missing = missingKeys();
+    const missing = await missingKeys();
     if (missing.size === 0 || missing.size >= before) return;
     before = missing.size;
     await wait(() => false);

@@ -67,7 +67,7 @@ export class ExternalClients {
       connect: (site: SiteName, options?: DialOptions) => this.#dial(site, options),
       startWorkload: (spec: WorkloadSpec) => this.#start(spec),
       examine: (asked: Examination) => {
-        const operations = () => this.#history?.operations() ?? [];
+        const operations = async () => this.#history?.operations() ?? [];
         const [bed, watch, servers] = [this.#bed, this.#watch, this.#servers];
         return examine(asked, { bed, watch, servers, operations });
       },
@@ -258,7 +258,7 @@ export class ExternalClients {
     const patienceMs = this.#connectMs() + this.#probePeriodMs + (spec.timeoutMs ?? TIMEOUT_MS);
     if (await this.#bed.waitFor(isServed, this.#bed.now() + patienceMs * 1_000))
       return this.#servers.onBaseline?.();
-    const errors = this.#history?.commonestErrors() ?? "";
+    const errors = (await this.#history?.commonestErrors()) ?? "";
     // The servers replied to a single request before the load began.
     const advice = errors.includes("TIMEOUT") ? ". If the load is too high, lower --rate" : "";
     const why = `too few probes succeeded before the first fault: ${errors}${advice}`;

@@ -30,7 +30,7 @@ export interface Examined {
   readonly bed: WatchedBed;
   readonly watch: RoleWatch;
   readonly servers: Pick<Servers, "failoverMs" | "options" | "reach" | "onMisuse" | "redact">;
-  operations(): readonly Operation[];
+  operations(): Promise<readonly Operation[]>;
 }
 
 export async function examine(asked: Examination, system: Examined): Promise<void> {
@@ -48,6 +48,7 @@ export async function examine(asked: Examination, system: Examined): Promise<voi
 async function recordCopies(mustCatchUp: boolean, system: Examined): Promise<void> {
   const { bed, watch, servers } = system;
   const { failoverMs, options, onMisuse, redact = String } = servers;
+  const written = new WrittenKeys(await system.operations());
   await bed.waitFor(() => watch.isCaughtUp(), bed.now() + failoverMs * 1_000);
   const { primary } = watch.roles;
   const all = watch.dataNodes().toSorted((x, y) => Number(y === primary) - Number(x === primary));
@@ -57,7 +58,7 @@ async function recordCopies(mustCatchUp: boolean, system: Examined): Promise<voi
   const results = await compareCopies({
     nodes: all.filter((node) => watch.isReady(node)),
     leftOut: all.filter((node) => !watch.isReady(node)).map((it) => `${it} ${stateOf(it)}`),
-    written: new WrittenKeys(system.operations()),
+    written,
     patienceMs: { behind: mustCatchUp ? lagMs : Math.min(lagMs, failoverMs), diverged: lagMs / 3 },
     open: (node) => watch.open(node),
     nowMs: () => bed.now() / 1_000,

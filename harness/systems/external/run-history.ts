@@ -1,16 +1,18 @@
 /** The history file of a run on external servers, and what its clients need to know of it. */
 
 import { join } from "node:path";
+import { setImmediate } from "node:timers/promises";
 import { checkWrites } from "../../check/durability/read-back.ts";
 import { type Operation, operationsOf } from "../../check/operations.ts";
 import { commonestFirst } from "../../check/stats.ts";
-import { readHistory } from "../../record/reader.ts";
+import { historyLines } from "../../record/reader.ts";
 import { RUN_FILES } from "../../record/run-folder.ts";
 import type { HistoryLine } from "../../record/types.ts";
 import { type LineWriter, openHistory } from "../../record/writer.ts";
 
 const ERRORS_MAX = 3;
 const ERROR_LENGTH_MAX = 160;
+const LINES_A_TURN = 1_000;
 
 export interface HistoryBed {
   readonly real: { readonly runDir: string };
@@ -21,7 +23,7 @@ export class RunHistory {
   readonly #bed: HistoryBed;
   readonly #path: string;
   readonly #file: LineWriter<HistoryLine>;
-  #operations: readonly Operation[] | null = null;
+  #operations: Promise<readonly Operation[]> | null = null;
 
   constructor(bed: HistoryBed) {
     this.#bed = bed;
@@ -40,27 +42,34 @@ export class RunHistory {
   }
 
   /** Read again only if the history has grown. */
-  operations(): readonly Operation[] {
-    this.#operations ??= operationsOf(this.#lines());
+  operations(): Promise<readonly Operation[]> {
+    this.#operations ??= this.#lines().then(operationsOf);
     return this.#operations;
   }
 
   /** The keys whose acknowledged writes the durability check would now call lost. */
-  missingKeys(): ReadonlySet<string> {
-    const writes = checkWrites(this.operations());
+  async missingKeys(): Promise<ReadonlySet<string>> {
+    const writes = checkWrites(await this.operations());
     return new Set(writes.flatMap((it) => (it.outcome.kind === "lost" ? it.operation.key : [])));
   }
 
-  commonestErrors(): string {
-    const ends = this.#lines().filter((line) => line.type === "fail" || line.type === "info");
+  async commonestErrors(): Promise<string> {
+    const ends = (await this.#lines()).filter((line) => line.type === "fail" || line.type === "info");
     const errors = ends.map(({ error }) => error.slice(0, ERROR_LENGTH_MAX));
     const commonest = commonestFirst(errors).slice(0, ERRORS_MAX);
     return commonest.map(([error, count]) => `${count} × ${error}`).join("; ") || "no reply";
   }
 
-  #lines(): readonly HistoryLine[] {
+  /**
+   * Yields to the event loop, which also runs the adapter's `supervise` and the relays between the
+   * nodes. To the cluster, a stall of this process is a partition.
+   */
+  async #lines(): Promise<readonly HistoryLine[]> {
     this.#file.flush();
-    return readHistory(this.#path).lines;
+    const lines: HistoryLine[] = [];
+    for (const line of historyLines(this.#path))
+      if (lines.push(line) % LINES_A_TURN === 0) await setImmediate();
+    return lines;
   }
 
   /** Clients write from timers, which have no caller to throw to. */

@@ -19,7 +19,7 @@ async function readsOf(appearsAtMs: Readonly<Record<string, number>>, redundantA
   const replicas = {
     lagMs: 100,
     isRedundant: () => ms >= redundantAtMs,
-    missingKeys: () => new Set(missing),
+    missingKeys: async () => new Set(missing),
   };
   await readFromReplicas(clock, replicas, {
     isClosed: () => false,
