@@ -106,14 +106,19 @@ done
 
 /**
  * Read by Galera's transfer script. The joiner listens on its own address, so the donor is sent
- * through its link. A plain `sync` would flush the disks of the other nodes too.
+ * through its link. A plain `sync` would flush the disks of the other nodes too. The joiner syncs
+ * nothing, so a power loss would leave InnoDB with old and new pages. It syncs here instead, when
+ * it reads the file that ends the transfer.
  */
 function transferScriptOf(node: AdapterNode, { nodes }: AdapterCluster): string {
   const links = nodes
     .filter((peer) => peer !== node)
     .map(({ name, address }) => `${address}) to=${node.linkTo(name, PORTS.sst)};;`);
   const dial = `case %H in ${links.join(" ")} esac; exec socat - TCP:$to:${PORTS.sst}`;
-  return `export RSYNC_CONNECT_PROG='${dial}'\nsync() { command sync -f "$DATA"; }\n`;
+  return `export RSYNC_CONNECT_PROG='${dial}'
+sync() { command sync -f "$DATA"; }
+head() { [ "\${2:-}" != "\${MAGIC_FILE:-none}" ] || sync; command head "$@"; }
+`;
 }
 
 function configOf(node: AdapterNode, { nodes, options }: AdapterCluster): string {
