@@ -18,6 +18,7 @@ interface Expected {
 
 const PATH = process.env["PATH"] ?? "";
 const LOST = { name: "durability", verdict: "fail", why: /lost/ };
+const CURRENT_NATS = ["nats-server", "2.15.3", "2.15.3"] as const;
 
 /** In the order of the page's rows. */
 const EXPECTED: readonly Expected[] = [
@@ -34,6 +35,8 @@ const EXPECTED: readonly Expected[] = [
     tier: "long",
   },
   { finding: LOST, versions: ["nats-server", "2.10.22", "2.10.23"], tier: "long" },
+  { finding: { name: "divergence", verdict: "fail" }, versions: CURRENT_NATS, tier: "long" },
+  { finding: { name: "catch-up", verdict: "fail" }, versions: CURRENT_NATS, tier: "long" },
   { finding: LOST },
   { finding: { name: "linearizability", verdict: "fail" }, tier: "long" },
 ];
