@@ -22,6 +22,7 @@ const STANDARD_ERRORS = 3;
 const MAD_TO_SIGMA = 1.4826;
 /** How often a regression in real time must repeat before it is reported. */
 const CONFIRMATIONS = 2;
+const UNCONFIRMED = "the repeats that confirm it did not finish";
 
 /** The passing runs of the baseline, by `conditionsOf`. */
 type Earlier = ReadonlyMap<string, RunEntry>;
@@ -46,8 +47,9 @@ export async function compareWithBaseline(
     if (reasons.length === 0) continue;
     // The median is unaffected while fewer than half of the runs are overloaded.
     const overloaded = passed.filter(({ verdict }) => verdict.overload !== undefined);
-    const isCertain = overloaded.length < passed.length / 2;
-    const why = [...reasons, ...(isCertain ? [] : ["the machine was overloaded"])].join("; ");
+    const isCalm = overloaded.length < passed.length / 2;
+    const why = [...reasons, ...(isCalm ? [] : ["the machine was overloaded"])].join("; ");
+    const isCertain = isCalm && !reasons.includes(UNCONFIRMED);
     regressions.push({ scenario, why, verdict: isCertain ? "fail" : "unknown" });
   }
   return { commit: baseline.commit, compared, unmatched, regressions };
@@ -76,7 +78,7 @@ async function confirmedIncreases(
     const again = await rerun(now);
     const failed = again.find((run) => !hasPassed(run));
     if (failed !== undefined) return [...reasons(), `a repeat did not pass: ${failed.record}`];
-    if (again.length < now.length) break;
+    if (again.length < now.length) return [...reasons(), UNCONFIRMED];
     suspects = suspects.filter((metric) => increase(metric, before, again) !== null);
   }
   return reasons();

@@ -36,7 +36,11 @@ await t.test("a regression in real time has to repeat", async (t) => {
       runsOf(times.splice(0, 1));
   t.notOk(await regression([220], [500], repeats(500, 230)));
   t.ok(await regression([220], [500], repeats(500, 480)));
-  t.ok(await regression([220], [500], repeats()), "an interrupted repeat clears nothing");
+  const old = { commit: "old", runs: runsOf([220]) };
+  const verdictAfter = async (rerun: Rerun) =>
+    (await compareWithBaseline(runsOf([500]), old, rerun)).regressions[0]?.verdict;
+  t.equal(await verdictAfter(repeats(500, 480)), "fail");
+  t.equal(await verdictAfter(repeats()), "unknown", "an interrupted repeat decides nothing");
   const failing: Rerun = async () => [entry(220, { verdict: "fail" })];
   t.match(await regression([220], [500], failing), /a repeat did not pass: runs\/1/);
 });
