@@ -21,8 +21,11 @@ const LOSSES = [0, 0.1, 1];
 const TOLERANCE = { p50: 10, p99: 30 } as const;
 const CELLS_WANTED = 8;
 const DISTANCES_MS = [2, 5, 20];
-/** Without loss there is no tail to wait for. */
-const WRITES = { clean: 1_500, lossy: 7_200, simulated: 24_000 } as const;
+/** Fewer writes at zero distance would measure the JIT's warm-up. */
+const WRITES = { usual: 7_200, simulated: 24_000 } as const;
+/** Without loss there is no tail to wait for, so a cell waits at most this long for its link. */
+const CLEAN_MS = 20_000;
+const LONG_MS = 20;
 
 const BEDS = { pair: ["packets", "sim", "local"], postgres: ["packets", "local"] } as const;
 const NAMES = { pair: "Level 2", postgres: "PostgreSQL" } as const;
@@ -55,7 +58,7 @@ async function measureAll(folder: string, bench: Bench): Promise<Table> {
   mkdirSync(join(folder, "cell"));
   const table = new Map<string, Figures>();
   const measure = async (place: Place): Promise<void> => {
-    const usual = place.lossPercent === 0 ? WRITES.clean : WRITES.lossy;
+    const usual = Math.min(WRITES.usual, place.lossPercent > 0 ? Infinity : CLEAN_MS / place.rttMs);
     const writes = place.bed === "sim" && place.lossPercent > 0 ? WRITES.simulated : usual;
     const cell = JSON.stringify({ ...place, writes: bench.count(writes, 4 * writes) });
     const script = join(packageRoot(), "dist", HERE, "cell.js");
@@ -79,20 +82,15 @@ async function measureAll(folder: string, bench: Bench): Promise<Table> {
       bench.say(`accuracy: ${keyOf(place)} was not measured: ${String(error)}`);
     }
   };
-  const inTurns = async (places: Place[], atOnce: number): Promise<void> => {
-    const work = async (): Promise<void> => {
-      for (let next = places.pop(); next !== undefined; next = places.pop()) await measure(next);
-    };
-    await Promise.all(Array.from({ length: atOnce }, work));
-  };
   const isReal = ({ bed }: Place): boolean => bed !== "sim";
-  const all = [...placesAt(0, [0]), ...DISTANCES_MS.flatMap((rttMs) => placesAt(rttMs, LOSSES))];
-  await inTurns(
-    all.filter((place) => !isReal(place)),
-    2,
-  );
-  // Side by side, cells compete for the processors, and measure that instead of the link.
-  await inTurns(all.filter(isReal), 1);
+  const sets = DISTANCES_MS.flatMap((rttMs) => LOSSES.map((loss) => placesAt(rttMs, [loss])));
+  const all = [placesAt(0, [0]), ...sets];
+  // Side by side, cells compete for the processors, unless they mostly wait for a long link.
+  for (const places of all.map((set) => set.filter(isReal))) {
+    if (places[0]?.rttMs === LONG_MS) await Promise.all(places.map(measure));
+    else for (const place of places) await measure(place);
+  }
+  await Promise.all(all.flatMap((set) => set.filter((place) => !isReal(place)).map(measure)));
   return table;
 }
 

@@ -57,7 +57,9 @@ export async function startPacketLink(program: string): Promise<string> {
     if (resource === "populate") return { proxies: (body as Link[]).map(create) };
     if (link === undefined || part !== "toxics") return { ...link, ...(body as object) };
     const toxic = body as ToxicSpec & { toxicity: number };
-    apply({ ...link, toxics: link.toxics.set(toxic.name, toxic) });
+    // Calibration corrects a proxy in whole milliseconds, which would shorten this exact link.
+    const isSet = (link.toxics.get(toxic.name)?.attributes["latency"] ?? 0) > 0;
+    if (!isSet) apply({ ...link, toxics: link.toxics.set(toxic.name, toxic) });
     return toxic;
   };
   const server = createServer((request, response) => {
