@@ -28,7 +28,7 @@ export function renderCampaign(summary: CampaignSummary, screen: Screen): string
     ...(isSimulated(bed)
       ? [
           ...row("speed", pace),
-          ...row("simulated", `${speed.simulatedHours} h in ${speed.tookSeconds} s`),
+          ...row("simulated", `${speed.simulatedHours || "under 0.1"} h in ${speed.tookSeconds} s`),
         ]
       : row("time", `${speed.tookSeconds} s, ${speed.jobs} at a time`)),
     ...(listed === 0

@@ -8,7 +8,7 @@ import {
   type Workload,
 } from "../../../harness/rig/rig.ts";
 import type { MirrorStates } from "../../../harness/rig/states.ts";
-import { HarnessError } from "../../../harness/support/errors.ts";
+import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { onVm } from "../../../harness/systems/vm/vm-view.ts";
 import { damagesData, faultOf } from "../../faults/registry.ts";
@@ -160,7 +160,8 @@ class Timeline {
       taken = await this.#injections.inject(this.#withTargets(step), { number, images, seed });
     } catch (error: unknown) {
       const hasNoTarget = error instanceof HarnessError && error.code === "BAD_SCENARIO";
-      if (hasNoTarget && this.#skip(step, number, error.message)) return;
+      const why = messageOf(error).replace(`${nameOfStep(step)}: `, "");
+      if (hasNoTarget && this.#skip(step, number, why)) return;
       throw error;
     }
     const vm = step.vm === undefined ? "" : `${step.vm} on `;
