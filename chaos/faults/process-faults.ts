@@ -61,13 +61,15 @@ export const restartHost = defineFault({
   targets: PROCESSES,
   impairs: itsTarget,
   disrupts: "stops",
-  async inject({ on }, rig) {
-    const targets = resolveProcesses(on, rig);
-    const heal = returnOfAll(targets, rig);
-    const { at, proof } = await killProcesses(targets, rig);
-    return { target: targets.join(", "), at, heal, proof };
-  },
+  inject: ({ on }, rig) => killAndRestart(on, rig),
 });
+
+async function killAndRestart(on: string, rig: Rig, kill?: Rig["kill"]): Promise<ActiveFault> {
+  const targets = resolveProcesses(on, rig);
+  const heal = returnOfAll(targets, rig);
+  const { at, proof } = await killProcesses(targets, rig, kill);
+  return { target: targets.join(", "), at, heal, proof };
+}
 
 /** Docker takes the other kills for an operator's command, and restarts nothing after them. */
 export const crashHost = defineFault({
@@ -83,12 +85,7 @@ export const crashHost = defineFault({
   targets: PROCESSES,
   impairs: itsTarget,
   disrupts: "stops",
-  async inject({ on }, rig) {
-    const targets = resolveProcesses(on, rig);
-    const heal = returnOfAll(targets, rig);
-    const { at, proof } = await killProcesses(targets, rig, rig.crash);
-    return { target: targets.join(", "), at, heal, proof };
-  },
+  inject: ({ on }, rig) => killAndRestart(on, rig, rig.crash),
 });
 
 /** An orderly stop, as in a deployment. No other step or heal runs until the hosts have ended. */
