@@ -102,6 +102,7 @@ export function defineFault<
 
 /** Evidence of a fault's effect. A fault that did not take effect makes the run `unknown`. */
 export interface Proof {
+  /** The fault took effect. */
   readonly hasBitten: boolean;
   /** What was checked and found, with counts. */
   readonly why: string;

@@ -26,6 +26,7 @@ export interface Checker<Input = CheckerInput> {
 export interface CheckerInput {
   /** In invocation order. */
   readonly operations: readonly AnyOperation[];
+  /** The lines of `events.ndjson`. */
   readonly events: readonly RunEvent[];
   /** Those of the workload or system that owns the checker. */
   readonly options: Readonly<Record<string, unknown>>;

@@ -95,6 +95,7 @@ export type Verdict = "pass" | "fail" | "unknown" | "broken";
 /** The outcome of one check in a run's verdict. */
 export interface CheckResult {
   readonly name: string;
+  /** `pass`, `fail` or `unknown`. */
   readonly verdict: Exclude<Verdict, "broken">;
   /** One sentence: what was checked and found, with the sample size. */
   readonly why: string;
@@ -195,12 +196,14 @@ export interface Recovery {
    * `resolutionMs`. Null if the service did not return.
    */
   readonly measuredMs: number | null;
+  /** The measurement uncertainty of the downtime. */
   readonly resolutionMs: number | null;
   /**
    * How long the service or a session had been silent when the window ended. Present only if that
    * exceeds 5 × the longest baseline gap.
    */
   readonly silentMs?: number;
+  /** The parts of the downtime, such as detection and boot. */
   readonly stages: Stages;
   /**
    * Null if the pair did not return to duplex: the plan left a host down, or it did not get there.
@@ -286,6 +289,7 @@ export interface Tested {
 /** `verdict.json`, and what `run --json` prints. */
 export interface VerdictDocument {
   readonly schema: number;
+  /** `pass`, `fail`, `unknown` or `broken`. */
   readonly verdict: Verdict;
   readonly scenario: string;
   readonly seed: number;
@@ -305,15 +309,20 @@ export interface VerdictDocument {
   readonly tested?: Tested;
   /** Which proxy ran: `toxiproxy 2.12.0`, `none (sim)`. */
   readonly proxy: string;
+  /** Of Faultline itself. */
   readonly commit: string;
   readonly checks: readonly CheckResult[];
   /**
    * Checks that had nothing to judge, and so neither passed nor failed. Absent if there are none.
    */
   readonly notJudged?: readonly Pick<CheckResult, "name" | "why">[];
+  /** The downtime after each fault. */
   readonly recovery: readonly Recovery[];
+  /** Counts by outcome. `info` means indeterminate. */
   readonly operations: { readonly ok: number; readonly fail: number; readonly info: number };
+  /** Acknowledged writes that are gone, and the age of the oldest. */
   readonly lost: { readonly acknowledged: number; readonly oldestMs: number | null };
+  /** How far the copies differed. */
   readonly divergence: Divergence;
   /** Present for a cluster with a recovery site. `lost` includes its RPO. */
   readonly dr?: DrFigures;
@@ -344,6 +353,7 @@ export interface VerdictDocument {
   readonly unavailableByDesign?: readonly Outage[];
   /** Present if the machine or the system was too busy to measure times well: a warning. */
   readonly overload?: string;
+  /** The command that repeats the run. */
   readonly replay: string;
   /** Set when the verdict is `broken`: the code, message and hint of the harness failure. */
   readonly broken: {

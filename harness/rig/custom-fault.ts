@@ -21,6 +21,7 @@ export interface CustomFault<Name extends string = string> {
    * The check `liveness` demands service from whatever the fault does not impair. Default `target`.
    */
   readonly impairs?: (typeof IMPAIRMENTS)[number];
+  /** Starts the fault. */
   inject(context: FaultScope): CustomInjection | Promise<CustomInjection>;
 }
 
@@ -54,7 +55,9 @@ export interface CustomInjection {
 
 /** What an adapter or a suite adds to the built-in faults and checkers. */
 export interface Extensions<Name extends string = string> {
+  /** Faults that scenarios, `inject` and random plans can name. */
   readonly faults?: readonly CustomFault<Name>[] | undefined;
+  /** Checks that run besides the built-in ones. */
   readonly checkers?: readonly Checker[] | undefined;
 }
 

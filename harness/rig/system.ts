@@ -189,8 +189,11 @@ export interface LinkName {
 /** A host's last reported state. Fields are null before its first report and after its exit. */
 export interface HostView {
   readonly host: string;
+  /** Its process runs. */
   readonly alive: boolean;
+  /** The state that its last `state` event names, such as `duplex`. */
   readonly derived: string | null;
+  /** Its persisted right to run the VM (docs/internals/protocol/authority.md). */
   readonly right: string | null;
   /** The VM runs here: its last announcement was not withdrawn. */
   readonly runs: boolean;

@@ -74,8 +74,8 @@ export const HARNESS_ERRORS = {
     todo: "check the output of `faultline up`",
   },
   NO_DOCKER: {
-    meaning: "bed `compose` found no Docker engine, or no Compose",
-    todo: "start Docker, or use `--bed local` or `--bed sim`",
+    meaning: "bed `compose` or a compose file needs a local Docker engine and Compose",
+    todo: "start Docker and install Compose; the pair also runs with `--bed local` or `--bed sim`",
   },
   COMPOSE_FAILED: {
     meaning: "Compose could not build or start the cluster, or its controller ended",

@@ -38,6 +38,7 @@ export interface WorkloadDefinition {
 
 /** The settings of a run, as a workload's `generator` gets them. */
 export interface GeneratorContext {
+  /** The defaults, overridden by `--workload-option`. */
   readonly options: WorkloadOptions;
   /** The methods that the system's client has. */
   readonly operations: readonly string[];
@@ -58,6 +59,7 @@ export interface OperationGenerator {
   setUp?(): readonly Call[];
   /** A client's next operation. A client has one operation in flight. */
   next(client: ClientState): Call;
+  /** Called with the outcome of each operation that `next` returned. */
   ended?(client: ClientState, ending: Ending): void;
   /** The pause after a client's operation. Default: `usualMs`. An open loop has no pauses. */
   pauseMs?(client: ClientState, usualMs: number): number;
@@ -69,6 +71,7 @@ export interface OperationGenerator {
 export interface ClientState {
   /** Counts from 0. */
   readonly index: number;
+  /** Seeded for this client, so that a replay makes the same choices. */
   readonly random: Random;
   /** True from the first fault on. */
   readonly isFaultWindow: boolean;
@@ -76,8 +79,11 @@ export interface ClientState {
 
 /** An operation to perform, as the history records it. */
 export interface Call {
+  /** The operation, such as `read`, `write` or one of the workload's own. */
   readonly f: string;
+  /** Operations on different keys are checked separately. */
   readonly key?: string;
+  /** The argument, such as the value to write. */
   readonly value?: Json;
   /** For `cas`: the value to replace, or null if the key must be absent. */
   readonly expected?: string | null;
@@ -116,6 +122,7 @@ export interface SystemClient {
   write(key: string, value: string): Promise<unknown>;
   /** Writes only if the key holds `expected`, and resolves to whether it did. Null: no such key. */
   cas(key: string, expected: string | null, value: string): Promise<boolean>;
+  /** Adds the value to the end of the key's list. */
   append(key: string, value: string): Promise<unknown>;
   /** Empty for a missing key. */
   list(key: string): Promise<readonly string[]>;

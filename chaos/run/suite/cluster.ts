@@ -72,6 +72,7 @@ export interface Cluster<Fault extends string = never> {
   readonly folder: string;
   /** Where clients reach the VM, by site; empty in `sim`. */
   readonly clients: readonly ClientAddress[];
+  /** The last reported state of each host. */
   hosts(): readonly HostView[];
   /** `hosts` and `clients` describe the first VM; this gives them for each. */
   vms(): readonly {

@@ -11,6 +11,7 @@ export type AdapterOptions = Readonly<Record<string, string | number>>;
 export interface Adapter extends Extensions {
   /** Lower-case letters, digits and `-`. */
   readonly name: string;
+  /** One line for `faultline list`. */
   readonly summary?: string;
   /**
    * Nodes that hold data. The first is at site a, the second at site b, others at a third site.
@@ -99,6 +100,7 @@ export interface Requirements {
 
 /** The nodes and options of one cluster, as an adapter's `open` gets them. */
 export interface AdapterCluster {
+  /** The defaults, overridden by `--option`. */
   readonly options: AdapterOptions;
   /** Of the first program in `requires`. */
   readonly version: string | undefined;
@@ -106,6 +108,7 @@ export interface AdapterCluster {
   readonly hasDevices: boolean;
   /** Data nodes, then witnesses. */
   readonly nodes: readonly AdapterNode[];
+  /** Throws for an unknown name. */
   node(name: string): AdapterNode;
   /** Kills a node and starts it again. Does nothing while a fault has it down or paused. */
   restart(name: string): Promise<void>;
@@ -113,6 +116,7 @@ export interface AdapterCluster {
 
 /** One server process of a cluster, with its addresses and its folder. */
 export interface AdapterNode {
+  /** One of the adapter's `nodes` or `witnesses`. */
   readonly name: string;
   /** A temporary folder that survives restarts. It is the node's working directory. */
   readonly dir: string;

@@ -18,6 +18,7 @@ export type ServedBy = "primary" | "any";
 
 /** Calls overlap. None may be retried: a repeated write would corrupt the history. */
 export interface NodeClient extends Client {
+  /** What the node takes itself for now. The harness polls it. */
   role(): Promise<Role>;
   /**
    * For a node that clients ask where to connect: the name of the primary, or null. Clients then

@@ -6,11 +6,13 @@ import type { AdapterOptions, Requirements } from "../../../adapter/adapter.ts";
 export interface NativeProgram {
   /** Lower-case letters, digits and `-`. It identifies the data on the volume. */
   readonly name: string;
+  /** One line for `faultline list`. */
   readonly summary?: string;
   /** The TCP port that the program listens on. Clients use the VM's address instead. */
   readonly port: number;
   /** A default for each option. A list gives the allowed values, the default first. */
   readonly options?: Readonly<Record<string, string | number | readonly string[]>>;
+  /** As in an `Adapter`. */
   readonly requires?: Requirements;
   /** Set for a program that refuses to run as root. It then runs as `nobody`. */
   readonly unprivileged?: boolean;
@@ -30,6 +32,7 @@ export interface NativeProgram {
 export interface GuestNode extends Address {
   /** The working directory, on the mirrored volume. Only the program can see it. */
   readonly dir: string;
+  /** The defaults, overridden by `--option`. */
   readonly options: AdapterOptions;
 }
 
