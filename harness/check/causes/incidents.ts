@@ -204,7 +204,10 @@ export function leadingIncident(incidents: readonly Incident[]): Incident | unde
   const countOf = (kind: string): number => incidents.filter((it) => it.kind === kind).length;
   const most = Math.max(...kinds.map(countOf));
   // Precedence decides between kinds that are about as common.
-  const kind = kinds.find((it) => 3 * countOf(it) >= most && countOf(it) > 0);
+  const kind = kinds
+    // A lagging node also returns old values of slow writes, which look like duplicates.
+    .filter((it) => it !== "duplicate" || countOf(it) >= countOf("stale"))
+    .find((it) => 3 * countOf(it) >= most && countOf(it) > 0);
   return incidents.find((it) => it.kind === kind);
 }
 

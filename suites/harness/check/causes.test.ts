@@ -107,6 +107,12 @@ await t.test("a write that takes effect twice is named as a duplicate", async (t
   t.match(judgeLinearizability(history("x")).check.why, /a duplicate: the write .* twice/);
   const seen = { operations: history("x"), faults: [], events: LEADERS };
   t.match(describeIncidents(staleReadsIn(seen)), /retry is applied twice/);
+  const lagging = [1_000, 2_000].flatMap((ms) => [
+    operation("write", "new", ms, { key: `k${ms}` }),
+    operation("read", null, ms + 10, { key: `k${ms}`, node: "c" }),
+  ]);
+  const mixed = { ...seen, operations: [...history("x"), ...lagging] };
+  t.match(describeIncidents(staleReadsIn(mixed)), /before it has applied/);
   const stale = [...history("x"), operation("read", "y", 50)];
   t.notMatch(judgeLinearizability(stale).check.why, /duplicate/, "the newer value is still there");
   const flipping = stale.map((it) => (it.f === "write" ? { ...it, ...open, invokedAt: 0 } : it));
