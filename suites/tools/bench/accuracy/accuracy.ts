@@ -1,8 +1,9 @@
 /**
  * Holds the beds' links against real packets. Needs root, cc, iproute2, iptables and PostgreSQL.
  *
- * A cell makes single writes, one after another, and every 12 in a row are one request. A bed's own
- * offset is its request p50 at zero distance, and is replaced by that of the packet link.
+ * A cell makes single writes, one after another, and every 12 in a row are one request. Each write
+ * is corrected by the difference between the link's ping and the round trip that was asked for. A
+ * bed's own offset is its request p50 on a reference link, and is replaced by that of the packets.
  */
 import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
@@ -21,10 +22,11 @@ const LOSSES = [0, 0.1, 1];
 const TOLERANCE = { p50: 10, p99: 30 } as const;
 const CELLS_WANTED = 8;
 const DISTANCES_MS = [2, 5, 20];
-/** Fewer writes at zero distance would measure the JIT's warm-up. */
+/** At zero distance the processors never sleep, and a write is cheaper than on any real link. */
+const REFERENCE_MS = 3;
 const WRITES = { usual: 7_200, simulated: 24_000 } as const;
 /** Without loss there is no tail to wait for, so a cell waits at most this long for its link. */
-const CLEAN_MS = 20_000;
+const CLEAN_MS = 10_000;
 const LONG_MS = 20;
 
 const BEDS = { pair: ["packets", "sim", "local"], postgres: ["packets", "local"] } as const;
@@ -58,7 +60,7 @@ async function measureAll(folder: string, bench: Bench): Promise<Table> {
   mkdirSync(join(folder, "cell"));
   const table = new Map<string, Figures>();
   const measure = async (place: Place): Promise<void> => {
-    const usual = Math.min(WRITES.usual, place.lossPercent > 0 ? Infinity : CLEAN_MS / place.rttMs);
+    const usual = place.lossPercent > 0 ? WRITES.usual : Math.round(CLEAN_MS / place.rttMs);
     const writes = place.bed === "sim" && place.lossPercent > 0 ? WRITES.simulated : usual;
     const cell = JSON.stringify({ ...place, writes: bench.count(writes, 4 * writes) });
     const script = join(packageRoot(), "dist", HERE, "cell.js");
@@ -84,7 +86,7 @@ async function measureAll(folder: string, bench: Bench): Promise<Table> {
   };
   const isReal = ({ bed }: Place): boolean => bed !== "sim";
   const sets = DISTANCES_MS.flatMap((rttMs) => LOSSES.map((loss) => placesAt(rttMs, [loss])));
-  const all = [placesAt(0, [0]), ...sets];
+  const all = [placesAt(REFERENCE_MS, [0]), ...sets];
   // Side by side, cells compete for the processors, unless they mostly wait for a long link.
   for (const places of all.map((set) => set.filter(isReal))) {
     if (places[0]?.rttMs === LONG_MS) await Promise.all(places.map(measure));
@@ -95,9 +97,11 @@ async function measureAll(folder: string, bench: Bench): Promise<Table> {
 }
 
 /** @throws Error unless every write was replicated */
-function figuresOf({ requests, incomplete, falseFailovers }: Measurement): Figures {
+function figuresOf(measured: Measurement): Figures {
+  const { requests, incomplete, falseFailovers, setRttMs, rttBeforeMs, rttAfterMs } = measured;
   if (incomplete !== null || falseFailovers > 0) throw new Error(incomplete ?? "a false failover");
-  const writes = requests?.ms ?? [];
+  const excessMs = Math.min(rttBeforeMs, rttAfterMs) - setRttMs;
+  const writes = (requests?.ms ?? []).map((ms) => ms - excessMs);
   const times = writes
     .slice(WRITES_PER_REQUEST - 1)
     .map((_, index) => sum(writes.slice(index, index + WRITES_PER_REQUEST)));
@@ -105,7 +109,7 @@ function figuresOf({ requests, incomplete, falseFailovers }: Measurement): Figur
 }
 
 function rowsOf(system: Cell["system"], table: Table): readonly Row[] {
-  const at = (bed: Cell["bed"], rttMs = 0, lossPercent = 0): Figures =>
+  const at = (bed: Cell["bed"], rttMs = REFERENCE_MS, lossPercent = 0): Figures =>
     table.get(keyOf({ system, bed, rttMs, lossPercent })) ?? UNKNOWN;
   const agreeing = { sim: 0, local: 0 };
   const rows = DISTANCES_MS.flatMap((rttMs) =>
