@@ -25,9 +25,8 @@ const DISTANCES_MS = [2, 5, 20];
 /** At zero distance the processors never sleep, and a write is cheaper than on any real link. */
 const REFERENCE_MS = 3;
 const WRITES = { usual: 7_200, simulated: 24_000 } as const;
-/** Without loss there is no tail to wait for, so a cell waits at most this long for its link. */
-const CLEAN_MS = 10_000;
-const LONG_MS = 20;
+/** How long a cell waits for its link at most. Without loss there is no tail to wait for. */
+const WAIT_MS = { clean: 10_000, lossy: 48_000 } as const;
 
 const BEDS = { pair: ["packets", "sim", "local"], postgres: ["packets", "local"] } as const;
 const NAMES = { pair: "Level 2", postgres: "PostgreSQL" } as const;
@@ -60,7 +59,8 @@ async function measureAll(folder: string, bench: Bench): Promise<Table> {
   mkdirSync(join(folder, "cell"));
   const table = new Map<string, Figures>();
   const measure = async (place: Place): Promise<void> => {
-    const usual = place.lossPercent > 0 ? WRITES.usual : Math.round(CLEAN_MS / place.rttMs);
+    const waitMs = place.lossPercent > 0 ? WAIT_MS.lossy : WAIT_MS.clean;
+    const usual = Math.min(WRITES.usual, Math.round(waitMs / place.rttMs));
     const writes = place.bed === "sim" && place.lossPercent > 0 ? WRITES.simulated : usual;
     const cell = JSON.stringify({ ...place, writes: bench.count(writes, 4 * writes) });
     const script = join(packageRoot(), "dist", HERE, "cell.js");
@@ -85,14 +85,11 @@ async function measureAll(folder: string, bench: Bench): Promise<Table> {
     }
   };
   const isReal = ({ bed }: Place): boolean => bed !== "sim";
-  const sets = DISTANCES_MS.flatMap((rttMs) => LOSSES.map((loss) => placesAt(rttMs, [loss])));
-  const all = [placesAt(REFERENCE_MS, [0]), ...sets];
-  // Side by side, cells compete for the processors, unless they mostly wait for a long link.
-  for (const places of all.map((set) => set.filter(isReal))) {
-    if (places[0]?.rttMs === LONG_MS) await Promise.all(places.map(measure));
-    else for (const place of places) await measure(place);
-  }
-  await Promise.all(all.flatMap((set) => set.filter((place) => !isReal(place)).map(measure)));
+  const places = DISTANCES_MS.flatMap((rttMs) => placesAt(rttMs, LOSSES));
+  const all = [...placesAt(REFERENCE_MS, [0]), ...places];
+  // Side by side, cells measure their competition for the processors, even on the longest link.
+  for (const place of all.filter(isReal)) await measure(place);
+  await Promise.all(all.filter((place) => !isReal(place)).map(measure));
   return table;
 }
 
