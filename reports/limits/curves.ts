@@ -25,6 +25,7 @@ export const DOUBTS = {
   busy: "the machine was busy",
   stalls: "Toxiproxy makes a lost packet cost more than TCP does; try --bed sim or local",
   firewall: "lost packets cost more across the distance than this bed can show",
+  tail: "this percentile may wait for TCP's timer more often than the model shows",
   missing: "not measured",
 } as const;
 

@@ -37,6 +37,8 @@ const measurementSchema = v.object({
   largestBurst: v.optional(amount),
   /** The loss was not that of the TCP model, so the answer allows for the difference. */
   inexactLoss: v.optional(v.object({ by: v.picklist(["stalls", "firewall"]), percent: amount })),
+  /** The share of packets that the TCP model lost, in percent. */
+  modelledLoss: v.optional(amount),
   /** The proxy could not make new connections wait. */
   hasFreeHandshakes: v.optional(v.boolean()),
   writesPerSecondAt32: v.nullable(amount),

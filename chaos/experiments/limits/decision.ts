@@ -15,6 +15,8 @@ import {
 const SINGLE_SPREAD = 0.1;
 /** On a busy machine a bound must be this share away, and calibration can be this far off. */
 const BUSY = { share: 0.25, roundTripMs: 2 } as const;
+/** Linux's least retransmission timeout, and the segments of a mirrored write and its reply. */
+const TIMER = { ms: 200, segments: 4 } as const;
 const ORDER: readonly Answer[] = ["no", "undecided", "yes"];
 
 /** The judgement that decides the point: the worst answer, then the smallest margin. */
@@ -69,6 +71,8 @@ export function judge(point: Measurement, objective: Objective): Judgement {
   if (!isMet(worst + extra)) return result("undecided", DOUBTS.short);
   const unseen = metric.kind === "downtime" ? 0 : unseenByFirewall(point, objective, typical);
   if (!isMet(worst + extra + unseen)) return result("undecided", DOUBTS.firewall);
+  if (!isMet(worst + extra + unseenByModel(point, objective, typical)))
+    return result("undecided", DOUBTS.tail);
   // Other work only slows a run, but it can make calibration shorten the link.
   const share = Math.max(BUSY.share, Math.min(1, BUSY.roundTripMs / point.setRttMs));
   const noise = isUsable(point) ? 0 : share * typical;
@@ -85,6 +89,13 @@ function doubtOfNo(point: Measurement, { metric, bound }: Objective): string | n
   const fastest = min([...ms]);
   const noise = Math.max(BUSY.share * bound, 2 * (median([...ms]) - fastest));
   return fastest - (isUsable(point) ? 0 : noise) > bound ? null : doubt;
+}
+
+/** Real TCP also waits for its timer when a retransmission is lost. The model rarely does. */
+function unseenByModel(point: Measurement, { metric }: Objective, typical: number): number {
+  if (!("percentile" in metric) || point.setRttMs === 0) return 0;
+  const perTrip = TIMER.segments * ((point.modelledLoss ?? 0) / 100) ** 2;
+  return (perTrip * typical) / point.setRttMs > 1 - metric.percentile / 100 ? TIMER.ms : 0;
 }
 
 /**

@@ -211,13 +211,14 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
 }
 
 /** Where this bed's links are known to differ from real ones. */
-function flawsOf(experiment: Experiment): Pick<Measurement, "inexactLoss" | "hasFreeHandshakes"> {
+function flawsOf(experiment: Experiment): Partial<Measurement> {
   const { bed, impairment } = experiment;
   const { lossPercent: percent = 0, hasHandshake = false } = impairment ?? {};
   const isModelled = !bed.isRealTime || isEmbeddedProxy(bed.rig.proxy);
   const by = bed.rig.bed === "containers" ? "firewall" : "stalls";
+  const isInexact = by === "firewall" || !isModelled;
   return {
-    ...(percent > 0 && (by === "firewall" || !isModelled) && { inexactLoss: { by, percent } }),
+    ...(percent > 0 && (isInexact ? { inexactLoss: { by, percent } } : { modelledLoss: percent })),
     ...(hasHandshake && !isModelled && { hasFreeHandshakes: true }),
   };
 }

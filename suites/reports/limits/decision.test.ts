@@ -137,3 +137,12 @@ await t.test("the search closes in on a straight line, a bend and a cliff", asyn
     );
   }
 });
+
+await t.test("a percentile that can expect a lost retransmission allows for it", async (t) => {
+  const lossy = { modelledLoss: 2, writesMs: series(4_000) };
+  const answerTo = (text: string, more = lossy) => decided(more, objectivesOf([text]));
+  t.has(answerTo("write p99.9 < 15ms"), { answer: "undecided", why: DOUBTS.tail });
+  t.equal(answerTo("write p99.9 < 15ms", { ...lossy, modelledLoss: 0.1 }).answer, "yes");
+  t.equal(answerTo("write p99.9 < 250ms").answer, "yes");
+  t.equal(answerTo("write p99 < 15ms").answer, "yes");
+});
