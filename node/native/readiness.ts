@@ -47,14 +47,15 @@ export async function untilReady(test: Test, signal: AbortSignal): Promise<void>
 export async function untilReachable({ listen, ping }: Test, signal: AbortSignal): Promise<void> {
   const open: Socket[] = [];
   const answers = new Set<string>();
-  while (!signal.aborted && answers.size === 0) {
+  const isAnswered = (): boolean => answers.size > 0;
+  while (!signal.aborted && !isAnswered()) {
     const socket = connect({ host: listen.address, port: listen.port }, () => {
       socket.write(Buffer.from(ping, "hex"));
       for (const event of ["data", "end", "error"]) socket.on(event, () => answers.add(event));
     }).on("error", () => undefined);
     if (open.push(socket) > BOOT_ATTEMPTS_OPEN) open.shift()?.destroy();
     await setTimeout(BOOT_PAUSE_MS);
-    if (answers.size === 0 || answers.has("data")) continue;
+    if (!isAnswered() || answers.has("data")) continue;
     await setTimeout(BOOT_PAUSE_MS / 2);
     if (!(await isReady({ listen, ping: "", ready: null }))) answers.clear();
   }

@@ -54,7 +54,9 @@ export class RunHistory {
   }
 
   async commonestErrors(): Promise<string> {
-    const ends = (await this.#lines()).filter((line) => line.type === "fail" || line.type === "info");
+    const ends = (await this.#lines()).filter(
+      (line) => line.type === "fail" || line.type === "info",
+    );
     const errors = ends.map(({ error }) => error.slice(0, ERROR_LENGTH_MAX));
     const commonest = commonestFirst(errors).slice(0, ERRORS_MAX);
     return commonest.map(([error, count]) => `${count} × ${error}`).join("; ") || "no reply";

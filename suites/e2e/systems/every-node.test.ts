@@ -22,6 +22,7 @@ const PEERS = `failoverMs: () => 500, peerAddresses: true, ping: "", ports: [749
     check: ({ answers }) => ({ verdict: "pass", why: answers.a.join(" ") }),
   }, {
     name: "late-port",
+    ask: () => void globalThis.latePort.close(),
     check: () => ({ verdict: "pass", why: JSON.stringify(globalThis.late) }),
   }],
   async open(cluster) {
@@ -31,7 +32,7 @@ const PEERS = `failoverMs: () => 500, peerAddresses: true, ping: "", ports: [749
     const openLatePort = () => {
       globalThis.late = { connections: 0 };
       const count = (socket) => (socket.destroy(), (globalThis.late.connections += 1));
-      createServer(count).listen(7491, cluster.node("a").address).unref();
+      globalThis.latePort = createServer(count).listen(7491, cluster.node("a").address).unref();
     };
     return { ...driver, async connect(node, address) {
       const own = await dial(address);

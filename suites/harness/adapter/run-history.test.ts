@@ -2,7 +2,10 @@ import t from "tap";
 import { RunHistory } from "../../../harness/systems/external/run-history.ts";
 
 await t.test("timers fire while a long history is read", async (t) => {
-  const history = new RunHistory({ real: { runDir: t.testdir() }, breakBy: t.error });
+  const history = new RunHistory({
+    real: { runDir: t.testdir() },
+    breakBy: (error) => t.error(error),
+  });
   t.teardown(() => history.close());
   history.write({ type: "header", schema: 1, scenario: "long", seed: 1 });
   for (let op = 0; op < 5_000; op += 1) {
