@@ -50,10 +50,10 @@ export interface HostDriver {
 
 export function createHostDriver(options: HostDriverOptions): HostDriver {
   const { core, disk, clock } = options;
-  // A native program does its own group commit, and serves other requests during a flush.
   const lan = new LanBatching<HostInput>(
-    () => options.machine.native === undefined && (!disk.isIdle || !options.machine.isIdle),
+    () => !disk.isIdle || !options.machine.isIdle,
     (effect) => perform(effect, options, loop),
+    options.machine.native !== undefined,
   );
   let queue: HostInput[] = [];
   // Events are queued until the core has started.

@@ -2,6 +2,7 @@
  * Batches a host's traffic with its switches. Frames keep their order and wait until the next tick
  * at most, so to the protocol this is an ordinary network delay.
  */
+import type { SessionId } from "../core/machine/entry.ts";
 import type { HostEffect } from "../core/pair/contract/contract.ts";
 
 type Sent = Extract<HostEffect, { readonly kind: "send-switch" }>;
@@ -9,12 +10,17 @@ type Sent = Extract<HostEffect, { readonly kind: "send-switch" }>;
 export class LanBatching<Input extends { readonly kind: string }> {
   readonly #isBusy: () => boolean;
   readonly #send: (effect: Sent) => void;
+  readonly #isNative: boolean;
   readonly #inputs: Input[] = [];
   readonly #receipts: Sent[] = [];
   #isOverdue = false;
 
-  /** @param isBusy whether the guest is running a batch or the disk is flushing */
-  constructor(isBusy: () => boolean, send: (effect: Sent) => void) {
+  /**
+   * @param isBusy whether the guest is running a batch or the disk is flushing
+   * @param isNative the guest does its own group commit, and serves other requests during a flush
+   */
+  constructor(isBusy: () => boolean, send: (effect: Sent) => void, isNative = false) {
+    this.#isNative = isNative;
     this.#isBusy = isBusy;
     this.#send = send;
   }
@@ -32,15 +38,23 @@ export class LanBatching<Input extends { readonly kind: string }> {
    * each would queue for a flush of its own, since flush epochs reach the disk in order.
    */
   takeInputs(): Input[] {
-    const isDue = this.#isOverdue || !this.#isBusy();
+    const isDue = this.#isOverdue || this.#isNative || !this.#isBusy();
     this.#isOverdue = false;
     return isDue ? this.#inputs.splice(0) : [];
   }
 
-  /** A receipt for client data waits during a flush, to share a packet with the reply. */
+  /** A receipt for client data waits to share a packet with the reply, like TCP's delayed ACK. */
   send(effect: Sent): void {
+    const { frame } = effect;
+    const mayWait = frame.kind === "rack" && this.#expectsReply(frame.session);
     this.#receipts.push(effect);
-    if (effect.frame.kind !== "rack" || !this.#isBusy()) this.#sendAll();
+    if (!mayWait) this.#sendAll();
+  }
+
+  /** A native guest's second receipt without a reply means an upload, which needs its window. */
+  #expectsReply(session: SessionId): boolean {
+    if (!this.#isNative) return this.#isBusy();
+    return !this.#receipts.some(({ frame }) => frame.kind === "rack" && frame.session === session);
   }
 
   tick(): void {

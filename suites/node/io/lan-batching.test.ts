@@ -39,3 +39,19 @@ await t.test("a receipt leaves before the next frame, or at the next tick", asyn
   lan.tick();
   t.same(sent, ["rack", "beat-ok", "rack"]);
 });
+
+await t.test("a native guest's receipt waits for the reply, except in an upload", async (t) => {
+  const sent: unknown[] = [];
+  const lan = new LanBatching(
+    () => false,
+    (effect) => void sent.push(effect),
+    true,
+  );
+  const vmBoot = { id: "1".repeat(32), n: 1 };
+  const sentAfter = (session: number): number => {
+    const frame = { kind: "rack", vm: "vm1", vmBoot, session, position: 2 } as const;
+    lan.send({ kind: "send-switch", switch: "s1", conn: 1, frame });
+    return sent.length;
+  };
+  t.same([1, 2, 1].map(sentAfter), [0, 0, 3]);
+});
