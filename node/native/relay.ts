@@ -10,6 +10,8 @@ import type { Endpoint } from "../ports/process-file.ts";
 
 /** Bytes that may wait for a slow reader in one direction before the writer is paused. */
 const WINDOW = 2 * 1_024 * 1_024;
+/** All sockets read into this. A stream would allocate 64 KiB for each reply. */
+const INBOX = new Uint8Array(65_536);
 
 interface Connection {
   readonly socket: Socket;
@@ -81,18 +83,19 @@ export class Relay {
 
   #open(session: SessionId): void {
     const { address: host, port } = this.#program;
-    const socket = connect({ host, port, noDelay: true, allowHalfOpen: true });
+    const onread = { buffer: INBOX, callback: (length: number) => read(INBOX.slice(0, length)) };
+    const socket = connect({ host, port, noDelay: true, allowHalfOpen: true, onread });
     const connection: Connection = { socket, readTo: 1, withheld: null, takenTo: 0 };
     this.#connections.set(session, connection);
     const later = (action: (stamp: OutputStamp) => void): void => {
       this.#pending.push(action);
       this.#wake();
     };
-    socket.on("data", (bytes: Buffer) => {
+    const read = (bytes: Uint8Array): boolean => {
       connection.readTo += bytes.length;
-      if (connection.readTo - connection.takenTo >= WINDOW) socket.pause();
       later((stamp) => this.#nic.send(session, bytes, stamp));
-    });
+      return connection.readTo - connection.takenTo < WINDOW;
+    };
     socket.on("drain", () => {
       if (connection.withheld === null) return;
       later(() => {
