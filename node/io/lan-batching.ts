@@ -1,11 +1,17 @@
 /**
- * Batches a host's traffic with its switches. Frames keep their order and wait until the next tick
- * at most, so to the protocol this is an ordinary network delay.
+ * Batches a host's traffic with its switches. Frames wait until the next tick at most, and keep
+ * their order, except that a native guest's replies overtake its receipts. A late receipt only makes
+ * the switch keep the request for longer.
  */
-import type { SessionId } from "../core/machine/entry.ts";
+import type { Position, SessionId } from "../core/machine/entry.ts";
 import type { HostEffect } from "../core/pair/contract/contract.ts";
+import { CLIENT_WINDOW } from "../core/switch/contract.ts";
+import type { StreamPlace } from "../core/switch/frames.ts";
 
 type Sent = Extract<HostEffect, { readonly kind: "send-switch" }>;
+
+/** A client that has sent this much would soon wait for its receipt. */
+const UPLOAD_BYTES = CLIENT_WINDOW / 8;
 
 export class LanBatching<Input extends { readonly kind: string }> {
   readonly #isBusy: () => boolean;
@@ -13,6 +19,8 @@ export class LanBatching<Input extends { readonly kind: string }> {
   readonly #isNative: boolean;
   readonly #inputs: Input[] = [];
   readonly #receipts: Sent[] = [];
+  /** A native guest's latest receipt of each session, and the position of the first that waits. */
+  readonly #merged = new Map<SessionId, { readonly effect: Sent; readonly from: Position }>();
   #isOverdue = false;
 
   /**
@@ -46,15 +54,19 @@ export class LanBatching<Input extends { readonly kind: string }> {
   /** A receipt for client data waits to share a packet with the reply, like TCP's delayed ACK. */
   send(effect: Sent): void {
     const { frame } = effect;
-    const mayWait = frame.kind === "rack" && this.#expectsReply(frame.session);
-    this.#receipts.push(effect);
-    if (!mayWait) this.#sendAll();
+    if (this.#isNative && frame.kind === "rack") this.#merge(effect, frame);
+    else if (this.#isNative && frame.kind === "data" && frame.what === "data") this.#send(effect);
+    else {
+      this.#receipts.push(effect);
+      if (frame.kind !== "rack" || !this.#isBusy()) this.#sendAll();
+    }
   }
 
-  /** A native guest's second receipt without a reply means an upload, which needs its window. */
-  #expectsReply(session: SessionId): boolean {
-    if (!this.#isNative) return this.#isBusy();
-    return !this.#receipts.some(({ frame }) => frame.kind === "rack" && frame.session === session);
+  /** Receipts are cumulative, so a session's latest one stands for all before it. */
+  #merge(effect: Sent, { session, position }: StreamPlace): void {
+    const from = this.#merged.get(session)?.from ?? position;
+    this.#merged.set(session, { effect, from });
+    if (position - from >= UPLOAD_BYTES) this.#sendAll();
   }
 
   tick(): void {
@@ -63,6 +75,8 @@ export class LanBatching<Input extends { readonly kind: string }> {
   }
 
   #sendAll(): void {
+    for (const { effect } of this.#merged.values()) this.#send(effect);
+    this.#merged.clear();
     for (const effect of this.#receipts) this.#send(effect);
     this.#receipts.length = 0;
   }

@@ -29,7 +29,7 @@ export interface Announcement {
 }
 
 /** A position in one session of a boot. */
-interface StreamPlace {
+export interface StreamPlace {
   readonly vm: VmId;
   readonly vmBoot: VmBoot;
   readonly session: SessionId;

@@ -1,4 +1,4 @@
-/** Batching delays a switch's frames only while the host is busy, and never reorders them. */
+/** Batching delays a switch's frames for one tick at most. */
 import t from "tap";
 import type { ToSwitch } from "../../../node/core/switch/frames.ts";
 import { LanBatching } from "../../../node/io/lan-batching.ts";
@@ -40,18 +40,28 @@ await t.test("a receipt leaves before the next frame, or at the next tick", asyn
   t.same(sent, ["rack", "beat-ok", "rack"]);
 });
 
-await t.test("a native guest's receipt waits for the reply, except in an upload", async (t) => {
-  const sent: unknown[] = [];
+await t.test("a native guest's receipts are merged, except in an upload", async (t) => {
+  const sent: string[] = [];
   const lan = new LanBatching(
     () => false,
-    (effect) => void sent.push(effect),
+    ({ frame }) => void sent.push("position" in frame ? `${frame.kind} ${frame.position}` : ""),
     true,
   );
-  const vmBoot = { id: "1".repeat(32), n: 1 };
-  const sentAfter = (session: number): number => {
-    const frame = { kind: "rack", vm: "vm1", vmBoot, session, position: 2 } as const;
+  const send = (kind: string, session: number, position: number, what = "data"): void => {
+    const frame = { kind, session, position, what } as ToSwitch;
     lan.send({ kind: "send-switch", switch: "s1", conn: 1, frame });
-    return sent.length;
   };
-  t.same([1, 2, 1].map(sentAfter), [0, 0, 3]);
+  send("rack", 1, 10);
+  send("rack", 2, 20);
+  send("rack", 1, 30);
+  send("data", 1, 5);
+  t.same(sent.splice(0), ["data 5"]);
+  lan.tick();
+  t.same(sent.splice(0), ["rack 30", "rack 20"]);
+  send("rack", 1, 40);
+  send("data", 1, 6, "fin");
+  t.same(sent.splice(0), ["rack 40", "data 6"], "the end of a session overtakes nothing");
+  send("rack", 2, 50);
+  send("rack", 2, 65_586);
+  t.same(sent, ["rack 65586"]);
 });
