@@ -28,5 +28,7 @@ export interface Experiment extends Method {
   readonly bed: Testbed;
   readonly load: Load;
   readonly session: ScriptedSession;
+  /** See `TimedOptions`. */
+  readonly pause?: (() => Promise<void> | null) | undefined;
   readonly onStep?: ((line: string) => void) | undefined;
 }

@@ -95,6 +95,7 @@ async function sample(
 ): Promise<void> {
   const { bed, session, samples, objectives = [], isAdaptive, impairment, request } = experiment;
   const { rate } = source;
+  const { pause } = experiment;
   const own = objectives.filter(({ metric }) =>
     metric.kind === "throughput" ? kind === "write" : metric.kind === kind,
   );
@@ -104,7 +105,7 @@ async function sample(
     const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
     point.openLoop = { perSecond: rate, meanStallMs };
   }
-  const timed = new TimedRequests(bed.rig, { ...source, seed: session.plan.seed });
+  const timed = new TimedRequests(bed.rig, { ...source, seed: session.plan.seed, pause });
   const ownMs = request?.ownMs ?? 0;
   // A pause would let an open loop's queue drain.
   const looks = isAdaptive && rate === undefined && total > FIRST_LOOK ? [FIRST_LOOK] : [];

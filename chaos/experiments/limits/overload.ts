@@ -1,10 +1,12 @@
 /** Evidence that other work on this machine disturbed a point. */
 import { cpus } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
+import { setTimeout as sleep } from "node:timers/promises";
 
 const TIMER_MS = 5;
 const LATE_MAX_MS = 5;
 const DRIFT_MAX_MS = 1;
+const PAUSE = { everyMs: 2_500, forMs: 100 } as const;
 
 export interface MachineReadings {
   readonly cores: number;
@@ -29,14 +31,37 @@ export function overloadOf({ cores, idleCores, lateMs, driftMs }: MachineReading
 export class MachineWatch {
   readonly #timers = monitorEventLoopDelay({ resolution: TIMER_MS });
   #idleCores = Infinity;
+  #idleInLastPause = Infinity;
+  #pausedAt = performance.now();
+  readonly #idleMs: () => number;
+
+  /** @param idleMs the idle time of all cores so far */
+  constructor(idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0)) {
+    this.#idleMs = idleMs;
+  }
 
   /** Counts idle cores during a wait in which the cluster has no load. */
   async whileIdle(wait: () => Promise<void>): Promise<void> {
-    const idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0);
-    const [idleBefore, began] = [idleMs(), performance.now()];
+    this.#idleCores = Math.min(this.#idleCores, await this.#idleDuring(wait));
+  }
+
+  /**
+   * A pause between two requests, if one is due, to notice work that starts during a long phase.
+   * It takes two busy pauses in a row, since the system has short background work of its own.
+   */
+  pause(now = performance.now()): Promise<void> | null {
+    if (now - this.#pausedAt < PAUSE.everyMs) return null;
+    this.#pausedAt = now;
+    return this.#idleDuring(() => sleep(PAUSE.forMs)).then((idle) => {
+      this.#idleCores = Math.min(this.#idleCores, Math.max(idle, this.#idleInLastPause));
+      this.#idleInLastPause = idle;
+    });
+  }
+
+  async #idleDuring(wait: () => Promise<void>): Promise<number> {
+    const [idleBefore, began] = [this.#idleMs(), performance.now()];
     await wait();
-    const idleCores = (idleMs() - idleBefore) / (performance.now() - began);
-    this.#idleCores = Math.min(this.#idleCores, idleCores);
+    return (this.#idleMs() - idleBefore) / (performance.now() - began);
   }
 
   /** Watches this process's timers, which also show a container's CPU throttling. */

@@ -246,8 +246,9 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
     point.rttAfterMs = before;
     await impaired(experiment, async () => {
       await machine.whileMeasuring(async () => {
-        if (canWrite(experiment)) await measureOperations(experiment, point);
-        if (requests !== null) await measureRequests(experiment, point, requests);
+        const watched = { ...experiment, pause: () => (bed.isRealTime ? machine.pause() : null) };
+        if (canWrite(experiment)) await measureOperations(watched, point);
+        if (requests !== null) await measureRequests(watched, point, requests);
       });
       if (canWrite(experiment) && experiment.isLatencyOnly !== true)
         point.writesPerSecondAt32 = await measureThroughput(experiment);

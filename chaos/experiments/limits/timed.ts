@@ -22,6 +22,8 @@ export interface TimedOptions {
   /** Requests a second, arriving at random. Undefined: one at a time. */
   readonly rate: number | undefined;
   readonly seed: number;
+  /** Asked before each request of a closed loop, which waits for the promise. */
+  readonly pause?: (() => Promise<void> | null) | undefined;
 }
 
 interface Lane {
@@ -88,7 +90,11 @@ export class TimedRequests {
   }
 
   #closedLoop(count: number): void {
-    if (this.#started < count) this.#start(this.#rig.now(), () => this.#closedLoop(count));
+    if (this.#started >= count) return;
+    const start = (): void => this.#start(this.#rig.now(), () => this.#closedLoop(count));
+    const paused = this.#options.pause?.() ?? null;
+    if (paused === null) start();
+    else void paused.then(start);
   }
 
   /** A request is timed from when it was due, so a late start counts against it. */

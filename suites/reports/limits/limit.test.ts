@@ -2,7 +2,7 @@
 import fc from "fast-check";
 import t from "tap";
 import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
-import { overloadOf } from "../../../chaos/experiments/limits/overload.ts";
+import { MachineWatch, overloadOf } from "../../../chaos/experiments/limits/overload.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
 import { answerOf } from "../../../reports/limits/direct-answer.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
@@ -87,4 +87,19 @@ await t.test("busy cores, late timers and a drifting round trip each flag a poin
   t.same(overloadOf({ ...calm, idleCores: 0.4 }), ["0.4 of 2 cores idle"]);
   t.same(overloadOf({ ...calm, lateMs: 40 }), ["timers 40 ms late"]);
   t.same(overloadOf({ ...calm, driftMs: 2 }), ["round trip drifted by 2.0 ms"]);
+});
+
+await t.test("work that starts during a phase flags the point, unless it is brief", async (t) => {
+  const overloadAfter = async (...pauses: readonly ("idle" | "busy")[]): Promise<string[]> => {
+    let [idleMs, stepMs] = [0, 0];
+    const machine = new MachineWatch(() => (idleMs += stepMs));
+    t.equal(machine.pause(), null, "no pause is due yet");
+    for (const [index, kind] of pauses.entries()) {
+      stepMs = kind === "idle" ? 1e9 : 0;
+      await machine.pause(performance.now() + 3_000 * (index + 1));
+    }
+    return machine.overload(0);
+  };
+  t.match(await overloadAfter("idle", "busy", "busy", "idle"), [/^0\.0 of \d+ cores idle$/]);
+  t.same(await overloadAfter("busy", "idle", "busy"), []);
 });
