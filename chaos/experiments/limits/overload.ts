@@ -1,4 +1,5 @@
 /** Evidence that other work on this machine disturbed a point. */
+import { existsSync, readFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -6,7 +7,10 @@ import { setTimeout as sleep } from "node:timers/promises";
 const TIMER_MS = 5;
 const LATE_MAX_MS = 5;
 const DRIFT_MAX_MS = 1;
+/** At a quarter, a commit took half as long again. */
+const STOLEN_MAX = 0.1;
 const PAUSE = { everyMs: 2_500, forMs: 100 } as const;
+const STAT = { file: "/proc/stat", tickMs: 10 } as const;
 
 export interface MachineReadings {
   readonly cores: number;
@@ -16,28 +20,45 @@ export interface MachineReadings {
   readonly lateMs: number;
   /** Change of the measured round trip across the load. */
   readonly driftMs: number;
+  /** The share of the wanted CPU time that a hypervisor withheld during the latency phases. */
+  readonly stolen: number;
 }
 
-export function overloadOf({ cores, idleCores, lateMs, driftMs }: MachineReadings): string[] {
+export function overloadOf(readings: MachineReadings): string[] {
+  const { cores, idleCores, lateMs, driftMs, stolen } = readings;
   // One request in flight keeps about one core busy.
   const isBusy = idleCores < Math.min(1, cores / 2);
   return [
     ...(isBusy ? [`${idleCores.toFixed(1)} of ${cores} cores idle`] : []),
     ...(lateMs > LATE_MAX_MS ? [`timers ${lateMs.toFixed(0)} ms late`] : []),
     ...(driftMs > DRIFT_MAX_MS ? [`round trip drifted by ${driftMs.toFixed(1)} ms`] : []),
+    ...(stolen > STOLEN_MAX ? [`${(100 * stolen).toFixed(0)} % CPU steal`] : []),
   ];
+}
+
+/** Milliseconds of all cores since the boot. */
+type CpuTimes = Readonly<Record<"idle" | "busy" | "stolen", number>>;
+
+/** Node reports neither steal nor the idle time that Linux books as waiting for I/O. */
+function cpuTimes(): CpuTimes {
+  if (!existsSync(STAT.file))
+    return { idle: cpus().reduce((sum, { times }) => sum + times.idle, 0), busy: 0, stolen: 0 };
+  const fields = readFileSync(STAT.file, "utf8").split(/\s+/, 9).slice(1);
+  const [user = 0, nice = 0, system = 0, idle = 0, iowait = 0, irq = 0, softirq = 0, stolen = 0] =
+    fields.map((ticks) => Number(ticks) * STAT.tickMs);
+  return { idle: idle + iowait, busy: user + nice + system + irq + softirq, stolen };
 }
 
 export class MachineWatch {
   readonly #timers = monitorEventLoopDelay({ resolution: TIMER_MS });
+  readonly #times: () => CpuTimes;
   #idleCores = Infinity;
   #idleInLastPause = Infinity;
   #pausedAt = performance.now();
-  readonly #idleMs: () => number;
+  #stolen = 0;
 
-  /** @param idleMs the idle time of all cores so far */
-  constructor(idleMs = (): number => cpus().reduce((sum, { times }) => sum + times.idle, 0)) {
-    this.#idleMs = idleMs;
+  constructor(times = cpuTimes) {
+    this.#times = times;
   }
 
   /** Counts idle cores during a wait in which the cluster has no load. */
@@ -58,20 +79,26 @@ export class MachineWatch {
     });
   }
 
-  async #idleDuring(wait: () => Promise<void>): Promise<number> {
-    const [idleBefore, began] = [this.#idleMs(), performance.now()];
-    await wait();
-    return (this.#idleMs() - idleBefore) / (performance.now() - began);
-  }
-
   /** Watches this process's timers, which also show a container's CPU throttling. */
   async whileMeasuring(work: () => Promise<void>): Promise<void> {
+    const before = this.#times();
     this.#timers.enable();
     await work().finally(() => this.#timers.disable());
+    const { stolen, busy } = this.#times();
+    const lostMs = stolen - before.stolen;
+    // A short phase has too few ticks for a ratio.
+    this.#stolen = lostMs / Math.max(1_000, lostMs + busy - before.busy);
   }
 
   overload(driftMs: number): string[] {
     const lateMs = this.#timers.percentile(99) / 1e6 - TIMER_MS;
-    return overloadOf({ cores: cpus().length, idleCores: this.#idleCores, lateMs, driftMs });
+    const [idleCores, stolen] = [this.#idleCores, this.#stolen];
+    return overloadOf({ cores: cpus().length, idleCores, lateMs, driftMs, stolen });
+  }
+
+  async #idleDuring(wait: () => Promise<void>): Promise<number> {
+    const [before, began] = [this.#times(), performance.now()];
+    await wait();
+    return (this.#times().idle - before.idle) / (performance.now() - began);
   }
 }

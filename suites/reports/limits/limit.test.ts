@@ -82,7 +82,7 @@ await t.test("the limit lies in its interval and never beyond a failing point", 
 });
 
 await t.test("busy cores, late timers and a drifting round trip each flag a point", async (t) => {
-  const calm = { cores: 2, idleCores: 1.7, lateMs: 1, driftMs: 0.1 };
+  const calm = { cores: 2, idleCores: 1.7, lateMs: 1, driftMs: 0.1, stolen: 0.02 };
   t.same(overloadOf(calm), []);
   t.same(overloadOf({ ...calm, idleCores: 0.4 }), ["0.4 of 2 cores idle"]);
   t.same(overloadOf({ ...calm, lateMs: 40 }), ["timers 40 ms late"]);
@@ -92,7 +92,7 @@ await t.test("busy cores, late timers and a drifting round trip each flag a poin
 await t.test("work that starts during a phase flags the point, unless it is brief", async (t) => {
   const overloadAfter = async (...pauses: readonly ("idle" | "busy")[]): Promise<string[]> => {
     let [idleMs, stepMs] = [0, 0];
-    const machine = new MachineWatch(() => (idleMs += stepMs));
+    const machine = new MachineWatch(() => ({ idle: (idleMs += stepMs), busy: 0, stolen: 0 }));
     t.equal(machine.pause(), null, "no pause is due yet");
     for (const [index, kind] of pauses.entries()) {
       stepMs = kind === "idle" ? 1e9 : 0;
@@ -102,4 +102,14 @@ await t.test("work that starts during a phase flags the point, unless it is brie
   };
   t.match(await overloadAfter("idle", "busy", "busy", "idle"), [/^0\.0 of \d+ cores idle$/]);
   t.same(await overloadAfter("busy", "idle", "busy"), []);
+});
+
+await t.test("a hypervisor that withholds the CPU flags the point", async (t) => {
+  const overloadAfter = async (stolen: number): Promise<string[]> => {
+    const times = { idle: 0, busy: 0, stolen: 0 };
+    const machine = new MachineWatch(() => ({ ...times }));
+    await machine.whileMeasuring(async () => void Object.assign(times, { busy: 7_500, stolen }));
+    return machine.overload(0);
+  };
+  t.same([await overloadAfter(2_500), await overloadAfter(200)], [["25 % CPU steal"], []]);
 });
