@@ -92,7 +92,10 @@ await t.test("busy cores, late timers and a drifting round trip each flag a poin
 await t.test("work that starts during a phase flags the point, unless it is brief", async (t) => {
   const overloadAfter = async (...pauses: readonly ("idle" | "busy")[]): Promise<string[]> => {
     let [idleMs, stepMs] = [0, 0];
-    const machine = new MachineWatch(() => ({ idle: (idleMs += stepMs), busy: 0, stolen: 0 }));
+    const machine = new MachineWatch(() => {
+      idleMs += stepMs;
+      return { idle: idleMs, busy: 0, stolen: 0 };
+    });
     t.equal(machine.pause(), null, "no pause is due yet");
     for (const [index, kind] of pauses.entries()) {
       stepMs = kind === "idle" ? 1e9 : 0;
