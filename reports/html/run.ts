@@ -57,6 +57,8 @@ const EVENT_TONES = {
   heal: "pass",
 } as const;
 const EVENT_LENGTH_MAX = 500;
+/** A dense plan's faults would fill several screens before the events. */
+const OPEN_FAULTS_MAX = 8;
 
 export interface RunPageOptions {
   /** False shows the verdict without reading the run folder. */
@@ -100,14 +102,19 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
           conflictSection(details.conflicts),
           timeCharts(details.timeline, details.traffic),
         ],
-    view.recoveries.length > 0 &&
-      section("Faults", html`<div class="columns">${view.recoveries.map(recovery)}</div>`),
+    view.recoveries.length > 0 && section("Faults", faultList(view.recoveries)),
     callMap(verdict.system?.calls),
     details !== null && [blockMaps(details.audits), eventLog(details.timeline, eventsMax)],
     checks.length > 0 &&
       section("Checks", table(["Result", "Check", "Finding"], checks, "unlabelled")),
     section("Run", factList(view.details)),
   ];
+}
+
+function faultList(recoveries: readonly RecoveryView[]): Html {
+  const all = html`<div class="columns">${recoveries.map(recovery)}</div>`;
+  if (recoveries.length <= OPEN_FAULTS_MAX) return all;
+  return html`<details><summary>The figures of all ${recoveries.length} faults</summary>${all}</details>`;
 }
 
 function checkRows({ checks, notJudged = [] }: VerdictDocument): readonly Content[][] {

@@ -143,6 +143,8 @@ export function renderLimitsPage(findings: Findings): string {
     cards(curves.map((curve) => cardOf(curve, findings))),
     warnings.length > 0 && list([...warnings.slice(0, WARNINGS_MAX), ...more], "callout unknown"),
     chartOf(findings),
+    curves.some(({ decision, limit }) => decision?.answer === "yes" && limit !== null) &&
+      note("The chart marks the likeliest limit. The answer gives the distance that is safe."),
     loss !== null && section(loss.title, table(loss.head, loss.rows)),
     section("Not measured", list(notMeasured(sweep))),
     note(describeSetup(sweep)),

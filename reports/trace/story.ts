@@ -69,7 +69,8 @@ function tellFault(event: RunEvent): string | undefined {
   const isHealed = event["state"] === "healed";
   if (isCommand(event)) return isHealed ? undefined : `The command ${fault} is sent to ${target}`;
   if (isHealed) return `Healed: ${fault} of ${target}`;
-  const phrase = phraseOf(FAULTS, fault);
+  // The phrases are singular, and a target such as `a and b, a first` is several hosts.
+  const phrase = /[ ,]/.test(target) ? undefined : phraseOf(FAULTS, fault);
   return `Fault: ${phrase === undefined ? `${fault} of ${target}` : `${target} ${phrase} (${fault})`}`;
 }
 

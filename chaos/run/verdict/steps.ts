@@ -1,6 +1,7 @@
 /** Checks that a plan's steps ran and took effect, and that the system converged after them. */
 import type { Operation } from "../../../harness/check/operations.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
+import { counted } from "../../../harness/check/wording.ts";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../../harness/record/types.ts";
@@ -66,7 +67,7 @@ export function checkUnfinishedWrites(
   const aimed = injected.filter(({ step }) => isFaultStep(step) && step.intoWriteUs !== null);
   return aimed.map(({ step, target, at }) => {
     const count = operations.filter((operation) => isWriteUnderWay(operation, at)).length;
-    const why = `${count} writes were in flight at ${nameOfStep(step)} of ${target}`;
+    const why = `${counted(count, "write was", "writes were")} in flight at ${nameOfStep(step)} of ${target}`;
     if (count === 0 && !isSimulated(plan.bed)) return notJudged("unfinished-write", why);
     return { name: "unfinished-write", verdict: count === 0 ? "unknown" : "pass", why };
   });

@@ -4,6 +4,7 @@ import { realpathSync } from "node:fs";
 import { tmpdir } from "node:os";
 import * as v from "valibot";
 import { requireMountTools } from "../../../bed/process/mount-tools.ts";
+import { counted } from "../../../check/wording.ts";
 import type { EventFields } from "../../../record/event-fields.ts";
 import type { DeviceNeeds } from "../../../rig/definition.ts";
 import type { SystemSpec } from "../../../rig/rig.ts";
@@ -76,6 +77,6 @@ export function tearNotes(losses: readonly Partial<EventFields["torn"]>[]): read
   const example = all.findLast((it) => it.includes(" undid ")) ?? all.at(-1);
   if (example === undefined) return [];
   return [
-    `Power losses tore or reordered writes ${losses.length} times; for example, the disk of ${example}.`,
+    `Power losses tore or reordered writes ${counted(losses.length, "time")}; for example, the disk of ${example}.`,
   ];
 }
