@@ -11,7 +11,7 @@ export function tallyFaults(events: readonly RunEvent[]): FaultTally {
       .map(({ name, why }) => ({ [String(name)]: String(why) }))
       .reverse(),
     ...eventsNamed(events, "proof").map(({ fault, hasBitten }) => ({
-      [String(fault)]: hasBitten === true ? 1 : "no effect was proven",
+      [String(fault)]: hasBitten === true ? 1 : "injected, but without a proven effect",
     })),
   ]);
 }

@@ -96,7 +96,7 @@ function commandOfRuns(program: Command, name: string) {
         .argParser(parseTimes)
         .conflicts("seeds"),
     )
-    .option("--time-limit <time>", "start no seed after this time, such as 10m", parseTimeLimit)
+    .option("--time-limit <time>", "run seeds for about this long, such as 10m", parseTimeLimit)
     .option("--resume", "continue the same command where it stopped", false)
     .option("--jobs <n>", "parallel runs (default: as the cores allow)", parseJobs)
     .option(...SHARD)

@@ -68,7 +68,7 @@ function withUndrawnFaults(state: CampaignState, { name, asked }: ScenarioRuns):
   if (state.faults === undefined || profile === null) return state;
   const kinds = faultKindsOf(profile, { system: asked.system, options: asked.option });
   const undrawn = [...kinds].map(([fault, isTolerated]) => ({
-    [fault]: isTolerated ? "not reached in this time" : "not among the faults that it tolerates",
+    [fault]: isTolerated ? "not reached in this time" : "off unless `tolerates` allows it",
   }));
   return { ...state, faults: sumOfTallies([...undrawn, state.faults]) };
 }

@@ -179,7 +179,7 @@ const CAUSES = {
   "torn-record":
     "recovery leaves a torn record in the log, and the next recovery stops there. The loss begins with the first writes after an earlier power loss",
   "unsynced-folder":
-    "a missing fsync of a folder or of a new file, or syncing on a timer. Other power losses took nothing",
+    "a missing fsync of a folder, of a new file or of the log, or syncing on a timer. Another power loss spared some of its last writes",
   "in-memory":
     "acknowledged writes were only in memory, or recovery discards them. The processes were killed, but the disks kept their power",
   "early-ack":
@@ -190,7 +190,7 @@ const CAUSES = {
     "the application acknowledges a write although it could not store it. These were acknowledged during the fault",
   dropped: "recovery or compaction drops a stretch of the log. Later writes survived",
   single:
-    "a rare bug in the write path, or a reply that is sent just before its write is stored. Only single writes are gone",
+    "a rare bug in the write path, or a reply that is sent just before its write is stored. Only single writes are gone. If the copies differ too, a replica skips entries",
   deposed: "a deposed primary serves reads. Its successor had already acknowledged newer values",
   "wall-clock": "a lease on the wall clock. A node served stale reads while a clock was wrong",
   duplicate:
@@ -220,7 +220,7 @@ export function describeIncidents(incidents: readonly Incident[]): string {
   if (incident === undefined) return "";
   const { kind, operations, from, to, fault } = incident;
   const seconds = (at: number): string => (at / 1e6).toFixed(2);
-  const when = `${from === to ? "" : `${seconds(from)} to `}${seconds(to)} s`;
+  const when = `${[...new Set([from, to].map(seconds))].join(" to ")} s`;
   const node = operations[0]?.node === undefined ? "" : ` by node ${operations[0].node}`;
   const what =
     operations[0]?.f === "read"
@@ -231,6 +231,7 @@ export function describeIncidents(incidents: readonly Incident[]): string {
       ? "with no fault active"
       : `around ${fault.fault} of ${fault.target} at ${seconds(fault.at)} s`;
   const alike = incidents.filter((it) => it.kind === kind).length;
-  const share = incidents.length === 1 ? "" : ` ${alike} of ${incidents.length} incidents fit.`;
+  const share =
+    incidents.length === 1 ? "" : ` This explains ${alike} of ${incidents.length} such incidents.`;
   return `Likely cause: ${CAUSES[kind]}. Seen: ${what}, ${near}.${share}`;
 }

@@ -133,6 +133,6 @@ await t.test("a fault counts only with a proof, and the others are named", async
   ]);
   t.strictSame(describeTally(sumOfTallies([tally, { partition: 2 }])), {
     ran: "3 took effect: 3 partition",
-    missed: "cut-power (no device); jam-link (no effect was proven)",
+    missed: "cut-power (no device); jam-link (injected, but without a proven effect)",
   });
 });
