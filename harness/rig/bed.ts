@@ -158,8 +158,10 @@ export interface LinkDelay {
   readonly rateKBps: number;
   /** Share of the packets that are lost. Their messages are late, and later ones wait behind them. */
   readonly lossPercent?: number | undefined;
-  /** The tail of the delay: each holds back its share of the messages for 0 to `maxMs`. */
-  readonly spikes?: readonly { readonly percent: number; readonly maxMs: number }[] | undefined;
+  /** The tail of the delay: each holds back its share of the messages for `minMs` to `maxMs`. */
+  readonly spikes?:
+    | readonly { readonly percent: number; readonly minMs?: number; readonly maxMs: number }[]
+    | undefined;
   /** New connections wait for their handshake. Only the embedded proxy can do that. */
   readonly hasHandshake?: boolean | undefined;
 }

@@ -122,7 +122,7 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
     shell.out(printed);
     if (settings.isSearch && !isSimulated(bed)) reasonsOf(findings).forEach(onProgress);
   };
-  if (understood !== undefined && !isSimulated(bed)) onProgress(plainText(understood));
+  if (understood !== undefined) onProgress(plainText([understood, ...cautions].join(" ")));
   const run = { settings, origin, folder, env, signal, onProgress, onFailed, onAnswer };
   const swept = await runSweep({ ...run, replayOf: (spec) => pointReplay(flags, spec) });
   return { ...swept, folder, commands, printed };

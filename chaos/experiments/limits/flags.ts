@@ -60,6 +60,7 @@ const RATES: Units = {
 };
 const POINTS_MAX = 40;
 const SPIKES_MAX = 12;
+const SPIKE_EXAMPLE = '--jitter "1ms, 0.5% from 60ms to 80ms"';
 
 interface Quantity {
   readonly example: string;
@@ -154,15 +155,18 @@ function withTrailingUnit(text: string, separator: string): readonly string[] {
 }
 
 export function impairmentOf(flags: SweepFlags): LinkDelay | null {
-  const terms = (flags.jitter ?? "0").split(/,\s+/).map((term) => term.split(/\s+up to\s+/));
-  const [[jitter = "0"] = [], second] = terms.filter(({ length }) => length !== 2);
-  if (second !== undefined || terms.length > SPIKES_MAX)
-    throw badFlag("--jitter takes one time, and then spikes", '--jitter "1ms, 0.5% up to 80ms"');
-  const spikes = terms.flatMap(([percent = "", max]) =>
-    max === undefined
-      ? []
-      : { percent: read("loss", percent, "jitter"), maxMs: read("bootMs", max, "jitter") },
-  );
+  const terms = (flags.jitter ?? "0")
+    .split(/,\s+/)
+    .map((term) => term.split(/\s+(?:up to|from|to)\s+/));
+  const [[jitter = "0"] = [], second] = terms.filter(({ length }) => length === 1);
+  if (second !== undefined || terms.length > SPIKES_MAX || terms.some(({ length }) => length > 3))
+    throw badFlag("--jitter takes one time, and then spikes", SPIKE_EXAMPLE);
+  const spikes = terms.flatMap(([share = "", ...ends]) => {
+    const [maxMs, minMs = 0] = ends.map((end) => read("bootMs", end, "jitter")).reverse();
+    if (maxMs === undefined) return [];
+    if (minMs > maxMs) throw badFlag("a spike ends before it begins", SPIKE_EXAMPLE);
+    return { percent: read("loss", share, "jitter"), minMs, maxMs };
+  });
   const [jitterMs, lossPercent] = [read("jitter", jitter), read("loss", flags.loss ?? "0")];
   const rate = flags.bandwidth === undefined ? 0 : read("bandwidth", flags.bandwidth);
   if (jitterMs + lossPercent + rate + spikes.length === 0) return null;

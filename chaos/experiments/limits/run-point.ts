@@ -2,7 +2,7 @@
 import { join } from "node:path";
 import { median } from "simple-statistics";
 import { preferringEmbedded } from "../../../harness/bed/proxy/find-proxy.ts";
-import { isEmbeddedProxy, needsTcp } from "../../../harness/bed/proxy/toxics.ts";
+import { isEmbeddedProxy, needsEmbedded } from "../../../harness/bed/proxy/toxics.ts";
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
@@ -75,7 +75,7 @@ export async function runPoint(
 ): Promise<PointResult> {
   makeFolder(runDir);
   const plan = planOfPoint(job.bed, job.spec, job);
-  const isModelled = job.bed !== "compose" && needsTcp(job.impairment ?? {});
+  const isModelled = job.bed !== "compose" && needsEmbedded(job.impairment ?? {});
   const env = isModelled ? preferringEmbedded(context.env) : context.env;
   const started = await startTestbed(plan, { ...context, env, runDir });
   let session: ScriptedSession;

@@ -4,7 +4,7 @@ import type { Endpoint } from "../../../node/ports/process-file.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
 import { ProxyHttp } from "./proxy-http.ts";
 import { ToxicChain } from "./toxic-chain.ts";
-import { cutToxics, delayToxics, isEmbeddedProxy, needsTcp } from "./toxics.ts";
+import { cutToxics, delayToxics, isEmbeddedProxy, needsEmbedded } from "./toxics.ts";
 
 type Proxies = Readonly<Record<string, LinkProxy>>;
 
@@ -118,8 +118,8 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
       }),
     mend: (name) => chainOf(name).change({ isEnabled: true, cuts: [] }),
     async delay(name, forward, backward) {
-      const hasTcp = [forward, backward].some(needsTcp) && (await isEmbedded());
-      await chainOf(name).change({ delays: delayToxics(forward, backward, hasTcp) });
+      const isExact = [forward, backward].some(needsEmbedded) && (await isEmbedded());
+      await chainOf(name).change({ delays: delayToxics(forward, backward, isExact) });
     },
     takeLargestBurst: async () =>
       (await isEmbedded()) ? (await server.api.post<number>(`${url}/burst`)).data : 0,

@@ -6,7 +6,7 @@ export type Stream = "upstream" | "downstream";
 export interface ToxicSpec {
   readonly name: string;
   readonly stream: Stream;
-  readonly type: "latency" | "bandwidth" | "timeout" | "tcp";
+  readonly type: "latency" | "bandwidth" | "timeout" | "tcp" | "spike";
   readonly attributes: Readonly<Record<string, number>>;
 }
 
@@ -38,7 +38,7 @@ export function isCut({ name }: ToxicSpec): boolean {
  * In the order in which bytes pass them. Toxiproxy takes whole milliseconds, so the round trip
  * is rounded once and split, unequally if need be.
  *
- * @param isEmbedded the server has the toxic `tcp`
+ * @param isEmbedded the server has the toxics `tcp` and `spike`
  */
 export function delayToxics(
   forward: LinkDelay,
@@ -60,18 +60,21 @@ function streamToxics(stream: Stream, delay: LinkDelay, isEmbedded: boolean): re
   const { latencyMs: latency, jitterMs, rateKBps: rate, lossPercent = 0 } = delay;
   const stalls =
     isEmbedded || lossPercent === 0 ? [] : [{ percent: lossPercent, maxMs: LOSS_STALL_MAX_MS }];
-  const spikes = [...stalls, ...(delay.spikes ?? [])];
+  const spikes: LinkDelay["spikes"] = [...stalls, ...(delay.spikes ?? [])];
   const toxics: ToxicSpec[] = [];
   const add = (name: string, type: ToxicSpec["type"], attributes: ToxicSpec["attributes"]) =>
     toxics.push({ name: `${name}-${stream}`, stream, type, attributes });
   // A spike shifts a chunk's timestamp, which would cancel a latency toxic added behind it later.
   if (latency + jitterMs + spikes.length > 0)
     add("latency", "latency", { latency, jitter: Math.ceil(jitterMs) });
-  for (const [index, { percent, maxMs }] of spikes.entries()) {
+  for (const [index, { percent, minMs = 0, maxMs }] of spikes.entries()) {
+    const [min, max] = [Math.round(minMs), Math.round(maxMs)];
     // Each chunk waits latency ± jitter, and not at all where that is negative. With this
-    // negative mean, `percent` of the draws are positive, up to `maxMs`.
-    const jitter = Math.round((50 * maxMs) / Math.max(percent, 1e-6));
-    add(`spike${index}`, "latency", { latency: Math.ceil(maxMs) - jitter, jitter });
+    // negative mean, `percent` of the draws are positive. They start at 0, so only their mean fits.
+    const jitter = Math.round((50 * (minMs + maxMs)) / Math.max(percent, 1e-6));
+    if (isEmbedded && minMs > 0)
+      add(`spike${index}`, "spike", { perMillion: Math.ceil(1e4 * percent), min, max });
+    else add(`spike${index}`, "latency", { latency: Math.ceil(minMs + maxMs) - jitter, jitter });
   }
   if (isEmbedded && needsTcp(delay)) {
     const handshake = Number(delay.hasHandshake === true);
@@ -82,11 +85,16 @@ function streamToxics(stream: Stream, delay: LinkDelay, isEmbedded: boolean): re
 }
 
 /** Whether the delay has a part that only the embedded proxy can apply as TCP would. */
-export function needsTcp({ lossPercent = 0, hasHandshake = false }: Partial<LinkDelay>): boolean {
+function needsTcp({ lossPercent = 0, hasHandshake = false }: Partial<LinkDelay>): boolean {
   return lossPercent > 0 || hasHandshake;
 }
 
 /** @param name a server's version, or its name in a record */
 export function isEmbeddedProxy(name: string): boolean {
   return name.includes("embedded");
+}
+
+/** Whether Toxiproxy could only approximate this delay. */
+export function needsEmbedded(delay: Partial<LinkDelay>): boolean {
+  return needsTcp(delay) || (delay.spikes ?? []).some(({ minMs = 0 }) => minMs > 0);
 }

@@ -37,8 +37,9 @@ export function createSlowness(draws: Draws, distanceUs: Micros) {
       const jitterUs = Math.round(1_000 * jitterMs);
       const jitter = jitterUs === 0 ? 0 : draws.between(-jitterUs, jitterUs);
       let stall = 0;
-      for (const { percent, maxMs } of spikes)
-        if (100 * random() < percent) stall += Math.round(1_000 * maxMs * random());
+      for (const { percent, minMs = 0, maxMs } of spikes)
+        if (100 * random() < percent)
+          stall += Math.round(1_000 * (minMs + (maxMs - minMs) * random()));
       return Math.max(-distanceUs, Math.round(1_000 * latencyMs) + jitter) + stall;
     },
     /** Whether packets are lost in either direction. */

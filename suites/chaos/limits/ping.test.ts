@@ -186,7 +186,28 @@ await t.test("one late reply is a caution, and frequent ones are spikes", async 
     t.match(cautions[0], /a reply of 1200 ms/, ping);
   }
   const { flags } = withLink({ ping: "many" }, dir);
-  t.has(flags, { rtt: "4ms", jitter: "0ms, 2.5% up to 200ms" });
-  t.same(impairmentOf(flags)?.spikes, [{ percent: 2.5, maxMs: 200 }]);
-  t.match(withLink({ ping: "manyInSummary" }, dir).flags.jitter, /^0ms, 3\.\d+% up to 1[45]\dms$/);
+  t.has(flags, { rtt: "4ms", jitter: "0ms, 2.5% from 100ms to 100ms" });
+  t.same(impairmentOf(flags)?.spikes, [{ percent: 2.5, minMs: 100, maxMs: 100 }]);
+  t.match(
+    withLink({ ping: "manyInSummary" }, dir).flags.jitter,
+    /^0ms, 3\.\d+% from 0ms to 1[45]\dms$/,
+  );
+});
+
+await t.test("a spike is no longer than the late replies were", async (t) => {
+  const dir = t.testdir({ late: replies([2_970, 10], [10, 80], [10, 90], [10, 100]) });
+  t.has(withLink({ ping: "late" }, dir).flags, { jitter: "0ms, 0.5% from 70ms to 90ms" });
+  t.same(impairmentOf({ jitter: "1% up to 80ms" })?.spikes, [{ percent: 1, minMs: 0, maxMs: 80 }]);
+  t.throws(() => impairmentOf({ jitter: "1% from 80ms to 60ms" }), /ends before it begins/);
+});
+
+await t.test("an outage is a caution, and scattered loss is not", async (t) => {
+  const without = (isLost: (seq: number) => boolean): string =>
+    Array.from({ length: 3_000 }, (_, seq) =>
+      isLost(seq) ? "" : `64 bytes from 192.0.2.7: icmp_seq=${seq} ttl=57 time=10.0 ms\n`,
+    ).join("");
+  const outage = without((seq) => seq > 1_000 && seq <= 1_030);
+  const dir = t.testdir({ outage, scattered: without((seq) => seq % 100 === 50 || seq === 51) });
+  t.match(withLink({ ping: "outage" }, dir).cautions, [/an outage: 30 pings in a row were lost/]);
+  t.same(withLink({ ping: "scattered" }, dir).cautions, []);
 });

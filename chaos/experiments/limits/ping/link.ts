@@ -16,6 +16,10 @@ export interface Linked {
 
 /** Fewer pings without a loss cannot rule out 0.1 %, which is enough to decide a p99. */
 const PINGS_WANTED = 3_000;
+/** A single reply that is this late changes no decision. */
+const HARMLESS_MS = 5;
+/** A run of lost pings is an outage if even loss would cause it this rarely. */
+const CHANCE = 0.01;
 const EXAMPLE = "--ping ping.txt";
 const ADVICE = `${EXAMPLE}\nAt one site, run: ping -c ${PINGS_WANTED} <other site> > ping.txt (on Windows, -n)`;
 
@@ -38,11 +42,12 @@ export function withLink(flags: SweepFlags, cwd: string): Linked {
   const understood = `${file}: ${describe(run, times)}`;
   if (times.typicalMs > 500 || lossPercent > 50)
     throw badFlag(`${understood} No cluster can use that link.`, EXAMPLE);
-  // A uniform draw in each direction gives the deviation, and one from 0 the mean of a band.
+  // A uniform draw in each direction gives the deviation.
   const variation = [
     exact(times.deviationMs * Math.sqrt(1.5), "ms"),
     ...times.tail.map(
-      ({ share, meanMs }) => `${exact(50 * share, "%")} up to ${rounded(2 * meanMs)}ms`,
+      ({ share, fromMs, toMs }) =>
+        `${exact(50 * share, "%")} from ${rounded(fromMs)}ms to ${rounded(toMs)}ms`,
     ),
   ];
   const { jitter = variation.join(", "), loss = exact(lossPercent, "%") } = flags;
@@ -67,9 +72,16 @@ function describe({ sent, received }: PingRun, times: Distribution): string {
   ].join("");
 }
 
-function cautionsOf({ sent, received }: PingRun, times: Distribution, flags: SweepFlags): string[] {
-  const { outliers, maxMs, tail, isFromSummary } = times;
+function cautionsOf(run: PingRun, times: Distribution, flags: SweepFlags): string[] {
+  const { sent, received, lostInRow = 0 } = run;
+  const { maxMs, tail, isFromSummary } = times;
+  const outliers = maxMs - times.typicalMs > HARMLESS_MS ? times.outliers : 0;
   const cautions: string[] = [];
+  if (lostInRow > 1 && sent * (1 - received / sent) ** lostInRow < CHANCE) {
+    cautions.push(
+      `has an outage: ${lostInRow} pings in a row were lost. The answer assumes that loss is spread evenly, and does not hold during an outage, which can split the sites.`,
+    );
+  }
   if (received === sent && sent < PINGS_WANTED && flags.loss === undefined) {
     const hidden = Number((100 * (1 - 0.05 ** (1 / sent))).toPrecision(2));
     cautions.push(
@@ -80,7 +92,7 @@ function cautionsOf({ sent, received }: PingRun, times: Distribution, flags: Swe
   if (outliers > 0) {
     const replies = outliers === 1 ? "a reply of" : `${outliers} replies of up to`;
     cautions.push(
-      `has ${replies} ${maxMs} ms, too rare to reproduce. A request that meets such a delay takes that long, and a shorter failure timeout can cause a failover.`,
+      `has ${replies} ${maxMs} ms, too rare to reproduce. A request that meets such a delay takes that long, and a failure timeout under ${maxMs} ms can cause a failover.`,
     );
   }
   if (isFromSummary && outliers + tail.length > 0)
@@ -103,8 +115,8 @@ interface Distribution {
   readonly typicalMs: number;
   /** The standard deviation of the usual replies. */
   readonly deviationMs: number;
-  /** Each is a share of the replies, late by `meanMs` on average. */
-  readonly tail: readonly { readonly share: number; readonly meanMs: number }[];
+  /** Each is a share of the replies, and the range by which they are late. */
+  readonly tail: readonly Readonly<Record<"share" | "fromMs" | "toMs", number>>[];
   /** The slowest replies, which are too few to give a rate. */
   readonly outliers: number;
   readonly maxMs: number;
@@ -146,12 +158,19 @@ function ofTimes(times: readonly number[]): Distribution {
     deviationMs: standardDeviation(sorted.slice(0, sorted.length - late.length)),
     tail: tail.map((band) => ({
       share: band.length / sorted.length,
-      meanMs: mean(band.map((ms) => Math.min(ms, reachMs))),
+      ...evenRangeOf(band.map((ms) => Math.min(ms, reachMs))),
     })),
     outliers: late.filter((ms) => bandOf(ms) > farthest).length,
     maxMs: sorted.at(-1) ?? 0,
     isFromSummary: false,
   };
+}
+
+/** The range of an even spread with the same mean, and about the same deviation. */
+function evenRangeOf(sorted: number[]): Record<"fromMs" | "toMs", number> {
+  const [middle, first = 0, last = 0] = [mean(sorted), sorted[0], sorted.at(-1)];
+  const half = Math.min(Math.sqrt(3) * standardDeviation(sorted), middle - first, last - middle);
+  return { fromMs: middle - half, toMs: middle + half };
 }
 
 function ofSummary({ min, mean: all, max, deviation }: Summary, count: number): Distribution {
@@ -170,7 +189,7 @@ function ofSummary({ min, mean: all, max, deviation }: Summary, count: number): 
     return { ...known, typicalMs: rest, deviationMs: Math.sqrt(variance), outliers: 1 };
   // Many tails fit a summary. This takes the most frequent one: all other replies are fastest.
   const meanMs = Math.min(max - min, (0.75 * (variance + above ** 2)) / above);
-  const tail = [{ share: above / meanMs, meanMs }];
+  const tail = [{ share: above / meanMs, fromMs: 0, toMs: 2 * meanMs }];
   const outliers = Number(max > min + 2 * meanMs);
   return { ...known, typicalMs: min, deviationMs: 0, tail, outliers };
 }

@@ -11,6 +11,8 @@ export interface PingRun {
   /** Of the replies that the file lists. */
   readonly times: readonly number[];
   readonly summary: Summary | null;
+  /** The longest run of lost pings, if the file numbers all its replies. */
+  readonly lostInRow?: number;
 }
 
 export interface Summary {
@@ -122,12 +124,22 @@ export function parsePing(text: string, refuse: Refuse): PingRun {
   const lines = all.filter(({ length }) => length <= LINE_MAX);
   const run = readFping(all, refuse) ?? readMtr(all, refuse) ?? readPing(lines, refuse);
   const { sent, received, times, summary } = run;
-  if (received <= 0 || (times.length === 0 && summary === null)) refuse("has no ping replies");
+  if (received <= 0 || (times.length === 0 && summary === null))
+    refuse(`has no ping replies${received <= 0 && sent > 1 ? `: all ${sent} were lost` : ""}`);
   if (Math.max(received, times.length) > sent)
     refuse(`has ${Math.max(received, times.length)} replies to ${sent} pings: keep one whole run`);
   if (summary !== null && (summary.mean < summary.min || summary.mean > summary.max))
     refuse("has a mean outside of its shortest and longest time");
-  return run;
+  const lostInRow = times.length < received ? 0 : longestGap(lines);
+  return lostInRow === 0 ? run : { ...run, lostInRow };
+}
+
+function longestGap(lines: readonly string[]): number {
+  const numbers = unwrapped(lines.filter((line) => timeIn(line) !== null)).sort((a, b) => a - b);
+  return numbers.reduce(
+    (most, at, index) => Math.max(most, at - (numbers[index - 1] ?? at) - 1),
+    0,
+  );
 }
 
 function readPing(lines: readonly string[], refuse: Refuse): PingRun {
@@ -177,17 +189,21 @@ function summaryIn(line: string): Summary | null {
   return { min, mean, max };
 }
 
-/** The numbers have 16 bits, and a late reply comes after its successors. */
 function countBySequence(lines: readonly string[]): number {
+  const numbers = unwrapped(lines).sort((a, b) => a - b);
+  return (numbers.at(-1) ?? 0) - (numbers[0] ?? 0) + 1;
+}
+
+/** Sequence numbers have 16 bits, and a late reply comes after its successors. */
+function unwrapped(lines: readonly string[]): number[] {
   const numbers = lines.flatMap((line) => SEQUENCE.exec(line)?.slice(1).map(Number) ?? []);
-  let [at, first, last] = [0, 0, 0];
-  for (const [index, number] of numbers.entries()) {
+  let at = 0;
+  return numbers.map((number, index) => {
     const step = number - (numbers[index - 1] ?? number);
     at += step < -SEQUENCE_WRAP / 2 ? step + SEQUENCE_WRAP : step;
     if (step > SEQUENCE_WRAP / 2 && at >= SEQUENCE_WRAP - 1) at -= SEQUENCE_WRAP;
-    [first, last] = [Math.min(first, at), Math.max(last, at)];
-  }
-  return last - first + 1;
+    return at;
+  });
 }
 
 /**

@@ -42,6 +42,11 @@ const KINDS = {
   },
   reset_peer: { attributes: ["timeout"], stage: (next, ms) => swallowing(next, "first", ms) },
   slow_close: { attributes: ["delay"], stage: slowClose },
+  // Not in Toxiproxy.
+  spike: {
+    attributes: ["perMillion", "min", "max"],
+    stage: (next, perMillion, minMs, maxMs) => paced(next, spike(perMillion, minMs, maxMs)),
+  },
   // Not in Toxiproxy. It acts on both directions together, in `Transport`.
   tcp: { attributes: ["lossPerMillion", "handshake"], stage: passing },
   timeout: { attributes: ["timeout"], stage: (next, ms) => swallowing(next, "quiet", ms) },
@@ -141,6 +146,14 @@ function latency(latencyMs: number, jitterMs: number): Pace {
   return ({ data, at }, now) => {
     const drawn = jitterMs > 0 ? Math.floor(Math.random() * 2 * jitterMs) - jitterMs : 0;
     const due = at + Math.max(0, latencyMs + drawn);
+    return { waitMs: due - now, bytes: data.length, at: due };
+  };
+}
+
+function spike(perMillion: number, minMs: number, maxMs: number): Pace {
+  return ({ data, at }, now) => {
+    const due =
+      1e6 * Math.random() < perMillion ? at + minMs + (maxMs - minMs) * Math.random() : at;
     return { waitMs: due - now, bytes: data.length, at: due };
   };
 }
