@@ -106,7 +106,10 @@ export function workloadFor(
     WorkloadSpec,
     "probePeriodMs" | "idleClients" | "options" | "rate" | "timeoutMs" | "workload"
   > &
-    Required<Pick<WorkloadSpec, "sites" | "keys" | "valueBytes">> & { readonly workload?: string };
+    Required<Pick<WorkloadSpec, "sites" | "keys" | "valueBytes">> & {
+      readonly workload?: string;
+      readonly timeoutMs?: number;
+    };
   readonly afterServiceMs: number;
   readonly probePeriodMs: number;
 } {
@@ -120,7 +123,13 @@ export function workloadFor(
     isSimulated(of.bed) ? SIM_THINK_MIN_MS : 0,
   );
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
-  const spec = { ...load, ...of.clients, ...(SHAPES.has(name) ? {} : { workload: name }) };
+  const { clientTimeoutMs: timeoutMs } = guestOf(of);
+  const spec = {
+    ...load,
+    ...of.clients,
+    ...(SHAPES.has(name) ? {} : { workload: name }),
+    ...(timeoutMs === undefined ? {} : { timeoutMs }),
+  };
   const isSeldom = of.swarm && isSimulated(of.bed);
   if (sendsRequests(name))
     return { spec, afterServiceMs, probePeriodMs: REQUEST_PERIOD_MS[isUrl(name) ? "url" : "file"] };

@@ -43,7 +43,7 @@ export async function awaitService(
   if (isReady) return;
   const [subject, hint] = isUrl(workload)
     ? [workload, "Check the URL, and the options method, body and status."]
-    : ["the system", "Read the events of the run: it did not start to serve."];
+    : ["the system", "If it is only slow, raise --client-timeout. Its log is in the run folder."];
   const message = `${subject} gave no good reply within ${readyMs / 1_000} s (${why})`;
   throw new HarnessError("WORKLOAD_FAILED", message, { hint });
 }

@@ -54,6 +54,10 @@ export interface LoadOptions {
 }
 
 export const READY_MS = 10_000;
+
+/** The time for the first reply, which allows for several attempts. */
+export const readyMsOf = ({ timeoutMs = 0 }: WorkloadSpec): number =>
+  Math.max(READY_MS, 5 * timeoutMs);
 const LIVE_MAX = 8_000;
 
 type Space = KeySpace<Endpoint> & {
@@ -110,7 +114,8 @@ export class RunningLoad implements Workload {
    * @throws HarnessError WORKLOAD_FAILED without a reply; BAD_SCENARIO if the set-up fails
    */
   async start(): Promise<void> {
-    const { spec, clock, recorder, readyMs = READY_MS, liveMax = LIVE_MAX } = this.#options;
+    const { spec, clock, recorder, liveMax = LIVE_MAX } = this.#options;
+    const { readyMs = readyMsOf(spec) } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
     const spaces = keySpacesOf(spec, this.#places, liveMax);
     if (isRequestFile(spec.workload)) this.#spaces = spaces.map((it) => this.#withRequests(it));

@@ -124,7 +124,7 @@ function compile(wasm: Uint8Array): WebAssembly.Module {
     return new WebAssembly.Module(wasm);
   } catch (cause) {
     throw new GuestRefused("GUEST_NOT_WASM", "the guest is no valid WebAssembly module", {
-      hint: "Give the path of a compiled .wasm file.",
+      hint: "Give a compiled .wasm file. A disk image must end in .qcow2, .raw or .img.",
       cause,
     });
   }

@@ -1,6 +1,13 @@
 /** Reaches a guest over TCP, through the client that its definition names. */
 
-import type { Endpoint, Pace, SessionDriver, SystemSession } from "../../rig/connection.ts";
+import {
+  type DialOptions,
+  type Endpoint,
+  type Pace,
+  type SessionDriver,
+  type SystemSession,
+  TIMEOUT_MS,
+} from "../../rig/connection.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { importFile } from "../../support/user-module.ts";
 import { createConnection } from "../connection.ts";
@@ -34,20 +41,22 @@ export function guestEndpoint(
       if (options.driver !== undefined) return new DriverSession(options.driver, address, options);
       if ("dialect" in client)
         return respSession(createConnection(address, options), DIALECTS[client.dialect]);
-      return new DriverSession(moduleDriver(client, onError), address, options);
+      return new DriverSession(moduleDriver(client, options, onError), address, options);
     },
   };
 }
 
 function moduleDriver(
   { module, export: name = "default", settings = null }: Extract<GuestClient, { module: string }>,
+  { timeoutMs = 0 }: DialOptions,
   onError: (error: HarnessError) => void,
 ): SessionDriver<Address> {
   let driver: ClientDriver | undefined;
   return {
     async connect(address) {
       driver ??= (await importFile(module))[name] as ClientDriver;
-      return verified(driver.connect(address, settings), (client) => client.read("ping"));
+      const withinMs = Math.max(timeoutMs, TIMEOUT_MS);
+      return verified(driver.connect(address, settings), (it) => it.read("ping"), withinMs);
     },
     isRefusal: (error) => driver?.isRefusal?.(error),
     onMisuse(message) {

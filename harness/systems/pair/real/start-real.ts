@@ -96,6 +96,7 @@ async function withNativeGuest(
   try {
     rig.report("guest", { name: program.name, version: shown ?? null, mount });
     onProgress?.(`starting ${program.name} ${shown ?? ""}`.trim());
+    if (isImage) onProgress?.(`its console goes to ${join(rig.real.runDir, "*.guest.log")}`);
     await untilServing(rig, program, signal);
   } catch (error: unknown) {
     await rig.teardown();
@@ -123,6 +124,8 @@ async function withNativeGuest(
   };
 }
 
+const SLOW_IMAGE = " If it was still starting, give more time: --option startMs=20m.";
+
 async function untilServing(
   rig: RealPairRig,
   { name, startTimeoutMs = START_TIMEOUT_MS }: NativeProgram,
@@ -144,7 +147,7 @@ async function untilServing(
   const log = join(rig.real.runDir, `${nameOf(trapped.source, "host")}.guest.log`);
   const hint = why.endsWith(" is full")
     ? `Raise topology.volumeBlocks, or give ${name} less data.`
-    : `Its output is in ${log}.`;
+    : `Its output is in ${log}.${/ within \d/.test(why) ? SLOW_IMAGE : ""}`;
   throw new HarnessError("GUEST_NOT_STARTED", why, { hint });
 }
 

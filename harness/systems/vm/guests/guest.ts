@@ -34,6 +34,8 @@ export interface GuestDefinition {
   readonly warmUpMs?: number;
   /** Replaces the bed's time between two writes of the probe. */
   readonly probePeriodMs?: number;
+  /** Replaces the usual time that clients wait for a reply. */
+  readonly clientTimeoutMs?: number;
   /** The faults and operator commands that it cannot take, with the reason. */
   readonly unsupported?: Readonly<Record<string, string>>;
   /** How clients talk to it. Default: the commands of the key-value guest. */

@@ -73,7 +73,7 @@ function readModule(path: string): Uint8Array {
     return readFileSync(path);
   } catch (cause: unknown) {
     throw new HarnessError("BAD_SCENARIO", `cannot read the guest ${path}: ${messageOf(cause)}`, {
-      hint: "Give --guest the path of a compiled .wasm file.",
+      hint: "Give --guest a compiled .wasm file. A disk image must end in .qcow2, .raw or .img.",
       cause,
     });
   }

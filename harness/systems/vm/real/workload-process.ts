@@ -13,10 +13,11 @@ import { HarnessError } from "../../../support/errors.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
 import type { SiteTarget } from "../../../workload/places.ts";
 import { isRequestFile } from "../../../workload/requests/file.ts";
+import { readyMsOf } from "../../../workload/workload.ts";
 import { parseWith } from "./control-client.ts";
 
-/** From the spawn to the first operation. The process itself gives up earlier, with a reason. */
-const READY_DEADLINE_MS = 25_000;
+/** Of the clients' own deadline for a first reply, so that they give up first, with a reason. */
+const READY_FACTOR = 2.5;
 /** The proof of a request file waits for queues. */
 const PROOF_DEADLINE_MS = 600_000;
 /** After their deadline, the clients may be silent for this long. */
@@ -68,7 +69,7 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
   });
   options.onSpawn(child);
   const received = listen(child, options);
-  const readyMs = isRequestFile(spec.workload) ? PROOF_DEADLINE_MS : READY_DEADLINE_MS;
+  const readyMs = isRequestFile(spec.workload) ? PROOF_DEADLINE_MS : READY_FACTOR * readyMsOf(spec);
   await within(received.ready, readyMs, () =>
     failed(child, `no answer of the guest within ${readyMs} ms`),
   );

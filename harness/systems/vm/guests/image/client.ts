@@ -9,6 +9,9 @@ interface Url {
   readonly path?: string;
 }
 
+/** The probe would open a connection for each waiting write, and those logins swamp a slow VM. */
+const POOLS: Readonly<Record<string, object>> = { postgres: { max: 3 } };
+
 let protocol: Protocol | undefined;
 
 /** @public The clients' process imports it by this name. */
@@ -21,7 +24,7 @@ export const driver: ClientDriver = {
     // biome-ignore lint/style/noProcessEnv: a password must not pass through the plan
     const env = process.env;
     const service = { url: { user, path }, env, command: "", own: none, shared: none };
-    return protocol.connect(address, protocol.settingsOf?.(service));
+    return protocol.connect(address, { ...protocol.settingsOf?.(service), ...POOLS[scheme] });
   },
   isRefusal: (error) => protocol?.isRefusal?.(error) === true,
 };

@@ -43,6 +43,8 @@ export function recordedImage(path: string): GuestDefinition {
     defaults: { volumeBlocks: native.defaults?.volumeBlocks ?? 0, failureTimeout: 1_000 },
     bootMs: 120_000,
     probePeriodMs: 50,
+    // A login on a cold, emulated processor takes seconds.
+    clientTimeoutMs: 20_000,
     clientCommand: () => null,
   };
 }
@@ -105,7 +107,7 @@ function clientUrlOf({ client = "" }: Readonly<Record<string, unknown>>): Client
 function refuseUnfit({ path, bytes }: Image, { options = {}, volumeBlocks }: ClusterSpec): void {
   const room = (volumeBlocks - 1) * BLOCK_SIZE;
   if (bytes > room) {
-    const sizes = `${Math.ceil(bytes / MIB)} MiB, but the volume holds ${Math.floor(room / MIB)}`;
+    const sizes = `${Math.ceil(bytes / MIB)} MiB, but the volume holds ${Math.floor(room / MIB)} MiB`;
     throw new HarnessError("BAD_SCENARIO", `${path}: its disk has ${sizes}`, {
       hint: "Shrink the image. A volume holds 16 GiB, unless topology.volumeBlocks gives less.",
     });

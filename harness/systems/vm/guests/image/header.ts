@@ -24,6 +24,7 @@ export function readImage(path: string): Image {
     throw new HarnessError("BAD_SCENARIO", `${path}: ${why}`, { hint });
   };
   const convert = "Make one file of it: qemu-img convert -O qcow2 <image> flat.qcow2";
+  const other = "Convert any other format: qemu-img convert -O qcow2 <image> server.qcow2";
   const head = Buffer.alloc(SECTOR);
   let size = 0;
   try {
@@ -39,7 +40,7 @@ export function readImage(path: string): Image {
   }
   if (head.toString("latin1", 0, 4) !== QCOW2.magic) {
     if (head.readUInt16LE(SECTOR - 2) !== BOOT_SIGNATURE)
-      refuse("it cannot boot: it is neither qcow2 nor a raw disk with a boot sector", convert);
+      refuse("it cannot boot: it is neither qcow2 nor a raw disk with a boot sector", other);
     return { path, format: "raw", bytes: Math.ceil(size / SECTOR) * SECTOR };
   }
   const features = head.readUInt32BE(QCOW2.version) < 3 ? 0n : head.readBigUInt64BE(QCOW2.features);
