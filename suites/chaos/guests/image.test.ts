@@ -1,5 +1,6 @@
 /** Disk images that are refused before anything starts. No QEMU is needed. */
 import t from "tap";
+import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { commandHere } from "../cli/here.ts";
 
 function qcow2(change: (head: Buffer) => unknown = () => 0): Buffer {
@@ -50,4 +51,11 @@ await t.test("each mistake has its message", async (t) => {
   }
   const migration = ["run", "move.yaml", "--guest", "./good.qcow2", ...client.split(" ")];
   t.match(await commandHere(dir, ...migration), { status: 4, err: /does not support migrate/ });
+});
+
+await t.test("a reboot gets as long as the first boot", async (t) => {
+  const spec = { guest: "/vm/server.qcow2", bootDelayMs: 0 };
+  t.equal(bootMsOf(spec), 300_000);
+  t.equal(bootMsOf({ ...spec, options: { startMs: 900_000 } }), 900_000);
+  t.equal(bootMsOf({ guest: "postgres", bootDelayMs: 0, options: { startMs: 900_000 } }), 15_000);
 });

@@ -74,8 +74,10 @@ export function wasmOf(choice: GuestChoice): string {
 }
 
 /** The longest that a boot may take, in milliseconds, beyond the host's own work. */
-export function bootMsOf(spec: GuestChoice & Pick<ClusterSpec, "bootDelayMs">): number {
-  return spec.bootDelayMs + (guestOf(spec).bootMs ?? 0);
+export function bootMsOf(spec: Pick<ClusterSpec, "guest" | "bootDelayMs" | "options">): number {
+  const { guest = "", options = {}, bootDelayMs } = spec;
+  const givenMs = isImageFile(guest) ? options["startMs"] : undefined;
+  return bootDelayMs + Number(givenMs ?? guestOf(spec).bootMs ?? 0);
 }
 
 /** @throws HarnessError BAD_SCENARIO if the guest does not run in this bed */

@@ -41,7 +41,7 @@ export function recordedImage(path: string): GuestDefinition {
     ...native,
     // An emulated VM competes with its host for a whole processor, and serves few requests.
     defaults: { volumeBlocks: native.defaults?.volumeBlocks ?? 0, failureTimeout: 1_000 },
-    bootMs: 120_000,
+    bootMs: OPTIONS.startMs,
     probePeriodMs: 50,
     // A login on a cold, emulated processor takes seconds.
     clientTimeoutMs: 20_000,
