@@ -10,6 +10,7 @@ import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
+import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { sendsRequests } from "../../harness/workload/registry.ts";
 import { isRequestFile, requestFileAt } from "../../harness/workload/requests/file.ts";
 import { faultsOf } from "../faults/custom.ts";
@@ -88,6 +89,7 @@ export class RunSession {
     const run = (ms: number, replies?: number): Promise<boolean> =>
       injections.waitFor(afterReplies(workload, replies), rig.now() + ms * 1_000);
     await run(spec.warmUpMs, enough?.warmUp);
+    await this.#untilClientsServed();
     await workload.phase("calm");
     await run(spec.calmMs, enough?.calm);
     await workload.phase("fault");
@@ -159,6 +161,19 @@ export class RunSession {
     await injections.waitFor(isSettled, rig.now() + patienceUs(plan));
   }
 
+  /** A guest with slow logins serves long before its clients have connected and caught up. */
+  async #untilClientsServed(): Promise<void> {
+    const { rig, plan } = this;
+    const workload = this.#workload;
+    const { kind, clients, timeoutMs = 0 } = plan.workload.spec;
+    const isSlow = guestOf(plan.topology).clientTimeoutMs !== undefined;
+    if (!isSlow || workload === null || kind === "none") return;
+    const hasReplied = afterReplies(workload, SLOW.replies);
+    const isServed = (): boolean =>
+      hasReplied() && workload.inFlightWrites() <= clients + SLOW.backlog;
+    await this.injections.waitFor(isServed, rig.now() + SLOW.timeouts * timeoutMs * 1_000);
+  }
+
   async #converge(): Promise<boolean> {
     const { rig, plan } = this;
     const last = Math.max(rig.now(), ...this.injections.all.map(({ at }) => at));
@@ -166,6 +181,7 @@ export class RunSession {
     const isDead = eventsNamed(rig.events(), "not-reached").some((it) => it.after === "recovered");
     const deadline = last + (isDead ? 0 : patienceUs(plan));
     const convergedAt = await waitForConvergence(rig, plan, deadline);
+    if (convergedAt !== null) await this.#untilClientsServed();
     if (convergedAt !== null && this.#workload !== null)
       await untilAnswering(rig, convergedAt, mayServeLate(plan) ? deadline : 0);
     const late = await awaitLateRecovery(rig, plan, { convergedAt, last });
@@ -214,6 +230,8 @@ export function afterReplies(workload: Workload, replies?: number): () => boolea
   return () => (workload.probeReplies?.() ?? from) >= from + replies;
 }
 
+/** The probe's replies and writes in flight that end the wait, and its limit in client timeouts. */
+const SLOW = { replies: 40, backlog: 4, timeouts: 5 } as const;
 const LATE_MAX_US = 20_000_000;
 
 /**
