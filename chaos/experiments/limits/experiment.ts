@@ -15,6 +15,8 @@ export interface Method {
   readonly samples: number;
   /** Takes fewer samples where the objectives do not need them. */
   readonly isAdaptive?: boolean;
+  /** The point was undecided. An early yes now would be a second try at the same odds. */
+  readonly isRepeat?: boolean;
   readonly objectives?: readonly Objective[];
   readonly request?: RequestShape | undefined;
   readonly workload?: WorkloadChoice | undefined;

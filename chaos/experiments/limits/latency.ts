@@ -110,10 +110,13 @@ async function sample(
   // A pause would let an open loop's queue drain.
   const looks = isAdaptive && rate === undefined && total > FIRST_LOOK ? [FIRST_LOOK] : [];
   // Real time is dear, so there a yes ends the sampling as soon as it is possible.
-  const yesAt = looks.length > 0 && bed.isRealTime ? earliestYes(own, total) : total;
-  const stopReporting = reportProgress(experiment, kind, timed, [yesAt, total]);
+  const mayEndEarly = looks.length > 0 && bed.isRealTime && experiment.isRepeat !== true;
+  const yesAt = mayEndEarly ? earliestYes(own, total) : total;
+  // Once a slow sample has spoilt that look, the usual count would be too few for a yes.
+  const last = yesAt < total ? 2 * total : total;
+  const stopReporting = reportProgress(experiment, kind, timed, [yesAt, last]);
   try {
-    for (const count of new Set([...looks, yesAt, total])) {
+    for (const count of new Set([...looks, yesAt, last])) {
       await timed.runTo(count);
       // The application's time needs no connection, so it is added instead of waited for.
       const withOwn = (ms: number): number => Number((ms + ownMs).toFixed(3));

@@ -110,8 +110,10 @@ class Sweeper {
       const own = spec.dr === undefined ? method : { ...method, objectives: [] };
       const point = await this.#addUndisturbed(spec, own, `point ${index + 1} of ${specs.length}`);
       const samples = spec.dr === undefined ? this.#moreSamples(point) : null;
-      if (samples !== null)
-        await this.#addUndisturbed(spec, { ...own, samples }, `undecided, so ${samples} samples`);
+      if (samples !== null) {
+        const more = { ...own, samples, isRepeat: true };
+        await this.#addUndisturbed(spec, more, `undecided, so ${samples} samples`);
+      }
       // A URL is known to cross the link only after a second distance.
       const isAnswered = sites.length === 1 && index + 1 === levels.length;
       if (isAnswered && this.#sweep.isExternal !== true) this.#run.onAnswer(this.#sweep);
@@ -157,11 +159,14 @@ class Sweeper {
 
   /** The samples with which to repeat the asked distance. Null if more would not help. */
   #moreSamples(point: Measurement): number | null {
-    const { objectives, isAdaptive, request } = this.#run.settings.method;
+    const { objectives, isAdaptive, request, samples: usual } = this.#run.settings.method;
     const { why } = decide(point, objectives);
     if (isAdaptive !== true || askedRtt(this.#sweep) === null) return null;
     if (why !== DOUBTS.few && why !== DOUBTS.close) return null;
-    const wanted = Math.max(4 * samplesTaken(point), 2 * samplesWanted(point, objectives));
+    const wanted = Math.max(
+      4 * Math.min(usual, samplesTaken(point)),
+      2 * samplesWanted(point, objectives),
+    );
     const samples = Math.min(wanted, MORE_OPERATIONS_MAX / (request?.operations.length ?? 1));
     const isEnough =
       samples > Math.max(1.5 * samplesTaken(point), samplesWanted(point, objectives));
