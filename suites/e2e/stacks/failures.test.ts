@@ -4,6 +4,7 @@ import { execa } from "execa";
 import t from "tap";
 import { faultline, waitFor } from "../../support/command.ts";
 import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
+import { processesWith } from "../../support/native.ts";
 import {
   allText,
   checksOf,
@@ -45,8 +46,8 @@ await t.test("SIGKILL during the start leaves nothing", options, async (t) => {
   await waitFor(async () => (await leftOf(project)).length > 0);
   run.signal("SIGKILL");
   await run.ended;
-  await waitFor(async () => (await leftOf(project)).length === 0);
-  t.pass("its guard has removed the project");
+  await waitFor(() => processesWith("guard/main.js", project).length === 0);
+  t.same(await leftOf(project), [], "its guard has removed the project");
 
   // As if the guard had been killed too. The same name with a running process must stay.
   const alive = project.replace(/-\d+-(\w+)$/, `-${process.pid}-$1`);

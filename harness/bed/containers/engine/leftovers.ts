@@ -96,13 +96,18 @@ function isRunning(pid: number): boolean {
   }
 }
 
+/** The process that started the project has ended. */
+export function isAbandoned(project: string): boolean {
+  return !isRunning(Number(project.split("-")[2]));
+}
+
 /** Removes the projects of this machine whose process has ended, and returns their names. */
 export async function removeAbandoned(env: Env): Promise<readonly string[]> {
   const lists = await Promise.all(KINDS.map(({ list }) => docker(list, env)));
   const names = [...lists.flatMap((list) => list ?? []), ...readdirSync(rootOf(env))];
   const own = `${prefix()}-`;
   const abandoned = [...new Set(names.flatMap((name) => projectOf(name) ?? []))].filter(
-    (project) => project.startsWith(own) && !isRunning(Number(project.split("-")[2])),
+    (project) => project.startsWith(own) && isAbandoned(project),
   );
   for (const project of abandoned) await removeProject(project, env);
   return abandoned;

@@ -4,7 +4,12 @@
  * process ids arrive as lines: `+123` at the start and `-123` at the end.
  */
 import { createInterface } from "node:readline";
-import { removeProject } from "../engine/leftovers.ts";
+import { setTimeout as sleep } from "node:timers/promises";
+import { isAbandoned, removeProject } from "../engine/leftovers.ts";
+
+/** The engine completes a request whose command was killed, and only then lists the result. */
+const SETTLE_MS = 3_000;
+const project = process.argv[2] ?? "";
 
 const running = new Set<number>();
 for await (const line of createInterface({ input: process.stdin })) {
@@ -20,5 +25,9 @@ for (const pid of running) {
     // It has ended.
   }
 }
-const left = await removeProject(process.argv[2] ?? "", process.env);
+const left = await removeProject(project, process.env);
 process.stdout.on("error", () => undefined).write(left.join("\n"));
+if (running.size > 0 && isAbandoned(project)) {
+  await sleep(SETTLE_MS);
+  await removeProject(project, process.env);
+}
