@@ -144,7 +144,7 @@ export function renderLimitsPage(findings: Findings): string {
     warnings.length > 0 && list([...warnings.slice(0, WARNINGS_MAX), ...more], "callout unknown"),
     chartOf(findings),
     curves.some(({ decision, limit }) => decision?.answer === "yes" && limit !== null) &&
-      note("The chart marks the likeliest limit. The answer gives the distance that is safe."),
+      note("The chart marks the likeliest limit. The answer gives a more cautious one."),
     loss !== null && section(loss.title, table(loss.head, loss.rows)),
     section("Not measured", list(notMeasured(sweep))),
     note(describeSetup(sweep)),
