@@ -14,14 +14,18 @@ export function mergeVmChecks(results: readonly VmCheck[]): CheckResult {
   const [skipped] = results;
   if (all.length === 0 && skipped !== undefined) return notJudged(skipped.name, skipped.why);
   const verdict = composeVerdict(all);
-  const [first, ...others] = all.filter((check) => check.verdict === verdict);
+  const deciding = all.filter((check) => check.verdict === verdict);
+  // A pass with a code, such as an expected violation, must not vanish behind a plain one.
+  const coded = verdict === "pass" ? deciding.find(({ code }) => code !== undefined) : undefined;
+  const first = coded ?? deciding[0];
   if (first === undefined) throw new TypeError("there is no check to merge");
-  const { name, vm, why } = first;
-  if (SHARED.includes(name) && all.every((check) => check.why === why))
-    return { name, verdict, why };
-  if (others.length === 0) return { name, verdict, why: `${vm}: ${why}` };
+  const others = deciding.filter((check) => check !== first);
+  const { vm, cycle: _cycle, ...merged } = first;
+  const { name, why } = merged;
+  if (SHARED.includes(name) && all.every((check) => check.why === why)) return merged;
+  if (others.length === 0) return { ...merged, why: `${vm}: ${why}` };
   const judged = all.length === results.length ? "all" : `${all.length} of`;
   if (verdict === "pass")
-    return { name, verdict, why: `${judged} ${results.length} VMs; ${vm}: ${why}` };
-  return { name, verdict, why: `${vm}: ${why} (also ${others.map((it) => it.vm).join(", ")})` };
+    return { ...merged, why: `${judged} ${results.length} VMs; ${vm}: ${why}` };
+  return { ...merged, why: `${vm}: ${why} (also ${others.map((other) => other.vm).join(", ")})` };
 }

@@ -9,9 +9,6 @@ export const EXIT_STATUS = {
   broken: 3,
 } as const satisfies Record<Verdict, number>;
 
-/** Begins the `why` of a check that passed because the scenario expects it to be violated. */
-export const EXPECTED_VIOLATION = "violated as expected: ";
-
 /** A shorter stall is part of an ordinary failover, and is not reported as an outage by design. */
 export const OUTAGE_MIN_US = 250_000;
 

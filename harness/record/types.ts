@@ -50,8 +50,9 @@ export type HistoryEvent = {
   | (Invocation & { readonly workload: string; readonly f: string; readonly value: Json })
   /** `value` of a key-value operation: what a read returned (null: no such key), or a list. */
   | { readonly type: "ok"; readonly value: Json; readonly workload?: string }
-  | { readonly type: "fail"; readonly error: string }
-  | { readonly type: "info"; readonly error: string }
+  /** `body`: the start of the HTTP reply that reported the failure, with secrets hidden. */
+  | { readonly type: "fail"; readonly error: string; readonly body?: string }
+  | { readonly type: "info"; readonly error: string; readonly body?: string }
 );
 
 interface Invocation {
@@ -92,6 +93,19 @@ export type { EventName, RunEvent } from "./events.ts";
 
 export type Verdict = "pass" | "fail" | "unknown" | "broken";
 
+/** Tells apart results with the same name and verdict. `codeOf` reads it, also in older records. */
+export const CHECK_CODES = [
+  /** The check failed, and so passes, because the scenario expects that. */
+  "violated-as-expected",
+  /** `convergence`: the system recovered, but after the deadline. */
+  "recovered-late",
+  /** `invariants`: the invariant in `rule` did not hold. */
+  "rule-broken",
+  /** `invariants`: a process found one of its own invariants broken, and exited. */
+  "process-aborted",
+] as const;
+export type CheckCode = (typeof CHECK_CODES)[number];
+
 /** The outcome of one check in a run's verdict. */
 export interface CheckResult {
   readonly name: string;
@@ -99,6 +113,10 @@ export interface CheckResult {
   readonly verdict: Exclude<Verdict, "broken">;
   /** One sentence: what was checked and found, with the sample size. */
   readonly why: string;
+  /** What was found, for programs. Absent if the name and the verdict say everything. */
+  readonly code?: CheckCode;
+  /** With the code `rule-broken`: the name of the invariant. */
+  readonly rule?: string;
   /** The run gave the check nothing to judge. A verdict lists it under `notJudged`. */
   readonly isSkipped?: true;
   /** The transactions behind a failed isolation check. */

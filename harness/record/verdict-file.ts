@@ -2,7 +2,7 @@
 import * as v from "valibot";
 import { HarnessError } from "../support/errors.ts";
 import { readDocument } from "./reader.ts";
-import { GATE_NAMES, type VerdictDocument } from "./types.ts";
+import { CHECK_CODES, GATE_NAMES, type VerdictDocument } from "./types.ts";
 
 const text = v.string();
 
@@ -14,6 +14,14 @@ export const findingSchema = v.object({
       v.object({ name: text, detail: text, edge: v.picklist(["ww", "wr", "rw", "rt"]), why: text }),
     ),
   ),
+});
+
+/** The `checks` of a stored verdict. */
+export const checkSchema = v.object({
+  name: text,
+  ...findingSchema.entries,
+  code: v.exactOptional(v.picklist(CHECK_CODES)),
+  rule: v.exactOptional(text),
 });
 
 const number = v.number();
@@ -105,7 +113,7 @@ const verdict = v.looseObject({
   ),
   proxy: text,
   commit: text,
-  checks: v.array(v.object({ name: text, ...findingSchema.entries })),
+  checks: v.array(checkSchema),
   notJudged: v.exactOptional(v.array(v.object({ name: text, why: text }))),
   recovery: v.array(recovery),
   ...outcome,

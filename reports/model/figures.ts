@@ -1,5 +1,6 @@
 /** The figures of one run. Every report format, batch, baseline and comparison reads them here. */
-import { EXPECTED_VIOLATION, WORST_FIRST } from "../../harness/check/verdict.ts";
+import { codeOf } from "../../harness/check/codes.ts";
+import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type { CheckResult, Recovery, VerdictDocument } from "../../harness/record/types.ts";
 import { whole } from "./format.ts";
 import { largest } from "./lists.ts";
@@ -80,8 +81,8 @@ export function hasCaveat({ caveats }: RunFigures, wanted: Caveat["kind"]): bool
   return caveats.some(({ kind }) => kind === wanted);
 }
 
-export function isExpectedViolation({ why }: CheckResult): boolean {
-  return why.startsWith(EXPECTED_VIOLATION);
+export function isExpectedViolation(check: CheckResult): boolean {
+  return codeOf(check) === "violated-as-expected";
 }
 
 function caveatsOf(run: VerdictDocument): readonly Caveat[] {

@@ -1,4 +1,5 @@
 /** The table of a compose file's services against faults. Every report format draws this one. */
+import { codeOf } from "../../harness/check/codes.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import { CELL_FAULTS, cellOf } from "../../harness/record/cells.ts";
 import type { Call, Verdict, VerdictDocument } from "../../harness/record/types.ts";
@@ -79,7 +80,8 @@ function recoveredOf({ checks, system }: VerdictDocument): string {
   const names = ["recovery", "convergence", "stability", "processes"];
   const own = checks.filter(({ name }) => names.includes(name));
   const failed = own.filter(({ verdict }) => verdict === "fail");
-  if (failed.length > 0) return failed.every(({ why }) => /^recovered /.test(why)) ? "late" : "no";
+  if (failed.length > 0)
+    return failed.every((check) => codeOf(check) === "recovered-late") ? "late" : "no";
   const isKnown = own.some(({ name }) => name === "convergence");
   if (!isKnown || own.some(({ verdict }) => verdict === "unknown")) return "unknown";
   return system?.withoutPolicy === undefined ? "yes" : "once started";

@@ -151,20 +151,18 @@ function lostWrites({ checks, lost }: VerdictDocument): Fact {
   return lost.acknowledged > 0 ? { ...fact, tone: fact.tone ?? "unknown" } : fact;
 }
 
-function divergence({ checks, divergence: found }: VerdictDocument): Fact {
+function divergence({ checks, divergence: found, vms }: VerdictDocument): Fact {
   const audits = checks.filter(({ name }) => name === "divergence" || name === "divergence-at-end");
   const check = audits.find(({ verdict }) => verdict === "fail") ?? audits[0];
   return ifChecked("divergence", check, ({ verdict, why }) => {
     const { knownBlocks, silentBlocks, way } = found;
     // The counts come from the first audit and leave out corrupt blocks.
     if (verdict === "fail" && silentBlocks === 0) return { value: "audit failed", detail: why };
-    const parts = [
-      `${whole(silentBlocks)} undetected`,
-      `${whole(knownBlocks)} awaiting resync`,
-      ...(way === "two" ? ["both disks changed"] : []),
-      ...(/^[\d,]+ (?:written )?blocks compared/.exec(why) ?? []),
-    ];
-    return { value: counted(knownBlocks + silentBlocks, "block"), detail: parts.join(", ") };
+    // The check's own sentence also has the sample size, but of one VM only.
+    const counts = `${whole(silentBlocks)} undetected, ${whole(knownBlocks)} awaiting resync`;
+    const detail = verdict === "pass" && vms === undefined ? why : counts;
+    const value = counted(knownBlocks + silentBlocks, "block");
+    return { value, detail: way === "two" ? `${detail}; both disks changed` : detail };
   });
 }
 

@@ -65,7 +65,7 @@ await t.test("a pass shows every figure with its unit and n", (t) => {
     "fault kill-host of a downtime 249.5 ms (± 3.2 ms)",
     "detect 100.0 ms + arbitrate 10.0 ms + guest boot 120.0 ms + serve not seen",
     "lost writes 0 (5120 of 6400 acknowledged writes read back",
-    "31 blocks (0 undetected, 31 awaiting resync, 40 written blocks compared)",
+    "31 blocks (40 written blocks compared: 31 known to differ, 0 silent)",
     "98.21 % (probe writes",
     "9,000 ok, 12 failed, 40 indeterminate",
     "2 of 2 passed (durability, divergence)",

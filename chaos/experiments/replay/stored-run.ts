@@ -6,6 +6,7 @@ import * as v from "valibot";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { readDocument } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
+import { checkSchema } from "../../../harness/record/verdict-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import {
   guestOf,
@@ -18,8 +19,6 @@ import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { planIn } from "../../run/verdict/recheck.ts";
 import { reasonOf } from "./reason.ts";
-
-const failedCheck = v.object({ name: v.string(), verdict: v.literal("fail"), why: v.string() });
 
 export interface StoredRun {
   /** Symlinks are resolved, since `latest` moves. Null for a plan file without a record. */
@@ -89,6 +88,6 @@ function recordIn(folder: string): Pick<StoredRun, "folder" | "verdict"> {
   const document = readDocument(path);
   const { verdict, commit, checks } = document;
   const list: readonly unknown[] = Array.isArray(checks) ? checks : [];
-  const reason = reasonOf(list.filter((check) => v.is(failedCheck, check)));
+  const reason = reasonOf(list.filter((check) => v.is(checkSchema, check)));
   return { folder, verdict: { document, word: String(verdict), commit: String(commit), reason } };
 }

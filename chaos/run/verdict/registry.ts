@@ -4,7 +4,7 @@ import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import { countOperations } from "../../../harness/check/operations.ts";
 import { checkerOf } from "../../../harness/check/registry.ts";
 import { checkReplies } from "../../../harness/check/replies.ts";
-import { EXPECTED_VIOLATION, runGuarded } from "../../../harness/check/verdict.ts";
+import { runGuarded } from "../../../harness/check/verdict.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
 import { withCause } from "./causes.ts";
 import { customChecksIn } from "./custom-checks.ts";
@@ -121,6 +121,6 @@ export function expectingViolation(
   const { name, verdict, why } = check;
   if (!expected.includes(name) || verdict === "unknown") return check;
   return verdict === "fail"
-    ? { name, verdict: "pass", why: EXPECTED_VIOLATION + why }
+    ? { name, verdict: "pass", code: "violated-as-expected", why: `violated as expected: ${why}` }
     : { name, verdict: "fail", why: `a violation was expected, but the check held: ${why}` };
 }

@@ -113,7 +113,7 @@ export function checkConvergence(evidence: Evidence): CheckResult {
   if (lateMs !== undefined) {
     const advice = `to allow that, give --deadline ${Math.ceil((1.25 * lateMs) / 1_000)}s`;
     const why = `recovered ${(lateMs / 1_000).toFixed(1)} s after the last fault, but the deadline is ${deadlineMs / 1_000} s; ${advice}`;
-    return { name, verdict: "fail", why };
+    return { name, verdict: "fail", code: "recovered-late", why };
   }
   const span = ((convergedAt - last) / 1_000).toFixed(0);
   return { name, verdict: "pass", why: `${converge} ${span} ms after the last fault` };

@@ -118,7 +118,7 @@ function causeOf({ obstacles, faults }: Period): string | null {
   }
   if (reasons.includes(null) || reasons.includes(SLOW) || faults.length === 0) return null;
   const each = [...obstacles].map(([host, reason]) => `host ${host} ${reason}`);
-  const because = each.some((text) => text.endsWith(NO_CLIENTS))
+  const because = reasons.includes(NO_CLIENTS)
     ? "clients fail with their site or its LAN, and clients.sites chooses where they are"
     : "serving would risk split brain or data loss";
   return `${each.join(" and ")}; ${because}`;
