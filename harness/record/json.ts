@@ -98,8 +98,8 @@ export function encodeHistoryLine(line: HistoryLine): string {
     }
     case "fail":
     case "info": {
-      const { type, at, process, op, error } = line;
-      return JSON.stringify({ type, at, process, op, error });
+      const { type, at, process, op, error, body } = line;
+      return JSON.stringify({ type, at, process, op, error, body });
     }
     default:
       return unreachable(line);

@@ -91,7 +91,7 @@ function parseOperation(
   type: HistoryEvent["type"],
   at: number,
 ): Parsed<HistoryLine> {
-  const { process, op, value, error, workload } = fields;
+  const { process, op, value, error, workload, body } = fields;
   if (!isCount(process)) return wrong('"process" must be an integer, 0 or more');
   if (!isCount(op)) return wrong('"op" must be an integer, 0 or more');
   if (type === "invoke") return parseInvoke(fields, { at, process, op });
@@ -102,7 +102,7 @@ function parseOperation(
     return wrong('"value" must be a string, null or an array of strings');
   }
   if (typeof error !== "string") return wrong('"error" must be a string');
-  return right({ type, at, process, op, error });
+  return right({ type, at, process, op, error, ...(typeof body === "string" && { body }) });
 }
 
 function parseInvoke(

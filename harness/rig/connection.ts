@@ -2,12 +2,13 @@
 import type { Socket } from "node:net";
 import type { Json, Micros } from "../record/types.ts";
 
+/** `body` is the start of the HTTP reply that reported the failure. */
 export type Ending =
   | { readonly kind: "ok"; readonly value: Json }
   /** Definitely did not happen. */
-  | { readonly kind: "fail"; readonly error: string }
+  | { readonly kind: "fail"; readonly error: string; readonly body?: string }
   /** Indeterminate: may have happened, or may still happen. */
-  | { readonly kind: "info"; readonly error: string };
+  | { readonly kind: "info"; readonly error: string; readonly body?: string };
 
 /** An IP address or host name, and a TCP port. */
 export interface Address {

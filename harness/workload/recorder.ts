@@ -2,11 +2,13 @@
  * Writes operations to the history and enforces its invariant: a process has at most one operation
  * in flight and is not reused after an `info`.
  */
+
 import { invariant } from "../../node/core/invariant.ts";
 import { ABORTED, type HistoryLine, type HistoryPhase, type Micros } from "../record/types.ts";
 import type { SystemSession } from "../rig/connection.ts";
 import { argumentsOf, type Choice, OWN_OPERATION, toJson } from "./choice.ts";
 import type { Ending } from "./contract.ts";
+import { excerptOf } from "./reply-excerpt.ts";
 
 /** A client with at most one operation in flight. */
 export interface Slot {
@@ -144,7 +146,10 @@ function endLine(
   { workload }: Choice,
   common: { readonly at: Micros; readonly process: number; readonly op: number },
 ): HistoryLine {
-  if (ending.kind !== "ok") return { type: ending.kind, ...common, error: ending.error };
+  if (ending.kind !== "ok") {
+    const failed = { type: ending.kind, ...common, error: ending.error };
+    return ending.body ? { ...failed, body: excerptOf(ending.body) } : failed;
+  }
   const line = { type: "ok", ...common, value: ending.value } as const;
   return workload === undefined ? line : { ...line, workload };
 }

@@ -21,6 +21,7 @@ import { sendsRequests } from "../../workload/registry.ts";
 import { READY_MS, RunningLoad } from "../../workload/workload.ts";
 import { examine } from "./examine.ts";
 import { type NodeClient, PROBE_PERIOD_MS } from "./protocols/contract.ts";
+import { redacted } from "./redacted.ts";
 import { type HistoryBed, RunHistory } from "./run-history.ts";
 import type { Servers } from "./servers.ts";
 import type { RoleWatch, WatchedBed } from "./watch.ts";
@@ -201,7 +202,7 @@ export class ExternalClients {
     const baseline = { at: this.#bed.now(), repliesLessTimeouts: 0 };
     const write = (line: HistoryLine): void => {
       baseline.repliesLessTimeouts += Number(line.type === "ok") - Number(line.type === "info");
-      history.write("error" in line ? { ...line, error: redact(line.error) } : line);
+      history.write(redacted(line, redact));
     };
     const endpointAt = (site: SiteName): Endpoint => ({
       ...this.#servers.endpoint(site),

@@ -6,6 +6,7 @@ import { brotliDecompressSync, unzipSync } from "node:zlib";
 import { type Endpoint, type SystemSession, TIMEOUT_MS } from "../../rig/connection.ts";
 import { MIB } from "../../support/input/text-file.ts";
 import type { Ending, WorkloadOptions } from "../contract.ts";
+import { FAILED_BODY_READ_MAX } from "../reply-excerpt.ts";
 
 /** As a URL's host, it stands for the address at which clients reach the cluster at the time. */
 export const CLUSTER_HOST = "cluster";
@@ -20,7 +21,7 @@ export interface HttpRequest {
   readonly url: URL;
   readonly headers: Readonly<Record<string, string>>;
   readonly body: string;
-  /** The reply's body is read but not kept, so it can have any size. */
+  /** The body can have any size: only the start of an error's body is kept. */
   readonly isBodyIgnored?: boolean;
 }
 
@@ -98,8 +99,9 @@ async function replyOf(response: http.IncomingMessage, request: HttpRequest): Pr
   const { statusCode: status = 0, headers } = response;
   const chunks: Buffer[] = [];
   let size = 0;
+  const isQuoted = status >= 400 && headers["content-encoding"] === undefined;
   for await (const chunk of response as AsyncIterable<Buffer>) {
-    if (request.isBodyIgnored === true) continue;
+    if (request.isBodyIgnored === true && !(isQuoted && size < FAILED_BODY_READ_MAX)) continue;
     size += chunk.length;
     if (size > BODY_BYTES_MAX) throw new Error(`the reply exceeds ${BODY_BYTES_MAX / MIB} MiB`);
     chunks.push(chunk);
@@ -148,6 +150,6 @@ export function httpEndpoint(url: URL, options: WorkloadOptions, cluster: Endpoi
     const reply = await via.send({ method, url, headers, body, isBodyIgnored: true });
     if ("error" in reply) return reply;
     if (reply.status === status) return { kind: "ok", value: null };
-    return { kind: "fail", error: `status ${reply.status}, expected ${status}` };
+    return { kind: "fail", error: `status ${reply.status}, expected ${status}`, body: reply.body };
   });
 }

@@ -111,7 +111,11 @@ export class Application {
     if (status >= 300) {
       // A write may have been stored before a 5xx or a redirect.
       const kind = read === undefined || (status >= 400 && status < 500) ? "fail" : "info";
-      return { ...base, reply, failure: { kind, error: `status ${status}, expected 2xx` } };
+      return {
+        ...base,
+        reply,
+        failure: { kind, error: `status ${status}, expected 2xx`, body: reply.body },
+      };
     }
     const name = request === setup ? "setup" : request === write ? "write" : null;
     let missing: Reference | undefined;

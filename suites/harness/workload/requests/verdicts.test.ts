@@ -90,9 +90,9 @@ await t.test(
     )(shop);
     t.same(await load.write(4), [
       { kind: "info", error: "ECONNRESET" },
-      { kind: "info", error: "status 502, expected 2xx" },
-      { kind: "info", error: "status 303, expected 2xx" },
-      { kind: "fail", error: "status 429, expected 2xx" },
+      { kind: "info", error: "status 502, expected 2xx", body: "" },
+      { kind: "info", error: "status 303, expected 2xx", body: "" },
+      { kind: "fail", error: "status 429, expected 2xx", body: "" },
     ]);
     t.equal(shop.seen.length, before + 4);
     const unanswered = shop.orders.at(-4) ?? "";

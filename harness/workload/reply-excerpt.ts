@@ -1,0 +1,23 @@
+/** Shortens the body of a failed HTTP reply to the text that the history keeps. */
+import { hideSecrets } from "../support/secrets.ts";
+
+/** An error page may open with kilobytes of styles before its message. */
+export const FAILED_BODY_READ_MAX = 32_768;
+/** Enough for a message and the top of a stack trace. Every failed request stores one. */
+const EXCERPT_LENGTH_MAX = 600;
+
+const HTML_START = /^\s*<(?:!doctype html|html|head|body|div|h1|p|br|b)\b/i;
+const INVISIBLE_ELEMENT = /<(style|script|title)\b[\s\S]*?(?:<\/\1>|$)/gi;
+const TAG = /<[^<>]*>/g;
+
+/** One line, without markup and without the secrets that the workload knows. */
+export function excerptOf(body: string): string {
+  const start = hideSecrets(body.slice(0, FAILED_BODY_READ_MAX));
+  const text = HTML_START.test(start)
+    ? start.replace(INVISIBLE_ELEMENT, "").replace(TAG, " ")
+    : start;
+  const line = text.replace(/\s+/g, " ").trim();
+  if (line.length <= EXCERPT_LENGTH_MAX) return line;
+  // The system hides its own secrets later, and would not recognize half of one.
+  return `${line.slice(0, EXCERPT_LENGTH_MAX).replace(/[^\s"]*$/, "")}…`;
+}
