@@ -27,7 +27,7 @@ await t.test("only the expected status is a success, and silence is indeterminat
     );
   };
   t.same(await send("/201"), { kind: "ok", value: null });
-  t.same(await send("/503"), { kind: "fail", error: "status 503, expected 201" });
+  t.same(await send("/503"), { kind: "fail", error: "status 503, expected 201", body: "x" });
   t.same(await send("/silent", 50), { kind: "info", error: "TIMEOUT" });
   t.equal(seen[0], "POST /201 é");
   server.closeAllConnections();
