@@ -1,7 +1,7 @@
 /**
  * Builds dist/: compiled JavaScript, one bundle per process type, and run-time assets. Removes
  * output whose source is gone, so that a renamed module leaves no stale copy. Type checking is left
- * to the `types` gate, since it would double the build time.
+ * to the `types` gate, since it would double the build time. Does nothing if dist/ is current.
  *
  * Usage: node .config/build.mjs [--declaration]
  *
@@ -15,12 +15,12 @@ import {
   readdirSync,
   readFileSync,
   rmSync,
-  statSync,
   writeFileSync,
 } from "node:fs";
 import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
+import { inspectBuild } from "./build-stamp.mjs";
 import { AS_SCRIPT, BYTECODE, cacheCode } from "./cache-code.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -53,12 +53,12 @@ function isStale(path) {
   return assetsIn("dist").includes(path);
 }
 
-function copyIfNewer(path) {
+function copyIfChanged(path) {
+  const source = join(ROOT, path);
   const target = join(DIST, path);
-  const source = statSync(join(ROOT, path));
-  if (existsSync(target) && statSync(target).mtimeMs >= source.mtimeMs) return;
+  if (existsSync(target) && readFileSync(target).equals(readFileSync(source))) return;
   mkdirSync(dirname(target), { recursive: true });
-  copyFileSync(join(ROOT, path), target);
+  copyFileSync(source, target);
 }
 
 /**
@@ -200,6 +200,13 @@ async function bundle() {
   writeLicenses(inputs.flatMap(Object.keys));
 }
 
+const flags = process.argv.slice(2);
+const last = inspectBuild(flags);
+if (last.isCurrent) process.exit(0);
+last.removeStamp();
+// The incremental compiler would not notice that its output was deleted or edited.
+if (!last.isIntact) rmSync(join(DIST, ".tsbuildinfo"), { force: true });
+
 const start = performance.now();
 process.stderr.write("building ...\n");
 const compiler = spawnSync(
@@ -208,16 +215,17 @@ const compiler = spawnSync(
     join(ROOT, "node_modules/typescript-native/bin/tsc"),
     "-p",
     join(ROOT, ".config/tsconfig.build.json"),
-    ...process.argv.slice(2),
+    ...flags,
   ],
   { stdio: ["ignore", "inherit", "inherit"] },
 );
 for (const path of filesIn("dist").filter(isStale)) rmSync(join(ROOT, path));
-for (const path of assetsIn("")) copyIfNewer(path);
+for (const path of assetsIn("")) copyIfChanged(path);
 if (compiler.status === 0) await bundle();
 
 const seconds = ((performance.now() - start) / 1000).toFixed(1);
 if (compiler.status === 0) {
+  last.writeStamp();
   process.stderr.write(`built in ${seconds} s\n`);
 } else {
   process.stderr.write(`build failed after ${seconds} s\n`);

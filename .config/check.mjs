@@ -12,13 +12,20 @@ const FOLDERS = ["node", "harness", "chaos", "suites", "reports"].filter((it) =>
 /** Browser code is checked on its own, so that DOM globals stay unknown everywhere else. */
 const PAGE = "reports/console/page";
 
+/** Lets a tool skip the files that have not changed. Deleting it is always safe. */
+const CACHE = ".cache";
+
 /**
  * `looked` extracts the file count from a gate's output. Gates without it fail on their own when
  * there are no files.
  */
 const GATES = [
   // The native compiler takes a sixth of the time; dependency-cruiser needs the other one.
-  { name: "types", tool: "../typescript-native/bin/tsc", flags: ["-p", "."] },
+  {
+    name: "types",
+    tool: "../typescript-native/bin/tsc",
+    flags: ["-p", ".", "--incremental", "--tsBuildInfoFile", `${CACHE}/types.tsbuildinfo`],
+  },
   ...(existsSync(PAGE)
     ? [{ name: "page-types", tool: "../typescript-native/bin/tsc", flags: ["-p", PAGE] }]
     : []),
