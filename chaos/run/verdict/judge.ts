@@ -4,16 +4,15 @@ import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
-import type { CheckResult, Tested, VmVerdict } from "../../../harness/record/types.ts";
+import type { CheckResult, VmVerdict } from "../../../harness/record/types.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { vmsOf } from "../../../harness/systems/vm/vms.ts";
-import { testedLine } from "../../../reports/model/tested.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { nameOfStep } from "../../plan/steps.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
 import { factsOf, type Judged } from "./facts.ts";
 import { checkersFor, gatesOf } from "./registry.ts";
 import { checkSystem } from "./system.ts";
+import { testedBy } from "./tested.ts";
 
 export function judge(evidence: Evidence): Judged {
   const judged = judgeByVm(evidence);
@@ -145,27 +144,4 @@ function summaryOf(part: Part, { topology }: Plan): VmVerdict {
   const level = systemOf(topology).level ?? (own?.startsUnprotected === false ? own.level : null);
   const verdict = composeVerdict(checks.filter(({ name }) => name !== "unfinished-write"));
   return { vm, level, verdict, operations, lost, divergence, availability };
-}
-
-/** These check that the run is valid, and not the system. */
-const OF_THE_RUN = ["faults", "proxied", "exercised", "unfinished-write", "replies"];
-const WORDS = new Map([
-  ["durability", "lost writes"],
-  ["convergence", "recovery"],
-  ["divergence-at-end", "divergence"],
-  ["processes", "exits"],
-  ["stability", "crash loops"],
-]);
-
-/** What a run that passed has exercised and checked. */
-function testedBy({ injected }: Evidence, { checks, system, operations }: Judged): Tested {
-  const effective = injected
-    .filter(({ proof }) => proof?.hasBitten === true)
-    .map(({ step, target }) => `${nameOfStep(step)} of ${target}`);
-  const names = checks.flatMap(({ name }) => (OF_THE_RUN.includes(name) ? [] : name));
-  const lists = {
-    exercised: [...new Set(effective)].filter((it) => !system?.notExercised?.includes(it)),
-    checked: [...new Set(names.map((name) => WORDS.get(name) ?? name))],
-  };
-  return { ...lists, summary: testedLine(lists, operations.ok) };
 }

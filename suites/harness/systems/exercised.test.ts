@@ -2,7 +2,7 @@
 import t from "tap";
 import type { Flow } from "../../../harness/record/event-fields.ts";
 import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
-import { callsOf, exerciseOf } from "../../../harness/systems/stack/findings.ts";
+import { callsOf, exerciseOf } from "../../../harness/systems/stack/exercised.ts";
 import { checkStability, composeMs } from "../../../harness/systems/stack/stability.ts";
 
 const REQUESTS = 250;

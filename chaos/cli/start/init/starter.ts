@@ -3,7 +3,7 @@
 import { lstatSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
-import type { Entrance, StarterTarget } from "../../../../harness/rig/definition.ts";
+import type { StarterTarget } from "../../../../harness/rig/definition.ts";
 import { FAULTLINE, quoted } from "../../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { reasonOf } from "../../../../harness/support/input/text-file.ts";
@@ -14,49 +14,7 @@ import { isModulePath } from "../../../../harness/support/user-module.ts";
 import { loadSystem, systemOf } from "../../../../harness/systems/registry.ts";
 import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
 import type { Shell } from "../../shared/shell.ts";
-
-const REQUESTS_FILE = "requests.http";
-const OTHERS_MAX = 4;
-
-/**
- * Each placeholder is an unknown name, so a run refuses the file until all are replaced.
- * @param origin empty if it is not known
- */
-function requestsFor(origin: string): string {
-  const at = origin || "http://{{FILL_IN_SERVICE}}:{{FILL_IN_PORT}}";
-  return `# Faultline repeats the write during each fault, each time with a new id.
-# A reply with status 2xx acknowledges it. For a login, see docs/reference/http-files.md.
-# @name write
-POST ${at}/{{FILL_IN_WRITE_PATH}}
-Content-Type: application/json
-
-{"{{FILL_IN_FIELD}}": "faultline-{{id}}"}
-
-###
-# An acknowledged write is lost unless this reply holds its id. The request may
-# list all writes, or fetch one by the id or by a field of the write's reply.
-# @name read
-GET ${at}/{{FILL_IN_READ_PATH}}
-`;
-}
-
-/** @param isNew false if the user's own file was kept */
-function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean): string[] {
-  const urls = others.slice(0, OTHERS_MAX).map(({ url }) => url);
-  const place =
-    best === undefined
-      ? "Faultline does not know the application's URL: the file does not show which port serves it."
-      : `The application seems to be at ${best.url} (from ${best.evidence}).`;
-  const fields = [
-    ...(best === undefined ? ["the service and its port inside the container"] : []),
-    "the path and body of a request that stores something",
-    "the path of one that reads it back",
-  ];
-  return [
-    urls.length === 0 ? place : `${place} Other candidates: ${urls.join(", ")}`,
-    ...(isNew ? [`In ${REQUESTS_FILE}, replace each {{FILL_IN_...}}: ${fields.join("; ")}.`] : []),
-  ];
-}
+import { adviceOn, REQUESTS_FILE, requestsFor } from "./requests.ts";
 
 const SCENARIO_FILE = "scenarios/failover.yaml";
 const SUITE_FILE = "suites/failover.test.mjs";

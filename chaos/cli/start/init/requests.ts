@@ -1,0 +1,46 @@
+/** The requests.http that `init` writes for a compose file, and what it tells the user about it. */
+import type { Entrance } from "../../../../harness/rig/definition.ts";
+
+export const REQUESTS_FILE = "requests.http";
+/** More candidates would not fit on two lines. */
+const OTHERS_MAX = 4;
+
+/**
+ * Each placeholder is an unknown name, so a run refuses the file until all are replaced.
+ * @param origin empty if it is not known
+ */
+export function requestsFor(origin: string): string {
+  const at = origin || "http://{{FILL_IN_SERVICE}}:{{FILL_IN_PORT}}";
+  return `# Faultline repeats the write during each fault, each time with a new id.
+# A reply with status 2xx acknowledges it. For a login, see docs/reference/http-files.md.
+# @name write
+POST ${at}/{{FILL_IN_WRITE_PATH}}
+Content-Type: application/json
+
+{"{{FILL_IN_FIELD}}": "faultline-{{id}}"}
+
+###
+# An acknowledged write is lost unless this reply holds its id. The request may
+# list all writes, or fetch one by the id or by a field of the write's reply.
+# @name read
+GET ${at}/{{FILL_IN_READ_PATH}}
+`;
+}
+
+/** @param isNew false if the user's own file was kept */
+export function adviceOn([best, ...others]: readonly Entrance[], isNew: boolean): string[] {
+  const urls = others.slice(0, OTHERS_MAX).map(({ url }) => url);
+  const place =
+    best === undefined
+      ? "Faultline does not know the application's URL: the file does not show which port serves it."
+      : `The application seems to be at ${best.url} (from ${best.evidence}).`;
+  const fields = [
+    ...(best === undefined ? ["the service and its port inside the container"] : []),
+    "the path and body of a request that stores something",
+    "the path of one that reads it back",
+  ];
+  return [
+    urls.length === 0 ? place : `${place} Other candidates: ${urls.join(", ")}`,
+    ...(isNew ? [`In ${REQUESTS_FILE}, replace each {{FILL_IN_...}}: ${fields.join("; ")}.`] : []),
+  ];
+}

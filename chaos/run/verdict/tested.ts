@@ -1,0 +1,29 @@
+/** Lists what a run that passed has exercised and checked, for the line below its verdict. */
+import type { Tested } from "../../../harness/record/types.ts";
+import { testedLine } from "../../../reports/model/tested.ts";
+import { nameOfStep } from "../../plan/steps.ts";
+import type { Evidence } from "./evidence.ts";
+import type { Judged } from "./facts.ts";
+
+/** These check that the run is valid, and not the system. */
+const OF_THE_RUN = ["faults", "proxied", "exercised", "unfinished-write", "replies"];
+/** What users call the checks whose names are not plain. */
+const WORDS = new Map([
+  ["durability", "lost writes"],
+  ["convergence", "recovery"],
+  ["divergence-at-end", "divergence"],
+  ["processes", "exits"],
+  ["stability", "crash loops"],
+]);
+
+export function testedBy({ injected }: Evidence, { checks, system, operations }: Judged): Tested {
+  const effective = injected
+    .filter(({ proof }) => proof?.hasBitten === true)
+    .map(({ step, target }) => `${nameOfStep(step)} of ${target}`);
+  const names = checks.flatMap(({ name }) => (OF_THE_RUN.includes(name) ? [] : name));
+  const lists = {
+    exercised: [...new Set(effective)].filter((fault) => !system?.notExercised?.includes(fault)),
+    checked: [...new Set(names.map((name) => WORDS.get(name) ?? name))],
+  };
+  return { ...lists, summary: testedLine(lists, operations.ok) };
+}

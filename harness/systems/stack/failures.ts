@@ -1,0 +1,44 @@
+/** The failed requests of a run on a stack, counted by HTTP status or by kind of error. */
+import { phaseStart } from "../../check/operations.ts";
+import { commonestFirst } from "../../check/stats.ts";
+import { ABORTED, type HistoryLine, type Micros } from "../../record/types.ts";
+import type { SystemFindings } from "../../rig/definition.ts";
+
+/** A cell of the table has room for this many lines. The rest count as `other`. */
+const LABELS_MAX = 5;
+
+export interface Failure {
+  readonly at: Micros;
+  readonly label: string;
+}
+
+/** The requests that failed before the final reads. */
+export function failuresIn(lines: readonly HistoryLine[]): readonly Failure[] {
+  const end = phaseStart(lines, "final-reads") ?? Number.POSITIVE_INFINITY;
+  const sent = new Set(
+    lines.flatMap((line) => (line.type === "invoke" && line.role !== "readback" ? line.op : [])),
+  );
+  return lines.flatMap((line) => {
+    if (!("error" in line) || !sent.has(line.op) || line.at >= end) return [];
+    const { at, error } = line;
+    return error.startsWith(ABORTED) || error === "CLOSED" ? [] : { at, label: labelOf(error) };
+  });
+}
+
+function labelOf(error: string): string {
+  const [, status] = /\bstatus (\d{3})\b/.exec(error) ?? [];
+  if (status !== undefined) return status;
+  if (/TIMEOUT|ETIMEDOUT/.test(error)) return "timeout";
+  if (/ECONNREFUSED|NO_CONNECTION/.test(error)) return "refused";
+  if (/ECONNRESET|EPIPE|RESET|hang up|fetch failed/.test(error)) return "reset";
+  return /^[A-Z\d_]{3,12}\b/.exec(error)?.[0] ?? "other";
+}
+
+/** The commonest first. */
+export function tally(failures: readonly Failure[]): NonNullable<SystemFindings["failures"]> {
+  const counts = commonestFirst(failures.map(({ label }) => label));
+  const all = counts.map(([status, count]) => ({ status, count }));
+  const kept = all.filter(({ status }) => status !== "other").slice(0, LABELS_MAX);
+  const count = kept.reduce((left, entry) => left - entry.count, failures.length);
+  return count === 0 ? kept : [...kept, { status: "other", count }];
+}
