@@ -1,0 +1,10 @@
+<?php
+// Stands for `wp core install`.
+const WP_INSTALLING = true;
+$_SERVER['HTTP_HOST'] = 'wordpress';
+require '/usr/share/wordpress/wp-load.php';
+require_once ABSPATH . 'wp-admin/includes/upgrade.php';
+add_filter('pre_wp_mail', '__return_true');
+if (!is_blog_installed()) {
+    wp_install('Notes', 'editor', 'editor@example.org', false, '', getenv('EDITOR_PASSWORD'));
+}

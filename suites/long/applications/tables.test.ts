@@ -1,0 +1,63 @@
+/**
+ * Applications that this project did not write, each with its whole table and no tuning flag. Each
+ * also has a control: one changed setting with which one cell must lose writes.
+ */
+import { cpSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import t, { type Test } from "tap";
+import type { RunSummary } from "../../../reports/ci/summary.ts";
+import { docker, skipWithoutDocker } from "../../support/docker.ts";
+import { inProject, latestVerdict } from "../../support/stacks.ts";
+
+const FOLDER = "suites/long/applications";
+const IMAGES = ["postgres", "mariadb", "rabbitmq", "miniflux", "wordpress", "gitea", "celery"];
+const APPLICATIONS = [
+  { name: "miniflux", cells: 10, control: "crash/db" },
+  { name: "wordpress", cells: 10, control: "crash/db" },
+  { name: "gitea", cells: 10, control: "crash/db" },
+  { name: "celery", cells: 15, control: "restart/worker" },
+];
+const TIMEOUT_MS = 1_200_000;
+
+const archive = process.env["FAULTLINE_APPLICATIONS"];
+const skip = skipWithoutDocker || (archive === undefined && "needs .ci/fetch-applications");
+const options = { skip, timeout: TIMEOUT_MS };
+t.setTimeout(APPLICATIONS.length * TIMEOUT_MS);
+
+function copyOf(t: Test, name: string): string {
+  const folder = t.testdir();
+  cpSync(join(FOLDER, name), folder, { recursive: true });
+  return folder;
+}
+
+await t.test("the images build", options, async (t) => {
+  const path = "ENV PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+  await docker("import", "--change", path, archive ?? "", "faultline-applications/root");
+  for (const image of IMAGES) {
+    const tag = `faultline-applications/${image}`;
+    t.ok(await docker("build", "-q", "--target", image, "-t", tag, join(FOLDER, "images")), image);
+  }
+  t.comment(`Docker Engine ${await docker("version", "--format", "{{.Server.Version}}")}`);
+});
+
+for (const { name, cells, control } of APPLICATIONS) {
+  await t.test(`${name} passes its table`, options, async (t) => {
+    const folder = copyOf(t, name);
+    const ended = await inProject(folder, "run --system compose.yml --workload ./requests.http");
+    t.comment(ended.out);
+    t.equal(ended.status, 0, "exit status", { err: ended.err });
+    const text = readFileSync(join(folder, ".faultline/summary.json"), "utf8");
+    const { runs } = JSON.parse(text) as RunSummary;
+    const passed = runs.filter(({ verdict }) => verdict.verdict === "pass");
+    t.equal(new Set(passed.map(({ verdict }) => verdict.scenario)).size, cells, "cells that pass");
+  });
+
+  await t.test(`${name} loses writes in ${control} with its control`, options, async (t) => {
+    const folder = copyOf(t, name);
+    const command = `run ${control} --system compose.yml,control.yml --workload ./requests.http`;
+    const ended = await inProject(folder, command);
+    t.equal(ended.status, 1, "exit status", { out: ended.out, err: ended.err });
+    const { acknowledged } = latestVerdict(folder).lost;
+    t.ok(acknowledged > 0, `${acknowledged} acknowledged writes lost`);
+  });
+}
