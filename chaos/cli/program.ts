@@ -129,14 +129,14 @@ async function qualifySystem(command: CommandUnknownOpts): Promise<void> {
   const hasLevel = system !== undefined && command.getOptionValueSource("level") === "cli";
   if (!isQualified && !hasLevel) return;
   const { systemOf } = await import("../../harness/systems/registry.ts");
-  const { level, hasContainers } = systemOf({ system });
+  const { level, stack } = systemOf({ system });
   if (hasLevel && level === 0)
     throw new UsageError(
       `${system} does not support --level`,
       "Only the pair and the pool have levels.",
     );
   if (!isQualified) return;
-  if (system === undefined || hasContainers !== true) {
+  if (system === undefined || stack === undefined) {
     const flag = envFile === undefined ? "--without" : "--env-file";
     throw new UsageError(`${flag} is for a compose file`, "Add --system ./docker-compose.yml.");
   }

@@ -31,5 +31,5 @@ export function patienceFor(spec: ClusterSpec, given: Settings): Settings {
 
 /** Of a pair or a pool. */
 export function failureTimeoutOf(spec: ClusterSpec): number {
-  return systemOf(spec).timeouts?.(spec)["failure timeout"] ?? timingOf(spec).silence;
+  return systemOf(spec).timing.timeouts?.(spec)["failure timeout"] ?? timingOf(spec).silence;
 }

@@ -107,7 +107,7 @@ async function runAtEachLevel(options: UpOptions, host: UpEnvironment, use: Use)
     const next = await runCluster(start, host, use);
     if (next === null || host.signal.aborted) return;
     try {
-      const { migration } = systemOf(specOf(next.level === 1 ? next : start, 0));
+      const migration = systemOf(specOf(next.level === 1 ? next : start, 0)).vms?.migration;
       const backup = migration?.moveData(next.data, next.level, specOf(next, 0));
       host.onProgress(`restarting at Level ${next.level}; the old disks are in ${backup}`);
       start = next;
@@ -130,7 +130,7 @@ function specOf(options: UpOptions, seed: number): ClusterSpec {
 /** The guest's data must fit in its memory, so a level change keeps the memory size. */
 function requireSameVm(options: UpOptions, level: Level): void {
   const pool = specOf({ ...options, level: 1 }, 0);
-  systemOf(pool).migration?.requireSameVm(pool, specOf({ ...options, level }, 0));
+  systemOf(pool).vms?.migration?.requireSameVm(pool, specOf({ ...options, level }, 0));
 }
 
 /** @returns the next start, if a level change stopped the cluster */

@@ -29,7 +29,7 @@ interface CellPlan {
 /** By scenario name, one service after another. Empty for a system without services. */
 export function cellsOf(system: string | undefined): ReadonlyMap<string, CellPlan> {
   const cells = new Map<string, CellPlan>();
-  for (const service of systemOf({ system }).services ?? []) {
+  for (const service of systemOf({ system }).stack?.services ?? []) {
     const base = service.name.toLowerCase().replaceAll(/[^a-z0-9]/g, "-");
     let row = base;
     for (let count = 2; cells.has(`crash/${row}`); count += 1) row = `${base}-${count}`;

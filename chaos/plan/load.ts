@@ -98,7 +98,7 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
 /** The address of a file's write means to a system what that URL as `--workload` would. */
 function withHostOf(file: string, topology: ClusterSpec): ClusterSpec {
   const workload = requestFileAt(file).origins[0]?.text;
-  const { option } = systemOf(topology).expandFlags?.<SystemFlags>({ workload }) ?? {};
+  const { option } = systemOf(topology).stack?.expandFlags<SystemFlags>({ workload }) ?? {};
   return option ? { ...topology, options: { ...option, ...topology.options } } : topology;
 }
 
@@ -129,7 +129,7 @@ export function requireFittingWorkload(plan: Plan): void {
   const problem =
     problemOfClient(name, plan) ?? problemOfBed(name, plan) ?? problemOfPlan(name, plan);
   if (problem !== null) throw new UnfitWorkload(name, ...problem);
-  systemOf(plan.topology).validateRun?.(plan.topology, {
+  systemOf(plan.topology).stack?.validateRun?.(plan.topology, {
     targets: (plan.steps ?? []).flatMap((step) => ("on" in step ? String(step.on) : [])),
     host: isUrl(name) ? new URL(name).hostname : undefined,
   });
@@ -141,7 +141,7 @@ export function requireHostsOf(file: string, topology: ClusterSpec): void {
   for (const origin of requestFileAt(file).origins) {
     const host = new URL(origin.text).hostname;
     try {
-      systemOf(topology).validateRun?.(topology, { targets: [], host });
+      systemOf(topology).stack?.validateRun?.(topology, { targets: [], host });
     } catch (error: unknown) {
       if (!(error instanceof HarnessError)) throw error;
       throw mistake(origin, error.message, `Use a service's name and its own port. ${error.hint}`);

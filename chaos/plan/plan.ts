@@ -163,7 +163,7 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   const kept = scenario.swarm ? unsized : scenario.load;
   const own = isReplaced ? { ...kept, options: {} } : scenario.load;
   const timed = scaled(plan, scenario);
-  const allowedMs = scenario.setsDeadline ? 0 : systemOf(topology).recoverMs?.(topology);
+  const allowedMs = scenario.setsDeadline ? 0 : systemOf(topology).timing.recoverMs?.(topology);
   const deadlineMs = Math.max(timed.deadlineMs, allowedMs ?? 0);
   return withLoad({ ...timed, deadlineMs }, mergeLoads(own, options.load));
 }

@@ -6,7 +6,7 @@ import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
-import { hasCapability, requireLoaded, SYSTEMS, systemOf } from "../../harness/systems/registry.ts";
+import { hasCapability, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import {
   type GuestChoice,
   guestOf,
@@ -90,8 +90,8 @@ export function refusalByGuest(choice: GuestChoice, step: string): string | null
 
 /** Why the system cannot have clients at these sites, or null. */
 export function refusalOfClients(choice: SystemChoice, sites: readonly string[]): string | null {
-  const { name, hasDirectClients = false } = systemOf(choice);
-  if (!hasDirectClients || !sites.includes("b")) return null;
+  const { name, servers } = systemOf(choice);
+  if (servers?.hasDirectClients !== true || !sites.includes("b")) return null;
   return `the clients of ${name} connect directly, so they cannot be at site b: its adapter needs \`clientProxies\``;
 }
 
@@ -130,9 +130,9 @@ export function defaultChecks(system: SystemDefinition): string[] {
   return [...builtIn, ...(system.checkers ?? [])].map(({ name }) => name);
 }
 
-/** A system without VMs has servers, whose copies are compared through their clients. */
-function hasServers({ capabilities }: SystemDefinition): boolean {
-  return !capabilities.includes("vm");
+/** The copies of servers are compared through their clients, so they need no mirrored disks. */
+function hasServers({ servers }: SystemDefinition): boolean {
+  return servers !== undefined;
 }
 
 function needOfCheck(name: string, system: SystemDefinition): Capability | undefined {
@@ -165,15 +165,9 @@ export function unsupportedIn(asked: Demands, system: SystemDefinition): readonl
   const state = (name: string, ...keys: Refusal["keys"]): void => {
     if (PAIR_STATES.includes(name)) demand(`the state ${name}`, "pair", ...keys);
   };
-  const command = (name: string, ...keys: Refusal["keys"]): void => {
-    if (system.operators?.includes(name) === true) return;
-    const owner = SYSTEMS.find(({ operators }) => operators?.includes(name) === true);
-    if (owner === undefined) demand(name, "pair", ...keys);
-    else refuse(name, `system ${owner.name}`, keys);
-  };
   for (const [index, step] of asked.steps.entries()) {
     state(step.when?.after ?? "", "steps", index, "when");
-    if ("operator" in step) command(step.operator, "steps", index, "operator");
+    if ("operator" in step) demand(step.operator, "pair", "steps", index, "operator");
     else
       for (const need of faultOf(step.fault)?.needs ?? [])
         demand(step.fault, need, "steps", index, "fault");

@@ -34,12 +34,9 @@ export function missingTargets(scenario: {
     ...systemOf(topology).topology(swarm ? { ...topology, ...WHOLE } : topology),
     quorumSite: topology.quorumSite,
   });
-  const { operators = [] } = systemOf(topology);
   const faults = faultsOf(topology);
-  const isOwnCommand = (step: ScenarioStep): boolean =>
-    "operator" in step && operators.includes(step.operator);
   return steps.flatMap((step, index) =>
-    (!isAction<ScenarioStep>(step) || isOwnCommand(step) ? [] : lookups(step, faults)).flatMap(
+    (isAction<ScenarioStep>(step) ? lookups(step, faults) : []).flatMap(
       ({ field, look }): readonly MissingTarget[] => {
         const why = mistakeOf(() => look(places));
         return why === null ? [] : [{ step: index, field, why }];

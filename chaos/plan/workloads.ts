@@ -140,6 +140,6 @@ export function workloadFor(
     afterServiceMs,
     probePeriodMs: isSeldom
       ? SWARM_PROBE
-      : (guestOf(of).probePeriodMs ?? systemOf(of).probePeriodMs ?? probePeriodMs),
+      : (guestOf(of).probePeriodMs ?? systemOf(of).servers?.probePeriodMs ?? probePeriodMs),
   };
 }

@@ -22,7 +22,7 @@ export function profileNamed(name: string): ProfileName | null {
 /** Equal arguments give equal plans. */
 export function planSwarm(profile: ProfileName, options: SwarmOptions): Plan {
   const { seed, bed, level = 2 } = options;
-  const drawn = systemOf({}).randomPlan?.({
+  const drawn = systemOf({}).random?.plan?.({
     profile,
     seed,
     level,

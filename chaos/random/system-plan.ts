@@ -65,7 +65,7 @@ export function randomScenarioFor(
     const checks = defaultChecks(system).filter((check) => check !== "recovery");
     return scenarioFrom(name, { ...fields, checks, calmMs: 3 * choices.failoverMs, steps: [] });
   }
-  const { overlap } = system.tolerates ?? {};
+  const { overlap } = system.random?.tolerates ?? {};
   const offered = menu.offered.filter(({ fault }) => menu.isTolerated(fault));
   if (offered.length === 0) refuseProfile(profile, system);
   const isAllowed = (fault: RandomFault): boolean =>
@@ -116,7 +116,7 @@ function menuOf(profile: ProfileName, choice: SystemChoice, seed: number) {
     draws: planDraws(seed, "system faults"),
     topology: system.topology(spec),
     failoverMs,
-    hasPrimary: system.hasTakeover !== false,
+    hasPrimary: system.servers?.hasTakeover !== false,
   };
   const supported = new WeakMap<RandomFault, boolean>();
   const isSupported = (fault: RandomFault): boolean => {
@@ -126,7 +126,8 @@ function menuOf(profile: ProfileName, choice: SystemChoice, seed: number) {
     return isFit;
   };
   // Damage to stored data is beyond what most servers promise, so a system must ask for it.
-  const isTolerated = (fault: string): boolean => system.tolerates?.[fault] ?? !damagesData(fault);
+  const isTolerated = (fault: string): boolean =>
+    system.random?.tolerates?.[fault] ?? !damagesData(fault);
   // Every seed must find the same offers, or two seeds could not share them out.
   const trial = { ...choices, draws: planDraws(0, "supported faults") };
   const offered = faultsOfProfile(profile, system).flatMap((draw): Offer[] => {
@@ -236,7 +237,8 @@ function shuffled<Item>(items: readonly Item[], draws: PlanDraws): Item[] {
 
 /** A misspelt name would leave a fault in the plans that the system does not promise to survive. */
 function refuseUnknownFaults(choice: SystemChoice): void {
-  const { name, tolerates = {} } = systemOf(choice);
+  const { name, random } = systemOf(choice);
+  const tolerates = random?.tolerates ?? {};
   const known = ["overlap", ...faultsOf(choice).map((fault) => fault.name)];
   const unknown = Object.keys(tolerates).find((key) => !known.includes(key));
   if (unknown === undefined) return;

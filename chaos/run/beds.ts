@@ -27,7 +27,7 @@ export function bedStarter(
 /** @throws HarnessError if the plan needs block devices that it cannot have on this machine */
 export function requireDevices(plan: Plan, env: StartContext["env"]): void {
   const { diskFaults = [] } = diskNeedsOf(plan);
-  systemOf(plan.topology).requireDevices?.(plan.topology, { env, diskFaults });
+  systemOf(plan.topology).servers?.requireDevices?.(plan.topology, { env, diskFaults });
 }
 
 function diskNeedsOf({ steps, swarm }: Plan): Omit<DeviceNeeds, "env"> {

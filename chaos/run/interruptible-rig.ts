@@ -60,7 +60,6 @@ const REFUSED = [
   "rotDisk",
   "eraseDisk",
   "operator",
-  "command",
 ] as const satisfies readonly (keyof PairRig)[];
 type Refused = (typeof REFUSED)[number];
 type Call = (...args: never) => Promise<unknown>;

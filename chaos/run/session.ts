@@ -114,7 +114,7 @@ export class RunSession {
       hasFaultPhase &&
       rig.isRedundant() &&
       !injections.open().some(({ step }) => isSilentOnDisk(nameOfStep(step)));
-    const mirror = systemOf(plan.topology).states?.mirror;
+    const mirror = systemOf(plan.topology).vms?.states?.mirror;
     // The simulator has no stalls, so there a later failover is a bug.
     const wasRedundant = !isSimulated(plan.bed) && rig.isRedundant();
     const audit = { isSplitExpected: isSplitExpected(plan), mirror, wasRedundant };
@@ -245,7 +245,8 @@ async function awaitLateRecovery(
   { convergedAt, last }: { readonly convergedAt: Micros | null; readonly last: Micros },
 ): Promise<{ readonly convergedAtUs: Micros; readonly lateAfterMs: number } | null> {
   const hasReplied = (since: Micros): boolean => rig.hasRepliedSince?.(since) ?? true;
-  if (systemOf(plan.topology).recoverMs === undefined || plan.budget !== "inside") return null;
+  if (systemOf(plan.topology).timing.recoverMs === undefined || plan.budget !== "inside")
+    return null;
   if (convergedAt !== null && hasReplied(convergedAt)) return null;
   const missedAt = rig.now();
   const isBack = (): boolean =>

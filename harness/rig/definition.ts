@@ -29,6 +29,10 @@ import type {
 } from "./rig.ts";
 import type { SystemStates } from "./states.ts";
 
+/**
+ * The core that every system supplies, and optional parts. Shared code reads the part that it needs
+ * and does not ask which system it has.
+ */
 export interface SystemDefinition extends Extensions {
   readonly name: string;
   /** One line for `faultline list`. */
@@ -43,45 +47,8 @@ export interface SystemDefinition extends Extensions {
    * ignoring it would mislead. Default: all, subject to `validate`.
    */
   readonly settings?: readonly (keyof ClusterSpec)[];
-  /** The methods of its client. Absent for a system of VMs, whose guest decides. */
-  readonly operations?: readonly string[];
-  /** Replaces `operations` where they depend on the options. */
-  operationsFor?(spec: Pick<ClusterSpec, "options">): readonly string[];
-  /** False if no other site takes over from a lost one. `limits` then measures no site loss. */
-  readonly hasTakeover?: boolean;
-  /** Its clients bypass the proxies, so they cannot be placed at a site. */
-  readonly hasDirectClients?: boolean;
-  /** Its nodes are containers: URLs name them as hosts, and they inherit no CPU affinity. */
-  readonly hasContainers?: boolean;
-  /** The files that define a loaded system, if there can be several. Default: its path. */
-  readonly files?: readonly string[];
-  /** Turns the system's shorthand flags into `option`. Throws UsageError. */
-  expandFlags?<Given extends SystemFlags>(given: Given): Given;
-  /** What `faultline init` writes a scenario for. */
-  starters?(): readonly StarterTarget[];
-  /** Where `faultline init` suggests that clients connect, the likeliest first. */
-  entrances?(env: StartContext["env"]): Promise<readonly Entrance[]>;
-  /** The rows of the table that `run` prints if no scenario is named. */
-  readonly services?: readonly ServiceFacts[];
-  /**
-   * How long the system itself allows for a recovery. It raises a scenario's default deadline, and
-   * a recovery after the deadline is still awaited and reported.
-   */
-  recoverMs?(spec: ClusterSpec): number;
-  /** The coverage points that a campaign of random plans at this level must reach. */
-  coveragePoints?(level: number): readonly string[];
-  /** Operator steps that the rig's `command` handles. */
-  readonly operators?: readonly string[];
   /** Throws BAD_SCENARIO for a cluster whose options are valid alone but not together. */
   validate?(spec: ClusterSpec): void;
-  /** As `validate`, for what only the whole plan shows, with the flags applied to it. */
-  validateRun?(spec: SystemSpec, run: PlannedRun): void;
-  /** How long a fault can go unnoticed. A state counts as converged once it has lasted so long. */
-  unnoticedMs?(spec: ClusterSpec): number;
-  /** The longest time from a primary's failure until another node serves. See `failoverMsOf`. */
-  failoverMs?(spec: ClusterSpec): number;
-  /** The option that stands for `--failure-timeout`, in milliseconds. */
-  readonly timeoutOption?: string | undefined;
   /** Lets a scenario's targets be checked before anything starts. */
   topology(spec: ClusterSpec): Topology;
   /** One entry for each bed that the system runs on. Import the bed lazily. */
@@ -90,23 +57,38 @@ export interface SystemDefinition extends Extensions {
   check?(record: SystemRecord): SystemFindings | undefined;
   /** The results of `check` that also count in an unfinished run; see `RunChecker.isSafety`. */
   readonly safetyChecks?: readonly string[];
-  /** As `check`, for each VM's part of the record and before the shared checks read it. */
-  checkVm?(record: VmRecord): VmFindings;
-  readonly states?: SystemStates;
-  /** Scenario fields for one seed of the random profile that has the system's name. */
-  randomScenario?(seed: number): Fields;
-  /** The fields of a random plan for any profile, from a system that also draws its cluster. */
-  randomPlan?(request: RandomRequest): object;
-  /** What random plans may do to a system without `randomScenario`; see `Adapter.tolerates`. */
-  readonly tolerates?: Readonly<Record<string, boolean>> | undefined;
   /** Configurations that `faultline compare` offers, by name. */
   readonly contenders?: Readonly<Record<string, Contender>>;
-  /** Replaces the bed's time between two writes of the probe. */
-  readonly probePeriodMs?: number;
-  /** The version of the external server that the system needs. Throws SERVER_NOT_FOUND. */
-  readonly installed?: (env: StartContext["env"]) => Promise<string | undefined>;
-  /** Throws if a run needs block devices that it cannot have on this machine. */
-  requireDevices?(spec: SystemSpec, needs: DeviceNeeds): void;
+
+  readonly timing: Timing;
+  readonly vms?: VmHosting;
+  readonly servers?: ServerSystem;
+  readonly stack?: ComposeStack;
+  readonly random?: RandomPlans;
+}
+
+/** How long the system takes to notice a fault and to recover. All times are in milliseconds. */
+export interface Timing {
+  /** The timeouts that decide how long a failover takes, by name. */
+  timeouts?(spec: ClusterSpec): Readonly<Record<string, number>>;
+  /** The option that stands for `--failure-timeout`. */
+  readonly timeoutOption?: string | undefined;
+  /** How long a fault can go unnoticed. A state counts as converged once it has lasted so long. */
+  unnoticedMs?(spec: ClusterSpec): number;
+  /** The longest time from a primary's failure until another node serves. See `failoverMsOf`. */
+  failoverMs?(spec: ClusterSpec): number;
+  /**
+   * How long the system itself allows for a recovery. It raises a scenario's default deadline, and
+   * a recovery after the deadline is still awaited and reported.
+   */
+  recoverMs?(spec: ClusterSpec): number;
+}
+
+/** The part of a system whose hosts run guests in VMs: the pair and the pool. */
+export interface VmHosting {
+  /** Checks each VM's part of the record, before the shared checks read it. */
+  check?(record: VmRecord): VmFindings;
+  readonly states?: SystemStates;
   /** How a live cluster restarts as this system, or leaves it, and keeps its VM. */
   readonly migration?: {
     /** Throws BAD_SCENARIO unless both clusters run the same one VM. */
@@ -114,8 +96,53 @@ export interface SystemDefinition extends Extensions {
     /** Rewrites a stopped cluster's data folder. Returns the folder that has the old files. */
     moveData(folder: string, level: number, spec: ClusterSpec): string;
   };
-  /** The timeouts that decide how long a failover takes, in milliseconds by name. */
-  timeouts?(spec: ClusterSpec): Readonly<Record<string, number>>;
+}
+
+/** The part of a system whose nodes are other people's servers: an adapter or a compose file. */
+export interface ServerSystem {
+  /** The methods of its client. Unknown for a record whose adapter is not loaded. */
+  operations?(spec: Pick<ClusterSpec, "options">): readonly string[];
+  /** Replaces the bed's time between two writes of the probe. */
+  readonly probePeriodMs: number;
+  /** False if no other site takes over from a lost one. `limits` then measures no site loss. */
+  readonly hasTakeover?: boolean;
+  /** Its clients bypass the proxies, so they cannot be placed at a site. */
+  readonly hasDirectClients?: boolean;
+  /** The version of the server that the system needs. Throws SERVER_NOT_FOUND. */
+  installed?(env: StartContext["env"]): Promise<string | undefined>;
+  /** Throws if a run needs block devices that it cannot have on this machine. */
+  requireDevices?(spec: SystemSpec, needs: DeviceNeeds): void;
+}
+
+/**
+ * The part of a system that a compose file defines. Its nodes are containers: URLs name them as
+ * hosts, and they inherit no CPU affinity. The optional members need the file to be loaded.
+ */
+export interface ComposeStack {
+  /** Turns the system's shorthand flags into `option`. Throws UsageError. */
+  expandFlags<Given extends SystemFlags>(given: Given): Given;
+  /** The compose files and client modules that define the system. */
+  readonly files?: readonly string[];
+  /** The rows of the table that `run` prints if no scenario is named. */
+  readonly services?: readonly ServiceFacts[];
+  /** What `faultline init` writes a scenario for. */
+  starters?(): readonly StarterTarget[];
+  /** Where `faultline init` suggests that clients connect, the likeliest first. */
+  entrances?(env: StartContext["env"]): Promise<readonly Entrance[]>;
+  /** As `validate`, for what only the whole plan shows, with the flags applied to it. */
+  validateRun?(spec: SystemSpec, run: PlannedRun): void;
+}
+
+/** How random plans are drawn for the system. */
+export interface RandomPlans {
+  /** The fields of a random plan for any profile, from a system that also draws its cluster. */
+  plan?(request: RandomRequest): object;
+  /** Scenario fields for one seed of the random profile that has the system's name. */
+  scenario?(seed: number): Fields;
+  /** What random plans may do to a system without `scenario`; see `Adapter.tolerates`. */
+  readonly tolerates?: Readonly<Record<string, boolean>> | undefined;
+  /** The coverage points that a campaign of random plans at this level must reach. */
+  coveragePoints?(level: number): readonly string[];
 }
 
 export interface RandomRequest {

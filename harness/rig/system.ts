@@ -63,8 +63,6 @@ export interface System {
   readonly withoutDevices?: MissingDevices;
   /** Absent for a system that no adapter runs. Throws for an unknown name. */
   readonly node?: (name: string) => NodePlace;
-  /** Starts one of the definition's `operators`. Null for any other command. */
-  command?(step: CommandStep): Promise<Command | null>;
 }
 
 export interface Examination {
@@ -122,21 +120,6 @@ export interface NodePlace {
   readonly dir: string;
   /** The IP address at which clients reach it. */
   readonly address: string;
-}
-
-/** An operator step of a plan. `on` may be a target word. */
-export interface CommandStep {
-  readonly operator: string;
-  readonly on: string;
-  readonly [field: string]: unknown;
-}
-
-export interface Command {
-  readonly target: string;
-  readonly at: Micros;
-  /** The command has completed or failed. */
-  isSettled(): boolean;
-  proof(): { readonly hasBitten: boolean; readonly why: string };
 }
 
 export interface PairOperator {

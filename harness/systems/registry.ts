@@ -58,7 +58,7 @@ export async function loadSystem(
     const nameOf = (all: readonly string[]): string =>
       joinSystem({ files: all.join(","), envFile, without });
     const stack = await readStack(nameOf(paths.filter(isComposeFile)), cwd, env);
-    loaded.set(nameOf(paths), { ...defineStack(stack, clients), files: paths });
+    loaded.set(nameOf(paths), defineStack(stack, clients, paths));
     return nameOf(paths);
   }
   const path = resolve(cwd, system);
@@ -72,7 +72,7 @@ export function hasCapability(choice: Pick<ClusterSpec, "system">, need: Capabil
 
 /** @throws UsageError for a shorthand flag that the chosen system does not have */
 export function expandSystemFlags<Given extends SystemFlags>(given: Given): Given {
-  const expanded = systemOf(given).expandFlags?.(given) ?? given;
+  const expanded = systemOf(given).stack?.expandFlags(given) ?? given;
   if ((expanded.site ?? []).length === 0) return expanded;
   const hint = "Example: --system ./docker-compose.yml --site a=app,cache --site b=db";
   throw new UsageError("--site is for a compose file", hint);
@@ -81,15 +81,14 @@ export function expandSystemFlags<Given extends SystemFlags>(given: Given): Give
 /** The coverage points that a campaign at this level must reach. The level selects the system. */
 export function coveragePointsAt(level: number): readonly string[] {
   const system = SYSTEMS.find((it) => it.level === level) ?? pair;
-  return system.coveragePoints?.(level) ?? [];
+  return system.random?.coveragePoints?.(level) ?? [];
 }
 
 /** The methods of the system's client. Undefined for a system of VMs, whose guest decides. */
 export function operationsOfSystem(
   spec: Pick<ClusterSpec, "system" | "options">,
 ): readonly string[] | undefined {
-  const system = systemOf(spec);
-  return system.operationsFor?.(spec) ?? system.operations;
+  return systemOf(spec).servers?.operations?.(spec);
 }
 
 /** The protection level that results name. It is 0 for a system that has no levels. */
@@ -99,8 +98,8 @@ export function levelOf(spec: Pick<ClusterSpec, "system" | "level">): number {
 
 /** The longest time from a primary's failure until another node serves, in milliseconds. */
 export function failoverMsOf(spec: ClusterSpec): number {
-  const system = systemOf(spec);
-  return system.failoverMs?.(spec) ?? system.unnoticedMs?.(spec) ?? 2 * timingOf(spec).silence;
+  const { timing } = systemOf(spec);
+  return timing.failoverMs?.(spec) ?? timing.unnoticedMs?.(spec) ?? 2 * timingOf(spec).silence;
 }
 
 /** @throws HarnessError BAD_SCENARIO for an adapter or guest file that the user has not named */
@@ -134,7 +133,7 @@ export function bedsOf({ start }: SystemDefinition): BedName[] {
 
 /** For a compose file, flags and stored plans may say `local` and mean `containers`. */
 export function bedFor(choice: Pick<ClusterSpec, "system">, bed: BedName): BedName {
-  return bed === "local" && systemOf(choice).hasContainers === true ? "containers" : bed;
+  return bed === "local" && systemOf(choice).stack !== undefined ? "containers" : bed;
 }
 
 /** In bed `compose` this must run in the controller container. */

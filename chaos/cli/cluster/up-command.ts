@@ -90,7 +90,7 @@ export async function upCommand(
 function requireProbedUrl(workload: string, system?: string, consolePort?: number): void {
   const isHttp =
     isRequestFile(workload) || (/^https?:\/\//i.test(workload) && URL.canParse(workload));
-  if (isHttp && systemOf({ system }).hasContainers === true && consolePort !== undefined) return;
+  if (isHttp && systemOf({ system }).stack !== undefined && consolePort !== undefined) return;
   throw new UsageError(
     "up --workload takes a URL or a .http file that the console of a compose file measures",
     "Example: --system ./docker-compose.yml --console --workload http://app:8080/orders",

@@ -83,7 +83,7 @@ function partsOf(choice: { readonly system?: string }) {
   const applying = faultsOf(choice).filter(
     ({ name, needs = [], usesDevice }) =>
       needs.every((need) => system.capabilities.includes(need)) &&
-      !(usesDevice === true && system.hasContainers === true) &&
+      !(usesDevice === true && system.stack !== undefined) &&
       hasTarget[name] !== false,
   );
   return { applying, links: [...links, ...clientLinks].map(({ id }) => id) };

@@ -71,7 +71,8 @@ function scopeOf(scenario: ScenarioRuns, flags: RunFlags): CampaignScope {
   const others = givenIn(asked).filter((it) => !SPELLED_OUT.includes(it.name));
   if (asked.name === `swarm/${scope.profile}` && isSimulated(bed) && others.length === 0)
     return scope;
-  const files = system !== undefined && isModulePath(system) ? (definition.files ?? [system]) : [];
+  const files =
+    system !== undefined && isModulePath(system) ? (definition.stack?.files ?? [system]) : [];
   const contents = files.map((file) => readFileSync(file, "utf8"));
   const hash = hashOf([others.flatMap(wordsOf), plan, contents]).slice(0, 12);
   const named = system === undefined ? {} : { system: definition.name };

@@ -90,7 +90,7 @@ export function clustersFor(
 
 /** Containers are not children of the harness, so they would not inherit its CPUs. */
 export function canBePinned({ bed, asked }: Task["scenario"]): boolean {
-  return usesChildProcesses(bed) && systemOf(asked).hasContainers !== true;
+  return usesChildProcesses(bed) && systemOf(asked).stack === undefined;
 }
 
 /** @param began `performance.now()` at the start of the run */

@@ -131,7 +131,9 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
   const { name, level, workload, bootMs = 0 } = asked;
   const choice = { system: asked.system, options: asked.option, guest: asked.guest };
   const profile = profileNamed(name);
-  const system = SYSTEMS.find((it) => name === `swarm/${it.name}` && "randomScenario" in it);
+  const system = SYSTEMS.find(
+    (it) => name === `swarm/${it.name}` && it.random?.scenario !== undefined,
+  );
   if (system !== undefined || (profile !== null && hasCapability(choice, "vm")))
     return builtInProfile(asked, system);
   const scenario =
@@ -160,7 +162,7 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
   const { name, bed = "sim", level, guest, bootMs = 0 } = asked;
   const profile = profileNamed(name);
   const system = asked.system === undefined ? (named ?? systemOf({})) : systemOf(asked);
-  const isOwn = system.randomScenario !== undefined;
+  const isOwn = system.random?.scenario !== undefined;
   if (isOwn ? profile !== "everything" && named !== system : named !== undefined) {
     const hint = `Use swarm/everything --system ${system.name}.`;
     throw new UsageError(`${system.name} has no profile ${name}`, hint);
@@ -180,7 +182,7 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
   const draw = (seed: number): Plan => {
     if (profile !== null && !isOwn)
       return planSwarm(profile, { seed, bed, level: level === 3 ? 3 : 2 });
-    const fields = { system: system.name, level, swarm: true, ...system.randomScenario?.(seed) };
+    const fields = { system: system.name, level, swarm: true, ...system.random?.scenario?.(seed) };
     return planRun(scenarioFrom(name, fields), { seed, bed });
   };
   const planFor = (seed: number): Plan => applyToRandomPlan(draw(seed), asked);

@@ -36,7 +36,7 @@ export function expandPattern(
 
 /** The scenarios of `--all`. Those that need an external server run only with its `--system`. */
 export function allScenarios(system: string | undefined): readonly string[] {
-  const others = SYSTEMS.filter((it) => it.name !== system && it.installed !== undefined);
+  const others = SYSTEMS.filter((it) => it.name !== system && it.servers?.installed !== undefined);
   return scenarioNames().filter((it) => !others.some(({ name }) => it.startsWith(`${name}/`)));
 }
 

@@ -124,7 +124,7 @@ function resultOf(
       ? `Faultline ${commit.replace(/(?<=^\w{7})\w{33}/, "")}`
       : (facts?.version ?? "version unknown"),
     options: topology.options ?? {},
-    timeoutsMs: system.timeouts?.(topology) ?? {},
+    timeoutsMs: system.timing.timeouts?.(topology) ?? {},
     notes: [
       ...(scenario.title === scenario.name ? [] : [`${scenario.title}.`]),
       ...(isOwn ? [] : (facts?.notes ?? [])),
@@ -208,7 +208,7 @@ async function entrantsOf(
     }
     const scenario = scenarioOf(offer, conditions);
     requireGuestBed(scenario, conditions.bed);
-    await system.installed?.(env);
+    await system.servers?.installed?.(env);
     entrants.push({ name, scenario, file: isModulePath(given) ? given : undefined });
   }
   if (

@@ -116,7 +116,7 @@ export function planOfPoint(
   const { impairment, workload } = method;
   const plan = planOf({ name: "limits", seed, level });
   const siteLoss = (impairment?.rateKBps ?? 0) > 0 ? SITE_LOSS_ON_THIN_LINK : SITE_LOSS;
-  const withoutDr = systemOf(topology).hasTakeover === false ? NO_SITE_LOSS : siteLoss;
+  const withoutDr = systemOf(topology).servers?.hasTakeover === false ? NO_SITE_LOSS : siteLoss;
   const { probePeriodMs, ...times } = dr === undefined ? withoutDr : DISASTER;
   // Without a client that writes, the URL is the probe.
   const url = offeredBy(topology).includes("write") ? undefined : workload;
@@ -151,7 +151,11 @@ function shortestPeriodMs(spec: ClusterSpec): number {
  */
 function probedSites(spec: ClusterSpec): SiteName[] {
   const system = systemOf(spec);
-  if (spec.switches !== "two" || system.hasDirectClients === true || system.hasTakeover === false)
+  if (
+    spec.switches !== "two" ||
+    system.servers?.hasDirectClients === true ||
+    system.servers?.hasTakeover === false
+  )
     return ["a"];
   return system.topology(spec).clientLinks === undefined ? ["a", "b"] : ["b"];
 }
@@ -189,7 +193,8 @@ export async function measurePoint(experiment: Experiment): Promise<Measurement>
   };
   try {
     await measureSteadyState(experiment, point);
-    const isSiteLost = experiment.isLatencyOnly !== true && systemOf(spec).hasTakeover !== false;
+    const isSiteLost =
+      experiment.isLatencyOnly !== true && systemOf(spec).servers?.hasTakeover !== false;
     experiment.onStep?.(
       isSiteLost ? "losing the active site, then checking the data" : "checking the data",
     );

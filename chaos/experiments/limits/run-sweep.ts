@@ -77,7 +77,7 @@ async function describeSystem({
   env,
 }: SweepRun): Promise<Pick<Sweep, "system" | "levels" | "conditions">> {
   const system = systemOf(settings.system);
-  const version = `${system.name} ${(await system.installed?.(env)) ?? ""}`.trim();
+  const version = `${system.name} ${(await system.servers?.installed?.(env)) ?? ""}`.trim();
   const options = Object.entries(settings.system.options ?? {}).map((it) => it.join("="));
   return {
     system: system.name,

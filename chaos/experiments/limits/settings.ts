@@ -152,7 +152,7 @@ function descriptionOf(
       ),
     ],
     ...(request === undefined ? {} : { request }),
-    ...(url === null || url.hostname === CLUSTER_HOST || systemOf(flags).hasContainers === true
+    ...(url === null || url.hostname === CLUSTER_HOST || systemOf(flags).stack !== undefined
       ? {}
       : { isExternal: true }),
     bootMs: Math.round(read("bootMs", flags.bootMs ?? "0")),
@@ -170,7 +170,8 @@ function requireMeasurable(
   { objectives, request, workload, rate }: Settings["method"],
   system: SystemChoice,
 ): void {
-  const { name, hasTakeover } = systemOf(system);
+  const { name, servers } = systemOf(system);
+  const hasTakeover = servers?.hasTakeover;
   requireMeasured(objectives, (request ?? workload) !== undefined, rate !== undefined);
   const kinds = objectives.map(({ metric }) => metric.kind);
   const example = '--workload http://127.0.0.1:8080/order --objective "request p99 < 200ms"';
@@ -226,7 +227,7 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
 function withTimeoutOption(flags: SweepFlags): SweepFlags {
   const { failureTimeout, ...others } = flags;
   if (failureTimeout === undefined) return flags;
-  const { timeoutOption: name } = systemOf({ system: flags.system });
+  const { timeoutOption: name } = systemOf({ system: flags.system }).timing;
   if (name === undefined || flags.option?.[name] !== undefined) return flags;
   const ms = readDuration(failureTimeout);
   if (ms === null) throw badFlag("--failure-timeout must be a time", "--failure-timeout 1s");
@@ -239,7 +240,7 @@ function systemFrom(flags: SweepFlags): SystemChoice {
   if (capabilities.includes("pair")) return choice;
   const example = "--system postgres --option promoteAfterMs=500";
   // Any distance needs two sites.
-  systemOf(choice).validateRun?.({ ...choice, seed: 0, linkDelayMs: 1 }, { targets: [] });
+  systemOf(choice).stack?.validateRun?.({ ...choice, seed: 0, linkDelayMs: 1 }, { targets: [] });
   if (capabilities.includes("vm"))
     throw badFlag(`${name} has one site, so no distance to sweep`, example);
   const surplus = (["level", "bootMs", ...SITE_FLAGS] as const).find(

@@ -35,7 +35,7 @@ export async function loseActiveSite(session: ScriptedSession): Promise<number> 
   const withinMs =
     TAKEOVER_ALLOWANCE_MS +
     bootMsOf(spec) +
-    2 * (systemOf(spec).unnoticedMs?.(spec) ?? timingOf(spec).silence);
+    2 * (systemOf(spec).timing.unnoticedMs?.(spec) ?? timingOf(spec).silence);
   const hasTakenOver = (): boolean =>
     rig.hosts().some(({ host, runs }) => host !== loss.target && runs);
   if (!(await rig.waitFor(hasTakenOver, rig.now() + withinMs * 1_000))) {

@@ -19,7 +19,8 @@ export interface Lane {
  * it anywhere, and two versions of it are never mixed in one report.
  */
 export function keyOf(system: string | undefined): string {
-  const { name, files } = systemOf({ system });
+  const { name, stack } = systemOf({ system });
+  const files = stack?.files;
   if (system === undefined || !isModulePath(system)) return name;
   const hash = createHash("sha256");
   for (const file of files ?? [system]) hash.update(readFileSync(file));

@@ -58,7 +58,7 @@ async function loadSystems(typed: readonly string[], { cwd, env }: Place): Promi
   const systems = new Map<string, string>();
   for (const name of typed) {
     const system = await loadSystem(name, cwd, env);
-    await systemOf({ system }).installed?.(env);
+    await systemOf({ system }).servers?.installed?.(env);
     systems.set(keyOf(system), system);
   }
   return systems;

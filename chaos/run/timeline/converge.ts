@@ -65,7 +65,7 @@ export async function waitForConvergence(
   const holdUs = Math.max(unnoticedUs(topology), 1_000 * holdMs);
   const untilStable = (condition: () => boolean): Promise<Micros | null> =>
     waitToLast(condition, holdUs, { rig, deadline });
-  const own = systemOf(topology).states?.converge[plan.converge];
+  const own = systemOf(topology).vms?.states?.converge[plan.converge];
   if (own !== undefined) {
     const wait = { rig, spec: topology, seed: plan.seed, deadline, untilStable };
     return own({ ...wait, unnoticedUs: unnoticedUs(topology) });

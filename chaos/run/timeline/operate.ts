@@ -17,8 +17,6 @@ import type { OperatorStep } from "../../plan/steps.ts";
  * @throws HarnessError BAD_SCENARIO for an unknown target or a dead host
  */
 export async function commandHost(step: OperatorStep, rig: Rig): Promise<ActiveFault> {
-  const own = (await rig.command?.(step)) ?? null;
-  if (own !== null) return { ...own, heal: () => Promise.resolve() };
   if (!has(rig, "pair")) return unsupported(step.operator);
   checkVmTarget(scopeOfCommand(step.operator), step.vm, rig.topology);
   if (step.operator === "dr-failover" || step.operator === "dr-failback")

@@ -43,7 +43,7 @@ export function patienceUs({
 
 /** How long a fault can go undetected at this distance. A healthy state must outlast it. */
 export function unnoticedUs(topology: Plan["topology"]): Micros {
-  const ownMs = systemOf(topology).unnoticedMs?.(topology);
+  const ownMs = systemOf(topology).timing.unnoticedMs?.(topology);
   if (ownMs !== undefined) return Math.ceil(1_000 * ownMs);
   const { silence, lateTick } = timingOf(topology);
   return Math.ceil(1_000 * (silence + topology.linkDelayMs + 2 * lateTick));

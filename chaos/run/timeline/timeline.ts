@@ -67,7 +67,7 @@ class Timeline {
     this.#plan = plan;
     this.#injections = injections;
     this.#onProgress = onProgress;
-    this.#mirror = plan.swarm ? systemOf(plan.topology).states?.mirror : undefined;
+    this.#mirror = plan.swarm ? systemOf(plan.topology).vms?.states?.mirror : undefined;
   }
 
   async run(workload: Workload, lastRoundAt: number): Promise<void> {

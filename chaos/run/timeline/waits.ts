@@ -65,7 +65,7 @@ export function createCondition(when: When, context: WaitContext): () => boolean
     case "host-dead":
       return () => rig.hosts().some(({ alive }) => !alive);
     default: {
-      const trigger = systemOf(topology).states?.triggers[when.after];
+      const trigger = systemOf(topology).vms?.states?.triggers[when.after];
       return (
         trigger?.({ rig, spec: topology, atPercent: when.atPercent ?? 0, saw }) ?? (() => false)
       );

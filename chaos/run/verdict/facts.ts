@@ -64,7 +64,7 @@ export function factsOf(evidence: Evidence): Facts {
   const { plan, lines, events, audit, watchedTo } = evidence;
   const { all, problems } = readOperations(lines);
   const operations = all.filter(isKeyValue);
-  const own = systemOf(plan.topology).checkVm?.(vmRecordOf(evidence, operations));
+  const own = systemOf(plan.topology).vms?.check?.(vmRecordOf(evidence, operations));
   const surviving = own?.surviving ?? operations;
   const writes = checkWrites(surviving);
   const durability = guardChecker(

@@ -37,24 +37,29 @@ export function defineSystem(adapter: Adapter): SystemDefinition {
   return {
     ...recordedSystem(name),
     summary,
-    operations: operationsOfAdapter(adapter),
     options: { ...CLIENT_OPTIONS, ...optionSchemasOf(options), ...FAULT_OPTIONS },
     topology: (spec) => topologyOf(membersOfAdapter(sized(adapter, spec), spec)),
     start: {
       local: async (spec, context) =>
         (await import("./start.ts")).startAdapter(sized(adapter, spec), spec, context),
     },
-    hasDirectClients: adapter.clientProxies !== true,
-    tolerates: adapter.tolerates,
     faults: adapter.faults,
     checkers: adapter.checkers,
     contenders: Object.fromEntries(contenders),
-    timeouts: (spec) => adapter.timeouts?.(spec.options as AdapterOptions) ?? {},
-    timeoutOption: adapter.timeoutOption,
-    failoverMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
-    unnoticedMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
-    installed: (env) => installedVersion(adapter, env),
-    requireDevices: (spec, needs) => void chooseStorage(spec, needs),
+    random: { tolerates: adapter.tolerates },
+    timing: {
+      timeouts: (spec) => adapter.timeouts?.(spec.options as AdapterOptions) ?? {},
+      timeoutOption: adapter.timeoutOption,
+      failoverMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
+      unnoticedMs: (spec) => failoverMsOfAdapter(adapter, spec.options as AdapterOptions),
+    },
+    servers: {
+      operations: () => operationsOfAdapter(adapter),
+      probePeriodMs: PROBE_PERIOD_MS,
+      hasDirectClients: adapter.clientProxies !== true,
+      installed: (env) => installedVersion(adapter, env),
+      requireDevices: (spec, needs) => void chooseStorage(spec, needs),
+    },
   };
 }
 
@@ -73,7 +78,8 @@ export function recordedSystem(path: string): SystemDefinition {
     capabilities: ["drives", "signals", "files", "clocks"],
     settings: ["switches", "linkDelayMs", "quorumRtt"],
     options: {},
-    probePeriodMs: PROBE_PERIOD_MS,
+    timing: {},
+    servers: { probePeriodMs: PROBE_PERIOD_MS },
     topology: () => ({ hosts: [], services: [], switches: [], links: [] }),
     start: {},
     check,

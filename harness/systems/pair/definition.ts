@@ -23,11 +23,9 @@ export const pair: SystemDefinition = {
     compose: async (spec, context) =>
       (await import("./real/start-real.ts")).startCompose(spec, context),
   },
-  coveragePoints: listedMarks,
   check: nativeFindings,
-  checkVm: checkPair,
-  randomPlan,
-  states: pairStates,
+  vms: { check: checkPair, states: pairStates },
+  random: { plan: randomPlan, coveragePoints: listedMarks },
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),
     level3: (step) => ({ level: 3, steps: [step] }),
@@ -42,8 +40,10 @@ export const pair: SystemDefinition = {
       converge: "service",
     }),
   },
-  timeouts(spec) {
-    const { beat, lease, silence } = timingOf(spec);
-    return { heartbeat: beat, lease, "failure timeout": silence };
+  timing: {
+    timeouts(spec) {
+      const { beat, lease, silence } = timingOf(spec);
+      return { heartbeat: beat, lease, "failure timeout": silence };
+    },
   },
 };

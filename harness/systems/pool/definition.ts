@@ -31,14 +31,16 @@ export const pool: SystemDefinition = {
   },
   check,
   safetyChecks: ["one-instance", "fencing"],
-  randomScenario,
-  migration: { moveData: moveDisk, requireSameVm },
+  random: { scenario: randomScenario },
+  vms: { migration: { moveData: moveDisk, requireSameVm } },
   contenders: { level1: (step) => ({ steps: [step] }) },
-  timeouts(spec) {
-    const { heartbeat, timeout, restartDelay } = poolTiming(poolConfigOf(spec).timeout);
-    return { heartbeat, "failure timeout": timeout, "restart delay": restartDelay };
+  timing: {
+    timeouts(spec) {
+      const { heartbeat, timeout, restartDelay } = poolTiming(poolConfigOf(spec).timeout);
+      return { heartbeat, "failure timeout": timeout, "restart delay": restartDelay };
+    },
+    unnoticedMs: (spec) => 2 * poolConfigOf(spec).timeout,
   },
-  unnoticedMs: (spec) => 2 * poolConfigOf(spec).timeout,
 };
 
 /** The longest downtime after a host failure, as derived in docs/internals/protocol/pool.md. */

@@ -1,7 +1,7 @@
 /** Makes a system of a user's compose file. See docs/guides/your-compose-file.md. */
 
 import { parse } from "node:path";
-import type { SystemDefinition } from "../../rig/definition.ts";
+import type { ServerSystem, ServiceFacts, SystemDefinition, Timing } from "../../rig/definition.ts";
 import { PROBE_PERIOD_MS } from "../external/protocols/contract.ts";
 import type { Stack } from "./file/stack.ts";
 import { findingsOf } from "./findings.ts";
@@ -9,6 +9,21 @@ import { OPTIONS, operationsOfStack, optionsOf, withStackFlags } from "./setup/o
 import { entrancesOf, startersOf } from "./setup/starters.ts";
 import { refuseDiskFaults, topologyOf, validate, validateRun } from "./setup/topology.ts";
 import { composeMs, healthAllowanceMs, STABILITY_OPTIONS } from "./stability.ts";
+
+const SERVERS: ServerSystem = {
+  operations: operationsOfStack,
+  probePeriodMs: PROBE_PERIOD_MS,
+  // Nothing says which service could take over from which.
+  hasTakeover: false,
+};
+
+const TIMING: Timing = {
+  failoverMs: (spec) => optionsOf(spec).failoverMs,
+  unnoticedMs: (spec) => optionsOf(spec).failoverMs,
+};
+
+/** `docker stop` is given at most this long, whatever `stop_grace_period` says. */
+const GRACE_MAX_MS = 600_000;
 
 /** Enough to check the record of a run without the compose file. */
 export function recordedStack(path: string): SystemDefinition {
@@ -19,40 +34,51 @@ export function recordedStack(path: string): SystemDefinition {
     capabilities: ["signals"],
     settings: ["switches", "linkDelayMs", "quorumRtt"],
     options: { ...OPTIONS, ...STABILITY_OPTIONS },
-    hasContainers: true,
-    expandFlags: withStackFlags,
-    operationsFor: operationsOfStack,
-    // Nothing says which service could take over from which.
-    hasTakeover: false,
-    tolerates: { "cut-power": false, overlap: true },
-    probePeriodMs: PROBE_PERIOD_MS,
-    failoverMs: (spec) => optionsOf(spec).failoverMs,
-    unnoticedMs: (spec) => optionsOf(spec).failoverMs,
+    stack: { expandFlags: withStackFlags },
+    servers: SERVERS,
+    random: { tolerates: { "cut-power": false, overlap: true } },
+    timing: TIMING,
     topology: () => ({ hosts: [], services: [], switches: [], links: [] }),
     start: {},
     check: findingsOf,
   };
 }
 
-export function defineStack(stack: Stack, clients: readonly string[] = []): SystemDefinition {
+/** @param files the compose files and client modules, as the user ordered them */
+export function defineStack(
+  stack: Stack,
+  clients: readonly string[] = [],
+  files: readonly string[] = stack.files,
+): SystemDefinition {
   return {
     ...recordedStack([...stack.files, ...clients].join(",")),
     name: stack.name,
-    starters: () => startersOf(stack.nodes),
-    entrances: (env) => entrancesOf(stack.nodes, env),
-    services: stack.nodes.flatMap(({ name, isJob, networks, config }) => {
-      const given = composeMs(config["stop_grace_period"]);
-      const graceMs = given === undefined ? given : Math.min(600_000, Math.ceil(given) || 1);
-      return isJob ? [] : { name, graceMs, hasLinks: networks.length > 0 };
-    }),
-    recoverMs: (spec) => Math.min(optionsOf(spec).startMs, healthAllowanceMs(stack)),
-    requireDevices: (_spec, needs) => refuseDiskFaults(needs),
+    stack: {
+      expandFlags: withStackFlags,
+      files,
+      services: servicesOf(stack),
+      starters: () => startersOf(stack.nodes),
+      entrances: (env) => entrancesOf(stack.nodes, env),
+      validateRun: (spec, run) => validateRun(stack, spec, run),
+    },
+    servers: { ...SERVERS, requireDevices: (_spec, needs) => refuseDiskFaults(needs) },
+    timing: {
+      ...TIMING,
+      recoverMs: (spec) => Math.min(optionsOf(spec).startMs, healthAllowanceMs(stack)),
+    },
     validate: (spec) => validate(stack, spec),
-    validateRun: (spec, run) => validateRun(stack, spec, run),
     topology: (spec) => topologyOf(stack, spec),
     start: {
       containers: async (spec, context) =>
         (await import("./system.ts")).startStack(stack, spec, context),
     },
   };
+}
+
+function servicesOf(stack: Stack): readonly ServiceFacts[] {
+  return stack.nodes.flatMap(({ name, isJob, networks, config }) => {
+    const given = composeMs(config["stop_grace_period"]);
+    const graceMs = given === undefined ? given : Math.min(GRACE_MAX_MS, Math.ceil(given) || 1);
+    return isJob ? [] : { name, graceMs, hasLinks: networks.length > 0 };
+  });
 }

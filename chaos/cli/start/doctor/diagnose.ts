@@ -209,10 +209,14 @@ interface Server {
 }
 
 export function findServers(env: StartContext["env"]): Promise<readonly Server[]> {
-  const systems = SYSTEMS.filter((system) => "installed" in system);
+  const systems = SYSTEMS.filter(({ servers }) => servers?.installed !== undefined);
   return Promise.all([
-    ...systems.map(({ name, installed }) =>
-      find(name, `--system ${name}`, async () => (await installed?.(env)) ?? "version unknown"),
+    ...systems.map(({ name, servers }) =>
+      find(
+        name,
+        `--system ${name}`,
+        async () => (await servers?.installed?.(env)) ?? "version unknown",
+      ),
     ),
     find("native guests", "--guest postgres, redis or a program", async () => {
       requireMountTools(env);

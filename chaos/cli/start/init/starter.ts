@@ -87,17 +87,17 @@ export async function writeStackStarter(
   system: string,
   { cwd, env }: Pick<Shell, "cwd" | "env">,
 ): Promise<Starter> {
-  if (!isModulePath(system) || systemOf({ system }).hasContainers !== true) {
+  if (!isModulePath(system) || systemOf({ system }).stack === undefined) {
     const hint = "Example: --system ./docker-compose.yml. The scenarios any/* suit other systems.";
     throw new UsageError(`init --system takes a compose file, got ${system}`, hint);
   }
   const name = await loadSystem(system, cwd, env);
-  const loaded = systemOf({ system: name });
+  const { stack } = systemOf({ system: name });
   const shown = (path: string): string => relative(project, path).replace(/^(?!\.\.\/)/, "./");
   const { envFile, without } = splitSystem(name);
-  const files = (loaded.files ?? []).map(shown).join(",");
+  const files = (stack?.files ?? []).map(shown).join(",");
   const flags = systemWords(joinSystem({ files, envFile: envFile.map(shown), without }));
-  const entrances = (await loaded.entrances?.(env)) ?? [];
+  const entrances = (await stack?.entrances?.(env)) ?? [];
   const url = entrances[0]?.url ?? "";
   const isDatabase = /^(?!https?:)./.test(url);
   const commandOf = (...scenario: readonly string[]): string => {
@@ -105,7 +105,7 @@ export async function writeStackStarter(
     const words = ["run", ...scenario, ...flags, "--workload", workload].map(quoted);
     return escapeControls(`${FAULTLINE} ${words.join(" ")}`);
   };
-  const scenarios = (loaded.starters?.() ?? []).map((node) => {
+  const scenarios = (stack?.starters?.() ?? []).map((node) => {
     const path = `scenarios/restart-${node.service}.yaml`;
     return [path, scenarioOf(node, commandOf(path))] as const;
   });
