@@ -6,7 +6,7 @@ const SLOW = [
   /^e2e\/(?!failover\/quick\.|cli\/local\.)/,
   /^chaos\/(compare|dr|limits|shrink|random|vms)\//,
   /^chaos\/cli\/(baseline-guards|cli|sim|sqlite|workloads)\./,
-  /^chaos\/(batch\/(commands|campaigns)|grey-links|partial-outages|scenarios|faults\/hardware-faults|verdict\/gates)\./,
+  /^chaos\/(batch\/(commands|campaigns)|grey-links|partial-outages|resync-rate|scenarios|faults\/hardware-faults|verdict\/gates)\./,
   /^harness\/(adapter|systems)\//,
   /^(harness\/sim\/(sim|sites)|chaos\/faults\/damage-disk|node\/machine\/kv-memory)\./,
   /^harness\/workload\/requests\/verdicts\./,

@@ -24,6 +24,7 @@ import { PUBLISHED } from "./published.ts";
 import { publishedBugs } from "./published-bugs.ts";
 import { falseAlarms, knownBugs } from "./random-plans.ts";
 import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
+import { resyncRate } from "./resync-rate.ts";
 import { type Row, unmeasured } from "./row.ts";
 import { writeSection } from "./section.ts";
 import { serviceTable } from "./service-table.ts";
@@ -64,6 +65,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   speed: { title: "Speed against the last release", measure: speed },
   "test-time": { title: "`npm test`", measure: testTime },
   "guest-latency": { title: "Guest latency during resync", measure: guestLatency },
+  "resync-rate": { title: "Resync across a long link", measure: resyncRate },
   "false-failovers": { title: "False failovers at Level 2", measure: falseFailovers },
   "lockstep-false-failovers": {
     title: "False failovers at Level 3",

@@ -23,6 +23,7 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   },
   "answer-time": { rows: /^Time|^Peak/ },
   "guest-latency": { rows: /^guest p99/ },
+  "resync-rate": { rows: /./ },
   native: { rows: /slope|pgbench|against/ },
   "native-kills": { rows: /kills of the active/ },
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes/ },

@@ -6,7 +6,13 @@
 import { EMPTY_DIGEST } from "../../block-sum.ts";
 import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
-import { BLOCK_SIZE, BLOCKS_PER_EXTENT, extentOf, SMALL_BLOCKS_MAX } from "../../units.ts";
+import {
+  BLOCK_SIZE,
+  BLOCKS_PER_EXTENT,
+  extentOf,
+  type Milliseconds,
+  SMALL_BLOCKS_MAX,
+} from "../../units.ts";
 import { mark } from "../../vm/host.ts";
 import { type BodyOf, COPY_MAX, type ExtentList, type HelloView } from "../contract/frames.ts";
 import { countExtents, differencesOf, digestOf } from "../reconnect/equality.ts";
@@ -17,14 +23,12 @@ import { alert, emit, isStandalone, isUnprotected, note } from "../state/context
 import type { HostState } from "../state/host-state.ts";
 import { type BlockKey, blockKey, blocksOf, lbaOfKey, volumeOfKey } from "../state/keys.ts";
 import { ResyncSource } from "../state/resync-source.ts";
+import { WINDOW_MAX } from "../state/resync-window.ts";
 import type { OpenSession } from "../state/session.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 
-/** Blocks in flight: 8 MiB, or 128 KiB while the guest's writes would queue behind them. */
-const OUTSTANDING_MAX = 2_048;
-const OUTSTANDING_BESIDE_GUEST = 32;
-/** Milliseconds after its last write for which the guest counts as writing. */
-const GUEST_QUIET_AFTER = 100;
+/** The guest counts as writing for this long after a write, which covers a commit a second. */
+const GUEST_QUIET_AFTER: Milliseconds = 2_000;
 
 export function beginSource(
   host: HostState,
@@ -201,11 +205,11 @@ export function copyIfDue(host: HostState): void {
   if (session.kind !== "open" || session.resync?.side !== "source") return;
   const { resync } = session;
   if (resync.phase !== "copying" || !resync.hasQueued) return;
-  const window = isGuestWriting(host) ? OUTSTANDING_BESIDE_GUEST : OUTSTANDING_MAX;
+  const window = isGuestWriting(host) ? resync.window.bytes : WINDOW_MAX;
   const { pacer } = resync;
   const isBusy = (key: BlockKey): boolean => host.writer.isPending(key);
   for (;;) {
-    const bytes = pacer.allowance(resync.bytesInFlight, window * BLOCK_SIZE, host.now);
+    const bytes = pacer.allowance(resync.bytesInFlight, window, host.now);
     if (bytes === 0) return;
     const batch = resync.takeBatch(Math.min(COPY_MAX, bytes / BLOCK_SIZE), isBusy, host.now);
     const [first] = batch;

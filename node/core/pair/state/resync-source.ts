@@ -4,6 +4,7 @@ import { BLOCK_SIZE, BLOCKS_PER_EXTENT, type Instant, type Milliseconds } from "
 import type { ExtentList, HelloView } from "../contract/frames.ts";
 import { type BlockKey, blockKey, volumeOfKey } from "./keys.ts";
 import { Pacer } from "./pacer.ts";
+import { ResyncWindow } from "./resync-window.ts";
 
 /** Bounds the work of one step when every queued block is being written. */
 const SCANNED_MAX = 64;
@@ -12,12 +13,22 @@ const NEAR = 512;
 /** How long a guest may keep rewriting the last blocks before its input pauses. */
 const NEAR_MAX: Milliseconds = 1_000;
 
+/** A block that is being read, or was sent and is not acknowledged. */
+interface BlockInFlight {
+  /** The guest wrote to the block meanwhile. */
+  isTouched: boolean;
+  readonly since: Instant;
+  /** Bytes in flight at `since`, including this block's frame. */
+  readonly inFlight: number;
+}
+
 export class ResyncSource {
   readonly side = "source";
   readonly isFull: boolean;
   /** The target as it was when the session opened. */
   readonly target: HelloView;
   readonly pacer = new Pacer();
+  readonly window = new ResyncWindow();
   /**
    * `unready`: the target steps down. `merging`: the maps are in flight. `copying`: writes to clean
    * blocks are mirrored.
@@ -32,8 +43,7 @@ export class ResyncSource {
   /** From `#head` on: blocks known to differ, not yet read. Shifting a long array is slow. */
   readonly #queue: BlockKey[] = [];
   #head = 0;
-  /** Blocks being read, or sent and not acknowledged. A touched block was written meanwhile. */
-  readonly #copying = new Map<BlockKey, { isTouched: boolean; readonly since: Instant }>();
+  readonly #copying = new Map<BlockKey, BlockInFlight>();
   /** Corrupt dirty blocks. Only a new write repairs them. */
   readonly #corrupt = new Set<BlockKey>();
   /** The fewest blocks left so far near the end. Detects a guest that outruns the copy. */
@@ -104,7 +114,8 @@ export class ResyncSource {
       this.#head = 0;
     }
     this.#queue.push(...later);
-    for (const key of batch) this.#copying.set(key, { isTouched: false, since: now });
+    const inFlight = this.bytesInFlight + batch.length * BLOCK_SIZE;
+    for (const key of batch) this.#copying.set(key, { isTouched: false, since: now, inFlight });
     if (batch.length > 0) this.#copiedTo = null;
     return batch;
   }
@@ -129,7 +140,9 @@ export class ResyncSource {
     const copy = this.#copying.get(key);
     if (copy === undefined) return null;
     this.#copying.delete(key);
-    this.pacer.acknowledged(BLOCK_SIZE, now - copy.since);
+    const delay = now - copy.since;
+    this.pacer.acknowledged(BLOCK_SIZE, delay);
+    this.window.acknowledged({ bytes: BLOCK_SIZE, delay, inFlight: copy.inFlight });
     return copy;
   }
 

@@ -5,6 +5,7 @@ import type { Instant } from "../../units.ts";
 import { COPIED_MAX, type CopiedBlockSum, type ExtentList } from "../contract/frames.ts";
 import { entryOf } from "./keys.ts";
 import { Pacer } from "./pacer.ts";
+import { ResyncWindow } from "./resync-window.ts";
 
 /** Neighbouring extents whose checksums share a frame. */
 interface ExtentRun {
@@ -32,9 +33,10 @@ export class ResyncTarget {
    */
   phase: "stopping" | "stepping-down" | "unmerged" | "merging" | "receiving" = "stopping";
   readonly #unsent: ExtentRun[] = [];
-  /** When each unacknowledged `sums` frame was sent. */
-  readonly #sumsSentAt: Instant[] = [];
+  /** For each unacknowledged `sums` frame: when it was sent, and the bytes in flight with it. */
+  readonly #sumsInFlight: { readonly sentAt: Instant; readonly inFlight: number }[] = [];
   readonly #pacer = new Pacer();
+  readonly #window = new ResyncWindow();
   /** Durable here, and not yet acknowledged. */
   readonly #copied = new Map<VolumeId, CopiedBlockSum[]>();
 
@@ -67,16 +69,21 @@ export class ResyncTarget {
 
   /** The extents whose checksums may be sent now, if any. */
   takeRun(now: Instant): Readonly<ExtentRun> | undefined {
-    const inFlight = this.#sumsSentAt.length * SUMS_BYTES;
-    if (this.#pacer.allowance(inFlight, SUMS_WINDOW_MAX, now) === 0) return undefined;
+    const inFlight = this.#sumsInFlight.length * SUMS_BYTES;
+    const window = Math.min(this.#window.bytes, SUMS_WINDOW_MAX);
+    if (this.#pacer.allowance(inFlight, window, now) === 0) return undefined;
     const run = this.#unsent.shift();
-    if (run !== undefined) this.#sumsSentAt.push(now);
+    if (run !== undefined)
+      this.#sumsInFlight.push({ sentAt: now, inFlight: inFlight + SUMS_BYTES });
     return run;
   }
 
   runAcknowledged(now: Instant): void {
-    const sentAt = this.#sumsSentAt.shift();
-    if (sentAt !== undefined) this.#pacer.acknowledged(SUMS_BYTES, now - sentAt);
+    const frame = this.#sumsInFlight.shift();
+    if (frame === undefined) return;
+    const delay = now - frame.sentAt;
+    this.#pacer.acknowledged(SUMS_BYTES, delay);
+    this.#window.acknowledged({ bytes: SUMS_BYTES, delay, inFlight: frame.inFlight });
   }
 
   stored(volume: VolumeId, blocks: readonly CopiedBlockSum[]): void {
