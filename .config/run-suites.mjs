@@ -1,19 +1,22 @@
 /**
- * Runs built test files in two processes at a time. tap's runner is not used because
- * it loads its hooks into every child process, which triples the start time of a host.
+ * Runs built test files as test-schedule.mjs decides. tap's runner is not used because it loads its
+ * hooks into every child process, which triples the start time of a host.
  */
 import { spawn } from "node:child_process";
-import { constants, setPriority } from "node:os";
+import { readFileSync } from "node:fs";
+import { constants, getPriority, setPriority } from "node:os";
 import { createInterface } from "node:readline";
+import { lanesOf, runScheduled } from "./test-schedule.mjs";
 import { tierOf } from "./test-tiers.mjs";
 
-/** These files depend on real time, so no two of them run together. */
-const REAL_TIME =
-  /\/(e2e|node\/io|harness\/(local|workload))\/|\/project\/package\.|\/long\/(?!simulated\/)/;
+/** Seconds by path below suites/. test-times.mjs refreshes them. */
+const TIMES = JSON.parse(readFileSync(new URL("test-times.json", import.meta.url), "utf8"));
+/** A file without a time may be long, so it starts before most others. */
+const UNMEASURED_SECONDS = 60;
 
 /**
  * The quick files of each group share a process. A process for each would spend most of its time
- * on loading and compiling. The longest group comes first.
+ * on loading and compiling.
  */
 const GROUPS = [
   ["node/core"],
@@ -21,11 +24,11 @@ const GROUPS = [
   ["chaos", "failover", "compat", "reports", "tools/bench", "tools/campaign"],
 ];
 
-const pathOf = (file) => file.replace("dist/suites/", "");
+const pathOf = (file) => file.replace("dist/suites/", "").replace(/\.js$/, ".ts");
 const isQuick = (file) => tierOf(pathOf(file)) === "quick";
 
 function groupOf(file) {
-  if (REAL_TIME.test(file) || !isQuick(file)) return undefined;
+  if (lanesOf(pathOf(file)).length > 0 || !isQuick(file)) return undefined;
   return GROUPS.find((folders) => folders.some((folder) => pathOf(file).startsWith(`${folder}/`)));
 }
 
@@ -33,6 +36,11 @@ function groupOf(file) {
 const TIMEOUT = "600";
 /** A file that ignores its timeout is killed after this many milliseconds. */
 const HUNG_AFTER = { long: 3_900_000, other: 1_500_000 };
+
+/** Only root may raise a priority, so a child that is already lower stays there. */
+export function lowerPriority(child, priority) {
+  setPriority(child.pid, Math.max(priority, getPriority()));
+}
 
 /** Runs one file, or the selected files of a group. */
 async function runFile({ file, args }, flags, isYielding) {
@@ -44,7 +52,8 @@ async function runFile({ file, args }, flags, isYielding) {
     killSignal: "SIGKILL",
   });
   // Otherwise a file that only computes would starve the hosts of a real-time test beside it.
-  if (isYielding && !REAL_TIME.test(file)) setPriority(child.pid, constants.priority.PRIORITY_LOW);
+  // At the lowest priority, two busy real-time files could make it miss its own timeouts.
+  if (isYielding) lowerPriority(child, constants.priority.PRIORITY_BELOW_NORMAL);
   const ended = new Promise((resolve) => {
     child.on("error", () => resolve(false));
     child.on("close", (status) => resolve(status === 0));
@@ -63,28 +72,21 @@ async function runFile({ file, args }, flags, isYielding) {
 export async function runSuites(files, report, flags) {
   const groups = GROUPS.flatMap((group) => {
     const own = files.filter((file) => groupOf(file) === group);
-    const file = own.length === 1 ? own[0] : `dist/suites/: ${group.join(", ")}`;
+    const file = own.length === 1 ? own[0] : `dist/suites/{${group.join(",")}}`;
     return own.length === 0 ? [] : [{ file, args: [".config/run-together.mjs", ...own] }];
   });
   const alone = files.flatMap((file) => (groupOf(file) ? [] : [{ file, args: [file] }]));
-  const waiting = {
-    realTime: alone.filter(({ file }) => REAL_TIME.test(file)),
-    others: [...groups, ...alone.filter(({ file }) => !REAL_TIME.test(file))],
-  };
-  // The quick real-time tests tolerate load. At a low priority, the other quick files would hardly
-  // run on a busy machine.
-  const isYielding = waiting.realTime.some(({ file }) => !isQuick(file));
-  const inTurn = async (next) => {
-    for (let job = next(); job !== undefined; job = next()) {
-      const { file, lines, isGood, isEmpty, took } = await runFile(job, flags, isYielding);
-      const remark = isEmpty ? "SKIP no tests found" : `time=${took}ms`;
-      const point = `${isGood ? "" : "not "}ok - ${file} # ${remark}`;
-      const body = lines.map((line) => `    ${line}\n`).join("");
-      report({ text: `# Subtest: ${file}\n${body}${point}\n`, point, isGood });
-    }
-  };
-  await Promise.all([
-    inTurn(() => waiting.realTime.shift() ?? waiting.others.shift()),
-    inTurn(() => waiting.others.shift()),
-  ]);
+  const jobs = [...groups, ...alone].map((job) => ({
+    ...job,
+    lanes: lanesOf(pathOf(job.file)),
+    seconds: TIMES[pathOf(job.file)] ?? UNMEASURED_SECONDS,
+    isQuick: isQuick(job.file),
+  }));
+  await runScheduled(jobs, async (job, isYielding) => {
+    const { file, lines, isGood, isEmpty, took } = await runFile(job, flags, isYielding);
+    const remark = isEmpty ? "SKIP no tests found" : `time=${took}ms`;
+    const point = `${isGood ? "" : "not "}ok - ${file} # ${remark}`;
+    const body = lines.map((line) => `    ${line}\n`).join("");
+    report({ text: `# Subtest: ${file}\n${body}${point}\n`, point, isGood });
+  });
 }

@@ -1,20 +1,30 @@
 /**
- * Builds, runs the static checks, then the tests. The last line is `N passed, N failed`. It counts
- * assertions, plus one failure for a failed build, failed checks or a run without assertions.
+ * Builds, then runs the tests beside the static checks. The last line is `N passed, N failed`. It
+ * counts assertions, plus one failure for a failed build, failed checks or a run without assertions.
  * The lines before it name what did not run. The static checks belong to the quick tier.
  * Usage: node .config/test.mjs [--slow] [--package] [--long] | file ...
  */
-import { spawnSync } from "node:child_process";
+import { spawn, spawnSync } from "node:child_process";
+import { once } from "node:events";
 import { createWriteStream, existsSync, mkdirSync } from "node:fs";
+import { constants } from "node:os";
 import { parseArgs } from "node:util";
-import { runSuites } from "./run-suites.mjs";
+import { lowerPriority, runSuites } from "./run-suites.mjs";
 import { countTap } from "./tap-counter.mjs";
 import { tiersFor } from "./test-tiers.mjs";
 
 const RAW_TAP = ".tap/last-run.tap";
 
-const runNode = (script) =>
-  spawnSync(process.execPath, [script], { stdio: ["ignore", "inherit", "inherit"] }).status === 0;
+/** These measure speed, so nothing runs beside them. */
+const isTimed = (file) => /\/e2e\/failover\/recovery-time\.|\/long\/same-plans\./.test(file);
+
+/** @returns whether the script succeeded */
+async function runNode(script, priority) {
+  const child = spawn(process.execPath, [script], { stdio: ["ignore", "inherit", "inherit"] });
+  if (priority !== undefined) lowerPriority(child, priority);
+  const [status] = await once(child, "close");
+  return status === 0;
+}
 
 const { values: flags, positionals: named } = parseArgs({
   options: { slow: { type: "boolean" }, package: { type: "boolean" }, long: { type: "boolean" } },
@@ -30,8 +40,12 @@ function buildTap() {
   if (!existsSync(TAP_AS_BUILT)) spawnSync("node_modules/.bin/tap", ["build"], { stdio: "ignore" });
 }
 
-/** Prints a line for each file and the details of failures. `RAW_TAP` gets the whole stream. */
-async function countSuites(batches) {
+/**
+ * Prints a line for each file and the details of failures. `RAW_TAP` gets the whole stream.
+ *
+ * @param runAll gets a function that runs a list of files
+ */
+async function countSuites(runAll) {
   mkdirSync(".tap", { recursive: true });
   const raw = createWriteStream(RAW_TAP);
   const total = { passed: 0, failed: 0, skipped: 0 };
@@ -52,7 +66,7 @@ async function countSuites(batches) {
   };
   // Source maps slow the start of every process, so only named files get them.
   const nodeFlags = named.length > 0 ? ["--enable-source-maps"] : [];
-  for (const files of batches) await runSuites(files.map(asBuilt), report, nodeFlags);
+  await runAll((files) => runSuites(files.map(asBuilt), report, nodeFlags));
   raw.end(`1..${count}\n`);
   // Repeated here, because CI services often show only the end of a log.
   for (const failure of failures) console.log(failure);
@@ -85,15 +99,30 @@ const tiers = named.length > 0 ? [] : tiersFor(flags);
 const filesOf = (...names) =>
   tiers.flatMap(({ name, isChosen, files }) => (isChosen && names.includes(name) ? files : []));
 
-const isBuilt = runNode(".config/build.mjs");
-if (!isBuilt) fail("build");
-const isQuick = tiers.some(({ name, isChosen }) => name === "quick" && isChosen);
-if (isQuick && !runNode(".config/check.mjs")) fail("check");
-if (isBuilt) {
+async function runStaticChecks() {
+  if (!tiers.some(({ name, isChosen }) => name === "quick" && isChosen)) return;
+  // They start many threads and have no deadline, so they yield to the tests.
+  const { PRIORITY_LOW, PRIORITY_BELOW_NORMAL } = constants.priority;
+  const priority = flags.slow ? PRIORITY_LOW : PRIORITY_BELOW_NORMAL;
+  if (!(await runNode(".config/check.mjs", priority))) fail("check");
+}
+
+async function runAll(run) {
+  const files = [...named, ...filesOf("quick", "slow", "long")];
+  for (const file of files.filter(isTimed)) await run([file]);
+  await Promise.all([runStaticChecks(), run(files.filter((file) => !isTimed(file)))]);
+  // Packing may rebuild dist/, so no other test may run beside it.
+  await run(filesOf("package"));
+}
+
+const isBuilt = await runNode(".config/build.mjs");
+if (!isBuilt) {
+  fail("build");
+  await runStaticChecks();
+} else {
   buildTap();
   writeBack();
-  // Packing rebuilds dist/, so no other test may run beside it.
-  const suites = await countSuites([named, filesOf("quick", "slow", "long"), filesOf("package")]);
+  const suites = await countSuites(runAll);
   passed += suites.passed;
   failed += suites.failed;
   if (suites.passed + suites.failed === 0) fail("the suites asserted nothing");

@@ -1,0 +1,60 @@
+/** Test files run side by side only if they share nothing, and the longest start first. */
+import { resolve } from "node:path";
+import { setImmediate } from "node:timers/promises";
+import { pathToFileURL } from "node:url";
+import t from "tap";
+
+interface Job {
+  readonly lanes: readonly string[];
+  readonly seconds: number;
+  readonly isQuick?: boolean;
+}
+
+const { lanesOf, runScheduled } = (await import(
+  pathToFileURL(resolve(".config/test-schedule.mjs")).href
+)) as {
+  lanesOf(path: string): readonly string[];
+  runScheduled(jobs: readonly Job[], run: (job: Job) => Promise<void>): Promise<void>;
+};
+
+/** The jobs that were running at each start, the new one last. A second is one turn of the loop. */
+async function startsOf(jobs: readonly Job[]): Promise<readonly (readonly Job[])[]> {
+  const running = new Set<Job>();
+  const starts: Job[][] = [];
+  await runScheduled(jobs, async (job) => {
+    running.add(job);
+    starts.push([...running]);
+    for (let second = 0; second < job.seconds; second += 1) await setImmediate();
+    running.delete(job);
+  });
+  return starts;
+}
+
+await t.test("a file holds the lanes of what it uses", async (t) => {
+  t.same(lanesOf("e2e/stacks/shop.test.ts"), ["docker"]);
+  t.same(lanesOf("e2e/systems/one-client.test.ts"), ["docker", "servers"]);
+  t.same(lanesOf("e2e/scenarios.test.ts"), ["hosts"]);
+  t.same(lanesOf("e2e/proxy/link-faults.test.ts"), ["docker", "servers", "hosts"]);
+  t.same(lanesOf("failover/level2.test.ts"), []);
+});
+
+await t.test("every job runs once, and never beside one of its lane", async (t) => {
+  const kinds = [[], ["docker"], ["servers"], ["hosts"], ["docker", "servers", "hosts"]];
+  const jobs = [1, 7, 3, 12].flatMap((seconds) => kinds.map((lanes) => ({ lanes, seconds })));
+  const starts = await startsOf(jobs);
+  t.equal(new Set(starts.map((running) => running.at(-1))).size, jobs.length);
+  t.equal(starts.length, jobs.length);
+  const held = starts.map((running) => running.flatMap(({ lanes }) => lanes));
+  t.ok(held.every((lanes) => new Set(lanes).size === lanes.length));
+  const realTime = starts.map((running) => running.filter(({ lanes }) => lanes.length > 0).length);
+  t.equal(Math.max(...realTime), 2, "two real-time files at once");
+  t.equal(Math.max(...starts.map(({ length }) => length)), 3, "and one that computes");
+});
+
+await t.test("files that compute run in pairs, longest first", async (t) => {
+  const starts = await startsOf([2, 9, 5].map((seconds) => ({ lanes: [], seconds })));
+  t.same(
+    starts.map((running) => running.map(({ seconds }) => seconds)),
+    [[9], [9, 5], [9, 2]],
+  );
+});
