@@ -20,7 +20,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24, cache: npm }
-      # Faultline builds Toxiproxy with Go.
+      # Go runs actionlint, and builds Toxiproxy if it cannot be downloaded.
       - uses: actions/setup-go@v6
         with: { go-version: stable, cache: false }
       - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/chaos.yml

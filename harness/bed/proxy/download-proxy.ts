@@ -1,4 +1,4 @@
-/** Downloads the upstream Toxiproxy release, for machines without Go, and verifies its checksum. */
+/** Downloads the upstream Toxiproxy release and verifies its checksum. */
 
 import { createHash } from "node:crypto";
 import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -17,7 +17,7 @@ const SHA256: Readonly<Record<string, string>> = {
 
 const RELEASES = "https://github.com/Shopify/toxiproxy/releases/download";
 const SERVER = "toxiproxy-server";
-/** Time until the response starts. It is short so that an offline machine fails fast. */
+/** Time until the response starts. It is short so that an offline machine soon builds instead. */
 const ANSWER_WITHIN_MS = 3_000;
 /** Time for the whole download (7.5 MB). */
 const ARRIVED_WITHIN_MS = 60_000;
@@ -81,7 +81,8 @@ async function fetchBytes(url: string, signal?: AbortSignal): Promise<Buffer | s
 
 /** Node's `fetch` ignores HTTPS_PROXY. curl honours it, with NO_PROXY and the system's certificates. */
 async function curlBytes(url: string, { env, signal }: DownloadOptions): Promise<Buffer | string> {
-  const { failed, stdout, stderr, shortMessage } = await execa("curl", ["-fsSL", url], {
+  const flags = ["-fsSL", "--connect-timeout", String(ANSWER_WITHIN_MS / 1_000)];
+  const { failed, stdout, stderr, shortMessage } = await execa("curl", [...flags, url], {
     env,
     extendEnv: false,
     encoding: "buffer",

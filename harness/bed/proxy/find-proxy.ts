@@ -34,7 +34,7 @@ const SERVER = "toxiproxy-server";
  * Finds a proxy, trying in order:
  * - `FAULTLINE_TOXIPROXY` (a URL, a path or `embedded`)
  * - `toxiproxy-server` on PATH, then in the project's cache
- * - building the pinned release into the cache with Go (about 25 s, once), then downloading it
+ * - downloading the pinned release into the cache, then building it with Go (about 25 s, once)
  * - the embedded server
  * @throws HarnessError PROXY_NOT_FOUND if `FAULTLINE_TOXIPROXY` names no program; NOT_BUILT; the
  * signal's reason if aborted
@@ -47,15 +47,22 @@ export async function findProxy(options: FindProxyOptions): Promise<ProxySource>
   if (places !== null) {
     const { binary, folder } = places;
     const go = findOnPath("go", env["PATH"]);
-    const tries = [
-      ...(go === null ? [] : [() => installProxy(binary, { env, go, folder, onProgress, signal })]),
-      () => downloadProxy(binary, { env, folder, onProgress, signal, releases }),
-    ];
-    for (const attempt of tries) {
-      const why = await attempt();
+    const installed = { kind: "binary", path: binary, version: PROXY_VERSION } as const;
+    const notDownloaded = await downloadProxy(binary, {
+      env,
+      folder,
+      onProgress,
+      signal,
+      releases,
+    });
+    signal?.throwIfAborted();
+    if (notDownloaded === null) return installed;
+    onProgress(`could not download Toxiproxy: ${notDownloaded}`);
+    if (go !== null) {
+      const notBuilt = await installProxy(binary, { env, go, folder, onProgress, signal });
       signal?.throwIfAborted();
-      if (why === null) return { kind: "binary", path: binary, version: PROXY_VERSION };
-      onProgress(`no Toxiproxy: ${why}`);
+      if (notBuilt === null) return installed;
+      onProgress(`could not build Toxiproxy: ${notBuilt}`);
     }
   }
   onProgress("links run through the embedded proxy");

@@ -11,6 +11,9 @@ import { createProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
 import { eventually } from "../local/echo.ts";
 import { echoes, REAL, setUp } from "./proxied-link.ts";
 
+/** Refuses connections. */
+const releases = "http://127.0.0.1:9/none";
+
 await t.test("two servers side by side do not meet", async (t) => {
   const one = await setUp(t, REAL, 141);
   const two = await setUp(t, REAL, 141);
@@ -34,7 +37,6 @@ await t.test(
   "a proxy is found by name, on PATH and in the cache, else it is the embedded one",
   async (t) => {
     const dir = t.testdir({ cache: { "toxiproxy-2.12.0": {} }, bin: {} });
-    const releases = "http://127.0.0.1:9/none";
     const find = (env: Record<string, string>) =>
       findProxy({ env, cacheDir: join(dir, "cache"), releases });
     const url = await find({ FAULTLINE_TOXIPROXY: "http://127.0.0.1:8474/", PATH: "" });
@@ -70,6 +72,41 @@ await t.test("the download goes through HTTPS_PROXY", async (t) => {
   t.same(asked, ["127.0.0.1:9"]);
 });
 
+await t.test("the release is tried first, and Go builds if it is wrong or late", async (t) => {
+  const server = createServer(({ url = "" }, reply) => {
+    if (url.startsWith("/wrong/")) reply.end("not the release");
+  });
+  await once(server.listen(0, "127.0.0.1"), "listening");
+  t.teardown(() => server.close().closeAllConnections());
+  const { port } = server.address() as AddressInfo;
+  const dir = t.testdir({ bin: { go: `#!/bin/sh\necho built > "$GOBIN/server"\n` } });
+  chmodSync(join(dir, "bin", "go"), 0o755);
+  const PATH = `${join(dir, "bin")}:/usr/bin:/bin`;
+  const silentProxy = createServer().on("connect", (_, socket) =>
+    t.teardown(() => socket.destroy()),
+  );
+  await once(silentProxy.listen(0, "127.0.0.1"), "listening");
+  t.teardown(() => silentProxy.close());
+  const HTTPS_PROXY = `http://127.0.0.1:${(silentProxy.address() as AddressInfo).port}`;
+  const cases = [
+    { name: "wrong", scheme: "http", env: { PATH }, why: /SHA-256/ },
+    { name: "silent", scheme: "http", env: { PATH }, why: /no answer in time/ },
+    { name: "proxied", scheme: "https", env: { PATH, HTTPS_PROXY }, why: /curl: \((28|56)\)/ },
+  ];
+  const find = async ({ name, scheme, env, why }: (typeof cases)[number]) => {
+    const lines: string[] = [];
+    await findProxy({
+      env,
+      cacheDir: join(dir, name),
+      releases: `${scheme}://127.0.0.1:${port}/${name}`,
+      onProgress: (line) => lines.push(line),
+    });
+    t.match(lines, [/looking for the release/, why, /go install/], name);
+    t.equal(readFileSync(join(dir, name, "toxiproxy-2.12.0/toxiproxy-server"), "utf8"), "built\n");
+  };
+  await Promise.all(cases.map(find));
+});
+
 await t.test("runs that need an install at once build it once", async (t) => {
   const dir = t.testdir({
     bin: { go: `#!/bin/sh\necho run >> "$COUNT"\nsleep 0.2\necho '#!/bin/sh' > "$GOBIN/server"\n` },
@@ -78,7 +115,8 @@ await t.test("runs that need an install at once build it once", async (t) => {
   chmodSync(join(dir, "bin", "go"), 0o755);
   const env = { PATH: `${join(dir, "bin")}:/usr/bin:/bin`, COUNT: join(dir, "count") };
   const lines: string[] = [];
-  const options = { env, cacheDir: join(dir, "cache"), onProgress: (it: string) => lines.push(it) };
+  const onProgress = (line: string) => lines.push(line);
+  const options = { env, cacheDir: join(dir, "cache"), onProgress, releases };
   await Promise.all([findProxy(options), findProxy(options)]);
   t.equal(lines.filter((line) => line.includes("once: about")).length, 1);
   t.equal(lines.filter((line) => line.includes("waiting for it")).length, 1);
@@ -97,7 +135,7 @@ await t.test("an install that is interrupted ends at once, with all that it star
   const env = { PATH: `${join(dir, "bin")}:/usr/bin:/bin`, BEGUN: begun };
   const interruption = new AbortController();
   const { signal } = interruption;
-  const found = findProxy({ env, cacheDir: join(dir, "cache"), signal });
+  const found = findProxy({ env, cacheDir: join(dir, "cache"), signal, releases });
   const ended = t.rejects(found, { name: "AbortError" });
   t.ok(await eventually(() => existsSync(begun)), "it builds");
   interruption.abort();

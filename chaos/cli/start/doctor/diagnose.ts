@@ -75,7 +75,7 @@ function checkProxy(env: Env): Finding {
     return { name, state: "missing", found: error.message, hint: error.hint };
   }
   if (findOnPath("go", env["PATH"]) !== null) {
-    const hint = "The first run in bed local builds it.";
+    const hint = "The first run in bed local downloads it, or else builds it.";
     return { name, state: "warn", found: "not installed; Go is available", hint };
   }
   const hint =
