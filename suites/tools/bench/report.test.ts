@@ -30,7 +30,9 @@ await t.test("an empty section is filled in place", (t) => {
 
 await t.test("a section from uncommitted code is not written", (t) => {
   const before = readSection("headline");
+  const written = t.capture(process.stderr, "write");
   writeSection("headline", `${before} at 0123abc-dirty`);
+  t.match(written.args(), [[/is unchanged, because the code is not committed/]]);
   t.equal(readSection("headline"), before);
   t.end();
 });
