@@ -15,7 +15,9 @@ function bySite(history: KeptHistory): ReadonlyMap<string | null, readonly Invok
   const sites = new Map<string | null, Invoke[]>();
   for (const invoke of invokesIn(history.lines)) {
     const site = invoke.site ?? null;
-    sites.set(site, [...(sites.get(site) ?? []), invoke]);
+    const invokes = sites.get(site) ?? [];
+    invokes.push(invoke);
+    sites.set(site, invokes);
   }
   return sites;
 }
@@ -38,14 +40,20 @@ await t.test("two sites that share keys each have a probe and half of the client
   const { history, recorder, now } = bench();
   // One VM, reached at two addresses.
   const workload = await workloadOf(t, { spec: SPEC, targets: at(guest, guest), recorder, now });
+  const sharedKeys = (): number => {
+    const [one, other] = [...bySite(history).values()].map((invokes) => keysOf(invokes, "load"));
+    return [...(one ?? [])].filter((key) => other?.has(key)).length;
+  };
   await history.until("2000 operations", () => recorder.counts().ok >= 2_000);
+  // On a busy machine most of those are the probes'. Counting at every line would slow the clients.
+  const isEnough = () => history.lines.length % 200 === 0 && sharedKeys() >= 100;
+  await history.until("100 keys that both sites use", isEnough);
   await workload.finish(now() + 10_000_000);
   const sites = bySite(history);
   t.same(new Set(sites.keys()), new Set(["s1", "s2"]));
   const [first, second] = [sites.get("s1"), sites.get("s2")];
   t.ok(keysOf(first, "probe").has("p0") && keysOf(second, "probe").has("s2.p0"));
-  const shared = [...keysOf(first, "load")].filter((key) => keysOf(second, "load").has(key));
-  t.ok(shared.length > 0, `${shared.length} keys are used at both`);
+  t.ok(sharedKeys() >= 100, `${sharedKeys()} keys are used at both`);
   const writers = [first, second].map(
     (invokes) =>
       new Set(

@@ -83,7 +83,13 @@ await t.test(
     const ends = endsIn(history.lines);
     t.ok(recorder.counts().info >= 10);
     t.ok(ends.every((end) => end.type !== "fail" || end.error === "NOT_CONNECTED"));
-    t.ok(operations.every(({ end, invokedAt }) => end.kind !== "fail" || end.at - invokedAt < 2e6));
+    const failedAfterUs = operations.flatMap(({ end, invokedAt }) =>
+      end.kind === "fail" ? end.at - invokedAt : [],
+    );
+    // The scheduler can interrupt any one of them, so the millisecond bounds only most.
+    const prompt = failedAfterUs.filter((us) => us < 1_000);
+    t.ok(prompt.length > failedAfterUs.length / 2, `failed after ${failedAfterUs.join(", ")} µs`);
+    t.ok(Math.max(...failedAfterUs) < 2_000_000, "none waited for its timeout");
     t.ok(ends.every((end) => end.type !== "info" || /ECONNRESET|CLOSED/.test(end.error)));
     t.ok(failed >= 5);
     t.same(brokenRules(history.lines), []);
@@ -113,7 +119,8 @@ await t.test(
     t.equal(timeouts.length, 1);
     const info = history.lines.find(({ type }) => type === "info");
     const late = (info?.type === "info" ? info.at : 0) - (timeouts[0]?.invokedAt ?? 0);
-    t.ok(late >= 2_000_000, `${late} µs`);
+    // A busy machine delays the timer, but not by a second timeout.
+    t.ok(late >= 2_000_000 && late < 4_000_000, `${late} µs`);
     t.same(brokenRules(history.lines), []);
   },
 );
