@@ -2,7 +2,8 @@
  * Builds a small bootable disk without root: GRUB, Debian's cloud kernel, BusyBox and this machine's
  * Redis, on ext4. `.ci/run` unpacks the packages into the folder that FAULTLINE_VM_PARTS names.
  */
-import { existsSync } from "node:fs";
+import { existsSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { execa } from "execa";
 
 const PARTS = process.env["FAULTLINE_VM_PARTS"] ?? "";
@@ -60,3 +61,15 @@ export async function buildRedisImage(
   const env = { PARTS, PATH, IMAGE: image, INIT: INIT.replace("$COMMAND", command) };
   await execa("sh", ["-ec", BUILD], { cwd, env });
 }
+
+export const IMAGE_OPTIONS = "--option client=redis://vm:6379 --option memoryMB=256";
+
+/** Returns `name`. No time is asserted, so the timeouts allow for a busy machine. */
+export function writeScenario(cwd: string, name: string, ...steps: readonly string[]): string {
+  const head = "topology: { failureTimeout: 2s }\nworkload: probe\nconverge: duplex";
+  const expect = "expect: { intendedOutage: the VM reboots }";
+  writeFileSync(join(cwd, name), `${head}\n${expect}\nsteps: [${steps.join(", ")}]`);
+  return name;
+}
+
+export const KILL = "{ atMs: 0, fault: restart-host, on: active, forMs: 1s }";
