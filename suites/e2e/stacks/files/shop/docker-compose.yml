@@ -33,7 +33,7 @@ services:
       back:
         aliases: [database]
     volumes:
-      - data:/var/lib/postgresql/data
+      - data:/var/lib/postgresql
     healthcheck:
       test: pg_isready -h 127.0.0.1
       interval: 1s
