@@ -2,17 +2,13 @@
  * The README's table: crashes and hangs of the active host, in turns and under one load. Each
  * system takes all its faults in one cluster. Needs what the group `native` needs.
  */
-import {
-  type Cluster,
-  type ClusterOptions,
-  startCluster,
-  type Verdict,
-} from "../../../chaos/index.ts";
+import { type ClusterOptions, startCluster, type Verdict } from "../../../chaos/index.ts";
 import { summarize } from "../../../harness/check/stats.ts";
 import { spanOf } from "../../../reports/model/figures.ts";
 import { whole } from "../../../reports/model/format.ts";
 import type { Bench } from "./bench.ts";
 import { resolutionOf } from "./interruption.ts";
+import { FAULTS, failRepeatedly } from "./repeated-failures.ts";
 import { fact, type Row, unmeasured } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
@@ -25,10 +21,7 @@ export const HEADLINE_COLUMNS = [
   "Write p50, ms",
 ];
 
-const FAULTS = ["restart-host", "pause-host"] as const;
 const WRITES_PER_SECOND = 100;
-const BASELINE_MS = 3_000;
-const RECOVERED_WITHIN = "60s";
 
 /** Each timeout is the system's default. It is passed so that the table cannot misstate it. */
 const SYSTEMS: Readonly<Record<string, { timeoutMs: number; options: ClusterOptions }>> = {
@@ -47,12 +40,14 @@ function pair(timeoutMs: number, options: ClusterOptions) {
 
 export async function headline(bench: Bench): Promise<readonly Row[]> {
   const rows: Row[] = [];
+  const rounds = bench.count(20, 100);
   for (const [name, { timeoutMs, options }] of Object.entries(SYSTEMS)) {
+    const onRound = (round: number) => bench.say(`headline: ${name}, round ${round} of ${rounds}`);
     const result = withRecords(async (out) => {
       const load = { rate: WRITES_PER_SECOND };
       const cluster = await startCluster({ ...options, workload: "probe", load, seed: 1, out });
       try {
-        return await failRepeatedly(cluster, name, bench);
+        return await failRepeatedly(cluster, { rounds, faults: FAULTS, onRound });
       } finally {
         await cluster.close();
       }
@@ -62,26 +57,6 @@ export async function headline(bench: Bench): Promise<readonly Row[]> {
     rows.push(await row.catch((error: unknown) => unmeasured(`system: ${name}`, error)));
   }
   return rows;
-}
-
-async function failRepeatedly(cluster: Cluster, name: string, bench: Bench): Promise<Verdict> {
-  await cluster.load();
-  await cluster.run(BASELINE_MS);
-  const rounds = bench.count(20, 100);
-  for (let round = 1; round <= rounds; round += 1) {
-    bench.say(`headline: ${name}, round ${round} of ${rounds}`);
-    // The order alternates, so that each fault hits both hosts.
-    for (const fault of round % 2 === 0 ? FAULTS : FAULTS.toReversed()) {
-      const injected = await cluster.inject({ fault, on: "active" });
-      await cluster.waitFor("served", RECOVERED_WITHIN);
-      await cluster.run(400);
-      await injected.heal();
-      await cluster.waitFor("redundant", RECOVERED_WITHIN);
-      // The wait varies, so that the next fault falls anywhere between two heartbeats.
-      await cluster.run(500 + ((round * 37) % 100));
-    }
-  }
-  return cluster.finish();
 }
 
 function rowOf(name: string, timeoutMs: number, result: Verdict): Row {
