@@ -1,5 +1,13 @@
 /** Reads the files that earlier releases wrote. Never regenerate them. */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  closeSync,
+  mkdirSync,
+  openSync,
+  readdirSync,
+  readFileSync,
+  writeFileSync,
+  writeSync,
+} from "node:fs";
 import { basename, join } from "node:path";
 import { gunzipSync } from "node:zlib";
 
@@ -18,5 +26,27 @@ export function unpacked(folder: string): Record<string, Buffer> {
 export function unpackInto(target: string, folder: string): void {
   for (const [name, bytes] of Object.entries(unpacked(folder))) {
     writeFileSync(join(target, name), bytes);
+  }
+}
+
+const BLOCK_BYTES = 4_096;
+const NUMBER_BYTES = 4;
+
+/** A `.sparse` file has a disk's last and nonzero blocks, each after its 32-bit number. */
+function expandDisk(path: string, sparse: Buffer): void {
+  const disk = openSync(path, "w", 0o600);
+  for (let at = 0; at < sparse.length; at += NUMBER_BYTES + BLOCK_BYTES) {
+    writeSync(disk, sparse, at + NUMBER_BYTES, BLOCK_BYTES, sparse.readUInt32BE(at) * BLOCK_BYTES);
+  }
+  closeSync(disk);
+}
+
+/** Creates `target` as a folder of `up --data`. */
+export function unpackData(target: string, folder: string): void {
+  mkdirSync(target);
+  for (const [name, bytes] of Object.entries(unpacked(folder))) {
+    const path = join(target, basename(name, ".sparse"));
+    if (name.endsWith(".sparse")) expandDisk(path, bytes);
+    else writeFileSync(path, bytes);
   }
 }

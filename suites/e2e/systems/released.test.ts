@@ -1,24 +1,13 @@
-/** The guides' adapter and fault, and a native guest's volume, of release f1906709 still work. */
-import { closeSync, mkdirSync, openSync, readFileSync, writeSync } from "node:fs";
+/** The guides' adapter and fault of release f1906709, and released volumes, still work. */
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { unpackInto } from "../../compat/fixtures.ts";
-import { faultline } from "../../support/command.ts";
+import { unpackData, unpackInto } from "../../compat/fixtures.ts";
+import { faultline, waitFor } from "../../support/command.ts";
 import { askGuest, freePort } from "../../support/guest.ts";
 import { needsMount } from "../../support/native.ts";
 import { needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
-
-const BLOCK = 4_096;
-
-/** `<path>.sparse` has the disk's last and nonzero blocks, each after its 32-bit number. */
-function expandDisk(path: string): void {
-  const stored = readFileSync(`${path}.sparse`);
-  const disk = openSync(path, "w", 0o600);
-  for (let at = 0; at < stored.length; at += 4 + BLOCK) {
-    writeSync(disk, stored, at + 4, BLOCK, stored.readUInt32BE(at) * BLOCK);
-  }
-  closeSync(disk);
-}
+import { needsImage } from "../../support/vm-image.ts";
 
 const needsRedis = needs("redis-sentinel");
 
@@ -45,18 +34,36 @@ await t.test("the fault takes effect, and the checker runs", needs("etcd"), asyn
 
 const needsGuest = needsMount().skip === false ? needsRedis : needsMount();
 
-await t.test("the volume of `up --guest redis` opens with its data", needsGuest, async (t) => {
+for (const release of ["f1906709", "86958241"]) {
+  await t.test(`the Redis volume of ${release} opens with its data`, needsGuest, async (t) => {
+    const cwd = userProject(t);
+    unpackData(join(cwd, "data"), `${release}/volume`);
+    const server = { address: "127.0.0.1", port: await freePort() };
+    const up = faultline(`up --guest redis --data data --port ${server.port}`, cwd);
+    try {
+      await up.prints(/is up/);
+      t.equal(await askGuest(server, "GET", "release"), release);
+      t.equal(await askGuest(server, "LINDEX", "orders", "1"), "milk");
+    } finally {
+      await up.stop();
+    }
+  });
+}
+
+// The image is a boot sector that counts its boots on its disk and prints the count. It serves no
+// client. The release booted it once, so a new copy of the image would print "boot 1".
+const needsQemu = { ...needsGuest, skip: needsGuest.skip || needsImage().skip };
+await t.test("the volume of a VM image boots with its data", needsQemu, async (t) => {
   const cwd = userProject(t);
-  const data = join(cwd, "data");
-  mkdirSync(data);
-  unpackInto(data, "f1906709/volume");
-  for (const host of ["a", "b"]) expandDisk(join(data, `${host}.disk`));
-  const server = { address: "127.0.0.1", port: await freePort() };
-  const up = faultline(`up --guest redis --data data --port ${server.port}`, cwd);
+  unpackInto(cwd, "86958241/image");
+  unpackData(join(cwd, "data"), "86958241/image-volume");
+  const options = "--option client=redis://vm:6379 --option memoryMB=64";
+  const up = faultline(`up --guest ./counter.img --data data ${options}`, cwd);
   try {
-    await up.prints(/is up/);
-    t.equal(await askGuest(server, "GET", "release"), "f1906709");
-    t.equal(await askGuest(server, "LINDEX", "orders", "1"), "milk");
+    const [, folder = ""] = (await up.prints(/goes to .*\/(?=\*\.guest\.log)/)).split("goes to ");
+    const logs = ["a", "b"].map((host) => join(folder, `${host}.guest.log`));
+    const printed = () => logs.filter(existsSync).map((log) => readFileSync(log, "utf8"));
+    t.equal(await waitFor(() => /boot \d/.exec(printed().join())?.[0]), "boot 2");
   } finally {
     await up.stop();
   }
