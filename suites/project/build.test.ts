@@ -21,7 +21,7 @@ async function checkout(t: Test) {
   const module = join(root, ".config/build-stamp.mjs");
   copyFileSync(".config/build-stamp.mjs", module);
   const { inspectBuild } = (await import(pathToFileURL(module).href)) as {
-    inspectBuild(flags: readonly string[]): Build;
+    inspectBuild: (flags: readonly string[]) => Build;
   };
   return { root, inspect: (...flags: string[]) => inspectBuild(flags) };
 }

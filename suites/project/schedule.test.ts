@@ -13,8 +13,8 @@ interface Job {
 const { lanesOf, runScheduled } = (await import(
   pathToFileURL(resolve(".config/test-schedule.mjs")).href
 )) as {
-  lanesOf(path: string): readonly string[];
-  runScheduled(jobs: readonly Job[], run: (job: Job) => Promise<void>): Promise<void>;
+  lanesOf: (path: string) => readonly string[];
+  runScheduled: (jobs: readonly Job[], run: (job: Job) => Promise<void>) => Promise<void>;
 };
 
 /** The jobs that were running at each start, the new one last. A second is one turn of the loop. */
