@@ -6,6 +6,8 @@ import { VolatileDisk } from "../../../harness/systems/adapter/devices/volatile-
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 
 const SIZE = 16 * 4_096;
+/** The start of an ext4 journal of two blocks. */
+const JOURNAL_HEADER = "c03b399800000004000000000000100000000002";
 const ignore = (): void => undefined;
 
 function open(t: Test): VolatileDisk {
@@ -73,7 +75,7 @@ await t.test("only a flush that was performed makes a write durable", async (t) 
 function overwritten(t: Test, meanwhile: (disk: VolatileDisk) => void = ignore) {
   const disk = open(t);
   const before = Buffer.alloc(SIZE, 1);
-  before.write("c03b399800000004000000000000100000000002", 2 * 4_096, "hex");
+  before.write(JOURNAL_HEADER, 2 * 4_096, "hex");
   disk.write(0, before, ignore);
   disk.flush(ignore);
   disk.write(0, Buffer.alloc(SIZE, 2), ignore);
@@ -105,4 +107,39 @@ await t.test("a disk that skipped a flush is not torn", async (t) => {
     disk.flush(ignore);
   });
   t.match(sectors, /^o+$/);
+});
+
+await t.test("a tear of new blocks changes no other block and no other disk", async (t) => {
+  const disk = open(t);
+  // The first write makes the journal known. Blocks 4 and 5 have never been written.
+  disk.write(2 * 4_096, Buffer.from(JOURNAL_HEADER.padEnd(1_024, "0"), "hex"), ignore);
+  disk.flush(ignore);
+  disk.write(4 * 4_096, Buffer.alloc(4_096, 4), ignore);
+  disk.write(5 * 4_096, Buffer.alloc(4_096, 5), ignore);
+  const [kept, lost] = disk.tear(forkRandom(1, "tear"));
+  disk.losePower();
+  const count = (block: number, byte: number): number =>
+    disk.read(block * 4_096, 4_096).filter((stored) => stored === byte).length / 512;
+  t.same([count(4, 4) + count(5, 5), count(4, 0) + count(5, 0)], [kept, lost]);
+  t.equal(kept + lost, 16);
+  const other = open(t);
+  other.write(0, Buffer.alloc(4_096, 9), ignore);
+  other.losePower();
+  t.same(other.read(0, 4_096), Buffer.alloc(4_096), "a lost first write leaves zeros");
+});
+
+await t.test("a disk is not torn after a failed request, until it has lost power", async (t) => {
+  const failOnce = (disk: VolatileDisk): void => {
+    disk.setFault({ kind: "error", on: ["write"], code: "EIO" });
+    t.equal(disk.errorOf("read"), 0);
+    t.not(disk.errorOf("write"), 0);
+    disk.setFault({ kind: "none" });
+  };
+  t.match(overwritten(t, failOnce).sectors, /^o+$/);
+  const afterPowerLoss = overwritten(t, (disk) => {
+    failOnce(disk);
+    disk.losePower();
+    disk.write(0, Buffer.alloc(SIZE, 2), ignore);
+  });
+  t.match(afterPowerLoss.sectors, /n/);
 });

@@ -125,15 +125,20 @@ export class VolatileDisk implements NbdDevice {
 
   /** Completes all requests without effect until the power loss, so that the page cache can be read. */
   beginPowerLoss(): void {
-    [this.#isDying, this.#isHeld, this.#onAimed] = [true, false, null];
+    this.#isDying = true;
+    this.#isHeld = false;
+    this.#onAimed = null;
     this.setFault(this.#fault);
   }
 
   /** Drops the unflushed writes and the waiting flushes. The client must be disconnected. */
   losePower(): void {
     this.#takeWaiting();
-    [this.#isDying, this.#isHeld, this.#onAimed] = [false, false, null];
-    [this.hasFailed, this.#hasSkippedFlush] = [false, false];
+    this.#isDying = false;
+    this.#isHeld = false;
+    this.#onAimed = null;
+    this.hasFailed = false;
+    this.#hasSkippedFlush = false;
     for (const [block, bytes] of this.#flushed) this.#store(block * BLOCK_SIZE, bytes);
     this.#flushed.clear();
   }
