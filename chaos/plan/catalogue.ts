@@ -26,9 +26,15 @@ export function scenarioNames(): readonly string[] {
  * @param nameOrPath name of a built-in scenario, or path of a YAML or JSON file
  * @param system the system that it will run on, if the user named one
  * @param options those that the user gave for that system
+ * @param guest the guest that it will run with, if the user named one
  * @throws HarnessError BAD_SCENARIO if it does not exist or is invalid
  */
-export function loadScenario(nameOrPath: string, system?: string, options?: object): Scenario {
+export function loadScenario(
+  nameOrPath: string,
+  system?: string,
+  options?: object,
+  guest?: string,
+): Scenario {
   if (scenarioNames().includes(nameOrPath)) {
     const path = join(FOLDER, `${nameOrPath}${ENDING}`);
     const scenario = parseScenario(readDataFile(path), path);
@@ -42,9 +48,10 @@ export function loadScenario(nameOrPath: string, system?: string, options?: obje
   }
   const text = readDataFile(nameOrPath, FILE_BYTES_MAX);
   // A file that is valid as it stands is moved to the system later, so that a batch can skip it.
-  const isValid = system === undefined || mistakeOf(() => parseScenario(text, nameOrPath)) === null;
+  const isValid =
+    (system ?? guest) === undefined || mistakeOf(() => parseScenario(text, nameOrPath)) === null;
   if (isValid) return parseScenario(text, nameOrPath);
-  return parseScenario(text, nameOrPath, system, options);
+  return parseScenario(text, nameOrPath, system, options, guest);
 }
 
 function unknownScenario(nameOrPath: string): HarnessError {

@@ -264,6 +264,7 @@ export type Scenario = v.InferOutput<typeof scenarioSchema> & {
 /**
  * @param path for messages and the default name
  * @param system the system of a scenario that names none. Default: the pair
+ * @param guest the guest of a scenario that names none
  * @throws HarnessError BAD_SCENARIO with the file, line and column of each problem
  */
 export function parseScenario(
@@ -271,6 +272,7 @@ export function parseScenario(
   path: string,
   system?: string,
   options?: object,
+  guest?: string,
 ): Scenario {
   // The options can decide which nodes and sites exist.
   const scenario = parseDataFile(text, path, scenarioSchema, (fields: { options?: unknown }) => {
@@ -278,6 +280,7 @@ export function parseScenario(
     const isMerged = options !== undefined && isFields(own);
     return {
       ...(system === undefined ? {} : { system }),
+      ...(guest === undefined ? {} : { guest }),
       ...fields,
       ...(isMerged ? { options: { ...own, ...options } } : {}),
     };

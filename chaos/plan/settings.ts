@@ -7,6 +7,7 @@ import * as v from "valibot";
 import { BEDS } from "../../harness/record/beds.ts";
 import type { Gates } from "../../harness/record/types.ts";
 import { readDuration } from "../../harness/support/input/duration.ts";
+import { readPerSecond } from "../../harness/support/input/per-second.ts";
 import {
   byteCount,
   duration,
@@ -98,7 +99,7 @@ export const SETTINGS = {
     flag: "--rate <n>",
     help: "operations a second, in an open loop",
     schema: quantity({
-      read: (text) => (/^\d+(\.\d+)?(\/s)?$/.test(text) ? Number.parseFloat(text) : null),
+      read: readPerSecond,
       min: 1,
       max: 10_000,
       expected: "operations a second, from 1 to 10000",

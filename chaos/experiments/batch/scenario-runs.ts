@@ -194,7 +194,7 @@ function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario 
   const cell = guest === undefined ? cellScenario(name, choice) : null;
   if (cell !== null) return cell;
   const nameOrPath = /\.(ya?ml|json)$/.test(name) ? resolve(cwd, name) : name;
-  const scenario = loadScenario(nameOrPath, system, options);
+  const scenario = loadScenario(nameOrPath, system, options, guest);
   if ((system ?? options ?? guest) === undefined) return scenario;
   parseSystem({ system: system ?? scenario.system, options, guest: guest ?? scenario.guest });
   const isBuiltIn = scenarioNames().includes(name);

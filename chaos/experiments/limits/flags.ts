@@ -7,6 +7,7 @@ import {
 } from "../../../harness/record/fibre.ts";
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import { readDuration, readDurationWithUnit } from "../../../harness/support/input/duration.ts";
+import { readPerSecond } from "../../../harness/support/input/per-second.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 
 export const AXES = ["distance", "miles", "km", "rtt"] as const;
@@ -23,17 +24,6 @@ const KM: Reader = (text) => {
   const length = MILES(text);
   if (length === null || !/[a-z]/i.test(text)) return length;
   return Number((length * KM_PER_MILE).toPrecision(14));
-};
-/** `50 rps`, `1k`, `3000/min`, `20 requests per second`. */
-const PER_SECOND: Reader = (text) => {
-  const [, amount, kilo, per = "s"] =
-    /^(\d*\.?\d+) ?(k)? ?(?:[rtq]p([smh])|hz|(?:req|requests?|ops?|tx|writes)? ?(?:(?:\/|per |a )\s*([a-z]+))?)$/i
-      .exec(text)
-      ?.filter((group: string | undefined, index) => index < 3 || group !== undefined) ?? [];
-  const seconds = readDuration(`1${per}`, "s");
-  return amount === undefined || seconds === null
-    ? null
-    : (Number(amount) * (kilo ? 1e3 : 1)) / seconds;
 };
 /** In kilobytes per second. A bare number is refused: it could mean bits or bytes. */
 const RATES: Units = {
@@ -81,7 +71,7 @@ const QUANTITIES = {
   routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },
   level: { example: "2,3", min: 2, max: 3 },
   samples: { example: "2000", min: 20, max: 200_000 },
-  rate: { example: "200", min: 1, max: 10_000, unit: "/s", units: PER_SECOND },
+  rate: { example: "200", min: 1, max: 10_000, unit: "/s", units: readPerSecond },
   bootMs: { example: "30s", max: 600_000, unit: "ms", units: MS },
   jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
   loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },

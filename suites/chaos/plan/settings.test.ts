@@ -1,10 +1,12 @@
 /**
  * Every declared setting has a flag, and survives from the command line into the replay command.
  */
+import { join } from "node:path";
 import { Command } from "@commander-js/extra-typings";
 import t from "tap";
 import { settingOptions } from "../../../chaos/cli/shared/setting-options.ts";
 import { prepareRuns, replayCommand } from "../../../chaos/experiments/batch/scenario-runs.ts";
+import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { type RunSettings, SETTINGS, type Setting } from "../../../chaos/plan/settings.ts";
 
 const place = { cwd: ".", env: {}, signal: new AbortController().signal };
@@ -82,4 +84,21 @@ await t.test("a stored plan is replayed with only what it cannot supply", async 
   t.strictSame(replayed({ ...beside, ...held }, real), { ...stored, ...beside });
   t.strictSame(replayed({ workload: "register" }, real), stored);
   t.strictSame(replayed({ plan: "edited.json" }), { ...stored, bed: "sim" });
+});
+
+await t.test("--rate takes the units that `limits` takes", async (t) => {
+  for (const text of ["50", "50/s", "50 rps", "3000/min", "0.05k", "50 requests per second"])
+    t.same(parsedOrNull("--rate", text), { rate: 50 }, text);
+  for (const text of ["fast", "50 MB/s", "0 rps", "30/min", "11k", "50 per fortnight"])
+    t.equal(parsedOrNull("--rate", text), null, text);
+});
+
+await t.test("a scenario's volume is checked against the guest of --guest", async (t) => {
+  const steps = "steps: [{ atMs: 0, fault: kill-host, on: active }]";
+  const cwd = t.testdir({ "large.yaml": `topology: { volumeBlocks: 1048576 }\n${steps}` });
+  const load = (guest?: string) =>
+    loadScenario(join(cwd, "large.yaml"), undefined, undefined, guest);
+  t.match(load("postgres"), { guest: "postgres", topology: { volumeBlocks: 1_048_576 } });
+  for (const guest of [undefined, "sqlite"])
+    t.throws(() => load(guest), /volumeBlocks must be at most/, guest ?? "default");
 });
