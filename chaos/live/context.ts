@@ -18,6 +18,8 @@ export interface LiveContext {
   readonly unit: "mi" | "km";
   /** What the VMs run. */
   readonly guest: GuestDefinition;
+  /** The folder with the hosts' disks. Undefined if they are elsewhere, as in Docker volumes. */
+  readonly dataDir?: string | undefined;
   /** With its token. Null without a web console. */
   readonly consoleUrl: string | null;
   /** Runs `act` after all earlier ones. Calls that change the rig must not overlap. */

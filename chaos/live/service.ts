@@ -34,6 +34,7 @@ export interface ServiceOptions {
   readonly routeFactor?: number;
   readonly unit?: LiveContext["unit"];
   readonly guest?: LiveContext["guest"];
+  readonly dataDir?: LiveContext["dataDir"];
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly Injection[];
   /** The faults that can be injected. Default: the built-in ones. */
@@ -55,6 +56,7 @@ export class ClusterService implements LiveContext {
   readonly unit: LiveContext["unit"];
   readonly guest: LiveContext["guest"];
   readonly planRestart: LiveContext["planRestart"];
+  readonly dataDir: LiveContext["dataDir"];
   consoleUrl: string | null = null;
   readonly #folder: string;
   #server: ControlServer | null = null;
@@ -84,6 +86,7 @@ export class ClusterService implements LiveContext {
     this.unit = options.unit ?? "mi";
     this.guest = options.guest ?? guestOf({});
     this.planRestart = options.planRestart;
+    this.dataDir = options.dataDir;
     this.#folder = options.folder;
     this.faults = new HandFaults(
       rig,

@@ -54,7 +54,7 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     level: levelOf(vmName(0)),
     vm: rig.serviceName ?? vmName(0),
     vms: (has(rig, "vm") ? vmsInTopology(topology) : []).map((vm) =>
-      vmStatusOf(onVm(rig, vm), vm, levelOf(vm), pool),
+      vmStatusOf(onVm(rig, vm), { vm, level: levelOf(vm), pool, dataDir: context.dataDir }),
     ),
     proxy: rig.proxy,
     now: rig.now(),
@@ -90,8 +90,14 @@ export function runningLevelOf(rig: Rig): number | undefined {
   return active && levelsOf(rig).get(`host ${active.host}`);
 }
 
+interface VmContext extends Pick<LiveContext, "dataDir"> {
+  readonly vm: string;
+  readonly level: number;
+  readonly pool: Capacity | undefined;
+}
+
 /** The status of one VM on a pair, or in a pool. */
-function vmStatusOf(rig: RealRig, vm: string, level: number | null, pool?: Capacity): VmStatus {
+function vmStatusOf(rig: RealRig, { vm, level, pool, dataDir }: VmContext): VmStatus {
   const hosts = rig.hosts();
   // A paused host cannot report that it has lost the VM.
   const awake = hosts.filter(({ host, alive }) => alive && !rig.isPaused(host));
@@ -105,7 +111,7 @@ function vmStatusOf(rig: RealRig, vm: string, level: number | null, pool?: Capac
       active !== null &&
       (pool === undefined ? awake.filter(isInSync).length >= 2 : pool.tolerates > 0),
     resyncPercent: isCopying ? resyncPercentOf(rig) : null,
-    health: healthOf(rig),
+    health: healthOf(rig, dataDir),
     clients: rig.clients(),
     hosts,
   };
@@ -116,24 +122,29 @@ function isInSync({ derived }: HostView): boolean {
 }
 
 const reportsOf = eventFold(
-  () => new Map<string, HostHealth["components"]>(),
-  (reports, event) => {
-    if (event.what !== "health") return reports;
-    const components = event.components as readonly ComponentHealth[];
-    return reports.set(
-      event.source,
-      components.map((it) => (it.state === "ok" ? it : { ...it, hint: HINTS[it.code] })),
-    );
-  },
+  () => new Map<string, readonly ComponentHealth[]>(),
+  (reports, event) =>
+    event.what === "health"
+      ? reports.set(event.source, event.components as readonly ComponentHealth[])
+      : reports,
 );
 
 /** A dead or paused host is left out, because its last report is stale. */
-export function healthOf(rig: Rig): readonly HostHealth[] {
+export function healthOf(rig: Rig, dataDir?: string): readonly HostHealth[] {
   const reports = reportsOf(rig);
   return rig.topology.hosts.flatMap((host) => {
     const components = reports.get(`host ${host}`);
     return components === undefined || !rig.alive(host) || rig.isPaused(host)
       ? []
-      : { host, components };
+      : { host, components: components.map((component) => withHint(component, dataDir)) };
   });
+}
+
+function withHint(
+  component: ComponentHealth,
+  dataDir = "the file system that holds this host's disk",
+): HostHealth["components"][number] {
+  if (component.state === "ok") return component;
+  const freeSpace = `Free space in ${dataDir}. The host then takes its disk back by itself.`;
+  return { ...component, hint: component.isFull === true ? freeSpace : HINTS[component.code] };
 }

@@ -184,6 +184,7 @@ async function runCluster(
       folder,
       level: levelOf(spec),
       planRestart: controller || !hasCapability(spec, "vm") ? undefined : planRestart,
+      dataDir: controller ? undefined : dataDir,
       known: faultsOf(spec),
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       unit: /k/i.test(String(options.distance)) ? "km" : "mi",

@@ -71,7 +71,8 @@ function poolAlerts({ pool }: ClusterStatus, cure: string | null): readonly Clus
   return [{ code: "pool-overcommitted", details, hint }];
 }
 
-type Finding = HostHealth["components"][number] & { readonly host: string; readonly of: VmStatus };
+/** A component with a problem, and where it is. */
+type Finding = HostHealth["components"][number] & { readonly host: string; readonly vm: VmStatus };
 
 const distinct = <Value>(values: readonly Value[]): readonly Value[] => [...new Set(values)];
 
@@ -84,38 +85,41 @@ export function healthAlerts(
   { vms = [] }: Pick<ClusterStatus, "vms">,
   cure: string | null,
 ): readonly ClusterAlert[] {
-  const problems = vms
-    .flatMap((of) =>
-      (of.health ?? []).flatMap(({ host, components }) =>
-        components.map((it): Finding => ({ ...it, host, of })),
-      ),
-    )
-    .filter(({ state }) => state !== "ok");
+  const problems = vms.flatMap(findingsOf);
   return distinct(problems.map(({ code = "" }) => code)).map((code) => {
-    const own = problems.filter((it) => it.code === code);
-    const steps = own.flatMap((it) => stepFor(it, vms.length > 1 ? ` --vm ${it.of.vm}` : "") ?? []);
-    const [first] = own;
-    const fallback = `${first?.hint} See \`faultline logs ${first?.host}\`.`;
+    const findings = problems.filter((finding) => finding.code === code);
+    const steps = findings.flatMap((finding) => {
+      const vmFlag = vms.length > 1 ? ` --vm ${finding.vm.vm}` : "";
+      return stepFor(finding, vmFlag) ?? [];
+    });
+    const usual = distinct(findings.map(({ hint }) => hint)).join(" ");
+    const fallback = `${usual} See \`faultline logs ${findings[0]?.host}\`.`;
     const hints = [...(cure === null ? [] : [cure]), ...distinct(steps)];
-    return { code, details: detailsOf(own, vms.length), hint: hints.join(" ") || fallback };
+    return { code, details: detailsOf(findings, vms.length), hint: hints.join(" ") || fallback };
   });
+}
+
+function findingsOf(vm: VmStatus): readonly Finding[] {
+  return (vm.health ?? [])
+    .flatMap(({ host, components }) => components.map((component) => ({ ...component, host, vm })))
+    .filter(({ state }) => state !== "ok");
 }
 
 function detailsOf(findings: readonly Finding[], vmCount: number): readonly string[] {
   return distinct(findings.map(({ host }) => host)).map((host) => {
-    const own = findings.filter((it) => it.host === host);
-    const vms = distinct(own.map(({ of }) => of.vm));
+    const ofHost = findings.filter((finding) => finding.host === host);
+    const vms = distinct(ofHost.map(({ vm }) => vm.vm));
     const where = vms.length < vmCount ? ` (${vms.join(", ")})` : "";
-    return `host ${host}${where}: ${distinct(own.map(({ detail }) => detail)).join("; ")}`;
+    return `host ${host}${where}: ${distinct(ofHost.map(({ detail }) => detail)).join("; ")}`;
   });
 }
 
 /** The decision that is left to the operator, if there is one. */
-function stepFor({ name, host, detail = "", of }: Finding, vmFlag: string): string | null {
+function stepFor({ name, host, detail = "", vm }: Finding, vmFlag: string): string | null {
   if (name !== "redundancy") return null;
-  const derived = of.hosts.find((it) => it.host === host)?.derived;
+  const derived = vm.hosts.find((view) => view.host === host)?.derived;
   if (derived === "split-brain" || derived === "stopped") {
-    const choices = of.hosts.map((it) => `\`faultline resolve --keep ${it.host}${vmFlag}\``);
+    const choices = vm.hosts.map((view) => `\`faultline resolve --keep ${view.host}${vmFlag}\``);
     return `Choose the copy to keep: ${choices.join(" or ")}.`;
   }
   if (detail.includes("drained"))
@@ -124,6 +128,12 @@ function stepFor({ name, host, detail = "", of }: Finding, vmFlag: string): stri
     return `Run \`faultline fault restart-host --on ${host} --for 1s\`.`;
   if (detail.includes("force-boot --damaged"))
     return `To accept the loss of those blocks, run \`faultline force-boot ${host} --damaged${vmFlag}\`.`;
-  if (of.active !== null || (derived !== "blocked" && derived !== "suspended")) return null;
+  if (vm.active !== null || (derived !== "blocked" && derived !== "suspended")) return null;
+  const failedDisks = findingsOf(vm).filter(({ code }) => code === "disk-dead");
+  // A full disk loses nothing, so forcing either host would give up writes for no reason.
+  const fullDisk = failedDisks.find(({ isFull }) => isFull === true);
+  if (fullDisk !== undefined) return fullDisk.hint ?? null;
+  // A host cannot boot from a disk that is out of service.
+  if (failedDisks.some((disk) => disk.host === host)) return null;
   return `If its peer is lost for good, \`faultline force-boot ${host}${vmFlag}\` serves from this copy, without any newer writes of the peer.`;
 }

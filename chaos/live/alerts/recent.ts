@@ -23,10 +23,15 @@ const LASTING: ReadonlySet<string> = new Set([
 const BUSY_HINT =
   "Unless you paused a process yourself, this machine is too busy for the cluster's timeouts. Stop other programs, or start the cluster with a longer --failure-timeout.";
 const SAVE_HINT = "Free space beside the disks. The host then tries again.";
+const DAMAGE_HINT = "No action is needed now. Replace the disk if the damage recurs.";
+/** `blocks-repaired` ends these alerts of the same host, whose advice no longer applies. */
+const ENDED_BY_REPAIR = ["bad-block", "torn-block"];
 const ADVICE: Readonly<Record<string, string>> = {
   [MACHINE_BUSY]: BUSY_HINT,
   "save-failed": SAVE_HINT,
   "dr-save-failed": SAVE_HINT,
+  "blocks-repaired": DAMAGE_HINT,
+  "bad-metadata": DAMAGE_HINT,
   "volume-full": "Delete data in the guest, or start a new cluster with a larger volume.",
   "machines-differ": "Compare the disks with `faultline audit`.",
   "sums-differ": "Compare the disks with `faultline audit`.",
@@ -66,6 +71,8 @@ const foldOf = eventFold<Folded>(
       state.raised.set(key, { code: MACHINE_BUSY, source, detail: stall, at });
     } else if (isEvent(event, "alert") && !LASTING.has(event.code)) {
       const { code, detail } = event;
+      if (code === "blocks-repaired")
+        for (const ended of ENDED_BY_REPAIR) state.raised.delete(`${ended} ${source}`);
       state.raised.set(`${code} ${source}`, { code, source, detail, at });
     }
     return state;

@@ -25,6 +25,8 @@ export interface HostHealth {
     readonly code?: string;
     readonly detail?: string;
     readonly hint?: string;
+    /** With `disk-dead`: the disk's file system has no space left. */
+    readonly isFull?: true;
   }[];
 }
 

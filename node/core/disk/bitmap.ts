@@ -4,7 +4,8 @@
  */
 import { invariant } from "../invariant.ts";
 import { SECTOR_SIZE } from "../units.ts";
-import { type Crc32, isBlank, viewOf } from "./slots.ts";
+import { differingSectors } from "./sectors.ts";
+import { type Crc32, type DiskReader, isBlank, viewOf } from "./slots.ts";
 
 export type Bitmap = ReturnType<typeof openBitmap>;
 
@@ -53,6 +54,22 @@ export function openBitmap(crc32: Crc32, stored: Uint8Array, count: number) {
     clear: (index: number): void => change(index, false),
     /** Set bits, ascending. */
     indices: (): ReadonlySet<number> => setBits(bytes, count),
+    /**
+     * Compares the sectors that hold the bits from `first` up to `end` with the disk. Those that
+     * differ are written again with the next changes.
+     *
+     * @param read reads the bitmap on the disk, by offset within it
+     * @returns false if a sector differs
+     */
+    verify: (read: DiskReader["read"], first: number, end: number): boolean => {
+      const from = Math.floor(first / BITS_PER_SECTOR) * SECTOR_SIZE;
+      const expected = bytes.subarray(from, bitmapSectors(end) * SECTOR_SIZE);
+      const damaged = differingSectors(read(from, expected.length), expected)
+        .map((offset) => (from + offset) / SECTOR_SIZE)
+        .filter((sector) => !touched.has(sector));
+      for (const sector of damaged) touched.add(sector);
+      return damaged.length === 0;
+    },
     /** Sectors changed since the last call, ascending. */
     takeTouched: (): readonly TouchedSector[] =>
       takeAscending(touched).map((sector) => {

@@ -92,13 +92,13 @@ function firstPage(identity: DiskIdentity): string {
   return JSON.stringify(blankPage({ ...identity, volumes }));
 }
 
-export function writeSuperblock(
-  { raw, crc32 }: Medium,
+export function encodeSuperblock(
+  crc32: Crc32,
   identity: DiskIdentity,
   layout: VmLayout,
-): void {
+): Uint8Array {
   const superblock = { sequence: 0, json: superblockJson(identity, layout) };
-  raw.write(0, encodeSlot(crc32, SUPER_MAGIC, superblock, SUPERBLOCK_SIZE));
+  return encodeSlot(crc32, SUPER_MAGIC, superblock, SUPERBLOCK_SIZE);
 }
 
 /**

@@ -2,10 +2,9 @@
 import { sumOfBlock } from "../block-sum.ts";
 import type { BootBlock } from "../machine/entry.ts";
 import { BLOCK_SIZE, type Lba } from "../units.ts";
-import type { VolumeLayout } from "./layout.ts";
 import type { ReadBlock } from "./ops.ts";
 import type { DiskReader } from "./slots.ts";
-import { eachWritten, sumTableSize } from "./sums.ts";
+import type { OpenVolume } from "./volume.ts";
 
 export interface AllBlocks {
   readonly blocks: readonly BootBlock[];
@@ -19,25 +18,23 @@ const ENTRIES_A_TURN = 4_096;
 
 /** Reads a disk's volumes incrementally, yielding between turns. */
 export function* readVolumes(
-  { read, crc32 }: DiskReader,
-  volumes: readonly VolumeLayout[],
+  { read }: DiskReader,
+  volumes: Iterable<OpenVolume>,
 ): Generator<void, AllBlocks> {
   const blocks: BootBlock[] = [];
   const bad: ReadBlock[] = [];
-  for (const layout of volumes) {
+  for (const { layout, sums } of volumes) {
     const { volume } = layout;
-    // Read the table from disk, not memory, to detect corruption in the table too.
-    const table = read(layout.sums, sumTableSize(layout.blocks));
     // Two arrays of numbers: an object for each block would add 12 MB to the boot of a full volume.
     const written: Lba[] = [];
     const expected: number[] = [];
     for (let first = 0; first < layout.blocks; first += ENTRIES_A_TURN) {
       if (first > 0) yield;
-      const blocks = Math.min(layout.blocks, first + ENTRIES_A_TURN);
-      eachWritten(crc32, table, { volume, first, blocks }, (lba, entry) => {
+      for (const lba of sums.written(first, Math.min(layout.blocks, first + ENTRIES_A_TURN))) {
+        const entry = sums.entryOf(lba);
         written.push(lba);
-        expected.push(entry.kind === "bad" ? Number.NaN : entry.sum);
-      });
+        expected.push(entry?.kind === "written" ? entry.sum : Number.NaN);
+      }
     }
     for (let at = 0; at < written.length; ) {
       yield;

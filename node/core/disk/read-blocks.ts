@@ -1,10 +1,9 @@
 /** Reads single blocks with their checksums. */
 import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
-import type { VolumeLayout } from "./layout.ts";
 import type { ReadBlock } from "./ops.ts";
 import type { DiskReader } from "./slots.ts";
-import { readEntry, SUM_SIZE } from "./sums.ts";
+import type { OpenVolume } from "./volume.ts";
 
 export interface VerifiedBlock extends ReadBlock {
   /** True if the checksum, address or table entry is wrong. */
@@ -13,18 +12,17 @@ export interface VerifiedBlock extends ReadBlock {
 
 /** Returns the blocks in the order requested. An unwritten block is valid and all zero. */
 export function readBlocks(
-  { read, crc32 }: DiskReader,
-  { volume, sums, data: start }: VolumeLayout,
+  { read }: DiskReader,
+  { layout, sums }: OpenVolume,
   lbas: readonly Lba[],
 ): readonly VerifiedBlock[] {
+  const { volume } = layout;
   return runsOf(lbas).flatMap(({ first, count }) => {
-    // Two reads per run, whatever its length: reads dominate a resync source's work.
-    const entries = read(sums + SUM_SIZE * first, SUM_SIZE * count);
-    const run = read(start + BLOCK_SIZE * first, BLOCK_SIZE * count);
+    // One read per run, whatever its length: reads dominate a resync source's work.
+    const run = read(layout.data + BLOCK_SIZE * first, BLOCK_SIZE * count);
     return Array.from({ length: count }, (_, at): VerifiedBlock => {
       const lba = first + at;
-      const stored = entries.subarray(SUM_SIZE * at, SUM_SIZE * (at + 1));
-      const entry = readEntry(crc32, stored, volume, lba);
+      const entry = sums.entryOf(lba);
       if (entry === null) {
         const data = new Uint8Array(BLOCK_SIZE);
         return { volume, lba, data, sum: ZERO_BLOCK_SUM, isBad: false };

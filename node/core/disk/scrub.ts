@@ -1,56 +1,78 @@
-/** Verifies a slice of a volume against its checksum table. */
+/**
+ * The scrub of one slice of a volume. It verifies the slice's blocks against their checksums, and
+ * compares its part of the checksum table and of both bitmaps with the copies in memory. A host
+ * calls it through `DiskStore.check`, slice after slice, for as long as it runs.
+ */
 import { sumOfBlock } from "../block-sum.ts";
 import type { VolumeId } from "../identity.ts";
-import { BLOCK_SIZE, type Lba } from "../units.ts";
-import type { VolumeLayout } from "./layout.ts";
-import { type DiskReader, isBlank } from "./slots.ts";
-import { readEntry, SUM_SIZE } from "./sums.ts";
+import { BLOCK_SIZE, extentOf, type Lba } from "../units.ts";
+import type { HeaderName } from "./headers.ts";
+import { extentsOf } from "./layout.ts";
+import type { DiskReader } from "./slots.ts";
+import type { OpenVolume } from "./volume.ts";
 
 export interface ScrubSlice {
   readonly volume: VolumeId;
   readonly first: Lba;
-  /** Written blocks to read at most. Blocks that were never written are skipped. */
+  /** The most blocks to read. Blocks that were never written are skipped and do not count. */
   readonly count: number;
 }
+
+/** Everything on a disk but the guest's data, as alerts name it. */
+export type MetadataName = HeaderName | "intent log" | "dirty map" | "checksum table";
 
 export interface Scrubbed {
   /** Where the next slice begins. */
   readonly next: Lba;
   /** `sum` is the stored checksum, or null if the table entry itself is corrupt. */
   readonly corrupt: readonly { readonly lba: Lba; readonly sum: number | null }[];
+  /** Structures that differ on the disk. The next commit restores them from memory. */
+  readonly damagedMetadata: readonly MetadataName[];
 }
 
-/** Table entries in one read, and in one slice. The latter bounds the work on a sparse volume. */
-const ENTRIES_PER_READ = 256;
-const ENTRIES_MAX = 4_096;
-/** A larger volume gets larger slices, so that its unwritten part does not prolong a pass. */
-const SLICES = 4;
+/** Bounds on the addresses that one slice covers, which limit its work on a sparse volume. */
+const SPAN_MIN = 4_096;
 const SPAN_MAX = 65_536;
+/** Within those bounds, a pass over an unwritten volume takes this many slices. */
+const SLICES_PER_PASS = 4;
 
 export function scrub(
-  { read, crc32 }: DiskReader,
-  layout: VolumeLayout,
-  { volume, first, count }: ScrubSlice,
+  { read }: DiskReader,
+  volume: OpenVolume,
+  { first, count }: ScrubSlice,
 ): Scrubbed {
-  const span = Math.min(SPAN_MAX, Math.max(ENTRIES_MAX, Math.ceil(layout.blocks / SLICES)));
-  const end = Math.min(layout.blocks, first + span);
+  const { layout, sums } = volume;
+  if (count === 0) return { next: first, corrupt: [], damagedMetadata: [] };
+  const span = Math.min(SPAN_MAX, Math.max(SPAN_MIN, Math.ceil(layout.blocks / SLICES_PER_PASS)));
   const corrupt: Scrubbed["corrupt"][number][] = [];
-  let lba = first;
-  for (let left = count; left > 0 && lba < end; ) {
-    const entries = Math.min(ENTRIES_PER_READ, end - lba);
-    const table = read(layout.sums + SUM_SIZE * lba, SUM_SIZE * entries);
-    if (isBlank(table)) {
-      lba += entries;
-      continue;
-    }
-    for (let at = 0; at < table.length && left > 0; at += SUM_SIZE, lba += 1) {
-      const entry = readEntry(crc32, table.subarray(at, at + SUM_SIZE), volume, lba);
-      if (entry === null) continue;
-      left -= 1;
-      const sum = entry.kind === "written" ? entry.sum : null;
-      if (sum !== sumOfBlock(read(layout.data + BLOCK_SIZE * lba, BLOCK_SIZE)))
-        corrupt.push({ lba, sum });
+  let next = Math.min(layout.blocks, first + span);
+  let verified = 0;
+  for (const lba of sums.written(first, next)) {
+    const entry = sums.entryOf(lba);
+    const sum = entry?.kind === "written" ? entry.sum : null;
+    const data = read(layout.data + BLOCK_SIZE * lba, BLOCK_SIZE);
+    if (sum !== sumOfBlock(data)) corrupt.push({ lba, sum });
+    verified += 1;
+    if (verified === count) {
+      next = lba + 1;
+      break;
     }
   }
-  return { next: lba, corrupt };
+  return { next, corrupt, damagedMetadata: verifyMetadata(read, volume, first, next) };
+}
+
+/** Verifies the metadata that describes the blocks from `first` up to `end`. */
+function verifyMetadata(
+  read: DiskReader["read"],
+  { layout, intents, dirty, sums }: OpenVolume,
+  first: Lba,
+  end: Lba,
+): readonly MetadataName[] {
+  const readIntents = (offset: number, length: number) => read(layout.intents + offset, length);
+  const readDirty = (offset: number, length: number) => read(layout.dirty + offset, length);
+  const damaged: MetadataName[] = [];
+  if (!intents.verify(readIntents, extentOf(first), extentsOf(end))) damaged.push("intent log");
+  if (!dirty.verify(readDirty, first, end)) damaged.push("dirty map");
+  if (!sums.verify(first, end)) damaged.push("checksum table");
+  return damaged;
 }

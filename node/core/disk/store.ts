@@ -11,16 +11,17 @@
 import type { VolumeId } from "../identity.ts";
 import { invariant, unreachable } from "../invariant.ts";
 import { BLOCK_SIZE, extentOf, type Lba, SECTOR_SIZE } from "../units.ts";
-import { type Bitmap, bitmapSectors, openBitmap } from "./bitmap.ts";
+import type { Bitmap } from "./bitmap.ts";
 import {
   type DiskBytes,
+  encodeSuperblock,
   findLayout,
   isSameShape,
   type Medium,
   type Unusable,
-  writeSuperblock,
 } from "./format.ts";
-import { type DiskIdentity, extentsOf, type VmLayout, type VolumeLayout } from "./layout.ts";
+import { Headers } from "./headers.ts";
+import type { DiskIdentity, VmLayout } from "./layout.ts";
 import type { DiskContents, DiskOp, ReadBlock } from "./ops.ts";
 import type { Page } from "./page.ts";
 import { parsePage } from "./parse-page.ts";
@@ -37,8 +38,9 @@ import {
   newest,
   PAGE_MAGIC,
 } from "./slots.ts";
-import { openSums, type SumTable } from "./sums.ts";
+import type { SumTable } from "./sums.ts";
 import { type VerifiedVolume, verifyVolume } from "./verify.ts";
+import { type OpenVolume, openVolume } from "./volume.ts";
 import { readCount, WrittenCount } from "./written-count.ts";
 
 export type { DiskBytes } from "./format.ts";
@@ -59,25 +61,17 @@ export type OpenResult =
 
 export type DiskStore = ReturnType<typeof createStore>;
 
-export interface DiskCheck extends Scrubbed {
-  readonly isPageIntact: boolean;
-}
+export type DiskCheck = Scrubbed;
 
 interface OpenDisk {
   readonly layout: VmLayout;
+  readonly headers: Headers;
   pageSequence: number;
   appliedSequence: number;
   /** Reusable buffer for writing the applied record. */
   readonly appliedSector: Uint8Array;
   readonly volumes: ReadonlyMap<VolumeId, OpenVolume>;
   readonly count: WrittenCount;
-}
-
-interface OpenVolume {
-  readonly layout: VolumeLayout;
-  readonly intents: Bitmap;
-  readonly dirty: Bitmap;
-  readonly sums: SumTable;
 }
 
 export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity) {
@@ -88,7 +82,7 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
     invariant(disk !== null, "a disk is opened before it is read or written");
     return disk;
   };
-  const readInTurns = () => readVolumes(reader, opened().layout.volumes);
+  const readInTurns = () => readVolumes(reader, opened().volumes.values());
   return {
     /**
      * Must be called first. Formats a blank disk (first block all zero) into the cache. Also formats
@@ -101,25 +95,24 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
       const { layout, isFresh } = found;
       const loaded = load(medium, identity, layout);
       disk = loaded.disk;
-      const seal = isFresh ? (): void => writeSuperblock(medium, identity, layout) : null;
-      return { ok: true, contents: loaded.contents, seal };
+      const { headers } = disk;
+      const seal = (): void => headers.write(0, encodeSuperblock(crc32, identity, layout));
+      return { ok: true, contents: loaded.contents, seal: isFresh ? seal : null };
     },
     /** Writes to the cache, in order. Only the last page and the last applied record are written. */
     apply: (ops: readonly DiskOp[]): void => applyAll(medium, opened(), ops),
     /** Returns the blocks in the order requested. An unwritten block is valid and all zero. */
     readBlocks: (volume: VolumeId, lbas: readonly Lba[]): readonly VerifiedBlock[] =>
-      readBlocks(reader, volumeOf(opened(), volume).layout, lbas),
+      readBlocks(reader, volumeOf(opened(), volume), lbas),
     readRange: (volume: VolumeId, run: BlockRun): VerifiedRange =>
       readRange(reader, volumeOf(opened(), volume), run),
     /** Reflects every op that was applied. */
     sumsOf: (volume: VolumeId): SumTable => volumeOf(opened(), volume).sums,
-    /** Reads back the page written last, and scrubs a slice. */
+    /** Verifies the headers and scrubs a slice. The next `apply` restores damaged metadata. */
     check: (slice: ScrubSlice): DiskCheck => {
-      const { layout, pageSequence } = opened();
-      const page = raw.read(turnOf(layout.page, pageSequence), layout.pageSize);
-      const slot = decodeSlot(crc32, PAGE_MAGIC, page);
-      const found = scrub(reader, volumeOf(opened(), slice.volume).layout, slice);
-      return { isPageIntact: slot?.sequence === pageSequence, ...found };
+      const damagedHeaders = opened().headers.verify();
+      const found = scrub(reader, volumeOf(opened(), slice.volume), slice);
+      return { ...found, damagedMetadata: [...damagedHeaders, ...found.damagedMetadata] };
     },
     /** Rewrites the first sector unchanged, which is safe whatever the disk holds. */
     touch: (): void => raw.write(0, raw.read(0, SECTOR_SIZE)),
@@ -155,12 +148,14 @@ function load(
     layout.applied.map((at) => decodeApplied(crc32, raw.read(at, SECTOR_SIZE))),
   );
   const page = slot === null ? null : pageOf(slot.json, identity);
+  const reader = { read: raw.read.bind(raw), crc32 };
   const volumes = new Map(
-    layout.volumes.map((volume) => [volume.volume, openVolume(medium, volume)]),
+    layout.volumes.map((volume) => [volume.volume, openVolume(reader, volume)]),
   );
   const written = countWritten({ volumes, appliedSequence: applied?.sequence ?? 0 });
   const disk: OpenDisk = {
     layout,
+    headers: new Headers(raw, layout),
     count: new WrittenCount(crc32, written),
     pageSequence: slot?.sequence ?? 0,
     appliedSequence: applied?.sequence ?? 0,
@@ -227,17 +222,6 @@ function pageOf(json: string, identity: DiskIdentity): Page | null {
   return isOwn && isSameShape(volumes, identity.volumes) ? parsed.value : null;
 }
 
-function openVolume({ raw, crc32 }: Medium, layout: VolumeLayout): OpenVolume {
-  const bitmap = (offset: number, count: number): Bitmap =>
-    openBitmap(crc32, raw.read(offset, SECTOR_SIZE * bitmapSectors(count)), count);
-  return {
-    layout,
-    intents: bitmap(layout.intents, extentsOf(layout.blocks)),
-    dirty: bitmap(layout.dirty, layout.blocks),
-    sums: openSums({ read: raw.read.bind(raw), crc32 }, layout),
-  };
-}
-
 type OpOf<Name extends DiskOp["op"]> = Extract<DiskOp, { readonly op: Name }>;
 
 const NOTHING_APPLIED: OpOf<"applied"> = { op: "applied", boot: "0".repeat(32), number: 0 };
@@ -269,6 +253,7 @@ function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void 
     }
   }
   for (const volume of disk.volumes.values()) writeTouched(medium.raw, volume);
+  disk.headers.restoreDamaged();
   const isFirstStart = disk.appliedSequence === 0 && page?.page.startId != null;
   if (applied !== null || isFirstStart) writeApplied(medium, disk, applied ?? NOTHING_APPLIED);
   if (page !== null) writePage(medium, disk, page.page);
@@ -291,22 +276,22 @@ function writeTouched(raw: DiskBytes, { layout, intents, dirty, sums }: OpenVolu
   for (const { offset, bytes } of sums.takeTouched()) raw.write(layout.sums + offset, bytes);
 }
 
-function writeApplied({ raw, crc32 }: Medium, disk: OpenDisk, op: OpOf<"applied">): void {
+function writeApplied({ crc32 }: Medium, disk: OpenDisk, op: OpOf<"applied">): void {
   disk.appliedSequence += 1;
   const { boot, number } = op;
   const { appliedSequence: sequence, appliedSector } = disk;
   const bytes = encodeApplied(crc32, { sequence, boot, number }, appliedSector);
   disk.count.stamp("applied", bytes, countWritten(disk));
-  raw.write(turnOf(disk.layout.applied, disk.appliedSequence), bytes);
+  disk.headers.write(turnOf(disk.layout.applied, disk.appliedSequence), bytes);
 }
 
 /** Writes to the inactive slot, so that a torn write leaves the current page intact. */
-function writePage({ raw, crc32 }: Medium, disk: OpenDisk, page: Page): void {
+function writePage({ crc32 }: Medium, disk: OpenDisk, page: Page): void {
   disk.pageSequence += 1;
   const slot = { sequence: disk.pageSequence, json: JSON.stringify(page) };
   const bytes = encodeSlot(crc32, PAGE_MAGIC, slot, disk.layout.pageSize);
   disk.count.stamp("page", bytes, countWritten(disk));
-  raw.write(turnOf(disk.layout.page, disk.pageSequence), bytes);
+  disk.headers.write(turnOf(disk.layout.page, disk.pageSequence), bytes);
 }
 
 function volumeOf(disk: OpenDisk, id: VolumeId): OpenVolume {

@@ -6,6 +6,7 @@ import type { VolumeId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
 import { type Lba, SECTOR_SIZE } from "../units.ts";
 import { type TouchedSector, takeAscending } from "./bitmap.ts";
+import { differingSectors } from "./sectors.ts";
 import { type Crc32, type DiskReader, isBlank, viewOf } from "./slots.ts";
 
 /** Bytes per entry. */
@@ -21,9 +22,14 @@ const summedBytes = entryBytes.subarray(0, SUMMED_SIZE);
 /** Entries that are read and held together: 64 KiB. */
 const CHUNK_BLOCKS = 4_096;
 const CHUNK_SIZE = CHUNK_BLOCKS * SUM_SIZE;
+const EMPTY_CHUNK = new Uint8Array(CHUNK_SIZE);
 
-/** One volume's table. Its written parts are held in memory: 4 KiB per MiB of data. */
-export type SumTable = ReturnType<typeof openSums>;
+/** A table's volume, its number of entries and its offset on the disk. */
+interface TablePlace {
+  readonly volume: VolumeId;
+  readonly blocks: number;
+  readonly sums: number;
+}
 
 /** The on-disk table entry of a written block. */
 export type WrittenEntry =
@@ -31,61 +37,123 @@ export type WrittenEntry =
   { readonly kind: "bad" } | { readonly kind: "written"; readonly sum: number };
 
 /** Bytes of a table, up to the end of its last sector. */
-export function sumTableSize(blocks: number): number {
+function sumTableSize(blocks: number): number {
   return Math.ceil((blocks * SUM_SIZE) / SECTOR_SIZE) * SECTOR_SIZE;
 }
 
-export function openSums(
-  { read, crc32 }: DiskReader,
-  of: { readonly volume: VolumeId; readonly blocks: number; readonly sums: number },
-) {
-  const touched = new Set<number>();
-  const size = sumTableSize(of.blocks);
-  const chunks: (DataView | undefined)[] = [];
-  for (let at = 0; at < size; at += CHUNK_SIZE) {
-    const bytes = read(of.sums + at, Math.min(CHUNK_SIZE, size - at));
-    chunks.push(isBlank(bytes) ? undefined : viewOf(bytes));
+/**
+ * One volume's table. Its written parts are held in memory: 4 KiB per MiB of data. While the disk is
+ * open, the table in memory is authoritative: an entry that is erased on the disk would otherwise
+ * pass for a block that was never written.
+ */
+export class SumTable {
+  readonly #reader: DiskReader;
+  readonly #place: TablePlace;
+  readonly #size: number;
+  /** Undefined for a chunk without entries. */
+  readonly #chunks: (DataView | undefined)[] = [];
+  /** Sectors that the disk lacks, by index. */
+  readonly #touched = new Set<number>();
+  #writtenCount = 0;
+
+  constructor(reader: DiskReader, place: TablePlace) {
+    this.#reader = reader;
+    this.#place = place;
+    this.#size = sumTableSize(place.blocks);
+    for (let offset = 0; offset < this.#size; offset += CHUNK_SIZE) {
+      const bytes = reader.read(place.sums + offset, Math.min(CHUNK_SIZE, this.#size - offset));
+      this.#chunks.push(isBlank(bytes) ? undefined : viewOf(bytes));
+    }
+    for (const _ of this.written()) this.#writtenCount += 1;
   }
-  const viewAt = (offset: number): DataView =>
-    (chunks[Math.floor(offset / CHUNK_SIZE)] ??= new DataView(
-      new ArrayBuffer(Math.min(CHUNK_SIZE, size)),
-    ));
-  const bytesAt = (offset: number, length: number): Uint8Array => {
-    const { buffer, byteOffset } = viewAt(offset);
+
+  /** The checksum in a block's entry, intact or not. Null if the block was never written. */
+  sumOf(lba: Lba): number | null {
+    return sumIn(this.#chunks[Math.floor(lba / CHUNK_BLOCKS)], lba);
+  }
+
+  /** Null if the block was never written. */
+  entryOf(lba: Lba): WrittenEntry | null {
+    if (this.sumOf(lba) === null) return null;
+    const bytes = this.#bytesAt(lba * SUM_SIZE, SUM_SIZE);
+    return decodeEntry(this.#reader.crc32, bytes, this.#place.volume, lba);
+  }
+
+  /** Blocks from `first` up to `end` whose entry is not empty, ascending. */
+  *written(first: Lba = 0, end: Lba = this.#place.blocks): Generator<Lba> {
+    for (let index = Math.floor(first / CHUNK_BLOCKS); index * CHUNK_BLOCKS < end; index += 1) {
+      const chunk = this.#chunks[index];
+      if (chunk === undefined) continue;
+      const chunkEnd = Math.min(end, (index + 1) * CHUNK_BLOCKS);
+      for (let lba = Math.max(first, index * CHUNK_BLOCKS); lba < chunkEnd; lba += 1)
+        if (sumIn(chunk, lba) !== null) yield lba;
+    }
+  }
+
+  /** The number of entries that are not empty. It never decreases. */
+  countWritten(): number {
+    return this.#writtenCount;
+  }
+
+  set(lba: Lba, sum: number): void {
+    const { blocks, volume } = this.#place;
+    invariant(Number.isInteger(lba) && lba >= 0 && lba < blocks, "a block lies in its volume");
+    if (this.sumOf(lba) === null) this.#writtenCount += 1;
+    const offset = lba * SUM_SIZE;
+    const chunk = this.#chunkAt(offset);
+    const start = offset % CHUNK_SIZE;
+    chunk.setUint32(start, sum, true);
+    chunk.setUint32(start + 4, lba, true);
+    chunk.setUint16(start + 8, volume, true);
+    chunk.setUint16(start + 10, WRITTEN, true);
+    const crc = this.#reader.crc32(this.#bytesAt(offset, SUMMED_SIZE));
+    chunk.setUint32(start + SUMMED_SIZE, crc, true);
+    this.#touched.add(Math.floor(offset / SECTOR_SIZE));
+  }
+
+  /**
+   * Compares the sectors that hold the entries from `first` up to `end` with the disk. Those that
+   * differ are written again with the next changes.
+   *
+   * @returns false if a sector differs
+   */
+  verify(first: Lba, end: Lba): boolean {
+    const endOffset = sumTableSize(end);
+    let offset = Math.floor((first * SUM_SIZE) / SECTOR_SIZE) * SECTOR_SIZE;
+    let isIntact = true;
+    while (offset < endOffset) {
+      const length = Math.min(CHUNK_SIZE - (offset % CHUNK_SIZE), endOffset - offset);
+      const stored = this.#reader.read(this.#place.sums + offset, length);
+      const isUnwritten = this.#chunks[Math.floor(offset / CHUNK_SIZE)] === undefined;
+      const expected = isUnwritten ? EMPTY_CHUNK : this.#bytesAt(offset, length);
+      for (const start of differingSectors(stored, expected)) {
+        this.#touched.add((offset + start) / SECTOR_SIZE);
+        isIntact = false;
+      }
+      offset += length;
+    }
+    return isIntact;
+  }
+
+  /** Sectors changed since the last call, ascending. */
+  takeTouched(): readonly TouchedSector[] {
+    return takeAscending(this.#touched).map((sector) => {
+      const offset = sector * SECTOR_SIZE;
+      return { offset, bytes: this.#bytesAt(offset, SECTOR_SIZE) };
+    });
+  }
+
+  /** Allocates the chunk if it has no entries yet. */
+  #chunkAt(offset: number): DataView {
+    const index = Math.floor(offset / CHUNK_SIZE);
+    this.#chunks[index] ??= new DataView(new ArrayBuffer(Math.min(CHUNK_SIZE, this.#size)));
+    return this.#chunks[index];
+  }
+
+  #bytesAt(offset: number, length: number): Uint8Array {
+    const { buffer, byteOffset } = this.#chunkAt(offset);
     return new Uint8Array(buffer, byteOffset + (offset % CHUNK_SIZE), length);
-  };
-  const sumOf = (lba: Lba): number | null => sumIn(chunks[Math.floor(lba / CHUNK_BLOCKS)], lba);
-  let count = 0;
-  for (const _ of writtenIn(chunks, of.blocks)) count += 1;
-  return {
-    /** The checksum in a block's entry, intact or not. Null if the block was never written. */
-    sumOf,
-    /** As `readEntry`. */
-    entryOf: (lba: Lba): WrittenEntry | null =>
-      readEntry(crc32, bytesAt(lba * SUM_SIZE, SUM_SIZE), of.volume, lba),
-    /** Blocks whose entry is not empty, ascending. */
-    written: (): Iterable<Lba> => writtenIn(chunks, of.blocks),
-    /** The number of entries that are not empty. It never decreases. */
-    countWritten: (): number => count,
-    set: (lba: Lba, sum: number): void => {
-      invariant(Number.isInteger(lba) && lba >= 0 && lba < of.blocks, "a block lies in its volume");
-      if (sumOf(lba) === null) count += 1;
-      const offset = lba * SUM_SIZE;
-      const [view, at] = [viewAt(offset), offset % CHUNK_SIZE];
-      view.setUint32(at, sum, true);
-      view.setUint32(at + 4, lba, true);
-      view.setUint16(at + 8, of.volume, true);
-      view.setUint16(at + 10, WRITTEN, true);
-      view.setUint32(at + SUMMED_SIZE, crc32(bytesAt(offset, SUMMED_SIZE)), true);
-      touched.add(Math.floor(offset / SECTOR_SIZE));
-    },
-    /** Sectors changed since the last call, ascending. */
-    takeTouched: (): readonly TouchedSector[] =>
-      takeAscending(touched).map((sector) => {
-        const offset = sector * SECTOR_SIZE;
-        return { offset, bytes: bytesAt(offset, SECTOR_SIZE) };
-      }),
-  };
+  }
 }
 
 function sumIn(chunk: DataView | undefined, lba: Lba): number | null {
@@ -97,53 +165,13 @@ function sumIn(chunk: DataView | undefined, lba: Lba): number | null {
   return (sum | rest) === 0 ? null : sum;
 }
 
-function* writtenIn(chunks: readonly (DataView | undefined)[], blocks: number): Generator<Lba> {
-  for (const [index, chunk] of chunks.entries()) {
-    const end = chunk === undefined ? 0 : Math.min(blocks, (index + 1) * CHUNK_BLOCKS);
-    for (let lba = index * CHUNK_BLOCKS; lba < end; lba += 1)
-      if (sumIn(chunk, lba) !== null) yield lba;
-  }
-}
-
-/**
- * Visits every written block in ascending order. Skips blank table sectors, since most of a new
- * volume is unwritten.
- *
- * @param table the on-disk table
- * @param of the range from `first` (sector-aligned, default 0) up to but excluding `blocks`
- */
-export function eachWritten(
-  crc32: Crc32,
-  table: Uint8Array,
-  of: { readonly volume: VolumeId; readonly blocks: number; readonly first?: Lba },
-  visit: (lba: Lba, entry: WrittenEntry) => void,
-): void {
-  const perSector = SECTOR_SIZE / SUM_SIZE;
-  for (let first = of.first ?? 0; first < of.blocks; first += perSector) {
-    const sector = table.subarray(first * SUM_SIZE, (first + perSector) * SUM_SIZE);
-    if (isBlank(sector)) continue;
-    const end = Math.min(of.blocks, first + perSector);
-    for (let lba = first; lba < end; lba += 1) {
-      const at = (lba - first) * SUM_SIZE;
-      const entry = readEntry(crc32, sector.subarray(at, at + SUM_SIZE), of.volume, lba);
-      if (entry !== null) visit(lba, entry);
-    }
-  }
-}
-
-/** Decodes a 16-byte table entry. Returns null if the block was never written. */
-export function readEntry(
-  crc32: Crc32,
-  bytes: Uint8Array,
-  volume: VolumeId,
-  lba: Lba,
-): WrittenEntry | null {
+/** Decodes a table entry that is not empty. */
+function decodeEntry(crc32: Crc32, bytes: Uint8Array, volume: VolumeId, lba: Lba): WrittenEntry {
   entryBytes.set(bytes);
   const sum = entryView.getUint32(0, true);
   const address = entryView.getUint32(4, true);
   const volumeAndFlags = entryView.getUint32(8, true);
   const crc = entryView.getUint32(SUMMED_SIZE, true);
-  if ((sum | address | volumeAndFlags | crc) === 0) return null;
   const isOwn = address === lba && volumeAndFlags === (volume | (WRITTEN << 16));
   return isOwn && crc === crc32(summedBytes) ? { kind: "written", sum } : { kind: "bad" };
 }

@@ -4,6 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import { alertLines } from "../../../chaos/cli/cluster/alert-text.ts";
 import { errorAt, placeOf } from "../../../chaos/cli/cluster/place.ts";
+import { startCluster } from "../../../chaos/index.ts";
 import { healthAlerts } from "../../../chaos/live/alerts/alerts.ts";
 import { recentAlerts } from "../../../chaos/live/alerts/recent.ts";
 import { withCommandsAt } from "../../../chaos/live/commands.ts";
@@ -15,6 +16,7 @@ import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 
+const out = t.testdir();
 const SECOND = 1e6;
 const SCREEN = { width: 80, isTty: false, colour: false };
 
@@ -64,6 +66,42 @@ await t.test("a host that has ceded says why it cannot serve, and what to run", 
   t.match(lines.join(" "), /host a was elected to continue alone/);
   t.match(lines.join("\n"), "`docker compose exec controller faultline force-boot b`");
   t.ok(lines.every((line) => line.length <= SCREEN.width));
+});
+
+await t.test("full disks ask for space, and failed disks for no forced boot", async (t) => {
+  const hintsAfter = async (code: "ENOSPC" | "EIO") => {
+    const { rig, wait } = await idlePair();
+    for (const host of ["a", "b"])
+      await rig.brokenDisks.set(host, { kind: "error", on: ["write"], code });
+    await wait(5);
+    const vm = { vm: "vm1", level: 2, active: null, redundant: false, resyncPercent: null };
+    const vms = [{ ...vm, clients: [], hosts: rig.hosts(), health: healthOf(rig, "/srv/disks") }];
+    return healthAlerts({ vms }, null).map(({ hint }) => hint);
+  };
+  const full = await hintsAfter("ENOSPC");
+  t.match(full, [/^Free space in \/srv\/disks\./, /^Free space in \/srv\/disks\./]);
+  t.notMatch(full.join(" "), /replace|force-boot/);
+  const failed = await hintsAfter("EIO");
+  t.match(failed[0], /^Repair or replace the disk/);
+  t.notMatch(failed.join(" "), /Free space|force-boot/);
+});
+
+await t.test("an alert about a corrupt block ends when the block is repaired", async (t) => {
+  const cluster = await startCluster({ bed: "sim", seed: 1, out });
+  t.teardown(() => cluster.close());
+  await cluster.load("bulky");
+  await cluster.run(600);
+  const log = { events: () => cluster.events(), now: () => cluster.events().at(-1)?.at ?? 0 };
+  const damageAlerts = () => recentAlerts(log).filter(({ code }) => code.includes("block"));
+  const outage = { first: "a", forMs: 50, secondAfterMs: 2_000 };
+  await cluster.inject({ fault: "damage-disk", on: "a", place: 500, ...outage });
+  await cluster.run(1_000);
+  t.match(damageAlerts(), [{ details: [/^host a: wrong checksum in 1 block, .*force-boot/] }]);
+  await cluster.run(5_000);
+  t.same(
+    damageAlerts().map(({ code, details }) => [code, ...details]),
+    [["blocks-repaired", "host a: 1 corrupt block repaired; none is left"]],
+  );
 });
 
 await t.test("hints name commands that work at the user's place", async (t) => {

@@ -11,6 +11,8 @@ export interface Problem {
   readonly state: "degraded" | "failed";
   readonly code: keyof typeof HINTS;
   readonly detail: string;
+  /** With `disk-dead`: the disk works, but its file system has no space left. */
+  readonly isFull?: true;
 }
 
 /** What an operator can do about each alert. */
@@ -24,6 +26,8 @@ export const HINTS = {
   "quorum-unreachable": "Check the quorum service. Without one, only the elected host can survive.",
   "config-mismatch": "Give both hosts the same settings and hardware.",
   "not-redundant": "Restore any failed host or component. The resync starts by itself.",
+  "resync-stalled":
+    "Check both disks and the A-links. A corrupt block is copied only after the guest overwrites it.",
   "not-in-lockstep": "If this lasts, check the A-links' bandwidth and the standby's CPU.",
   "needs-operator": "See docs/internals/protocol/operations.md.",
 } as const;

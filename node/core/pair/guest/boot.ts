@@ -4,6 +4,7 @@ import type { ReadBlock } from "../../disk/ops.ts";
 import { invariant } from "../../invariant.ts";
 import { type BootBlock, NATIVE_ENGINE } from "../../machine/entry.ts";
 import { drawId, mark } from "../../vm/host.ts";
+import { counted } from "../../wording.ts";
 import { isPeerForced, isPromiseOver } from "../authority/claims.ts";
 import type { EventOf } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
@@ -135,7 +136,7 @@ export function volumesRead(host: HostState, event: EventOf<"volumes-read">): vo
   alert(
     host,
     "bad-block",
-    `${event.bad.length} blocks do not match their checksums, the first is ${first.volume}/${first.lba}`,
+    `wrong checksum in ${counted(event.bad.length, "block")}, starting at ${first.volume}/${first.lba}`,
   );
   if (session === null) {
     host.vm = { kind: "none" };

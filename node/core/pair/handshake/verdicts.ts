@@ -99,7 +99,7 @@ function repairChecksumEntries(host: HostState, mine: HelloView, peer: HelloView
  */
 function refuse(host: HostState, verdict: Refusal): void {
   const { host: self } = host.config;
-  const detail = `${verdict.row}: ${verdict.why}`;
+  const detail = verdict.why;
   if (host.handshake.refusedFor !== detail) alert(host, verdict.code, detail);
   host.handshake.refused(detail);
   if (verdict.quarantine.includes(self)) {

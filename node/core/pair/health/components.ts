@@ -9,11 +9,15 @@ import { seenServices } from "../session/services.ts";
 import { isAtLevel } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PathState } from "../state/session.ts";
+import { whyResyncStalls } from "./resync-progress.ts";
 
 export type Finding = readonly [name: string, problem: Problem | null];
 
 /** Several missed probes of the switches. */
 const NIC_SILENT: Milliseconds = 350;
+
+/** A write that finds only part of the space that it needs ends short, without an error number. */
+const NO_SPACE_ERRORS: readonly string[] = ["ENOSPC", "EDQUOT", "SHORT_WRITE"];
 
 function failed(code: Problem["code"], detail: string): Problem {
   return { state: "failed", code, detail };
@@ -58,6 +62,8 @@ function linkProblem(
 }
 
 function diskProblem({ disk, corrupt, policy }: HostState): Problem | null {
+  if (disk.failure !== null && NO_SPACE_ERRORS.includes(disk.failure))
+    return { ...failed("disk-dead", `the disk is full: ${disk.failure}`), isFull: true };
   if (disk.failure !== null)
     return failed("disk-dead", `the disk is out of service: ${disk.failure}`);
   if (disk.readError !== null) return degraded("disk-unreadable", `reads fail: ${disk.readError}`);
@@ -81,6 +87,13 @@ function whyBlocked(host: HostState, peer: string): string {
   return seenServices(host).length === 0
     ? `neither ${peer} nor a quorum service is reachable`
     : `${peer} is unreachable, and the quorum service has not granted this host the VM`;
+}
+
+function resyncProblem(host: HostState): Problem {
+  const stall = whyResyncStalls(host);
+  return stall === null
+    ? degraded("not-redundant", `the copy on host ${host.config.peer} is out of date`)
+    : failed("resync-stalled", stall);
 }
 
 function redundancyProblem(host: HostState): Problem | null {
@@ -113,7 +126,7 @@ function redundancyProblem(host: HostState): Problem | null {
     case "unprotected":
       return null;
     case "resync-source":
-      return degraded("not-redundant", `the copy on ${peer} is out of date`);
+      return resyncProblem(host);
     case "resync-target":
       return degraded("not-redundant", "this copy is out of date");
     case "redirect":

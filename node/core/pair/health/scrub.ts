@@ -4,6 +4,7 @@ import type { Scrubbed } from "../../disk/scrub.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCK_SIZE, type Milliseconds } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
+import { counted } from "../../wording.ts";
 import type { EventOf } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { sendStream } from "../session/send.ts";
@@ -36,17 +37,34 @@ export function diskChecked(host: HostState, { result }: EventOf<"disk-checked">
     disk.readBack(result.error);
     return;
   }
-  disk.readBack(result.isPageIntact ? null : "the metadata page reads back wrong");
+  const { damagedMetadata } = result;
+  // A disk that keeps returning wrong metadata is given up like an unreadable one.
+  const [damaged] = damagedMetadata;
+  disk.readBack(damaged === undefined ? null : `the ${damaged} reads back wrong`);
+  if (damaged !== undefined) restoreMetadata(host, damagedMetadata);
   // A peer with a slow disk needs a current measurement of this one (P35).
-  const isDoubted = !result.isPageIntact || disk.lateFor > 0 || peerFlushMs(host) > 0;
+  const isDoubted = disk.lateFor > 0 || peerFlushMs(host) > 0;
   const isIdle = disk.commits.size === 0 && (isDoubted || host.now - disk.answeredAt >= IDLE_MAX);
-  if (host.pages.length === 0 && (isIdle || !result.isPageIntact))
-    persistPage(host, host.pageNext, { kind: "nothing" });
+  if (host.pages.length === 0 && isIdle) persistPage(host, host.pageNext, { kind: "nothing" });
   validation.cursor =
     result.next < blocksOf(host.config.volumes, slice.volume)
       ? { index: cursor.index, lba: result.next }
       : { index: (cursor.index + 1) % config.volumes.length, lba: 0 };
   if (result.corrupt.length > 0) requestRepairs(host, slice.volume, result.corrupt);
+}
+
+/** Any commit writes the damaged sectors again, from the store's copy in memory. */
+function restoreMetadata(host: HostState, damaged: Scrubbed["damagedMetadata"]): void {
+  const names = damaged.map((name) => `the ${name}`).join(" and ");
+  alert(host, "bad-metadata", `the scrub found damage in ${names}, and rewrote it from memory`);
+  commit(host, [], { kind: "clear" });
+}
+
+/** Closes the alerts about corrupt blocks, once all of them have been replaced with good data. */
+export function reportRepairs(host: HostState): void {
+  const repaired = host.corrupt.takeRepaired();
+  if (repaired === 0) return;
+  alert(host, "blocks-repaired", `${counted(repaired, "corrupt block")} repaired; none is left`);
 }
 
 /** A block that the peer cannot supply now is requested again on the next pass. */
@@ -65,7 +83,8 @@ export function requestRepairs(
     if (session !== null) sendStream(host, session, { kind: "fetch", volume, lba });
   }
   if (host.corrupt.count === known) return;
-  alert(host, "bad-block", `${finder} found corrupt blocks: ${host.corrupt.count - known}`);
+  const found = counted(host.corrupt.count - known, "corrupt block");
+  alert(host, "bad-block", `${finder} found ${found}`);
 }
 
 /**

@@ -7,7 +7,8 @@ import type { HostState } from "../state/host-state.ts";
 import { CHECK_EVERY } from "../state/validation.ts";
 import { assess, type Finding } from "./components.ts";
 import { retryDisk } from "./disk-return.ts";
-import { checkDisk } from "./scrub.ts";
+import { watchResync } from "./resync-progress.ts";
+import { checkDisk, reportRepairs } from "./scrub.ts";
 
 /** A problem must last this many rounds, so that a reconnect raises no alert. */
 const CONFIRM_ROUNDS = 4;
@@ -23,6 +24,8 @@ export function validate(host: HostState, counted: Milliseconds): void {
   validation.rounds += 1;
   if (!host.disk.isGood) retryDisk(host);
   else if (host.isStarted) checkDisk(host);
+  reportRepairs(host);
+  watchResync(host);
   report(
     host,
     assess(host).map((finding) => confirm(host, finding)),

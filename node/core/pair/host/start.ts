@@ -4,6 +4,7 @@ import type { DiskContents } from "../../disk/ops.ts";
 import { blankPage, type Page, UNPROTECTED, withoutProtection } from "../../disk/page.ts";
 import { isBlank } from "../../disk/slots.ts";
 import { drawId, mark } from "../../vm/host.ts";
+import { counted } from "../../wording.ts";
 import type { EventOf } from "../contract/contract.ts";
 import { sealTorn } from "../resync/torn.ts";
 import { resetSilence } from "../session/paths.ts";
@@ -77,11 +78,11 @@ function quarantine(host: HostState, page: Page): Page {
 function alertBadBlocks(host: HostState, { torn, rotten }: DiskContents, { right }: Page): void {
   const [first = rotten[0]] = torn;
   if (first === undefined) return;
-  const found = `${torn.length + rotten.length} blocks do not match their checksums, the first is ${first.volume}/${first.lba}`;
+  const found = `wrong checksum in ${counted(torn.length + rotten.length, "block")}, starting at ${first.volume}/${first.lba}`;
   const next =
     right === "sole"
       ? "this copy is the only current one, so acknowledged writes may be lost"
-      : `they are repaired only if host ${host.config.peer} has intact copies; start it if it is down, or run force-boot if it is lost`;
+      : `a repair is possible only if host ${host.config.peer} has intact copies; start it if it is down, or run force-boot if it is lost`;
   const code = torn.length > 0 ? "torn-block" : "bad-block";
   alert(host, code, `${found}: ${next}`);
 }

@@ -14,6 +14,7 @@ import {
   SMALL_BLOCKS_MAX,
 } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
+import { counted } from "../../wording.ts";
 import { type BodyOf, COPY_MAX, type ExtentList, type HelloView } from "../contract/frames.ts";
 import { countExtents, differencesOf, digestOf } from "../reconnect/equality.ts";
 import { isLanLost } from "../session/paths.ts";
@@ -59,12 +60,12 @@ function suspectSilent(host: HostState, mine: HelloView, peer: HelloView): void 
 /** Alerts, and keeps the extents for the next dirty map. */
 export function suspect(host: HostState, silent: readonly ExtentList[]): void {
   mark(host, "silent-divergence");
-  alertDivergence(host, `${countExtents(silent)} extents`);
+  alertDivergence(host, counted(countExtents(silent), "extent"));
   host.dirty.suspect(silent);
 }
 
 function alertDivergence(host: HostState, what: string): void {
-  const detail = `${what} differ but were not marked for resync`;
+  const detail = `the copies differ in ${what} that no map had marked for resync`;
   alert(host, "silent-divergence", detail);
 }
 
@@ -181,7 +182,7 @@ function copySilent(
   lbas: readonly number[],
 ): void {
   mark(host, "silent-blocks");
-  alertDivergence(host, `${lbas.length} blocks of volume ${volume}`);
+  alertDivergence(host, `${counted(lbas.length, "block")} of volume ${volume}`);
   commit(host, host.dirty.add(volume, lbas), { kind: "clear" });
   for (const lba of lbas) resync.enqueue(blockKey(volume, lba));
 }

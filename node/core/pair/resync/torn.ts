@@ -7,6 +7,7 @@
 import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
+import { counted } from "../../wording.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { reopenSession } from "../session/close.ts";
 import { mustSendHello } from "../session/paths.ts";
@@ -45,7 +46,7 @@ function resolveStandaloneIfDue(host: HostState): void {
     if (torn.fetch?.session !== session.id) fetchTorn(host, session);
     if (torn.fetch?.pending.size !== 0) return;
   }
-  const detail = `${torn.count} blocks had no intact copy and were accepted as torn by a crash: if they were corrupt instead, acknowledged writes may be lost`;
+  const detail = `${counted(torn.count, "block")} had no intact copy and had to be accepted as torn by a crash: if the cause was corruption, acknowledged writes may be lost`;
   alert(host, "torn-block", detail);
   commit(host, sealTorn(host), { kind: "clear" });
 }
@@ -80,6 +81,7 @@ export function repairTorn(
 export function sealTorn(host: HostState): readonly DiskOp[] {
   const blocks = host.corrupt.torn.list();
   if (blocks.length > 0) mark(host, "torn-blocks-sealed");
+  host.corrupt.acceptDamage();
   return rewrite(host, blocks);
 }
 

@@ -6,6 +6,11 @@ const BITS = 16;
 /** A set of blocks. Neighbours share an entry, since a `Set` of a large volume takes 100 MB. */
 export class BlockSet {
   readonly #masks = new Map<number, number>();
+  #size = 0;
+
+  get size(): number {
+    return this.#size;
+  }
 
   get isEmpty(): boolean {
     return this.#masks.size === 0;
@@ -18,6 +23,7 @@ export class BlockSet {
   /** Returns whether that changed the set. */
   put(lba: Lba, isMember: boolean): boolean {
     if (this.has(lba) === isMember) return false;
+    this.#size += isMember ? 1 : -1;
     const key = Math.floor(lba / BITS);
     const mask = (this.#masks.get(key) ?? 0) ^ (1 << (lba % BITS));
     if (mask === 0) this.#masks.delete(key);

@@ -14,6 +14,10 @@ export class CorruptBlocks {
   /** The checksum that each block should have. */
   readonly #expected = new Map<BlockKey, number>();
   readonly #unproven = new Map<BlockKey, ReadBlock>();
+  /** Corrupt blocks overwritten since `takeRepaired` last reported. */
+  #overwritten = 0;
+  /** Some of those were overwritten with their own damaged data. */
+  #hasAcceptedDamage = false;
 
   constructor(checksums: Readonly<Checksums>) {
     this.#checksums = checksums;
@@ -78,12 +82,26 @@ export class CorruptBlocks {
     this.#expected.set(blockKey(volume, lba), this.expectedSum(volume, lba));
   }
 
+  /** Call this before damaged blocks are rewritten as they are, which is no repair. */
+  acceptDamage(): void {
+    this.#hasAcceptedDamage ||= this.count > 0;
+  }
+
+  /** The number of repaired blocks, once, when no corrupt block is left. Otherwise 0. */
+  takeRepaired(): number {
+    if (this.count > 0) return 0;
+    const repaired = this.#hasAcceptedDamage ? 0 : this.#overwritten;
+    this.#overwritten = 0;
+    this.#hasAcceptedDamage = false;
+    return repaired;
+  }
+
   /** A write repairs its block. */
   overwrite(ops: readonly DiskOp[]): void {
     if (this.#expected.size === 0) return;
     for (const op of ops) {
       if (op.op !== "block") continue;
-      this.#expected.delete(blockKey(op.volume, op.lba));
+      if (this.#expected.delete(blockKey(op.volume, op.lba))) this.#overwritten += 1;
       this.#unproven.delete(blockKey(op.volume, op.lba));
       this.torn.overwrite(op);
     }

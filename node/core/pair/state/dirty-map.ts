@@ -31,6 +31,12 @@ export class DirtyMap {
     return true;
   }
 
+  get count(): number {
+    let count = 0;
+    for (const blocks of this.#blocks.values()) count += blocks.size;
+    return count;
+  }
+
   has(volume: VolumeId, lba: Lba): boolean {
     return this.#blocks.get(volume)?.has(lba) === true;
   }
