@@ -1,8 +1,8 @@
 import * as v from "valibot";
-import { BLOCK_BYTES, readBytes } from "../../harness/check/disk/disk-image.ts";
-import { type DiskSource, has, type Rig, type RigWith } from "../../harness/rig/rig.ts";
+import { has, type Rig, type RigWith } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { invariant } from "../../node/core/invariant.ts";
+import { DISK_PARTS, damagePart, PART_FLAG, SECTOR_DAMAGES } from "./disk-parts.ts";
 import {
   type ActiveFault,
   defineFault,
@@ -16,63 +16,13 @@ import {
 import { killProcesses, returnOfAll } from "./process-end.ts";
 import { cutPower } from "./process-faults.ts";
 import { HOSTS, itsTarget, resolveHost, resolveHosts, targetSchema } from "./target.ts";
-import {
-  hasBadBlock,
-  lookAt,
-  PLACE_FLAG,
-  PLACES,
-  placeEntry,
-  SUM_BYTES,
-  volumesOf,
-  writtenIn,
-} from "./written-blocks.ts";
+import { hasBadBlock, lookAt, PLACE_FLAG, PLACES, placeEntry } from "./written-blocks.ts";
 
-/**
- * See docs/internals/protocol/disk-format.md. `headers` are the metadata pages and the applied
- * record, but not the superblock.
- */
-export const DISK_PARTS = ["headers", "bitmaps", "checksums", "data"] as const;
-export type DiskPart = (typeof DISK_PARTS)[number];
-
-type Range = readonly [from: number, to: number];
-
-/**
- * Selects one of the part's bytes that are not zero, since most of a disk is unused.
- *
- * @param place the byte's position among them, in thousandths
- * @returns null if there is none
- */
-function offsetIn(disk: DiskSource, part: DiskPart, place: number): number | null {
-  const ranges = rangesOf(disk, part);
-  const usedIn = ([from, to]: Range): readonly number[] =>
-    [...readBytes(disk, from, to - from)].flatMap((byte, at) => (byte === 0 ? [] : [from + at]));
-  const position = (ranges.length * place) / PLACES;
-  const first = Math.floor(position);
-  for (const range of [...ranges.slice(first), ...ranges.slice(0, first)]) {
-    const used = usedIn(range);
-    if (used.length > 0) return used[Math.floor(used.length * (position - first))] ?? null;
-  }
-  return null;
-}
-
-function rangesOf(disk: DiskSource, part: DiskPart): readonly Range[] {
-  const volumes = volumesOf(disk);
-  if (part === "headers") return volumes.slice(0, 1).map(({ intents }) => [BLOCK_BYTES, intents]);
-  if (part === "bitmaps") return volumes.map(({ intents, sums }) => [intents, sums]);
-  return volumes.flatMap((volume) => {
-    const [start, size] = part === "data" ? [volume.data, BLOCK_BYTES] : [volume.sums, SUM_BYTES];
-    return writtenIn(disk, volume).map(
-      (lba): Range => [start + size * lba, start + size * (lba + 1)],
-    );
-  });
-}
-
-export const DAMAGES = ["flip", "zero", "truncate"] as const;
-const SECTOR_BYTES = 512;
+export const DAMAGES = [...SECTOR_DAMAGES, "truncate"] as const;
 
 const fields = {
   on: targetSchema,
-  /** Flips one bit, zeroes one sector, or cuts the file off. */
+  /** Flips one bit, zeroes or garbles one sector, or cuts the file off. */
   how: v.optional(v.picklist(DAMAGES), "flip"),
   part: v.optional(v.picklist(DISK_PARTS), "data"),
   /** Default: 0, and for a server a random one. */
@@ -99,7 +49,7 @@ export const damageDisk = defineFault({
   flags: {
     ...cutPower.flags,
     how: { flag: "--how <kind>", help: DAMAGES.join(", ") },
-    part: { flag: "--part <name>", help: DISK_PARTS.join(", ") },
+    part: PART_FLAG,
     place: PLACE_FLAG,
     file: { flag: "--file <glob>", help: "only these files of a server" },
   },
@@ -140,6 +90,7 @@ async function damageFiles(
   invariant(dataFiles !== undefined, "a system without mirrored disks has data files");
   if (part !== "data" || first !== "random" || secondAfterMs > 0)
     refuse("`part`, `first` and `secondAfterMs` are for a pair", "Use `file` to choose a file.");
+  if (how === "garble") refuse("`how: garble` is for a pair", "Use flip, zero or truncate.");
   const targets = resolveHosts(on, rig);
   const all = [...new Set([...dataFiles.damaged, ...targets])];
   if (2 * all.length >= topology.hosts.length) {
@@ -176,22 +127,7 @@ async function damageUnlessLast(
 ): Promise<Proof> {
   if (hasDamagedPeer(host, rig))
     return { hasBitten: false, why: `the disk of ${host} was spared: its peer's has a torn block` };
-  const offset = lookAt(host, rig, (disk) => offsetIn(disk, part, place));
-  if (offset === null) return { hasBitten: false, why: `${host} has not written any ${part}` };
-  const sector = offset - (offset % SECTOR_BYTES);
-  const read = (): Buffer =>
-    lookAt(host, rig, (disk) =>
-      Buffer.from(
-        disk.read(sector, how === "truncate" ? Math.max(0, disk.size - sector) : SECTOR_BYTES),
-      ),
-    );
-  const before = read();
-  if (how === "flip") await rig.rotDisk(host, [offset]);
-  else if (how === "zero") await rig.eraseDisk(host, { offset: sector, length: SECTOR_BYTES });
-  else await rig.eraseDisk(host, { offset, length: null });
-  const hasBitten = !before.equals(read());
-  const outcome = hasBitten ? "changed" : "did not change";
-  return { hasBitten, why: `${how} at byte ${offset} ${outcome} the ${part} of ${host}` };
+  return damagePart(host, { how, part, place }, rig);
 }
 
 function hasDamagedPeer(host: string, rig: RigWith<"disks">): boolean {

@@ -1,9 +1,10 @@
 /** Faults of a host's disk that hit while the host runs. */
 import * as v from "valibot";
 import { DISK_FAILED_STATUS } from "../../harness/check/invariants.ts";
-import { type DiskFault, has } from "../../harness/rig/rig.ts";
-import { unreachable } from "../../harness/support/errors.ts";
+import { type DiskFault, has, type RigWith } from "../../harness/rig/rig.ts";
+import { HarnessError, unreachable } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
+import { DISK_PARTS, damagePart, PART_FLAG, SECTOR_DAMAGES } from "./disk-parts.ts";
 import { defineFault, type Proof } from "./fault.ts";
 import { powerCycle, powerOff, RESTART_FLAG, restartEntry, returnOf } from "./process-end.ts";
 import { A_HOST, HOSTS, itsTarget, resolveHost, resolveHosts, targetSchema } from "./target.ts";
@@ -205,27 +206,33 @@ export const misdirectWrite = defineFault({
 const BLOCKS_MAX = 64;
 
 /**
- * Flips bits on a disk, undetected until the blocks are read. Healing restarts the host, which then
- * reads them.
+ * Damages the disk of a running host, undetected until the scrub or a read reaches that place.
+ * Healing restarts the host, which then reads the whole disk.
  */
 export const rotDisk = defineFault({
   name: "rot-disk",
   needs: ["disks"],
-  summary: "corrupts written blocks on a disk; healing power-cycles the host",
+  summary: "corrupts written blocks or metadata on a disk; healing power-cycles the host",
   effect: {
-    local: "flips one bit per block in the disk file while the host runs",
+    local: "flips one bit per block, or changes one sector, in the disk file while the host runs",
     sim: "the same with a simulated disk",
   },
-  proves: "the disk's blocks changed",
+  proves: "the disk's bytes changed",
   fields: {
     on: targetSchema,
-    /** Number of consecutive written blocks to corrupt. */
+    /** Default: `flip`. */
+    how: v.optional(v.picklist(SECTOR_DAMAGES)),
+    /** Default: `data`. */
+    part: v.optional(v.picklist(DISK_PARTS)),
+    /** Number of consecutive written blocks in which a bit flips. */
     blocks: v.optional(wholeNumber(1, BLOCKS_MAX), 1),
     /** The first block to corrupt, as a position among the written blocks in thousandths. */
     place: placeEntry,
     restart: restartEntry,
   },
   flags: {
+    how: { flag: "--how <kind>", help: SECTOR_DAMAGES.join(", ") },
+    part: PART_FLAG,
     blocks: { flag: "--blocks <n>", help: "number of blocks" },
     place: PLACE_FLAG,
     restart: RESTART_FLAG,
@@ -234,22 +241,39 @@ export const rotDisk = defineFault({
   impairs: itsTarget,
   vm: "one",
   damage: "silent",
-  async inject({ on, blocks, place, restart = true }, rig) {
+  async inject({ on, how = "flip", part = "data", blocks, place, restart = true }, rig) {
     const target = resolveHost(on, rig);
-    const written = lookAt(target, rig, (disk) => writtenBlocks(disk, place));
-    const offsets = written.slice(0, blocks);
-    const read = (): readonly string[] =>
-      lookAt(target, rig, (disk) => offsets.map((at) => String(disk.read(at, 1)[0])));
-    const before = read();
+    const isBlockFlip = how === "flip" && part === "data";
+    if (!isBlockFlip && blocks > 1) {
+      const message = "rot-disk: `blocks` needs `how: flip` and `part: data`";
+      throw new HarnessError("BAD_SCENARIO", message, { hint: "Other damage hits one sector." });
+    }
     const comeBack = returnOf(target, rig);
-    const at = await rig.rotDisk(target, offsets);
-    const rotten = read().filter((byte, index) => byte !== before[index]).length;
-    const why = `${rotten} of ${written.length} written blocks were corrupted`;
+    const at = rig.now();
+    const proof = isBlockFlip
+      ? await flipBlocks(target, { blocks, place }, rig)
+      : await damagePart(target, { how, part, place }, rig);
     return {
       target,
       at,
       heal: () => (restart ? powerCycle(target, rig, comeBack) : Promise.resolve()),
-      proof: () => ({ hasBitten: rotten > 0, why }),
+      proof: () => proof,
     };
   },
 });
+
+async function flipBlocks(
+  host: string,
+  { blocks, place }: { readonly blocks: number; readonly place: number },
+  rig: RigWith<"disks">,
+): Promise<Proof> {
+  const written = lookAt(host, rig, (disk) => writtenBlocks(disk, place));
+  const offsets = written.slice(0, blocks);
+  const read = (): readonly string[] =>
+    lookAt(host, rig, (disk) => offsets.map((offset) => String(disk.read(offset, 1)[0])));
+  const before = read();
+  await rig.rotDisk(host, offsets);
+  const changed = read().filter((byte, index) => byte !== before[index]).length;
+  const why = `${changed} of ${written.length} written blocks were corrupted`;
+  return { hasBitten: changed > 0, why };
+}

@@ -116,7 +116,7 @@ export interface Disks {
   replaceDisk(host: string, by: SavedDisk | null, vm?: string): Promise<number>;
   /** Silently flips one bit at each offset. The host may be running. */
   rotDisk(host: string, offsets: readonly number[], vm?: string): Promise<Micros>;
-  /** Zeroes a range of a dead host's disk. A `length` of null truncates the disk at `offset`. */
+  /** Zeroes whole sectors. A `length` of null truncates the disk of a dead host at `offset`. */
   eraseDisk(
     host: string,
     range: { readonly offset: number; readonly length: number | null },

@@ -46,6 +46,6 @@ function effectOf(step: PlanStep): FaultPeriod["effect"] {
   if (["kill-host", "restart-host", "stop-host", "crash-host"].includes(name)) return "crash";
   if (name === "jump-clock") return "clock";
   if (damagesData(name)) return "damage";
-  const isFailing = "how" in step && ["offline", "write-error", "full"].includes(step.how);
+  const isFailing = "how" in step && ["offline", "write-error", "full"].includes(step.how ?? "");
   return name === "break-disk" && isFailing ? "write-error" : "other";
 }

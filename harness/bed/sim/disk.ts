@@ -21,14 +21,23 @@ export interface LandedRange {
   readonly partOf?: Uint8Array;
 }
 
+/** Sectors of the medium that changed without a write. */
+export interface SilentDamage {
+  /** Their earlier contents. `isReadable` is false if a cached write hides the damage. */
+  readonly sectors: readonly (LandedRange & { readonly isReadable: boolean })[];
+  /** The whole durable contents at the time of the call. */
+  readonly contents: () => readonly LandedRange[];
+}
+
 export interface DiskOptions {
   readonly clock: SimClock;
   readonly draws: Draws;
   readonly given?: (offset: number, length: number) => void;
   /** Receives, in order, the ranges that a write-back, flush or power failure made durable. */
   readonly landed?: (ranges: readonly LandedRange[]) => void;
-  /** Receives the whole contents after corruption or replacement. */
+  /** Receives the whole contents after a replacement, or a lost or misdirected write. */
   readonly replaced?: (ranges: readonly LandedRange[]) => void;
+  readonly damaged?: (damage: SilentDamage) => void;
 }
 
 interface Waiting {
@@ -207,17 +216,36 @@ export class SimDisk implements RawDisk {
     return this.#bitten;
   }
 
-  /** Silently flips a bit of the medium. */
-  rot(offset: number): void {
-    const bit = 1 << this.#options.draws.below(8);
-    const isCached = this.#cache.some(
-      (range) => range.offset <= offset && offset < range.offset + range.bytes.length,
-    );
-    for (const bytes of isCached ? [this.#durable] : [this.#durable, this.#visible]) {
-      const [old = 0] = bytes.read(offset, 1);
-      bytes.write(offset, Uint8Array.of(old ^ bit));
-    }
-    this.#changedUntold();
+  /** Silently flips a bit of the medium at each offset. */
+  rot(offsets: readonly number[]): void {
+    const flips = offsets.map((offset) => ({ offset, bit: 1 << this.#options.draws.below(8) }));
+    const sectors = new Set(offsets.map((offset) => offset - (offset % SECTOR_SIZE)));
+    this.#damage([...sectors], (bytes, sector) => {
+      for (const { offset, bit } of flips) {
+        const index = offset - sector;
+        if (index >= 0 && index < SECTOR_SIZE) bytes[index] = (bytes[index] ?? 0) ^ bit;
+      }
+    });
+  }
+
+  /** Silently zeroes whole sectors of the medium. */
+  erase(offset: number, length: number): void {
+    const count = length / SECTOR_SIZE;
+    const sectors = Array.from({ length: count }, (_, index) => offset + SECTOR_SIZE * index);
+    this.#damage(sectors, (bytes) => bytes.fill(0));
+  }
+
+  #damage(offsets: readonly number[], change: (bytes: Uint8Array, offset: number) => void): void {
+    const sectors = offsets.map((offset) => {
+      const before = { offset, bytes: this.#durable.read(offset, SECTOR_SIZE) };
+      const bytes = new Uint8Array(before.bytes);
+      change(bytes, offset);
+      const isCached = this.#cache.some((range) => areOverlapping(range, before));
+      this.#durable.write(offset, bytes);
+      if (!isCached) this.#visible.write(offset, bytes);
+      return { ...before, isReadable: !isCached && Buffer.compare(bytes, before.bytes) !== 0 };
+    });
+    this.#options.damaged?.({ sectors, contents: () => this.#durable.ranges() });
   }
 
   /** Writes and flushes not yet durable. */

@@ -57,6 +57,20 @@ await t.test("each profile uses its own fault families, and `everything` uses al
   t.end();
 });
 
+await t.test("plans erase and garble every part of a disk, running and stopped", (t) => {
+  const steps = SEEDS.flatMap((seed) => plan("disk", seed).steps);
+  const drawn = new Set(
+    steps.flatMap((step) => ("part" in step ? `${step.fault} ${step.how} ${step.part}` : [])),
+  );
+  for (const how of ["zero", "garble"]) {
+    for (const part of ["checksums", "intents", "dirty-map", "headers", "data"])
+      for (const fault of ["rot-disk", "damage-disk"])
+        t.ok(drawn.has(`${fault} ${how} ${part}`), `${fault} ${how} ${part}`);
+    t.ok(drawn.has(`rot-disk ${how} superblock`), `${how} superblock`);
+  }
+  t.end();
+});
+
 await t.test("plans vary the load, the timeout and the line", (t) => {
   const plans = SEEDS.map((seed) => plan("everything", seed));
   const loads = plans.map(({ workload }) => workload.spec);

@@ -57,6 +57,7 @@ export function look(name: string, forged: Forged = {}): HostView {
   const image: HostView["image"] = {
     page: () => page,
     applied: () => forged.applied ?? null,
+    countBlocks: () => 0,
     hasIntent: (key) => forged.intents?.includes(key) ?? false,
     hasDirty: (key) => forged.dirty?.includes(key) ?? false,
     sum: (key) => forged.sums?.[key] ?? null,

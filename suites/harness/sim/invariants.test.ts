@@ -289,7 +289,12 @@ await t.test("epoch-order", (t) => {
 
 await t.test("every invariant has a test", async (t) => {
   const { readFileSync } = await import("node:fs");
-  const files = ["./invariants.test.js", "./lockstep-rules.test.js", "./page-rules.test.js"];
+  const files = [
+    "./invariants.test.js",
+    "./lockstep-rules.test.js",
+    "./page-rules.test.js",
+    "./damage-rules.test.js",
+  ];
   const text = files.map((file) => readFileSync(new URL(file, import.meta.url), "utf8")).join("");
   for (const rule of RULES) t.ok(text.includes(`t.test("${rule}"`), rule);
   t.end();

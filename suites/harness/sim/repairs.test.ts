@@ -1,29 +1,65 @@
-/** `intent-first` excuses a write only if it repairs a damaged copy with the peer's data. */
+/**
+ * The invariant `intent-first` requires that a block's bit in the write-intent log is durable before
+ * the block is written. `noteRepairs` exempts a write that repairs a damaged disk with the data that
+ * the peer holds, since it cannot make the copies differ. These tests show which writes are exempt.
+ */
 import t from "tap";
 import { noteRepairs, type Watched } from "../../../harness/systems/pair/invariants/watched.ts";
-import { type Forged, look, X } from "./forged.ts";
+import { ZERO_BLOCK_SUM } from "../../../node/core/units.ts";
+import { X as BLOCK, type Forged, look } from "./forged.ts";
 
-const SUM = 7;
+const GOOD_CHECKSUM = 7;
+const OTHER_CHECKSUM = 8;
 
-function isExcused(own: Forged, damage: Partial<Watched>, peerSum = SUM): boolean {
-  const host = { ...look("a", own), wasDamaged: false, repairs: new Set(), ...damage } as Watched;
-  const peer = look("b", { sums: { [X]: peerSum } }) as Watched;
-  noteRepairs(host, [host, peer], [{ key: X, sum: SUM }]);
-  return host.repairs.has(X);
+/** The disk was damaged, and has not been found equal to the peer's since. */
+const STILL_DAMAGED = { isUntrusted: true };
+/** The disk was damaged earlier in the run, and its data equals the peer's again. */
+const ONCE_DAMAGED = { wasDamaged: true };
+
+const holding = (checksum: number): Forged => ({ sums: { [BLOCK]: checksum } });
+
+interface Write {
+  readonly damage?: Partial<Watched>;
+  /** The writing host. By default it is in sync, and has never written the block. */
+  readonly host?: Forged;
+  readonly peer?: Forged;
+  readonly checksum?: number;
 }
 
-await t.test("a repair needs no intent bit", (t) => {
-  t.ok(isExcused({}, { isUntrusted: true }), "of a damaged block");
-  t.ok(isExcused({ sums: { [X]: SUM } }, { wasDamaged: true }), "of a damaged checksum");
-  t.ok(isExcused({ copy: "ahead" }, { isUntrusted: true }), "before a standalone host boots");
-  t.end();
+function isExempt(write: Write): boolean {
+  const { damage, checksum = GOOD_CHECKSUM } = write;
+  const intact = { wasDamaged: false, repairs: new Set() };
+  const host = { ...look("a", write.host), ...intact, ...damage } as Watched;
+  const peer = look("b", write.peer ?? holding(GOOD_CHECKSUM)) as Watched;
+  noteRepairs(host, [host, peer], [{ key: BLOCK, sum: checksum }]);
+  return host.repairs.has(BLOCK);
+}
+
+await t.test("a repair with the peer's data needs no intent bit", async (t) => {
+  t.ok(isExempt({ damage: STILL_DAMAGED }), "of a corrupt block");
+  t.ok(isExempt({ damage: ONCE_DAMAGED, host: holding(GOOD_CHECKSUM) }), "of a corrupt checksum");
+  t.ok(
+    isExempt({ damage: STILL_DAMAGED, peer: {}, checksum: ZERO_BLOCK_SUM }),
+    "of a corrupt checksum for a block that neither host has written",
+  );
+  t.ok(
+    isExempt({ damage: STILL_DAMAGED, host: { copy: "ahead" } }),
+    "on a standalone host that has not booted the VM yet",
+  );
 });
 
-await t.test("any other write does", (t) => {
-  t.notOk(isExcused({}, {}), "on an intact disk");
-  t.notOk(isExcused({}, { isUntrusted: true }, SUM + 1), "of data that the peer lacks");
-  t.notOk(isExcused({ sums: { [X]: SUM + 1 } }, { wasDamaged: true }), "after the repair");
-  const running = { copy: "ahead", peek: { running: true } } as const;
-  t.notOk(isExcused(running, { isUntrusted: true }), "by a standalone VM");
-  t.end();
+await t.test("any other write needs its intent bit", async (t) => {
+  t.notOk(isExempt({}), "on an intact disk");
+  t.notOk(
+    isExempt({ damage: STILL_DAMAGED, peer: holding(OTHER_CHECKSUM) }),
+    "of data that the peer lacks",
+  );
+  t.notOk(
+    isExempt({ damage: ONCE_DAMAGED, host: holding(OTHER_CHECKSUM) }),
+    "of new data, after the disk was repaired",
+  );
+  t.notOk(
+    isExempt({ damage: STILL_DAMAGED, host: { copy: "ahead", peek: { running: true } } }),
+    "by a VM that runs on a standalone host",
+  );
 });

@@ -5,7 +5,7 @@
  */
 import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
 import type { BootBlock } from "../../../../node/core/machine/entry.ts";
-import { nameOfKey } from "./disk-image.ts";
+import { type BlockKey, nameOfKey } from "./disk-image.ts";
 import { type Ledger, sumsOf, UNKNOWN_VERSION } from "./ledger.ts";
 import { acceptsInput, type Finding, type PairView } from "./view.ts";
 
@@ -18,13 +18,24 @@ export function bootHoldsAcknowledged(
   for (const key of ledger.acknowledgedKeys()) {
     const wanted = ledger.required(key);
     const sum = sums.get(key) ?? null;
+    if (holdsVersion(ledger, key, sum, wanted)) continue;
     const found = ledger.versionOf(key, sum);
-    // A power failure tore a newer write of this block. The guest must tolerate that.
-    if (found === UNKNOWN_VERSION && ledger.version(key, wanted + 1) !== undefined) continue;
-    if (Math.max(found, ledger.tornAs(key, sum)) >= wanted) continue;
     return `${name} boots with version ${found} of ${nameOfKey(key)}, version ${wanted} was acknowledged`;
   }
   return null;
+}
+
+/** Whether a block with this checksum is the version `wanted` or a later one. */
+export function holdsVersion(
+  ledger: Ledger,
+  key: BlockKey,
+  sum: number | null,
+  wanted: number,
+): boolean {
+  const found = ledger.versionOf(key, sum);
+  // A power failure tore a newer write of this block. The guest must tolerate that.
+  if (found === UNKNOWN_VERSION && ledger.version(key, wanted + 1) !== undefined) return true;
+  return Math.max(found, ledger.tornAs(key, sum)) >= wanted;
 }
 
 /**

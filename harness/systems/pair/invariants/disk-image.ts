@@ -132,8 +132,12 @@ export class DiskImage {
     return isBlank(entry) ? ZERO_BLOCK_SUM : (this.sum(key) ?? ZERO_BLOCK_SUM);
   }
 
-  /** Assumes that a write stays within one area of the disk. */
-  /** Blocks of the data area that these bytes touch. */
+  /** The size of all volumes, in blocks. */
+  countBlocks(): number {
+    return this.#volumes.reduce((sum, { layout }) => sum + layout.blocks, 0);
+  }
+
+  /** Blocks of the data area that these bytes touch. A write stays within one area of the disk. */
   blocksIn(offset: number, length: number): readonly BlockKey[] {
     const volume = this.#volumeAt(offset);
     if (volume === null) return [];

@@ -22,7 +22,7 @@ import {
   peerCurrent,
 } from "./copies.ts";
 import { type BlockKey, DiskImage } from "./disk-image.ts";
-import { type GuestVersion, Ledger } from "./ledger.ts";
+import { Ledger } from "./ledger.ts";
 import { LockstepWatch, outputRule } from "./lockstep.ts";
 import { closedLog, LogWatch, silentStandby } from "./log-watch.ts";
 import { MachineChecksums } from "./machine-checksums.ts";
@@ -38,7 +38,7 @@ import {
 import { type RuleName, SPLIT_RULES } from "./rules.ts";
 import { type StaleViews, sessionTruth } from "./session-truth.ts";
 import { type Finding, type PairView, peerIn, rightIn } from "./view.ts";
-import type { Watch } from "./watch.ts";
+import type { SilentDamage, Watch } from "./watch.ts";
 import {
   adoptEqualCopies,
   blocksOf,
@@ -46,6 +46,8 @@ import {
   LiveView,
   noteRepairs,
   type ObservedHost,
+  retentionOf,
+  takeCompleted,
   type Watched,
   wasForced,
   watch,
@@ -101,6 +103,7 @@ export class RuleWatch implements Watch {
   }
 
   effect(name: string, effect: HostEffect): void {
+    this.#checkDamage(name, effect);
     if (effect.kind === "commit") this.#commit(name, effect.ops);
     // A reload drops the cache and the VM, as a crash does.
     else if (effect.kind === "reload-disk") this.died(name);
@@ -143,6 +146,19 @@ export class RuleWatch implements Watch {
         if (host !== null) this.#check("closed-log", closedLog(host));
       }
     }
+  }
+
+  #checkDamage(name: string, effect: HostEffect): void {
+    const host = this.#find(name);
+    if (host?.wasDamaged !== true) return;
+    const { damage } = host;
+    if (effect.kind === "note") damage.noted(effect.note);
+    else if (effect.kind === "check-disk") this.#check("scrub-reports", damage.scrubReports());
+    // An operator who forces a boot accepts the loss of what that copy lacks.
+    else if (effect.kind === "read-blocks" && host.peek?.running === true && !wasForced(host))
+      damage.reading(effect, this.#ledger);
+    else if (effect.kind === "send-peer" && effect.frame.body.kind === "copy")
+      this.#check("damage-contained", damage.damageContained(effect.frame.body, this.#ledger));
   }
 
   /**
@@ -194,7 +210,7 @@ export class RuleWatch implements Watch {
     this.#executed += result.writes.length;
     if (this.#executed < FORGET_EVERY) return;
     this.#executed = 0;
-    this.#forget();
+    this.#ledger.forget(retentionOf(this.#watched));
   }
 
   #compareMachines(...[name, vmBoot, result]: Parameters<Watch["result"]>): void {
@@ -206,6 +222,7 @@ export class RuleWatch implements Watch {
   given(name: string, offset: number, length: number): void {
     const host = this.#find(name);
     if (host === null) return;
+    host.damage.overwritten(offset, length);
     const blocks = host.image.blocksIn(offset, length).filter((key) => !host.repairs.delete(key));
     if (blocks.length === 0) return;
     this.#check("intent-first", intentFirst(host, this.#watched, blocks));
@@ -214,6 +231,7 @@ export class RuleWatch implements Watch {
   landed(name: string, ranges: Parameters<Watch["landed"]>[1]): void {
     const host = this.#find(name);
     if (host === null) return;
+    host.disk.landed(ranges);
     const wasStandalone = rightIn(host) === "sole";
     const before = host.image.page();
     const wasTarget = before?.copy === "inconsistent";
@@ -258,18 +276,36 @@ export class RuleWatch implements Watch {
     this.#started.delete(name);
     this.#lockstep.hostDied(name);
     if (host !== null) learnTorn(host, this.#ledger, host.image.blocks());
+    host?.damage.reset();
+    const damaged = host?.disk.unmask() ?? null;
+    if (damaged !== null) this.replaced(name, damaged);
     this.#checkAll();
   }
 
   replaced(name: string, ranges: Parameters<Watch["replaced"]>[1]): void {
     const host = this.#find(name);
     if (host === null) return;
-    host.image = new DiskImage(host.host.disk());
+    host.image = new DiskImage(host.disk.source());
     host.reach.clear();
     host.isUntrusted = true;
     host.wasDamaged = true;
     const { blocks } = host.image.land(ranges);
     compareCopies(this.#watched, [...this.#completed.keys(), ...blocks], this.#differing);
+  }
+
+  damaged(name: string, damage: SilentDamage): void {
+    const host = this.#find(name);
+    if (host === null) return;
+    host.wasDamaged = true;
+    const isRunning = host.host.core() !== null;
+    if (isRunning) host.damage.damaged(damage, host.image.countBlocks());
+    const isInData = damage.sectors.some(({ offset }) => host.image.blocksIn(offset, 1).length > 0);
+    if (isRunning && !isInData) host.disk.mask(damage);
+    else this.replaced(name, damage.contents());
+  }
+
+  scrubbed(name: string, blocks: number): void {
+    this.#find(name)?.damage.scrubbed(blocks);
   }
 
   recorded(): void {
@@ -305,7 +341,9 @@ export class RuleWatch implements Watch {
     const boot = this.#lockstep.forkOf(host.name, id);
     const to = peek.completed;
     if (host.boot === boot && to <= host.completed) return;
-    const writes = this.#newlyComplete(host, boot, to);
+    const writes = takeCompleted(host, this.#ledger, boot, to);
+    for (const { key, index } of writes)
+      this.#completed.set(key, Math.max(this.#completed.get(key) ?? 0, index));
     if (writes.length === 0) return;
     const peer = peerIn(view, host.name);
     if (rightIn(host) === "sole" && peer !== null) {
@@ -316,35 +354,6 @@ export class RuleWatch implements Watch {
     }
     const keys = writes.map(({ key }) => key);
     this.#check("peer-current", peerCurrent(view.hosts, this.#ledger, this.#completed, keys));
-  }
-
-  #newlyComplete(host: Watched, boot: string, to: number): readonly GuestVersion[] {
-    const ledger = this.#ledger.boot(boot);
-    if (ledger === null) return [];
-    if (host.boot !== boot) host.completed = 0;
-    host.boot = boot;
-    const writes: GuestVersion[] = [];
-    for (let number = host.completed + 1; number <= to; number += 1) {
-      const write = ledger.write(number);
-      if (write === undefined) continue;
-      writes.push(write);
-      const { key, index } = write;
-      this.#completed.set(key, Math.max(this.#completed.get(key) ?? 0, index));
-    }
-    host.completed = Math.max(host.completed, to);
-    return writes;
-  }
-
-  #forget(): void {
-    const hosts = this.#watched;
-    this.#ledger.forget({
-      writesAbove: (boot) => {
-        const completed = hosts.map((host) => (host.boot === boot ? host.completed : 0));
-        const reached = hosts.map(({ reach }) => reach.get(boot) ?? Number.MAX_SAFE_INTEGER);
-        return Math.min(Math.max(...completed), ...reached);
-      },
-      isHeld: (key, sum) => hosts.some(({ image }) => image.sum(key) === sum),
-    });
   }
 
   #check(name: RuleName, finding: Finding): void {

@@ -30,6 +30,8 @@ export const RULES = [
   "stale-never-boots",
   "maps-joined",
   "cleared-when-equal",
+  "damage-contained",
+  "scrub-reports",
 ] as const;
 export type RuleName = (typeof RULES)[number];
 
@@ -38,6 +40,7 @@ export const SPLIT_RULES: ReadonlySet<RuleName> = new Set([
   "one-runner",
   "one-right",
   "no-lost-ack",
+  "damage-contained",
   "peer-current",
   "later-holder",
   "no-orphan-vm",

@@ -3,7 +3,7 @@
 import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { MachineResult } from "../../../../node/core/machine/entry.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
-import type { LandedRange } from "../../../bed/sim/disk.ts";
+import type { LandedRange, SilentDamage } from "../../../bed/sim/disk.ts";
 
 export interface Watch {
   /** Before the effect is performed. */
@@ -18,13 +18,17 @@ export interface Watch {
   landed(host: string, ranges: readonly LandedRange[]): void;
   /** A host's process ended. */
   died(host: string): void;
-  /** The disk was replaced, corrupted or lost flushed writes. `ranges` is its whole contents. */
+  /** The disk was replaced, or lost flushed writes. `ranges` is its whole contents. */
   replaced(host: string, ranges: readonly LandedRange[]): void;
+  /** Sectors of a host's disk changed without a write. */
+  damaged(host: string, damage: SilentDamage): void;
+  /** A host's scrub has advanced by this many addresses. The host has not seen the result yet. */
+  scrubbed(host: string, blocks: number): void;
   /** The durable record of a quorum service changed. */
   recorded(service: string): void;
 }
 
-export type { LandedRange };
+export type { LandedRange, SilentDamage };
 
 const ignore = (): void => undefined;
 
@@ -37,5 +41,7 @@ export const UNWATCHED: Watch = {
   landed: ignore,
   died: ignore,
   replaced: ignore,
+  damaged: ignore,
+  scrubbed: ignore,
   recorded: ignore,
 };

@@ -6,7 +6,10 @@ import { ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
 import type { Micros } from "../../../record/types.ts";
 import type { DiskSource } from "../../../rig/rig.ts";
 import type { Reach } from "./copies.ts";
+import { DamageWatch } from "./damage.ts";
 import { type BlockKey, DiskImage, keyOf } from "./disk-image.ts";
+import type { GuestVersion, Ledger } from "./ledger.ts";
+import { MaskedDisk } from "./masked-disk.ts";
 import type { HostView, PairView } from "./view.ts";
 
 export interface ObservedHost extends Pick<HostView, "name" | "clock"> {
@@ -20,6 +23,8 @@ export interface Watched extends HostView {
   /** Its disk was damaged or replaced at some time in this run. */
   wasDamaged: boolean;
   readonly host: ObservedHost;
+  readonly disk: MaskedDisk;
+  readonly damage: DamageWatch;
   peek: HostView["peek"];
   image: HostView["image"];
   readonly reach: Reach;
@@ -32,10 +37,22 @@ export interface Watched extends HostView {
 
 export function watch(host: ObservedHost): Watched {
   const { name, clock } = host;
-  const image = new DiskImage(host.disk());
+  const disk = new MaskedDisk(() => host.disk());
+  const damage = new DamageWatch(name);
+  const image = new DiskImage(disk.source());
   const reach: Reach = new Map();
   const nothing = { peek: null, reach, completed: 0, boot: null, isUntrusted: false };
-  return { host, name, clock, image, repairs: new Set(), wasDamaged: false, ...nothing };
+  return {
+    host,
+    name,
+    clock,
+    disk,
+    damage,
+    image,
+    repairs: new Set(),
+    wasDamaged: false,
+    ...nothing,
+  };
 }
 
 /** A class, because V8 is slow with many object literals that each define an accessor. */
@@ -82,8 +99,10 @@ export function noteRepairs(
   if (!isRepairable) return;
   const peer = hosts.find((other) => other !== host);
   for (const { key, sum } of blocks) {
-    const isDamaged = host.isUntrusted || (host.wasDamaged && host.image.sum(key) === sum);
-    if (isDamaged && peer?.image.sum(key) === sum) host.repairs.add(key);
+    // A garbled checksum entry may belong to a block that was never written.
+    const holdsIt = ({ image }: Watched): boolean => (image.sum(key) ?? ZERO_BLOCK_SUM) === sum;
+    const isDamaged = host.isUntrusted || (host.wasDamaged && holdsIt(host));
+    if (isDamaged && peer !== undefined && holdsIt(peer)) host.repairs.add(key);
   }
 }
 
@@ -117,4 +136,36 @@ export function adoptEqualCopies(hosts: readonly Watched[]): void {
     const isOpened = host.host.core() !== null;
     if (isOpened && host.image.page()?.copy === "in-sync") host.isUntrusted = false;
   }
+}
+
+/** The writes of a boot up to `to` that the host had not completed before. */
+export function takeCompleted(
+  host: Watched,
+  ledger: Ledger,
+  boot: string,
+  to: number,
+): readonly GuestVersion[] {
+  const bootLedger = ledger.boot(boot);
+  if (bootLedger === null) return [];
+  if (host.boot !== boot) host.completed = 0;
+  host.boot = boot;
+  const writes: GuestVersion[] = [];
+  for (let number = host.completed + 1; number <= to; number += 1) {
+    const write = bootLedger.write(number);
+    if (write !== undefined) writes.push(write);
+  }
+  host.completed = Math.max(host.completed, to);
+  return writes;
+}
+
+/** The writes and versions that the ledger must keep for these hosts. */
+export function retentionOf(hosts: readonly Watched[]): Parameters<Ledger["forget"]>[0] {
+  return {
+    writesAbove: (boot) => {
+      const completed = hosts.map((host) => (host.boot === boot ? host.completed : 0));
+      const reached = hosts.map(({ reach }) => reach.get(boot) ?? Number.MAX_SAFE_INTEGER);
+      return Math.min(Math.max(...completed), ...reached);
+    },
+    isHeld: (key, sum) => hosts.some(({ image }) => image.sum(key) === sum),
+  };
 }

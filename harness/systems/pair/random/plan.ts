@@ -12,6 +12,7 @@ import { planDr } from "./dr-plan.ts";
 import type { DrawnStep, Episode } from "./episode.ts";
 import { EPISODES, IMAGE_BEFORE, loseQuorum } from "./families.ts";
 import { greySteps } from "./grey-steps.ts";
+import { FAST_SCRUB, scrubSteps, withSectorDamage } from "./sector-damage.ts";
 import { drawBurst, drawFailureTimeout, drawLoad } from "./settings.ts";
 
 /** Per mille of plans with a quorum service that lose all such services permanently. */
@@ -70,8 +71,10 @@ export function randomPlan(request: RandomRequest): object {
   const flips = !hasSpareMemory ? "never" : isStopping ? "often" : "rarely";
   const drawn = drawSteps(profile, seed, { level, noDisks, isQuorumLost, flips, isBurst });
   const awaited = maySplit ? "split-brain" : isStopping ? "stopped" : null;
-  const steps =
+  const faults =
     awaited === null ? drawn : withResolveCommands(drawn, awaited, planDraws(seed, "words"));
+  const scrubbed = isBurst ? [] : scrubSteps(faults, seed);
+  const steps = [...withSectorDamage(faults, seed), ...scrubbed];
   // A plan without steps never cuts off the quorum services.
   const isArmed = quorum !== "none" && (!isQuorumLost || steps.length === 0);
   const name = isBulky ? "bulky" : "short";
@@ -85,6 +88,7 @@ export function randomPlan(request: RandomRequest): object {
       level,
       bootDelayMs: drawBootDelay(seed),
       ...drawFailureTimeout(seed),
+      ...(scrubbed.length > 0 && FAST_SCRUB),
       volumeBlocks: isBulky ? BULKY_VOLUME : isBurst ? BURST_VOLUME : volumeBlocks,
       release: level === 3 ? drawRelease(seed) : "received",
       mismatch: isStopping ? "stop" : "keep-active",
@@ -169,7 +173,7 @@ function drawSteps(
     readonly flips: Flips;
     readonly isBurst: boolean;
   },
-): readonly unknown[] {
+): readonly DrawnStep[] {
   if (profile === "grey") {
     const { failureTimeout = 0 } = drawFailureTimeout(seed);
     return greySteps(seed, drawBootDelay(seed) + 2 * failureTimeout);
@@ -178,7 +182,7 @@ function drawSteps(
   const [first, ...others] = familiesOf(profile, seed, noDisks);
   if (first === undefined) return [];
   const episodes = by.isBurst ? 1 : planDraws(seed, "blows").between(EPISODES_MIN, EPISODES_MAX);
-  const steps: unknown[] = [];
+  const steps: DrawnStep[] = [];
   let at = planDraws(seed, "begin").between(0, 1_000);
   for (let episode = 0; episode < episodes && at < FAULTS_MAX; episode += 1) {
     const draws = planDraws(seed, `blow ${episode}`);
@@ -200,7 +204,7 @@ function drawSteps(
 }
 
 /** Inserts the loss of the quorum services after a random step. */
-function withQuorumLoss(steps: readonly unknown[], draws: PlanDraws): readonly unknown[] {
+function withQuorumLoss(steps: readonly DrawnStep[], draws: PlanDraws): readonly DrawnStep[] {
   const parts = loseQuorum(draws).steps.map(({ afterMs, step }) => {
     return { ...timing(step), atMs: null, when: { after: "injected", plusMs: afterMs } };
   });
@@ -212,10 +216,10 @@ function withQuorumLoss(steps: readonly unknown[], draws: PlanDraws): readonly u
  * standalone or both may stop. Each command chooses the copy or machine to keep.
  */
 function withResolveCommands(
-  steps: readonly unknown[],
+  steps: readonly DrawnStep[],
   after: "split-brain" | "stopped",
   draws: PlanDraws,
-): readonly unknown[] {
+): readonly DrawnStep[] {
   if (steps.length === 0) return steps;
   const commands = Array.from({ length: draws.between(0, RESOLVES_MAX) }, () => ({
     operator: "resolve",
@@ -224,14 +228,14 @@ function withResolveCommands(
     atMs: null,
     when: { after, plusMs: draws.between(0, 400) },
   }));
-  return commands.reduce(
+  return commands.reduce<readonly DrawnStep[]>(
     (all, command) => all.toSpliced(draws.between(1, all.length), 0, command),
     steps,
   );
 }
 
 /** Adds the timing fields that only faults have. */
-function timing(step: Readonly<Record<string, unknown>>): object {
+function timing(step: DrawnStep): DrawnStep {
   return "operator" in step ? step : { intoWriteUs: null, forMs: null, ...step };
 }
 
@@ -252,10 +256,9 @@ function drawWhen(draws: PlanDraws): object | null {
 }
 
 /** A stale snapshot dates from the baseline phase or from a later step. */
-function imageOf(step: unknown, index: number): unknown {
-  if (typeof step !== "object" || step === null || !("fault" in step)) return step;
-  if (step.fault !== "old-disk") return step;
-  if ("image" in step && step.image === IMAGE_BEFORE) return { ...step, image: index };
+function imageOf(step: DrawnStep, index: number): DrawnStep {
+  if (step["fault"] !== "old-disk") return step;
+  if (step["image"] === IMAGE_BEFORE) return { ...step, image: index };
   return { ...step, image: index < 2 ? "calm" : Math.ceil(index / 2) };
 }
 

@@ -14,6 +14,8 @@ interface Options extends CommitQueueOptions {
   readonly host: string;
   /** Drops the cache and the failure. */
   readonly reopen: () => void;
+  /** The scrub has advanced by this many addresses. */
+  readonly scrubbed: (blocks: number) => void;
 }
 
 const SAVE_US = 5_000;
@@ -58,6 +60,7 @@ export function createHostDisk(world: World, options: Options) {
         }
         case "check-disk": {
           const result = attempt(() => store.check(effect.slice));
+          if (!("error" in result)) options.scrubbed(result.next - effect.slice.first);
           return later(CHECK_US, () => deliver({ kind: "disk-checked", result }));
         }
         case "probe-disk":

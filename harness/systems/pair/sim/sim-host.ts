@@ -96,6 +96,7 @@ export class SimHost implements SimProcess {
       given: (offset, length) => watch.given(this.name, offset, length),
       landed: (ranges) => watch.landed(this.name, ranges),
       replaced: (ranges) => watch.replaced(this.name, ranges),
+      damaged: (damage) => watch.damaged(this.name, damage),
     });
     this.#room = this.#openRoom();
   }
@@ -221,6 +222,7 @@ export class SimHost implements SimProcess {
     const incarnation = this.#incarnation;
     this.#driver = createHostDisk(this.#world, {
       host,
+      scrubbed: (blocks) => this.#options.watch.scrubbed(this.name, blocks),
       reopen: () => this.#disk.reopen(),
       disk: { flush: this.#flush },
       store,

@@ -200,12 +200,13 @@ function simDisksOf(bed: SimBed, cluster: Cluster): Disks {
     },
     async eraseDisk(name, { offset, length }, vm) {
       const host = hostOf(cluster, name, vm);
+      if (host.isAlive() && length !== null) return host.rawDisk().erase(offset, length);
       const bytes = host.rawDisk().save();
       bytes.write(offset, new Uint8Array(length ?? Math.max(0, bytes.size - offset)));
       host.replaceDisk(bytes);
     },
     async rotDisk(name, offsets, vm) {
-      for (const offset of offsets) hostOf(cluster, name, vm).rawDisk().rot(offset);
+      hostOf(cluster, name, vm).rawDisk().rot(offsets);
       return bed.now();
     },
     brokenDisks: {

@@ -27,6 +27,29 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
     ],
   },
   {
+    name: "the scrub does not verify the checksum table",
+    rule: "P36",
+    only: "swarm/disk",
+    edits: [
+      { file: "node/core/disk/scrub.ts", find: "!sums.verify(first, end)", replace: "false" },
+    ],
+  },
+  {
+    name: "a block whose checksum was erased reads as zeros",
+    rule: "P36",
+    edits: [
+      {
+        file: "node/core/disk/read-blocks.ts",
+        find: "sums.entryOf(lba)",
+        replace: "read(layout.sums + 16 * lba, 16).some(Boolean) ? sums.entryOf(lba) : null",
+      },
+    ],
+    beyondPlans: {
+      why: "Random plans replace a disk only after the scrub has repaired its peer's",
+      suite: "suites/node/core/pair/health/scrub.test.ts",
+    },
+  },
+  {
     name: "the metadata page is overwritten in place",
     rule: "two page slots",
     edits: [

@@ -11,7 +11,13 @@ export async function run(
     level = 2,
     topology = {},
     ...more
-  }: { level?: number; topology?: object; expect?: object; converge?: string } = {},
+  }: {
+    level?: number;
+    topology?: object;
+    expect?: object;
+    converge?: string;
+    workload?: string;
+  } = {},
 ) {
   const body = {
     name: "test/health",

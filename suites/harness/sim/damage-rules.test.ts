@@ -1,0 +1,75 @@
+/** Each invariant on disk damage fails on a hand-built bad history, and holds on a correct one. */
+import t from "tap";
+import { DamageWatch } from "../../../harness/systems/pair/invariants/damage.ts";
+import { MaskedDisk } from "../../../harness/systems/pair/invariants/masked-disk.ts";
+import { ZERO_BLOCK_SUM } from "../../../node/core/units.ts";
+import { BOOT, ledger, sumOf, X } from "./forged.ts";
+
+const PASS_BLOCKS = 100;
+/** The reply that acknowledges the first write of block X. */
+const REPLY = { session: 1, position: 1 };
+const SECTOR = 4_096;
+
+function damageAt(offset: number, isReadable = true) {
+  const bytes = new Uint8Array(512).fill(7);
+  return { sectors: [{ offset, bytes, isReadable }], contents: () => [] };
+}
+
+await t.test("scrub-reports", async (t) => {
+  const after = (blocks: number, meanwhile?: (watch: DamageWatch) => void) => {
+    const watch = new DamageWatch("a");
+    watch.damaged(damageAt(SECTOR), PASS_BLOCKS);
+    watch.scrubbed(blocks);
+    meanwhile?.(watch);
+    return watch.scrubReports();
+  };
+  const alert = (code: string) => (watch: DamageWatch) =>
+    watch.noted({ what: "alert", code, detail: "" });
+  const unreported = /a scrubbed its whole disk and did not report the damage at byte 4096/;
+  t.match(after(PASS_BLOCKS), unreported);
+  t.match(after(PASS_BLOCKS, alert("link-down")), unreported);
+  t.match(
+    after(PASS_BLOCKS, (watch) => watch.overwritten(0, SECTOR)),
+    unreported,
+  );
+  t.equal(after(PASS_BLOCKS - 1), null, "the pass is not over");
+  t.equal(after(PASS_BLOCKS, alert("bad-block")), null);
+  t.equal(after(PASS_BLOCKS, alert("bad-metadata")), null);
+  t.equal(
+    after(PASS_BLOCKS, (watch) => watch.overwritten(SECTOR, 512)),
+    null,
+  );
+  t.equal(
+    after(PASS_BLOCKS, (watch) => watch.reset()),
+    null,
+    "the host stopped",
+  );
+});
+
+await t.test("damage-contained", async (t) => {
+  const copied = (sum: number, acknowledgedAt: "before the read" | "after the read") => {
+    const guestWrites = ledger();
+    const watch = new DamageWatch("a");
+    if (acknowledgedAt === "before the read") guestWrites.release(BOOT, REPLY);
+    watch.reading({ kind: "read-blocks", token: 1, volume: 0, lbas: [X] }, guestWrites);
+    guestWrites.release(BOOT, REPLY);
+    const blocks = [{ lba: X, sum, data: new Uint8Array() }];
+    return watch.damageContained({ kind: "copy", volume: 0, blocks }, guestWrites);
+  };
+  t.match(copied(ZERO_BLOCK_SUM, "before the read"), /a copies block 0\/7 to its peer without/);
+  t.equal(copied(sumOf(3), "before the read"), null);
+  t.equal(copied(ZERO_BLOCK_SUM, "after the read"), null);
+});
+
+await t.test("metadata damage is hidden from the other invariants until a stop", async (t) => {
+  const zeros = (_offset: number, length: number) => new Uint8Array(length);
+  const disk = new MaskedDisk(() => ({ host: "a", size: 0, read: zeros, close() {} }));
+  const source = disk.source();
+  disk.mask(damageAt(SECTOR));
+  t.same([...source.read(SECTOR - 1, 2)], [0, 7]);
+  t.same(disk.unmask(), [], "the stop reveals the true contents");
+  t.same([...source.read(SECTOR, 1)], [0]);
+  disk.mask(damageAt(SECTOR));
+  disk.landed([{ offset: SECTOR, bytes: new Uint8Array(512) }]);
+  t.equal(disk.unmask(), null, "a rewritten sector is no longer damaged");
+});
