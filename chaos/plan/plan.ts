@@ -93,6 +93,8 @@ const planSchema = v.strictObject({
     /** Replies to the probe that end the warm-up and the baseline before their time is up. */
     enough: v.exactOptional(v.object({ warmUp: countSchema, calm: countSchema })),
     probePeriodMs: v.pipe(v.number(), v.minValue(0.1)),
+    /** The run lowers the probe's rate to one that the system sustains, and then removes this. */
+    choosesRate: v.exactOptional(v.boolean()),
   }),
   steps: planStepsSchema,
   /** The `wait` steps after the last fault or command. */

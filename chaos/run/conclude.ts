@@ -7,8 +7,14 @@ import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { encodeError, HarnessError } from "../../harness/support/errors.ts";
+import {
+  type MachineWatch,
+  measureContention,
+  wasStarved,
+} from "../../harness/support/starvation.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import type { Plan } from "../plan/plan.ts";
+import { rateOf } from "../plan/rate.ts";
 import { Interrupted } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { runCustomCheckers } from "./verdict/custom-checks.ts";
@@ -37,7 +43,13 @@ export function conclude(run: EndedRun): VerdictDocument {
   const history = historyOf(rig, record);
   const failure = run.failure ?? history.failure;
   const { bed } = plan;
-  const head = { ...identityOf(plan), proxy: rig?.proxy ?? "none (not started)", commit, replay };
+  const head = {
+    ...identityOf(plan),
+    proxy: rig?.proxy ?? "none (not started)",
+    commit,
+    replay,
+    ...rateOf(plan),
+  };
   if (isCoreInvariant(failure, plan)) {
     const at = rig?.now() ?? 0;
     const detail = "an assertion failed in the simulated process";
@@ -67,6 +79,28 @@ export function conclude(run: EndedRun): VerdictDocument {
   }
   if (failure instanceof Interrupted) return unfinished("interrupted");
   return full === null ? unfinished("failed", failure) : unfinished("broken", full);
+}
+
+/**
+ * Checks a complete run that failed again, if the machine was starved during its faults.
+ * @param removeSystem stops whatever still runs of the system, which must not count as other work
+ */
+export async function allowForStarvation(
+  verdict: VerdictDocument,
+  { plan, record, rig, failure }: EndedRun,
+  machine: MachineWatch | null,
+  removeSystem?: () => Promise<unknown> | undefined,
+): Promise<VerdictDocument> {
+  if (verdict.verdict !== "fail" || failure !== null || machine === null) return verdict;
+  const why = await wasStarved(machine.stop(), async () => {
+    await removeSystem?.();
+    return measureContention();
+  });
+  if (why === null) return verdict;
+  const history = historyOf(rig, record);
+  if (history.failure !== null) return verdict;
+  record.add({ at: record.events().at(-1)?.at ?? 0, source: "harness", what: "starved", why });
+  return { ...verdict, ...judge(evidenceOf(plan, history.lines, record.events())) };
 }
 
 /** Reports a full run folder, which makes process failures meaningless. Null if there is space. */

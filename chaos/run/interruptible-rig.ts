@@ -25,6 +25,10 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     phase: (name) => finish(() => workload.phase(name)),
     inFlightWrites: () => workload.inFlightWrites(),
     probeReplies: () => workload.probeReplies?.() ?? 0,
+    probeStatus: () => workload.probeStatus?.() ?? null,
+    ...(workload.warmUpWithinMs !== undefined && { warmUpWithinMs: workload.warmUpWithinMs }),
+    slowDown: () => workload.slowDown?.(),
+    commonestErrors: async () => (await workload.commonestErrors?.()) ?? "",
     finish: (deadline) => wait(() => workload.finish(deadline)),
   });
   const waits = isSimulated(rig.bed) ? slicedWaits(rig, signal) : rig;

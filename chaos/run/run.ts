@@ -4,12 +4,13 @@
  */
 import { type FaultTally, tallyFaults } from "../../harness/check/fault-tally.ts";
 import type { Micros, VerdictDocument } from "../../harness/record/types.ts";
+import type { Spare } from "../../harness/rig/definition.ts";
 import type { ClusterSpec, Rig } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
 import { faultsOf } from "../faults/custom.ts";
 import type { AnyFault } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
-import { conclude, type EndedRun } from "./conclude.ts";
+import { allowForStarvation, conclude, type EndedRun } from "./conclude.ts";
 import { Interrupted } from "./interruptible-rig.ts";
 import { openRunRecord, type RunRecord, unwrittenRecord } from "./run-record.ts";
 import { RunSession } from "./session.ts";
@@ -41,8 +42,10 @@ export interface RunOptions {
   readonly commit: string;
   /** Facts of the machine, for `environment.json`. */
   readonly environment: Readonly<Record<string, unknown>>;
-  /** A command that can be pasted, by the run's folder. */
-  readonly replayOf: (folder: string) => string;
+  /** A command that can be pasted, by the run's folder and its plan as it was run. */
+  readonly replayOf: (folder: string, plan: Plan) => string;
+  /** Holds the system after the run, if the bed leaves it running for the next. */
+  readonly spare?: Spare | undefined;
   /** Receives progress lines, without the newline. */
   readonly onProgress: (line: string) => void;
   /** Hands the cluster to the user if the run did not pass. The teardown waits for it. */
@@ -93,12 +96,17 @@ export async function runScenario(plan: Plan, options: RunOptions): Promise<RunO
   const began = performance.now();
   const { session, failure } = await perform(plan, record, options);
   const rig = session?.unguardedRig ?? null;
-  const replay = options.replayOf(record.folder);
-  const run = { plan, record, rig, failure, commit: options.commit, replay };
+  const performed = session?.plan ?? plan;
+  const replay = options.replayOf(record.folder, performed);
+  const run = { plan: performed, record, rig, failure, commit: options.commit, replay };
   const kept = session === null ? null : await handOver(session, run, options);
   const leftover = await session?.stop().catch((error: unknown) => error);
   if (kept !== null && leftover !== undefined) options.onProgress(messageOf(leftover));
-  const verdict = kept ?? conclude({ ...run, failure: failure ?? leftover });
+  const ended = { ...run, failure: failure ?? leftover ?? null };
+  const removeSystem = () => options.spare?.parked?.teardown();
+  const verdict =
+    kept ??
+    (await allowForStarvation(conclude(ended), ended, session?.machine ?? null, removeSystem));
   record.close(verdict, { tookMs: Math.round(performance.now() - began) });
   return {
     verdict,

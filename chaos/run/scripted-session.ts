@@ -5,7 +5,7 @@
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { has, type Rig } from "../../harness/rig/rig.ts";
 import type { Plan } from "../plan/plan.ts";
-import { conclude, type EndedRun } from "./conclude.ts";
+import { allowForStarvation, conclude, type EndedRun } from "./conclude.ts";
 import { Interrupted } from "./interruptible-rig.ts";
 import { RunSession, type SessionOptions } from "./session.ts";
 
@@ -55,15 +55,16 @@ export class ScriptedSession extends RunSession {
   async #end(failure: unknown): Promise<VerdictDocument> {
     this.#isEnded = true;
     const { plan, record, unguardedRig: rig } = this;
-    const store = (cause: unknown): VerdictDocument => {
-      const verdict = conclude({ ...this.#origin, plan, record, rig, failure: cause });
+    const store = async (cause: unknown): Promise<VerdictDocument> => {
+      const run = { ...this.#origin, plan, record, rig, failure: cause };
+      const verdict = await allowForStarvation(conclude(run), run, this.machine);
       record.close(verdict, {});
       return verdict;
     };
     try {
       await this.stop();
     } catch (error: unknown) {
-      store(failure ?? error);
+      await store(failure ?? error);
       throw error;
     }
     return store(failure);

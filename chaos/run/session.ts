@@ -1,33 +1,28 @@
 /**
  * The run procedure that scenarios, suites and sweeps share:
- * redundancy → load → faults → convergence → disk audit → heal → read-back → disk audit → teardown.
+ * redundancy → baseline → faults → recovery → disk audit → heal → read-back → disk audit → teardown.
  * They differ only in who chooses the faults. `conclude` then checks the record.
  */
 import { isSimulated } from "../../harness/record/beds.ts";
-import { eventsNamed } from "../../harness/record/events.ts";
-import type { Micros } from "../../harness/record/types.ts";
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
-import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
-import { sendsRequests } from "../../harness/workload/registry.ts";
-import { isRequestFile, requestFileAt } from "../../harness/workload/requests/file.ts";
+import { type MachineWatch, watchMachine } from "../../harness/support/starvation.ts";
+import { systemOf } from "../../harness/systems/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";
 import type { Plan } from "../plan/plan.ts";
+import { atCurrentRate, describeLoad } from "../plan/rate.ts";
 import { nameOfStep } from "../plan/steps.ts";
 import { examineNodes, recordAudit } from "./compare-disks.ts";
 import { interruptibleRig } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
-import { describeHosts, waitForConvergence } from "./timeline/converge.ts";
+import { takeBaseline } from "./timeline/baseline.ts";
+import { describeHosts } from "./timeline/converge.ts";
 import { Injections } from "./timeline/injections.ts";
+import { awaitRecovery } from "./timeline/recovery.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/evidence.ts";
-
-const ANSWERING_WITHIN_US = 2_000_000;
-/** A span of consecutive replies. A client that sends again has read the previous reply. */
-const ANSWERING_FOR_US = 20_000;
 
 export interface SessionOptions {
   /** Default: the built-in faults and those of the system. */
@@ -48,6 +43,8 @@ export class RunSession {
   readonly unguardedRig: Rig;
   readonly injections: Injections;
   readonly onProgress: (line: string) => void;
+  /** Watches the fault phase in real time. Null before it, and in virtual time. */
+  machine: MachineWatch | null = null;
   #workload: Workload | null = null;
 
   /** Takes over a started rig. The caller must `stop` the session. */
@@ -78,21 +75,27 @@ export class RunSession {
     this.onProgress(`redundant after ${(rig.now() / 1_000_000).toFixed(2)} s`);
   }
 
-  /** Starts the clients and returns after their warm-up and baseline. */
+  /**
+   * Starts the clients and returns after a healthy baseline. The plan then holds the probe's rate.
+   * @throws HarnessError WORKLOAD_FAILED
+   */
   async startLoad(load: Plan["workload"] = this.plan.workload): Promise<Workload> {
-    const { rig, injections } = this;
-    const { spec, probePeriodMs, enough } = load;
+    const { rig, injections, onProgress } = this;
+    const { spec, probePeriodMs, choosesRate } = load;
+    const startedAt = rig.now();
     this.plan = { ...this.plan, workload: load };
-    const workload = await rig.startWorkload({ ...spec, probePeriodMs });
+    const workload = await rig.startWorkload({ ...spec, probePeriodMs, choosesRate });
     this.#workload = workload;
-    this.onProgress(`load: ${load.name}, ${describeLoad(load)}`);
-    const run = (ms: number, replies?: number): Promise<boolean> =>
-      injections.waitFor(afterReplies(workload, replies), rig.now() + ms * 1_000);
-    await run(spec.warmUpMs, enough?.warmUp);
-    await this.#untilClientsServed();
-    await workload.phase("calm");
-    await run(spec.calmMs, enough?.calm);
-    await workload.phase("fault");
+    const started = atCurrentRate(load, workload);
+    onProgress(describeLoad(started, probePeriodMs));
+    const waits = { ...rig, waitFor: injections.waitFor.bind(injections) };
+    await takeBaseline({ rig: waits, load, workload, onProgress }, startedAt);
+    const settled = atCurrentRate(load, workload);
+    if (settled.probePeriodMs !== started.probePeriodMs)
+      onProgress(describeLoad(settled, probePeriodMs));
+    this.plan = { ...this.plan, workload: settled };
+    if (settled !== load) this.record.rewritePlan(this.plan);
+    if (rig.real !== undefined) this.machine = watchMachine();
     return workload;
   }
 
@@ -105,7 +108,9 @@ export class RunSession {
       rig.report("not-redundant", { hosts: describeHosts(rig) });
       onProgress("no fault injected: the cluster is not redundant");
     }
-    const hasConverged = hasFaultPhase && (await this.#converge());
+    const run = { rig, plan, injections, workload: this.#workload, onProgress };
+    const hasConverged = hasFaultPhase && (await awaitRecovery(run));
+    this.machine?.stop();
     // A resync that is still running fails `convergence`; its backlog is not divergence.
     const mustBeEqual =
       hasConverged && plan.converge !== "service" && plan.converge !== "safety-only";
@@ -139,6 +144,7 @@ export class RunSession {
    * @throws HarnessError LEFTOVERS
    */
   async stop(): Promise<void> {
+    this.machine?.stop();
     // A run that ended early may have left links cut on a proxy that outlives it. If healing
     // fails, the teardown reports what is left.
     await this.injections.healAll().catch(() => undefined);
@@ -160,99 +166,4 @@ export class RunSession {
       injections.all.every(({ active }) => active.isSettled?.() ?? true);
     await injections.waitFor(isSettled, rig.now() + patienceUs(plan));
   }
-
-  /** A guest with slow logins serves long before its clients have connected and caught up. */
-  async #untilClientsServed(): Promise<void> {
-    const { rig, plan } = this;
-    const workload = this.#workload;
-    const { kind, clients, timeoutMs = 0 } = plan.workload.spec;
-    const isSlow = guestOf(plan.topology).clientTimeoutMs !== undefined;
-    if (!isSlow || workload === null || kind === "none") return;
-    const hasReplied = afterReplies(workload, SLOW.replies);
-    const isServed = (): boolean =>
-      hasReplied() && workload.inFlightWrites() <= clients + SLOW.backlog;
-    await this.injections.waitFor(isServed, rig.now() + SLOW.timeouts * timeoutMs * 1_000);
-  }
-
-  async #converge(): Promise<boolean> {
-    const { rig, plan } = this;
-    const last = Math.max(rig.now(), ...this.injections.all.map(({ at }) => at));
-    // A cluster that did not recover for the next step has had its deadline.
-    const isDead = eventsNamed(rig.events(), "not-reached").some((it) => it.after === "recovered");
-    const deadline = last + (isDead ? 0 : patienceUs(plan));
-    const convergedAt = await waitForConvergence(rig, plan, deadline);
-    if (convergedAt !== null) await this.#untilClientsServed();
-    if (convergedAt !== null && this.#workload !== null)
-      await untilAnswering(rig, convergedAt, mayServeLate(plan) ? deadline : 0);
-    const late = await awaitLateRecovery(rig, plan, { convergedAt, last });
-    const found = { converge: plan.converge, hosts: describeHosts(rig) };
-    if (late !== null) {
-      rig.report("converged", { ...found, ...late });
-      this.onProgress("recovered after the deadline");
-      return true;
-    }
-    if (convergedAt === null) rig.report("not-converged", found);
-    else rig.report("converged", { ...found, convergedAtUs: convergedAt });
-    this.onProgress(convergedAt === null ? "the cluster did not converge in time" : "converged");
-    return convergedAt !== null;
-  }
-}
-
-/**
- * Ends the measurement on a reply if possible. On a busy machine, a scheduling stall at the end
- * would look like a service that never returned.
- */
-async function untilAnswering(rig: Rig, since: Micros, deadline: Micros): Promise<void> {
-  const isAnswering = (): boolean => rig.hasRepliedSince?.(since + ANSWERING_FOR_US) ?? true;
-  await rig.waitFor(isAnswering, Math.max(deadline, rig.now() + ANSWERING_WITHIN_US));
-}
-
-/** A server can report its role long before it serves. It has until the plan's deadline. */
-function mayServeLate({ budget, converge, topology }: Plan): boolean {
-  return budget === "inside" && converge !== "safety-only" && !hasCapability(topology, "vm");
-}
-
-function describeLoad({ name, spec, probePeriodMs }: Plan["workload"]): string {
-  const { kind, clients, rate } = spec;
-  const perSecond = Math.round(1_000 / probePeriodMs);
-  if (isRequestFile(name) && requestFileAt(name).read) return `${perSecond} writes a second`;
-  if (sendsRequests(name)) return `${perSecond} requests a second; no data is checked`;
-  if (rate !== undefined) return `the probe and ${rate} operations a second`;
-  return kind === "reference"
-    ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`
-    : "the probe only";
-}
-
-/** Becomes true after `replies` more replies. It never does without a number or a count. */
-export function afterReplies(workload: Workload, replies?: number): () => boolean {
-  const from = workload.probeReplies?.();
-  if (from === undefined || replies === undefined) return () => false;
-  return () => (workload.probeReplies?.() ?? from) >= from + replies;
-}
-
-/** The probe's replies and writes in flight that end the wait, and its limit in client timeouts. */
-const SLOW = { replies: 40, backlog: 4, timeouts: 5 } as const;
-const LATE_MAX_US = 20_000_000;
-
-/**
- * A recovery that misses its deadline is still measured, so that the user can allow for it.
- * Call it after the wait for convergence and for a reply.
- * @returns null if the system recovered in time, or still does not
- */
-async function awaitLateRecovery(
-  rig: Rig,
-  plan: Plan,
-  { convergedAt, last }: { readonly convergedAt: Micros | null; readonly last: Micros },
-): Promise<{ readonly convergedAtUs: Micros; readonly lateAfterMs: number } | null> {
-  const hasReplied = (since: Micros): boolean => rig.hasRepliedSince?.(since) ?? true;
-  if (systemOf(plan.topology).timing.recoverMs === undefined || plan.budget !== "inside")
-    return null;
-  if (convergedAt !== null && hasReplied(convergedAt)) return null;
-  const missedAt = rig.now();
-  const isBack = (): boolean =>
-    hasReplied(missedAt) && (plan.converge === "service" || rig.isRedundant());
-  if (!(await rig.waitFor(isBack, missedAt + LATE_MAX_US))) return null;
-  const lateAfterMs = Math.round((rig.now() - last) / 1_000);
-  const convergedAtUs = await waitForConvergence(rig, plan, rig.now());
-  return convergedAtUs === null ? null : { convergedAtUs, lateAfterMs };
 }

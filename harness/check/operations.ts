@@ -112,10 +112,14 @@ export function phaseStart(
   lines: readonly HistoryLine[],
   phase: HistoryPhase["phase"],
 ): Micros | null {
+  let start: Micros | null = null;
   for (const line of lines) {
-    if (line.type === "phase" && line.phase === phase) return line.at;
+    if (line.type !== "phase") continue;
+    // A baseline that was not healthy is repeated at once, and only the last one counts.
+    if (start !== null && (line.phase !== phase || phase !== "calm")) break;
+    if (line.phase === phase) start = line.at;
   }
-  return null;
+  return start;
 }
 
 type Invoke = Extract<HistoryEvent, { type: "invoke" }>;

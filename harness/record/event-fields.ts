@@ -64,7 +64,16 @@ interface HarnessEvents {
   };
   asked: { op: string; on: string; keep: string | undefined };
   audit: AuditFields;
-  converged: { converge: string; hosts: string; convergedAtUs: number; lateAfterMs?: number };
+  converged: {
+    converge: string;
+    hosts: string;
+    convergedAtUs: number;
+    lateAfterMs?: number;
+    /** Some requests were served again, but not steadily. */
+    isUnsteady?: boolean;
+  };
+  /** The machine withheld CPU time during the fault phase. */
+  starved: { why: string };
   "not-converged": { converge: string; hosts: string };
   "not-redundant": { hosts: string };
   "not-reached": { step: number; name: string; after: string | null };

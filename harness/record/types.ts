@@ -21,6 +21,9 @@ export type OperationName = "read" | "write" | "cas" | "append" | "list" | "dele
 /** Begins the error of an operation that was served but declined, such as a `cas` that missed. */
 export const ABORTED = "ABORTED";
 
+/** The error of a probe that was held back, because too many requests were unanswered. */
+export const NOT_SENT = "NOT_SENT";
+
 /** First line of `history.ndjson`. */
 export interface HistoryHeader {
   readonly type: "header";
@@ -371,6 +374,10 @@ export interface VerdictDocument {
   readonly unavailableByDesign?: readonly Outage[];
   /** Present if the machine or the system was too busy to measure times well: a warning. */
   readonly overload?: string;
+  /** Present if the machine withheld CPU time, so that a missed time limit is `unknown`. */
+  readonly starved?: string;
+  /** Requests a second of an HTTP workload's probe, whether given or chosen. */
+  readonly rate?: number;
   /** The command that repeats the run. */
   readonly replay: string;
   /** Set when the verdict is `broken`: the code, message and hint of the harness failure. */

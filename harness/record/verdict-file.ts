@@ -134,6 +134,8 @@ const verdict = v.looseObject({
     v.array(v.object({ fromMs: number, durationMs: number, why: text })),
   ),
   overload: v.exactOptional(text),
+  starved: v.exactOptional(text),
+  rate: v.exactOptional(number),
   replay: text,
   broken: v.nullable(v.object({ code: text, message: text, hint: text })),
 });

@@ -51,6 +51,27 @@ export interface WorkloadSpec {
   readonly valueBytes?: number;
   /** Time between two writes of each probe. */
   readonly probePeriodMs?: number | undefined;
+  /** The probe is slower than `probePeriodMs` if the system does not sustain that rate. */
+  readonly choosesRate?: boolean | undefined;
+}
+
+/** How the probe is being served. harness/workload/steadiness.ts defines steady service. */
+export interface ProbeStatus {
+  /** Time between two slots. */
+  readonly periodUs: number;
+  /** Slots that were served, since the probe began. */
+  readonly replies: number;
+  /** Slots that ended otherwise. */
+  readonly failures: number;
+  readonly isSteady: boolean;
+  /** The first reply since the latest failures. Null while they are still recent. */
+  readonly servedSince: Micros | null;
+  /** Every probe that was sent until this time has ended. */
+  readonly settledTo: Micros;
+  /** The lowest latency of the latest probes. Null if none was served. */
+  readonly fastestUs: Micros | null;
+  /** How long the system may need to work off the requests that the probe has given up. */
+  readonly backlogUs: Micros;
 }
 
 export interface Workload {
@@ -60,6 +81,14 @@ export interface Workload {
   inFlightWrites(): number;
   /** Successful writes of the probe that has had the fewest, as last reported. */
   probeReplies?(): number;
+  /** Of the probe that is served worst, as last reported. Null without a probe. */
+  probeStatus?(): ProbeStatus | null;
+  /** How long the system may take to serve steadily. Default: as long as for its first reply. */
+  readonly warmUpWithinMs?: number;
+  /** Halves the probe's rate. Only before the first fault. */
+  slowDown?(): void;
+  /** The commonest errors so far, as text for the user. Empty if there are none. */
+  commonestErrors?(): Promise<string>;
   /** Stops the load, then reads every key with role `readback` to complete the history. */
   finish(deadline: Micros): Promise<void>;
 }

@@ -8,6 +8,7 @@
  * stdout has one JSON document per line:
  * - `{"ready":true}` once the guest has replied at every site
  * - `{"inFlightWrites":n}` and `{"probeReplies":n}`, when they change
+ * - `{"probeStatus":status}` before `ready`, and when it changes
  * - `{"finishing":true}` every second from `finish` on
  * - `{"failed":message,"hint":text,"code":code}` before it exits, if it finds no service or the workload is broken
  * - `{"done":true,"operations":{"ok":n,"fail":n,"info":n}}` once the history is complete
@@ -60,6 +61,7 @@ const WorkloadFileSchema = v.object({
     seed: v.pipe(v.number(), v.safeInteger()),
     keys: v.optional(v.picklist(["shared", "disjoint"]), "shared"),
     probePeriodMs: v.optional(positive),
+    choosesRate: v.optional(v.boolean()),
     valueBytes: v.optional(v.pipe(count, v.minValue(1)), VALUE_BYTES),
   }),
   /** One for each VM and site. */
@@ -121,8 +123,16 @@ function tell(document: unknown, then: () => void = () => undefined): void {
 }
 
 function tellCounts(load: RunningLoad): NodeJS.Timeout {
-  const told = { inFlightWrites: -1, probeReplies: 0 };
+  const told = { inFlightWrites: -1, probeReplies: 0, probeStatus: "" };
+  const tellStatus = (): void => {
+    const probeStatus = load.probeStatus();
+    const text = JSON.stringify(probeStatus);
+    if (text !== told.probeStatus) tell({ probeStatus });
+    told.probeStatus = text;
+  };
+  tellStatus();
   return setInterval(() => {
+    tellStatus();
     for (const name of ["inFlightWrites", "probeReplies"] as const) {
       const count = load[name]();
       if (count !== told[name]) tell({ [name]: count });
@@ -206,8 +216,8 @@ async function main(): Promise<void> {
   workload = await startLoad(file, { recorder, clock: realClock(now), onError });
   if (workload === null) return;
   for (const flag of flagsFor(process.versions.node, EARLY_JIT)) setFlagsFromString(flag);
-  tell({ ready: true });
   const telling = tellCounts(workload);
+  tell({ ready: true });
 }
 
 process.on("uncaughtException", crash);

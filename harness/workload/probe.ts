@@ -2,26 +2,36 @@
  * The probe writes a new key in each slot of a fixed timetable, regardless of earlier results. It
  * is an open loop, because a closed one would stall along with the system that it measures.
  */
-import type { Micros } from "../record/types.ts";
+import { type Micros, NOT_SENT } from "../record/types.ts";
+import type { ProbeStatus } from "../rig/client.ts";
 import type { Clock, Pace, SystemSession } from "../rig/connection.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
+import type { Backlog } from "./backlog.ts";
 import { Bulk, inOrder } from "./bulk.ts";
 import type { Choice } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 import { type Loop, type Seat, startTimetable } from "./loops.ts";
 import { createSlotPool } from "./recorder.ts";
+import { SteadinessMeter } from "./steadiness.ts";
 
 export interface Probe extends Loop {
   /** Keys that may exist, oldest first. Excludes keys whose write is in flight or failed. */
   readonly live: AgedQueue<string>;
   /** Operations that have succeeded. */
   replies(): number;
+  status(): ProbeStatus;
+  /** The baseline shows how many failures are normal. */
+  phase(name: "calm" | "fault"): void;
+  /** Starts a new timetable. */
+  setPeriod(periodUs: number): void;
 }
 
 export interface ProbeOptions {
   readonly seat: Seat;
   readonly connections: number;
   readonly periodUs: number;
+  /** Present where a request that times out stays with the system, as an HTTP request does. */
+  readonly backlog?: Backlog | undefined;
   /** The operation of each slot. */
   readonly choose: (slot: number) => Choice;
   /** Called on each wake-up with its lateness. */
@@ -37,9 +47,17 @@ export function probeWrite(prefix: string, slot: number): Choice {
   return { f: "write", key: `${prefix}p${slot}`, value, role: "probe" };
 }
 
+/** Takes the slots that are held back, so that they count as failed. */
+const HELD_BACK: SystemSession = {
+  isOpen: () => true,
+  invoke: (_method, _args, done) => done({ kind: "fail", error: NOT_SENT }),
+  close: () => undefined,
+};
+
 /** The first slot is the first after a connection has opened. */
 export function startProbe(clock: Clock, options: ProbeOptions): Probe {
-  const { seat, periodUs, choose, late, ended } = options;
+  const { seat, periodUs, backlog, choose, late, ended } = options;
+  const meter = new SteadinessMeter(periodUs);
   const live = createAgedQueue<string>();
   const slots = createSlotPool(seat.recorder);
   let hasOpened = false;
@@ -52,18 +70,35 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   const issue = (): void => {
     if (!hasOpened) return;
     const choice = choose(slot);
-    const session = nextOpen(sessions, slot);
+    const isAdmitted = backlog?.admit(clock.now(), meter.periodUs) ?? true;
+    const session = isAdmitted ? nextOpen(sessions, slot) : HELD_BACK;
+    const measure = meter.sent(clock.now());
     slot += 1;
     slots.start(choice, session, (ending) => {
+      const now = clock.now();
       if (choice.f === "write" && ending.kind !== "fail") live.push(choice.key);
       if (ending.kind === "ok") replies += 1;
+      measure(ending.kind === "ok", now);
+      if (isAdmitted) backlog?.ended(ending, now);
+      if (backlog !== undefined && meter.status(now).isSteady) backlog.clear();
       ended?.(ending);
     });
   };
+  let stopTimetable = startTimetable(clock, periodUs, issue, late);
   return {
     live,
     replies: () => replies,
-    stop: startTimetable(clock, periodUs, issue, late),
+    status: () => ({
+      ...meter.status(clock.now()),
+      backlogUs: backlog?.drainUs(meter.periodUs) ?? 0,
+    }),
+    phase: (name) => (name === "calm" ? meter.beginBaseline() : meter.endBaseline()),
+    setPeriod(newPeriodUs) {
+      stopTimetable();
+      meter.periodUs = newPeriodUs;
+      stopTimetable = startTimetable(clock, newPeriodUs, issue, late);
+    },
+    stop: () => stopTimetable(),
     close() {
       for (const session of sessions) session.close();
     },

@@ -3,10 +3,13 @@
  * workload's clients, and finally reads back what may exist.
  */
 import type { Micros } from "../record/types.ts";
+import type { ProbeStatus } from "../rig/client.ts";
 import { type Clock, type DialOptions, type Endpoint, TIMEOUT_MS } from "../rig/connection.ts";
 import type { Workload, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
+import { Backlog } from "./backlog.ts";
 import { Bulk, inOrder } from "./bulk.ts";
+import { chooseRate, rateFor } from "./capacity.ts";
 import type { Choice } from "./choice.ts";
 import { httpEndpoint, PING } from "./clients/http.ts";
 import { dialFor, hasOwnOperations, type Owner } from "./clients/own-operations.ts";
@@ -33,10 +36,11 @@ import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-
 import { awaitService } from "./readiness.ts";
 import { type LagMeter, startLagMeter } from "./real-clock.ts";
 import type { Recorder } from "./recorder.ts";
-import { isUrl, workloadOf } from "./registry.ts";
+import { isUrl, sendsRequests, workloadOf } from "./registry.ts";
 import { isRequestFile, requestFileAt } from "./requests/file.ts";
 import { RequestLoad } from "./requests/load.ts";
 import { Scripts } from "./scripts.ts";
+import { worstStatus } from "./steadiness.ts";
 
 export interface LoadOptions {
   readonly spec: Omit<WorkloadSpec, "sites">;
@@ -117,10 +121,12 @@ export class RunningLoad implements Workload {
     const { spec, clock, recorder, liveMax = LIVE_MAX } = this.#options;
     const { readyMs = readyMsOf(spec) } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
+    const readyBy = clock.now() + readyMs * 1_000;
     const spaces = keySpacesOf(spec, this.#places, liveMax);
     if (isRequestFile(spec.workload)) this.#spaces = spaces.map((it) => this.#withRequests(it));
     else await awaitService(clock, this.#places, { ...spec, readyMs, isClosed });
     for (const { requests } of this.#spaces) await requests?.prove(readyMs);
+    const periodUs = await this.#choosePeriod(readyBy);
     if (isClosed()) return;
     recorder.phase("warm-up");
     if (clock.isReal) this.#lag = startLagMeter(clock.now, (lagUs) => recorder.lag(lagUs));
@@ -128,7 +134,8 @@ export class RunningLoad implements Workload {
     for (const space of this.#spaces) await this.#setUp(space, readyMs);
     if (isClosed()) return;
     this.lastAckAt = clock.now();
-    if (spec.kind !== "none") this.#probing = this.#places.map((place) => this.#startProbe(place));
+    if (spec.kind !== "none")
+      this.#probing = this.#places.map((place) => this.#startProbe(place, periodUs));
     this.#idle = dealt(spec.idleClients ?? 0, this.#places).map((place, index) =>
       startIdleClient(`idle${index}`, this.#systemSeat(place)),
     );
@@ -142,6 +149,7 @@ export class RunningLoad implements Workload {
     this.isWarmingUp = false;
     this.#isFaultWindow = name === "fault";
     for (const { cleaner } of this.#probing) cleaner?.measuring(this.#isFaultWindow);
+    for (const { probe } of this.#probing) probe.phase(name);
     this.#options.recorder.phase(name);
   }
 
@@ -152,6 +160,15 @@ export class RunningLoad implements Workload {
   probeReplies(): number {
     const counts = this.#probing.map(({ probe }) => probe.replies());
     return counts.length === 0 ? 0 : Math.min(...counts);
+  }
+
+  probeStatus(): ProbeStatus | null {
+    return worstStatus(this.#probing.map(({ probe }) => probe.status()));
+  }
+
+  slowDown(): void {
+    for (const { probe } of this.#probing)
+      probe.setPeriod(1_000_000 / rateFor(Math.round(1_000_000 / probe.status().periodUs)));
   }
 
   /** Each reply renews the time until the deadline, since a longer run has more keys to read. */
@@ -249,18 +266,40 @@ export class RunningLoad implements Workload {
     });
   }
 
-  #startProbe(place: ClientPlace<Endpoint>): Probing {
+  #requestsAt(place: ClientPlace<Endpoint>): RequestLoad | undefined {
+    return this.#spaces.find(({ places }) => places.includes(place))?.requests;
+  }
+
+  /** The period of each probe. Where the rate is chosen, they share what the system sustains. */
+  async #choosePeriod(deadline: Micros): Promise<number> {
+    const { spec, clock } = this.#options;
+    const vms = new Set(this.#places.map(({ vm }) => vm)).size;
+    const periodMs = spec.probePeriodMs ?? sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms);
+    const [place] = this.#places;
+    if (spec.choosesRate !== true || place === undefined || this.#isClosed) return periodMs * 1_000;
+    const target = this.#requestsAt(place)?.endpoint(place.target) ?? place.target;
+    const session = target.dial({ timeoutMs: spec.timeoutMs });
+    const probes = this.#places.length;
+    const rateMax = (probes * 1_000) / periodMs;
+    const isClosed = (): boolean => this.#isClosed;
+    const rate = await chooseRate(clock, { session, rateMax, deadline, isClosed });
+    session.close();
+    return rate === rateMax ? periodMs * 1_000 : 1_000_000 / Math.max(1, Math.floor(rate / probes));
+  }
+
+  #startProbe(place: ClientPlace<Endpoint>, periodUs: number): Probing {
     const { spec, clock, liveMax = LIVE_MAX } = this.#options;
-    const { requests } = this.#spaces.find(({ places }) => places.includes(place)) ?? {};
+    const requests = this.#requestsAt(place);
     const target = requests?.endpoint(place.target) ?? place.target;
     const { operations, pace } = target;
     const vms = new Set(this.#places.map(({ vm }) => vm)).size;
-    const periodMs = spec.probePeriodMs ?? sharedProbePeriodMs(PROBE_PERIOD_US / 1_000, vms);
     const seat = this.#systemSeat({ ...place, target });
+    const timeoutUs = 1_000 * (spec.timeoutMs ?? TIMEOUT_MS);
     const probe = startProbe(clock, {
       seat,
       connections: pace.connections,
-      periodUs: periodMs * 1_000,
+      periodUs,
+      backlog: sendsRequests(spec.workload) ? new Backlog(timeoutUs, clock.now()) : undefined,
       choose: (slot) =>
         requests?.choose() ??
         (operations.includes("write") ? probeWrite(place.prefix, slot) : PING),

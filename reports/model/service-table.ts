@@ -120,6 +120,10 @@ function notesOf(rows: ServiceTable["rows"]): readonly string[] {
   const warnings = new Set(runs.flatMap(({ system }) => system?.warnings ?? []));
   return [
     LEGEND,
+    ...listed(
+      runs.flatMap(({ rate }) => (rate === undefined ? [] : String(rate))),
+      (rates) => `Load: ${rates} requests a second.`,
+    ),
     ...(runs.some(({ overload }) => overload !== undefined)
       ? ["! The machine or the stack was overloaded; times may be too high."]
       : []),

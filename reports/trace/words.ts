@@ -289,6 +289,7 @@ const HARNESS: Describers = new Map<string, Describer>([
     (it) => `${wordOf(it["leader"])} leads, so it changes sites with ${wordOf(it["first"])}`,
   ],
   ["no-baseline", (it) => trouble(`NO BASELINE${because(it)}`)],
+  ["starved", (it) => trouble(`MACHINE STARVED${because(it)}`)],
   ["re-elected", (it) => `${wordOf(it["host"])} is primary again`],
   ["redundancy", (it) => (it["isRedundant"] === true ? "redundant" : "redundancy lost")],
   [

@@ -55,6 +55,12 @@ export async function compareWithBaseline(
   return { commit: baseline.commit, compared, unmatched, regressions };
 }
 
+/** The rate of requests of the baseline's passing runs, the lowest if they differ. */
+export function rateOfBaseline(baseline: Baseline | null): number | undefined {
+  const rates = baseline?.runs.filter(hasPassed).flatMap(({ verdict }) => verdict.rate ?? []) ?? [];
+  return rates.length === 0 ? undefined : Math.min(...rates);
+}
+
 function hasPassed({ verdict }: RunEntry): boolean {
   return verdict.verdict === "pass";
 }
@@ -106,7 +112,10 @@ function increase(
     return `${name} was ${formatMs(base)} and now has no measured end`;
   }
   const error = (MAD_TO_SIGMA * medianAbsoluteDeviation(rises)) / Math.sqrt(rises.length);
-  const allowed = Math.max(floorMs, share * base);
+  // At a low rate, each end of an outage is only known to within the time between two requests.
+  const rates = now.flatMap(({ verdict }) => (figure === "downtimeMs" ? (verdict.rate ?? []) : []));
+  const spacingMs = 1_000 / Math.min(...rates);
+  const allowed = Math.max(floorMs, share * base, 2 * spacingMs);
   const rise = median(rises);
   // Scatter is no excuse when every single run is too slow.
   const isClear = rise > STANDARD_ERRORS * error || rises.every((each) => each > allowed);

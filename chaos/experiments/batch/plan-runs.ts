@@ -38,6 +38,7 @@ export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
       environment,
       signal: place.signal,
       lastRoundAt: asked.lastRoundAt,
+      spare,
       ...how,
     };
     if (!usesContainers(plan.bed)) return runScenario(plan, options);

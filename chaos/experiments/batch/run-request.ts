@@ -20,7 +20,7 @@ import { readDataFile } from "../../plan/data-file.ts";
 import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
 import { givenIn, type RunSettings, wordsOf } from "../../plan/settings.ts";
-import type { Baseline } from "./baseline.ts";
+import { type Baseline, rateOfBaseline } from "./baseline.ts";
 import { loadSelection, type Selection } from "./plan-batch.ts";
 import type { ReportOptions } from "./reporters.ts";
 import { canBePinned } from "./run-batch.ts";
@@ -109,7 +109,10 @@ export async function readRequest(
   const isSimulating = options.command === "sim" && "sim" in systemOf(options).start;
   const bed = options.bed ?? (isSimulating ? "sim" : undefined);
   const words = isTable ? { typed: typedWords(typed, flags) } : {};
-  const settings = { ...options, ...words, bed, commit, isLean: isCampaign(options) };
+  const file = options.baseline;
+  const baseline = file === undefined ? null : readIntactSummary(resolve(place.cwd, file));
+  const baselineRate = rateOfBaseline(baseline);
+  const settings = { ...options, ...words, baselineRate, bed, commit, isLean: isCampaign(options) };
   // What prevents one cell prevents all, and is an error rather than a reason to skip them.
   const prepare = (it: string): ScenarioRuns => prepareRuns({ ...settings, name: it }, place);
   const selection =
@@ -120,8 +123,6 @@ export async function readRequest(
     if (isSingle || isTable) refuseJobs(scenario, options);
     refuseOutsideLocal(scenario, options);
   }
-  const file = options.baseline;
-  const baseline = file === undefined ? null : readIntactSummary(resolve(place.cwd, file));
   return { ...selection, isSingle, isTable, commit, baseline, options };
 }
 

@@ -8,6 +8,7 @@ import { sendsRequests } from "../../../harness/workload/registry.ts";
 import type { RunEntry, ScenarioNote, TestCase } from "../../../reports/ci/summary.ts";
 import { figuresOf, isIdle } from "../../../reports/model/figures.ts";
 import { cellsOf } from "../../plan/cells.ts";
+import { withChosenRate } from "../../plan/rate.ts";
 import type { Task } from "./plan-batch.ts";
 import { entryOf, inRunOrder } from "./run-batch.ts";
 import type { Place } from "./types.ts";
@@ -32,9 +33,11 @@ export async function runTable(tasks: readonly Task[], by: TableContext): Promis
   const cells = cellsOf(tasks[0]?.scenario.asked.system);
   const order = [...cells.keys()];
   const placeOf = ({ scenario }: Task): number => order.indexOf(scenario.name);
-  const stack = new SharedStack();
-  const [runs, tests]: [RunEntry[], TestCase[]] = [[], []];
-  const [skipped, problems]: [ScenarioNote[], string[]] = [[], []];
+  const stack = new SharedStack(by.progress);
+  const runs: RunEntry[] = [];
+  const tests: TestCase[] = [];
+  const skipped: ScenarioNote[] = [];
+  const problems: string[] = [];
   try {
     for (const task of tasks.toSorted((left, right) => placeOf(left) - placeOf(right))) {
       const { name } = task.scenario;
@@ -45,23 +48,48 @@ export async function runTable(tasks: readonly Task[], by: TableContext): Promis
         skipped.push({ scenario: name, why: `${service} completes before any fault` });
       if (first === null || stack.jobs.has(service)) continue;
       let run = first;
-      if (!isClean(first) && before.length > 0) {
-        by.progress(`${name} did not pass on a used stack; repeating it on a fresh one`);
+      const reason = reasonToRepeat(first, before);
+      if (reason !== null) {
+        by.progress(`${name} ${reason}; repeating it on a fresh stack`);
         const again = by.signal.aborted ? null : await stack.run(task);
-        tests.push(...unconfirmed(first, again, before));
+        if (disturbanceOf(first) === null) tests.push(...unconfirmed(first, again, before));
         if (again === null) continue;
         run = again;
       }
       by.onResult(run, runs.push(run) + skipped.length);
-      // The other cells would break in the same way.
-      if (runs.length > 1 || run.verdict.broken === null || tasks.length === 1) continue;
-      problems.push(`stopped after 1 of ${tasks.length} runs, because the first was broken`);
+      const done = runs.length + skipped.length;
+      const obstacle = obstacleIn(run, runs.length);
+      if (obstacle === null || done === tasks.length) continue;
+      problems.push(`stopped after ${done} of ${tasks.length} runs, because ${obstacle}`);
       break;
     }
   } finally {
     await stack.discard();
   }
   return { runs: inRunOrder(runs), tests, skipped, problems };
+}
+
+function isUnknown({ verdict }: RunEntry, check: string): boolean {
+  return verdict.checks.some(({ name, verdict: found }) => name === check && found === "unknown");
+}
+
+/** Why a result without a failure says nothing about the stack. Null for any other result. */
+function disturbanceOf(run: RunEntry): string | null {
+  if (run.verdict.verdict !== "unknown") return null;
+  if (run.verdict.starved !== undefined) return "ran on a starved machine";
+  return isUnknown(run, "faults") && !isIdle(run.verdict) ? "could not prove its fault" : null;
+}
+
+/** @param before the cells that the stack had been through */
+function reasonToRepeat(run: RunEntry, before: readonly string[]): string | null {
+  const isSuspect = !isClean(run) && before.length > 0;
+  return disturbanceOf(run) ?? (isSuspect ? "did not pass on a used stack" : null);
+}
+
+/** What would end the remaining cells in the same way. @param number of the run, from 1 */
+function obstacleIn(run: RunEntry, number: number): string | null {
+  if (isUnknown(run, "baseline")) return "a fresh stack had no healthy baseline";
+  return number === 1 && run.verdict.broken !== null ? "the first was broken" : null;
 }
 
 /** The first result counts, although the cell is not known to have caused it. */
@@ -91,12 +119,24 @@ class SharedStack {
   /** Services that turned out to complete during the start. */
   readonly jobs = new Set<string>();
   readonly #spare: Spare = { parked: null };
+  readonly #progress: (line: string) => void;
+  /** The rate of the first cell that had a baseline. Later cells reuse it, so that they compare. */
+  #rate: number | undefined;
+
+  constructor(progress: (line: string) => void) {
+    this.#progress = progress;
+  }
 
   /** Null if it was interrupted. */
   async run({ scenario, seed }: Task): Promise<RunEntry | null> {
-    const [plan, began] = [scenario.planFor(seed), performance.now()];
+    const plan = withChosenRate(scenario.planFor(seed), this.#rate);
+    const began = performance.now();
     const outcome = await scenario.run(plan, () => undefined, { spare: this.#spare });
     const run = entryOf(scenario.title, plan, outcome, began);
+    if (plan.workload.choosesRate === true && run.verdict.rate !== undefined) {
+      this.#rate = run.verdict.rate;
+      this.#progress(`load: ${this.#rate} requests a second in every cell (--rate sets another)`);
+    }
     for (const name of this.#spare.parked?.finished ?? []) this.jobs.add(name);
     this.served.push(scenario.name);
     // Other workloads reuse their keys, so an earlier cell's data could hide a lost write.

@@ -17,6 +17,7 @@ import { cellScenario } from "../../plan/cells.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { UnfitWorkload } from "../../plan/load.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
+import { rateOf, withOpenRate } from "../../plan/rate.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
 import { fieldsOf, givenIn, type RunSettings, wordsOf } from "../../plan/settings.ts";
 import { type Level, parseSystem, type SystemChoice } from "../../plan/system.ts";
@@ -37,6 +38,8 @@ export interface RunsAsked extends RunSettings, PlanRunsAsked {
   readonly isLean?: boolean;
   /** Workers do the runs, so this machine need not be able to. */
   readonly queue?: string | true | undefined;
+  /** The rate of requests in the run of `--baseline`. It applies unless another is given. */
+  readonly baselineRate?: number | undefined;
   /** The flags of the settings, as the user typed them. */
   readonly typed?: readonly string[];
 }
@@ -79,7 +82,8 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
     ...plans,
     planFor: (seed) => applyGates(plans.planFor(seed), asked),
     run: (plan, onProgress, how) => {
-      const replayOf = (folder: string): string => replayCommand(asked, plan, folder, cwd);
+      const replayOf = (folder: string, performed: Plan): string =>
+        replayCommand(asked, performed, folder, cwd);
       const run = (isRecorded: boolean): Promise<RunOutcome> =>
         runPlan(plan, { ...how, isRecorded, replayOf, onProgress });
       return asked.isLean === true && isSimulated(plan.bed) ? runLean(run) : run(true);
@@ -153,7 +157,11 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
     name: scenario.name,
     title: scenario.title,
     bed,
-    planFor: (seed) => planRun(scenarioOf(seed), { seed, ...options }),
+    planFor(seed) {
+      const plan = planRun(scenarioOf(seed), { seed, ...options });
+      const isGiven = (asked.rate ?? scenario.load.rate) !== undefined;
+      return isGiven ? plan : withOpenRate(plan, asked.baselineRate);
+    },
   };
 }
 
@@ -243,7 +251,13 @@ export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd:
   const { seed, bed } = plan;
   // The name of a cell decides its plan.
   if (asked.name === plan.scenario && cellOf(plan) !== null && asked.plan === undefined) {
-    const flags = [...(asked.typed ?? []), ...(seed === 1 ? [] : ["--seed", String(seed)])];
+    const { rate } = asked.rate === undefined ? rateOf(plan) : {};
+    const chosen = rate === undefined ? [] : ["--rate", String(rate)];
+    const flags = [
+      ...(asked.typed ?? []),
+      ...chosen,
+      ...(seed === 1 ? [] : ["--seed", String(seed)]),
+    ];
     return [FAULTLINE, ...["run", asked.name, ...flags].map(quoted)].join(" ");
   }
   const isStored = !isSimulated(bed) || asked.plan !== undefined;

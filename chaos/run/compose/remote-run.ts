@@ -21,7 +21,10 @@ export async function runInCompose(
     const session = await startSession(plan.topology, { env, onProgress, signal });
     try {
       folder = createRunFolder({ root, startedAt, scenario: plan.scenario, seed: plan.seed }).path;
-      const outcome = await session.worker.run(plan, { commit, replay: options.replayOf(folder) });
+      const outcome = await session.worker.run(plan, {
+        commit,
+        replay: options.replayOf(folder, plan),
+      });
       verdict = withPathsIn(folder, outcome);
       return { ...outcome, verdict, folder };
     } finally {

@@ -1,12 +1,10 @@
 /** Decides convergence from the hosts' reports. The checkers verify those reports later. */
 
 import type { Micros } from "../../../harness/record/types.ts";
-import { TIMEOUT_MS } from "../../../harness/rig/connection.ts";
 import type { HostView, Rig } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { eachVm, vmOfView } from "../../../harness/systems/vm/vm-view.ts";
-import { sendsRequests } from "../../../harness/workload/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { unnoticedUs } from "./spans.ts";
 
@@ -45,15 +43,6 @@ export function describeHosts(rig: Rig): string {
   return degraded.map((vm) => `${vmOfView(vm)}: ${describeViews(vm.hosts())}`).join("; ");
 }
 
-/**
- * Requests that were sent during a fault can hang until their timeout, and TCP repeats a dropped
- * SYN after a second. A measurement that ended sooner would see a stall with no end.
- */
-function backlogMs({ steps, workload }: Plan): number {
-  const isHit = steps.length > 0 && sendsRequests(workload.name);
-  return isHit ? (workload.spec.timeoutMs ?? TIMEOUT_MS) + 1_000 : 0;
-}
-
 /** Returns when the plan's required state was reached, or null after the deadline. */
 export async function waitForConvergence(
   rig: Rig,
@@ -61,7 +50,7 @@ export async function waitForConvergence(
   deadline: Micros,
 ): Promise<Micros | null> {
   const { topology, workload } = plan;
-  const holdMs = Math.max(guestOf(topology).warmUpMs ?? 0, backlogMs(plan));
+  const holdMs = guestOf(topology).warmUpMs ?? 0;
   const holdUs = Math.max(unnoticedUs(topology), 1_000 * holdMs);
   const untilStable = (condition: () => boolean): Promise<Micros | null> =>
     waitToLast(condition, holdUs, { rig, deadline });

@@ -2,7 +2,7 @@
  * The faults and commands of one cluster. Scenarios, suites, sweeps and live clusters all inject,
  * prove and heal through this class, and nothing else records those events.
  */
-import { isSimulated } from "../../../harness/record/beds.ts";
+import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import type { InjectionFields } from "../../../harness/record/event-fields.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
@@ -13,6 +13,8 @@ import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import { commandHost } from "./operate.ts";
 
 const PROBED_WITHIN_US = 500_000;
+/** Between containers, setting a fault can take seconds on a busy machine. The probe repeats. */
+const HOLDERS_PROBE_US = 5_000_000;
 
 /** A step that was taken: a fault that was injected, or a command that was sent. */
 export interface InjectedFault {
@@ -167,8 +169,10 @@ export class Injections {
     const { step, active, at } = entry;
     const fields = faultOf(nameOfStep(step))?.fields ?? {};
     const isOnLinks = "cut" in fields || "channels" in fields;
-    if (isOnLinks && !isSimulated(this.#rig.bed))
-      await this.#rig.waitFor(() => active.proof().hasBitten, at + PROBED_WITHIN_US);
+    const rig = this.#rig;
+    const deadline = usesServices(rig.bed) ? rig.now() + HOLDERS_PROBE_US : at + PROBED_WITHIN_US;
+    if (isOnLinks && !isSimulated(rig.bed))
+      await rig.waitFor(() => active.proof().hasBitten, deadline);
     await this.heal(entry);
   }
 

@@ -13,6 +13,7 @@ import {
 import type { BedName } from "../../plan/choices.ts";
 import { type Expectations, limitFor } from "../../plan/expectations-schema.ts";
 import { compareTime } from "./gates.ts";
+import { starvationIn } from "./starved.ts";
 
 /** A fault of the run, in the order of the steps. */
 export interface SeenFault {
@@ -132,8 +133,11 @@ function mismatchesIn(events: readonly RunEvent[]): number {
 }
 
 /** On a busy machine each stage of a failover may be as late as a reply was in the baseline. */
-function judgeInterruption({ recovery, calmGapMs }: ExpectationInput, limitMs: number): Found {
+function judgeInterruption(input: ExpectationInput, limitMs: number): Found {
+  const { recovery, calmGapMs, events } = input;
   const { verdict, value, why } = compareTime("maxDowntimeMs", recovery, limitMs);
+  const starved = verdict === "fail" ? starvationIn(events) : null;
+  if (starved !== null) return { verdict: "unknown", why: `${why}; ${starved}` };
   if (verdict !== "fail" || (value ?? 0) > limitMs + STAGES * calmGapMs) return { verdict, why };
   const noise = `replies stalled for ${calmGapMs.toFixed(1)} ms before any fault`;
   return { verdict: "unknown", why: `${why}; the machine is too busy to tell: ${noise}` };

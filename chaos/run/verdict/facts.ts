@@ -12,7 +12,7 @@ import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";
 import type { RunFacts } from "../../../harness/check/registry.ts";
 import { guardChecker } from "../../../harness/check/verdict.ts";
-import { isSimulated } from "../../../harness/record/beds.ts";
+import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros, VerdictDocument } from "../../../harness/record/types.ts";
 import type { Impairment, VmFindings, VmRecord } from "../../../harness/rig/definition.ts";
@@ -78,6 +78,8 @@ export function factsOf(evidence: Evidence): Facts {
         convergedAt: watchedTo,
         probePeriodUs: plan.workload.probePeriodMs * 1_000,
         timeoutMs: plan.workload.spec.timeoutMs,
+        // A restart behind a load balancer may fail only the requests that were in flight.
+        countsCutOff: usesServices(plan.bed),
         isServiceRequired: plan.budget === "inside" && !isBeyondPromises(evidence),
       },
     ),

@@ -11,12 +11,14 @@ import type { Plan } from "../../plan/plan.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
 import { factsOf, type Judged } from "./facts.ts";
 import { checkersFor, gatesOf } from "./registry.ts";
+import { starvationIn, unlessStarved } from "./starved.ts";
 import { checkSystem } from "./system.ts";
 import { testedBy } from "./tested.ts";
 
 export function judge(evidence: Evidence): Judged {
   const judged = judgeByVm(evidence);
-  const whole = { ...judged, ...splitSkipped(judged.checks) };
+  const starved = starvationIn(evidence.events);
+  const whole = { ...judged, ...splitSkipped(judged.checks), ...(starved !== null && { starved }) };
   return whole.verdict === "pass" ? { ...whole, tested: testedBy(evidence, whole) } : whole;
 }
 
@@ -25,7 +27,11 @@ function judgeOneVm(evidence: Evidence): Judged {
   const { checks: ofSystem, ...system } = checkSystem(evidence, facts.operations);
   const checks: CheckResult[] = [];
   for (const it of checkersFor(facts))
-    checks.push(...runGuarded(it.name, () => it.check({ ...facts, ofSystem, earlier: checks })));
+    checks.push(
+      ...runGuarded(it.name, () => it.check({ ...facts, ofSystem, earlier: checks })).map((check) =>
+        unlessStarved(check, facts.events),
+      ),
+    );
   const gates = gatesOf(facts, checks);
   return {
     ...system,

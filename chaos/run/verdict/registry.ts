@@ -12,6 +12,7 @@ import { checkExpectations } from "./expectations.ts";
 import type { Facts } from "./facts.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
 import { checkProcesses } from "./processes.ts";
+import { gateUnlessStarved } from "./starved.ts";
 import { checkConvergence, checkFaults, checkUnfinishedWrites } from "./steps.ts";
 import { checkWorkload, isUndeclined, unlessWithoutData } from "./workload.ts";
 
@@ -85,10 +86,10 @@ export function checkersFor({ own, isUnfinished }: Facts): readonly RunChecker<C
 }
 
 export function gatesOf(
-  { plan, figures }: Facts,
+  { plan, figures, events }: Facts,
   checks: readonly CheckResult[],
 ): readonly GateResult[] {
-  return gatesOfRun(plan, { ...figures, checks });
+  return gatesOfRun(plan, { ...figures, checks }).map((gate) => gateUnlessStarved(gate, events));
 }
 
 /** Runs the selectable checkers that the plan names. */

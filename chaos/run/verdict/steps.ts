@@ -109,7 +109,11 @@ export function checkConvergence(evidence: Evidence): CheckResult {
     const why = `no ${converge} within ${deadlineMs} ms of the last fault${states}`;
     return { name, verdict: "fail", why };
   }
-  const lateMs = eventsNamed(events, "converged")[0]?.lateAfterMs;
+  const { lateAfterMs: lateMs, isUnsteady } = eventsNamed(events, "converged")[0] ?? {};
+  if (isUnsteady === true) {
+    const why = `requests were not served steadily within ${deadlineMs / 1_000} s of the last fault`;
+    return { name, verdict: "fail", why };
+  }
   if (lateMs !== undefined) {
     const advice = `to allow that, give --deadline ${Math.ceil((1.25 * lateMs) / 1_000)}s`;
     const why = `recovered ${(lateMs / 1_000).toFixed(1)} s after the last fault, but the deadline is ${deadlineMs / 1_000} s; ${advice}`;

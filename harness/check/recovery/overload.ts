@@ -34,7 +34,11 @@ function lateTimers(
   );
   const [usual, worst] = [percentile(lags, 0.9), percentile(lags, 1)];
   if (usual === null || worst === null) return null;
-  const isCoarse = recovery.some(({ resolutionMs }) => (resolutionMs ?? 0) > RESOLUTION_MAX_MS);
+  // A resolution that no timer's lateness explains comes from a slow probe.
+  const isCoarse = recovery.some(
+    ({ resolutionMs }) =>
+      (resolutionMs ?? 0) > RESOLUTION_MAX_MS && lags.includes(resolutionMs ?? 0),
+  );
   if (usual <= USUAL_LAG_MAX_MS && !isCoarse) return null;
   const late = `up to ${worst.toFixed(0)} ms late (p90 ${usual.toFixed(0)} ms)`;
   return `the machine was overloaded: client timers fired ${late}, so times may be too high`;

@@ -20,6 +20,7 @@ import {
 } from "./gaps.ts";
 import { type LatencyRecord, latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
 import { givenUpAt, openWait, type Waits, waitsOf } from "./probe-waits.ts";
+import { type Lag, spacingIn, worstLag } from "./resolution.ts";
 import { NO_STAGES, recoveryEvents, redundantAfter, stagesOf } from "./stages.ts";
 
 export interface RecoveryOptions {
@@ -31,6 +32,8 @@ export interface RecoveryOptions {
   readonly timeoutMs?: number | undefined;
   /** The plan's faults are inside the budget, so the service must come back. Default true. */
   readonly isServiceRequired?: boolean;
+  /** Availability includes the requests that the first fault cut off. Default false. */
+  readonly countsCutOff?: boolean;
 }
 
 export interface RecoveryFigures {
@@ -54,8 +57,6 @@ const RESOLUTION_MAX_SHARE = 0.1;
 const GAP_FACTOR = 5;
 /** The guest's error when the workload has filled its memory. */
 const MEMORY_FULL = "OOM command not allowed";
-/** A lag line reports the worst gap of the last 100 ms before it. Unit: microseconds. */
-const LAG_REPORTED_WITHIN = 100_000;
 
 export function checkRecovery(
   record: {
@@ -116,6 +117,7 @@ export function checkRecovery(
         baselineLongest: baselineLongest[place] ?? period,
         baselineWait: waits.baselineLongest,
         period,
+        sent: probe.sent,
         lags,
         events: relevant,
         redundantMs,
@@ -129,7 +131,7 @@ export function checkRecovery(
   return {
     check: summarize({ recovery, probes, forgotten: forgottenAfter(faults, writes), options }),
     recovery,
-    availability: availabilityOf(probing, firstAt ?? null, faultPhaseEnd),
+    availability: availabilityOf(probes, firstAt, faultPhaseEnd, options),
     availabilityOverMs: firstAt === undefined ? null : (faultPhaseEnd - firstAt) / 1_000,
     calmGapMs: Math.max(period, ...baselineLongest) / 1_000,
     calmWriteMs: baselineLatency(probing, baselineOf(lines)),
@@ -182,7 +184,9 @@ function gapsOf(
 ): { readonly closed: readonly Gap[]; readonly open: Gap; readonly nextAck: Micros } {
   const start = Math.min(firstFault, sent[0]?.invokedAt ?? firstFault);
   const lastSent = sent.reduce((last, { invokedAt }) => Math.max(last, invokedAt), 0);
-  const until = Math.min(convergedAt ?? lastSent, lastSent);
+  // At a low rate, the reply that shows the recovery can come after the last slot.
+  const lastSeen = Math.max(lastSent, convergedAt === null ? 0 : (acks.at(-1) ?? 0));
+  const until = Math.min(convergedAt ?? lastSent, lastSeen);
   const inside = acks.filter((ack) => ack <= until);
   return {
     closed: inside.map((to, index) => ({ from: inside[index - 1] ?? start, to })),
@@ -217,12 +221,11 @@ interface Observed {
   readonly baselineLongest: number;
   readonly baselineWait: number;
   readonly period: number;
+  readonly sent: readonly Operation[];
   readonly lags: readonly Lag[];
   readonly events: readonly RunEvent[];
   readonly redundantMs: number | null;
 }
-
-type Lag = Extract<HistoryLine, { readonly type: "lag" }>;
 
 function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   const named = { fault: fault.fault, target: fault.target };
@@ -244,8 +247,12 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   const isWaitLonger = wait !== null && lengthOf(wait) > lengthOf(served) + usual;
   const longest = isWaitLonger ? wait : served;
   const measuredMs = lengthOf(longest) / 1_000;
-  const resolutionMs = Math.max(observed.period, worstLag(longest, observed.lags)) / 1_000;
-  const isCoarse = resolutionMs > Math.max(RESOLUTION_MAX_MS, RESOLUTION_MAX_SHARE * measuredMs);
+  const lagMs = worstLag(longest, observed.lags) / 1_000;
+  const spacingMs = Math.max(observed.period, spacingIn(longest, observed.sent)) / 1_000;
+  const resolutionMs = Math.max(spacingMs, lagMs);
+  // The spacing of a slow probe is a known error. Late timers may have caused the gap itself.
+  const isCoarse =
+    lagMs > Math.max(RESOLUTION_MAX_MS, RESOLUTION_MAX_SHARE * measuredMs, spacingMs);
   return {
     ...named,
     interruptionMs: isCoarse || silentUs > 0 ? null : measuredMs,
@@ -261,18 +268,21 @@ function recoverFrom(fault: FaultInstant, observed: Observed): Recovery {
   };
 }
 
-function worstLag(gap: Gap, lags: readonly Lag[]): number {
-  const within = lags.filter(({ at }) => at >= gap.from && at <= gap.to + LAG_REPORTED_WITHIN);
-  return within.reduce((worst, { lagUs }) => Math.max(worst, lagUs), 0);
-}
-
 function availabilityOf(
-  probing: readonly Operation[],
-  from: Micros | null,
+  probes: readonly SiteProbe[],
+  from: Micros | undefined,
   to: Micros,
+  { countsCutOff = false }: RecoveryOptions,
 ): number | null {
-  if (from === null) return null;
-  const slots = probing.filter(({ invokedAt }) => invokedAt >= from && invokedAt <= to);
+  if (from === undefined) return null;
+  const slots = probes.flatMap(({ sent, givenUp }) =>
+    sent.filter(({ op, invokedAt, end }) => {
+      const endedAt = end.kind === "info" ? (givenUp.get(op) ?? 0) : end.at;
+      return invokedAt >= from
+        ? invokedAt <= to
+        : countsCutOff && end.kind !== "ok" && endedAt >= from;
+    }),
+  );
   const served = slots.filter(
     ({ invokedAt, end }) => end.kind === "ok" && end.at - invokedAt <= PROBE_DEADLINE_US,
   );

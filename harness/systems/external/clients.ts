@@ -12,12 +12,10 @@ import {
 } from "../../rig/connection.ts";
 import type { SiteName, Workload, WorkloadSpec } from "../../rig/rig.ts";
 import type { Examination } from "../../rig/system.ts";
-import { HarnessError } from "../../support/errors.ts";
 import { DriverSession, verified } from "../../workload/clients/driver-session.ts";
 import { DRIVER_PACE } from "../../workload/clients/guest-endpoint.ts";
 import { realClock } from "../../workload/real-clock.ts";
 import { createRecorder } from "../../workload/recorder.ts";
-import { sendsRequests } from "../../workload/registry.ts";
 import { READY_MS, RunningLoad } from "../../workload/workload.ts";
 import { examine } from "./examine.ts";
 import { type NodeClient, PROBE_PERIOD_MS } from "./protocols/contract.ts";
@@ -44,7 +42,6 @@ export class ExternalClients {
   /** The connections of the readers that stay, by deposed primary and site. */
   readonly #stayed = new Map<string, Map<SiteName, SystemSession>>();
   #history: RunHistory | null = null;
-  #probePeriodMs = 0;
   #isProbing = false;
   #movedAt = Number.NEGATIVE_INFINITY;
 
@@ -69,14 +66,15 @@ export class ExternalClients {
       startWorkload: (spec: WorkloadSpec) => this.#start(spec),
       examine: (asked: Examination) => {
         const operations = async () => this.#history?.operations() ?? [];
-        const [bed, watch, servers] = [this.#bed, this.#watch, this.#servers];
-        return examine(asked, { bed, watch, servers, operations });
+        const cluster = { bed: this.#bed, watch: this.#watch, servers: this.#servers };
+        return examine(asked, { ...cluster, operations });
       },
     };
   }
 
   isStalled(): boolean {
-    const since = this.#bed.now() - 1_000 * (STALLED_MS + 2 * this.#probePeriodMs);
+    const periodUs = this.load?.probeStatus()?.periodUs ?? 0;
+    const since = this.#bed.now() - 1_000 * STALLED_MS - 2 * periodUs;
     return this.load !== null && this.load.lastAckAt <= since;
   }
 
@@ -106,7 +104,8 @@ export class ExternalClients {
 
   /** A peer that is cut off or hangs may keep its role. The next gets time for a slow write. */
   #leaveStalledPeer(): void {
-    const [{ roles }, { nodes }] = [this.#watch, this.#servers];
+    const { roles } = this.#watch;
+    const { nodes } = this.#servers;
     const hasHadTime = this.#bed.now() > this.#movedAt + 1_000 * this.#connectMs();
     if (!this.#isProbing || !hasHadTime || !this.isStalled()) return;
     const next = nodes.indexOf(this.entry) + 1;
@@ -116,7 +115,8 @@ export class ExternalClients {
 
   /** Site faults and sweeps expect the probe's node at site a. */
   #startAtFirstPeer(): void {
-    const [{ roles }, [first = ""]] = [this.#watch, this.#servers.nodes];
+    const { roles } = this.#watch;
+    const [first = ""] = this.#servers.nodes;
     if (roles.of(first) === "peer") roles.primary = first;
     this.#follow();
     this.#movedAt = Number.NEGATIVE_INFINITY;
@@ -199,9 +199,7 @@ export class ExternalClients {
     const { sites = ["a"], seed } = spec;
     this.#startAtFirstPeer();
     const history = new RunHistory(this.#bed);
-    const baseline = { at: this.#bed.now(), repliesLessTimeouts: 0 };
     const write = (line: HistoryLine): void => {
-      baseline.repliesLessTimeouts += Number(line.type === "ok") - Number(line.type === "info");
       history.write(redacted(line, redact));
     };
     const endpointAt = (site: SiteName): Endpoint => ({
@@ -211,10 +209,10 @@ export class ExternalClients {
       dial: (options) => this.#dial(site, options),
     });
     this.#history = history;
-    this.#probePeriodMs = spec.probePeriodMs ?? this.#servers.probePeriodMs ?? PROBE_PERIOD_MS;
+    const probePeriodMs = spec.probePeriodMs ?? this.#servers.probePeriodMs ?? PROBE_PERIOD_MS;
     write({ type: "header", schema: RECORD_SCHEMA, scenario, seed });
     const load = new RunningLoad({
-      spec: { ...spec, probePeriodMs: this.#probePeriodMs },
+      spec: { ...spec, probePeriodMs },
       targets: sites.map((site) => ({ site: `site-${site}`, target: endpointAt(site) })),
       recorder: createRecorder(write, this.#clock.now),
       clock: this.#clock,
@@ -227,45 +225,29 @@ export class ExternalClients {
       },
     });
     this.load = load;
-    await load.start().catch((error: unknown) => {
+    const start = (): Promise<void> => load.start();
+    await (this.#servers.startLoad?.(start) ?? start()).catch((error: unknown) => {
       // A mistake in the client is the cause, and the missing reply only its effect.
       this.#bed.throwIfBroken();
       if (error instanceof Error) error.message = redact(error.message);
       throw error;
     });
-    // Requests go out at a fixed rate. An application that they alone saturate would seem not to
-    // recover from any fault.
-    const isRequests = sendsRequests(spec.workload) || !operations.includes("write");
-    const isServed = (): boolean =>
-      load.lastAckAt > baseline.at && (!isRequests || baseline.repliesLessTimeouts > 0);
     return {
       phase: async (name) => {
-        if (name === "calm")
-          Object.assign(baseline, { at: this.#bed.now(), repliesLessTimeouts: 0 });
-        else if (spec.kind !== "none") await this.#requireBaseline(isServed, spec);
+        if (name === "fault" && spec.kind !== "none") await this.#servers.onBaseline?.();
         this.#isProbing = spec.kind !== "none";
         await load.phase(name);
       },
       inFlightWrites: () => load.inFlightWrites(),
+      probeStatus: () => load.probeStatus(),
+      warmUpWithinMs: readyMs,
+      slowDown: () => load.slowDown(),
+      commonestErrors: () => history.commonestErrors(),
       finish: (deadline) => {
         this.#isProbing = false;
         return load.finish(deadline).finally(() => this.#endHistory());
       },
     };
-  }
-
-  /** Without a baseline, an outage after a fault would say nothing about that fault. */
-  async #requireBaseline(isServed: () => boolean, spec: WorkloadSpec): Promise<void> {
-    const patienceMs = this.#connectMs() + this.#probePeriodMs + (spec.timeoutMs ?? TIMEOUT_MS);
-    if (await this.#bed.waitFor(isServed, this.#bed.now() + patienceMs * 1_000))
-      return this.#servers.onBaseline?.();
-    const errors = (await this.#history?.commonestErrors()) ?? "";
-    // The servers replied to a single request before the load began.
-    const advice = errors.includes("TIMEOUT") ? ". If the load is too high, lower --rate" : "";
-    const why = `too few probes succeeded before the first fault: ${errors}${advice}`;
-    this.#bed.report("no-baseline", { why });
-    const hint = "Check the client's write(), and the servers' logs in the run folder.";
-    throw new HarnessError("WORKLOAD_FAILED", why, { hint });
   }
 
   #endHistory(): void {

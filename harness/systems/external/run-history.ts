@@ -59,7 +59,7 @@ export class RunHistory {
     );
     const errors = ends.map(({ error }) => error.slice(0, ERROR_LENGTH_MAX));
     const commonest = commonestFirst(errors).slice(0, ERRORS_MAX);
-    return commonest.map(([error, count]) => `${count} × ${error}`).join("; ") || "no reply";
+    return commonest.map(([error, count]) => `${count} × ${error}`).join("; ");
   }
 
   /**

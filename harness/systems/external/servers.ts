@@ -13,7 +13,7 @@ export interface Servers {
   /** The system's options, which include `CLIENT_OPTIONS`. */
   readonly options?: Readonly<Record<string, unknown>> | undefined;
   readonly probePeriodMs?: number | undefined;
-  /** How long the first reply may take. */
+  /** How long the servers may take to reply, and to serve steadily. */
   readonly readyMs?: number;
   /** The longest between a client and a node. */
   roundTripMs(): number;
@@ -26,6 +26,8 @@ export interface Servers {
   endpoint(site: SiteName): Pick<Endpoint, "address" | "tunnel">;
   /** Hides secrets in a server's error. */
   readonly redact?: (text: string) => string;
+  /** Calls `start`, and again if it failed only because the servers were still being set up. */
+  startLoad?(start: () => Promise<void>): Promise<void>;
   /** Called when clients have been served, before the first fault. */
   onBaseline?(): Promise<void>;
 }

@@ -14,11 +14,10 @@ import type { Servers } from "../external/servers.ts";
 import type { RoleWatch } from "../external/watch.ts";
 import { contentOf } from "./file/secrets.ts";
 import { CLIENT_NODES, nodesNamed, type Stack, type StackNode } from "./file/stack.ts";
+import { startAfterJobs } from "./jobs.ts";
 import { type ClientUrl, operationsOfStack, optionsOf } from "./setup/options.ts";
 import { requireNodes } from "./setup/topology.ts";
 
-/** A service without a health check may accept connections before it can serve. */
-const READY_MS = 30_000;
 /** `docker exec` is slow, and disturbs the machine. */
 const COMMAND_PACE = { everyMs: 1_000, timeoutMs: 60_000 };
 const NO_CONNECTION = "NO_CONNECTION";
@@ -52,12 +51,19 @@ export class StackServers implements Servers {
   readonly #url: ClientUrl | null;
   readonly #watch: RoleWatch;
   readonly #env: StartContext["env"];
+  readonly #onProgress: (line: string) => void;
   #turn = 0;
 
-  constructor(bed: ContainerBed, watch: RoleWatch, { stack, spec, scenario, env }: StackRun) {
+  constructor(bed: ContainerBed, watch: RoleWatch, run: StackRun) {
+    const { stack, spec, scenario, env, onProgress = () => undefined } = run;
     const { client: url, failoverMs, startMs } = optionsOf(spec);
-    [this.#stack, this.#url] = [stack, url];
-    [this.#bed, this.#watch, this.#env, this.scenario] = [bed, watch, env, scenario];
+    this.scenario = scenario;
+    this.#stack = stack;
+    this.#url = url;
+    this.#bed = bed;
+    this.#watch = watch;
+    this.#env = env;
+    this.#onProgress = onProgress;
     this.protocol = PROTOCOLS.get(url?.scheme ?? "");
     this.targets = (url?.hosts ?? []).flatMap(({ host, port }) =>
       requireNodes(stack, host).map((node) => ({ node, port })),
@@ -67,7 +73,8 @@ export class StackServers implements Servers {
     this.nodes = this.protocol === undefined ? [] : this.targets.map(({ node }) => node.name);
     this.failoverMs = failoverMs;
     this.options = spec.options;
-    this.readyMs = Math.min(READY_MS, startMs);
+    // A service without a health check may accept connections long before it can serve.
+    this.readyMs = startMs;
   }
 
   readonly redact = (text: string): string => this.#stack.redact(text);
@@ -81,7 +88,8 @@ export class StackServers implements Servers {
   /** Watches the nodes that are known now, through the protocol or else a label's command. */
   watchKnown(): void {
     const { protocol } = this;
-    const [stack, { network }] = [this.#stack, this.#bed];
+    const stack = this.#stack;
+    const { network } = this.#bed;
     if (protocol === undefined) {
       for (const node of stack.nodes.filter((it) => it.primaryCommand !== undefined))
         this.#watch.add(node.name, { ...COMMAND_PACE, open: () => this.#commandObserver(node) });
@@ -96,6 +104,10 @@ export class StackServers implements Servers {
         .map((node) => ({ node, port })),
     );
     for (const target of [...this.targets, ...peers]) this.#add(protocol, target, isMonitor);
+  }
+
+  startLoad(start: () => Promise<void>): Promise<void> {
+    return startAfterJobs(start, this.#bed, this.#stack, this.#onProgress);
   }
 
   roundTripMs(): number {
@@ -141,7 +153,8 @@ export class StackServers implements Servers {
     if (this.members.has(name)) return;
     this.members.set(name, target);
     const open = async (): Promise<Observer> => {
-      const [at, settings] = [await this.reach(null, name), this.#settingsOf(name)];
+      const at = await this.reach(null, name);
+      const settings = this.#settingsOf(name);
       const monitor = isWitness ? await protocol.monitor?.(at, settings) : undefined;
       if (monitor === undefined)
         return protocol.observe?.(at, settings) ?? protocol.connect(at, settings);
@@ -157,7 +170,8 @@ export class StackServers implements Servers {
   }
 
   #settingsOf(name: string): Settings | undefined {
-    const [stack, url] = [this.#stack, this.#url];
+    const stack = this.#stack;
+    const url = this.#url;
     const node = this.members.get(name)?.node;
     if (node === undefined || url === null) return undefined;
     /** A variable is set directly, or with `_FILE` and a secret. */

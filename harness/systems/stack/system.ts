@@ -5,7 +5,6 @@ import { type AddressInfo, createServer } from "node:net";
 import { ContainerBed } from "../../bed/containers/bed.ts";
 import { bringUp, notReady } from "../../bed/containers/bring-up.ts";
 import { networkOwner } from "../../bed/containers/deployment.ts";
-import { PORTS } from "../../bed/containers/holder/protocol.ts";
 import { flowsBetween } from "../../bed/containers/network/network.ts";
 import { makeFolder } from "../../record/make-folder.ts";
 import type { Micros } from "../../record/types.ts";
@@ -29,10 +28,10 @@ import { forkRandom } from "../../workload/forked-random.ts";
 import { ExternalClients } from "../external/clients.ts";
 import { PROTOCOLS } from "../external/protocols/registry.ts";
 import { RoleWatch } from "../external/watch.ts";
-import { CLIENT_NODES, JOB_HINT, type Stack, type StackNode } from "./file/stack.ts";
+import { CLIENT_NODES, JOB_HINT, type Stack } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
+import { untilJobsEnd } from "./jobs.ts";
 import { StackServers } from "./servers.ts";
-import { isTask, mayBeTask, WORKER } from "./setup/kinds.ts";
 import { optionsOf } from "./setup/options.ts";
 import {
   NO_DEVICES,
@@ -73,7 +72,10 @@ export class StackSystem {
     const options = optionsOf(spec);
     const { primary } = options;
     this.#context = context;
-    [this.#bed, this.#stack, this.#spec, this.#topology] = [bed, stack, spec, setup.topology];
+    this.#bed = bed;
+    this.#stack = stack;
+    this.#spec = spec;
+    this.#topology = setup.topology;
     this.#named = primary === undefined ? null : (requireNodes(stack, primary)[0]?.name ?? null);
     this.#watch = new RoleWatch(bed, {
       hosts: () => this.#hosts(),
@@ -86,7 +88,8 @@ export class StackSystem {
 
   /** Waits for the client's ports and the roles, once the services are healthy. */
   async untilReady(deadline: Micros): Promise<void> {
-    const [bed, watch] = [this.#bed, this.#watch];
+    const bed = this.#bed;
+    const watch = this.#watch;
     const limit = `within ${bed.setup.startMs / 1_000} s`;
     for (const { node, port } of this.#servers.targets) {
       while ((await bed.network.tryPort(CLIENT_NODES.a, node.name, port)) !== null) {
@@ -154,7 +157,8 @@ export class StackSystem {
     const load = await this.#clients.rigMembers().startWorkload(spec);
     const { idle, network } = bed;
     if (idle === null) return load;
-    const [before, fromUs] = [await network.flows(), bed.now()];
+    const before = await network.flows();
+    const fromUs = bed.now();
     const phase: Workload["phase"] = async (name) => {
       await load.phase(name);
       if (name !== "fault") return;
@@ -201,7 +205,9 @@ export class StackSystem {
 
   /** In place of the user's published ports. These connections are those of a client at site a. */
   async #forwardPorts(): Promise<readonly ClientAddress[]> {
-    const [stack, topology, { network }] = [this.#stack, this.#topology, this.#bed];
+    const stack = this.#stack;
+    const topology = this.#topology;
+    const { network } = this.#bed;
     const declared = stack.nodes.flatMap((node) =>
       !topology.hosts.includes(node.name) || networkOwner(stack, node).networks.length === 0
         ? []
@@ -227,7 +233,8 @@ export class StackSystem {
   }
 
   #resolve(target: string, random: { below(limit: number): number }): string {
-    const [topology, { containers }] = [this.#topology, this.#bed];
+    const topology = this.#topology;
+    const { containers } = this.#bed;
     const { hosts, sites } = topology;
     const finished = containers.finished.find((it) => target.split(/[>/]/, 2).includes(it));
     if (finished !== undefined) {
@@ -262,9 +269,12 @@ export class StackSystem {
   }
 
   #hosts(): readonly HostView[] {
-    const [topology, { containers }] = [this.#topology, this.#bed];
-    const [{ roles }, { members }] = [this.#watch, this.#servers];
-    return topology.hosts.map((host) => {
+    const { containers } = this.#bed;
+    const { roles } = this.#watch;
+    const { members } = this.#servers;
+    // A job can complete as late as the warm-up.
+    const hosts = this.#topology.hosts.filter((host) => !containers.of(host).isFinished);
+    return hosts.map((host) => {
       const container = containers.of(host);
       const alive = container.isRunning;
       const role = roles.of(host) ?? (members.has(host) ? "waiting" : "healthy");
@@ -342,45 +352,4 @@ async function freeAddress(): Promise<Address> {
   const { address, port } = server.address() as AddressInfo;
   await once(server.close(), "close");
   return { address, port };
-}
-
-/** For a service that may just as well be a worker. */
-const GRACE_MS = 15_000;
-/** Most servers listen by then, and need no progress line. */
-const QUIET_MS = 2_000;
-
-/** They have outlasted the wait once, so later runs of this process skip it. */
-const lasting = new WeakSet<StackNode>();
-
-/**
- * Waits for set-up containers that the compose file does not mark as jobs. After a fault, their
- * exit could not be told from that of a worker which gave up.
- * Returns the time that it took, in microseconds.
- */
-async function untilJobsEnd(
-  bed: ContainerBed,
-  { nodes }: Stack,
-  onProgress: (line: string) => void,
-): Promise<number> {
-  const began = bed.now();
-  const wait = async (node: StackNode): Promise<void> => {
-    const container = bed.containers.of(node.name);
-    const ports = node.networks.length === 0 ? [] : bed.network.holderOf(node.name).ports;
-    const isKnown = (): boolean =>
-      container.isFinished ||
-      (!container.isRunning && !container.isRestarted) ||
-      container.check !== null ||
-      [...ports].some((it) => it !== PORTS.echo);
-    const limitMs = Math.min(bed.setup.startMs, isTask(node) ? Infinity : GRACE_MS);
-    if (await bed.waitFor(isKnown, began + 1_000 * QUIET_MS)) return;
-    onProgress(
-      `waiting up to ${limitMs / 1_000} s for ${node.name} to exit or listen (label faultline.job)`,
-    );
-    if (!(await bed.waitFor(isKnown, began + 1_000 * limitMs))) lasting.add(node);
-  };
-  const unsure = nodes.filter(
-    (it) => mayBeTask(it) && !lasting.has(it) && (isTask(it) || !WORKER.test(it.service)),
-  );
-  await Promise.all(unsure.map(wait));
-  return bed.now() - began;
 }

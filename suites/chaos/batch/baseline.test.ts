@@ -1,5 +1,9 @@
 import t from "tap";
-import { compareWithBaseline, type Rerun } from "../../../chaos/experiments/batch/baseline.ts";
+import {
+  compareWithBaseline,
+  type Rerun,
+  rateOfBaseline,
+} from "../../../chaos/experiments/batch/baseline.ts";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { RunEntry } from "../../../reports/ci/summary.ts";
 import { entry } from "./entries.ts";
@@ -57,4 +61,16 @@ await t.test("a slower run on an overloaded machine is unknown", async (t) => {
   const baseline = await compareWithBaseline(runs, { commit: "old", runs: [entry(220)] });
   t.match(baseline.regressions[0]?.why, /downtime rose.*overloaded/);
   t.equal(summarizeResults({ command: "run", commit: "new", runs, baseline }).verdict, "unknown");
+});
+
+await t.test("a comparison reuses the baseline's rate, and allows for its spacing", async (t) => {
+  const old = {
+    commit: "old",
+    runs: [entry(1_000, { rate: 4 }), entry(0, { verdict: "fail", rate: 1 })],
+  };
+  t.equal(rateOfBaseline(old), 4);
+  t.equal(rateOfBaseline({ commit: "old", runs: [entry(1_000)] }), undefined);
+  const regressionsAt = async (downtimeMs: number) =>
+    (await compareWithBaseline([entry(downtimeMs, { rate: 4 })], old)).regressions.length;
+  t.same([await regressionsAt(1_400), await regressionsAt(1_600)], [0, 1]);
 });

@@ -17,6 +17,9 @@ const OUTCOMES = {
   idle: [{ name: "exercised", verdict: "unknown", why: "not exercised" }],
   lost: [{ name: "durability", verdict: "fail", why: "270 of 617 lost" }],
   down: [{ name: "stability", verdict: "fail", why: "db keeps crashing" }],
+  starved: [{ name: "recovery", verdict: "unknown", why: "the service did not recover" }],
+  unproven: [{ name: "faults", verdict: "unknown", why: "no delay was observed" }],
+  cold: [{ name: "baseline", verdict: "unknown", why: "too few probes succeeded" }],
   broken: [],
 } as const satisfies Record<string, readonly CheckResult[]>;
 type Outcome = keyof typeof OUTCOMES;
@@ -33,6 +36,8 @@ function verdictOf(scenario: string, outcome: Outcome): VerdictDocument {
     lost: { acknowledged: outcome === "lost" ? 270 : 0, oldestMs: null },
     system: { name: "shop", calls, failures: [{ status: "502", count: 1_118 }] },
     ...(outcome === "pass" ? { tested } : {}),
+    ...(outcome === "starved" ? { starved: "the machine was starved" } : {}),
+    ...(outcome === "cold" ? {} : { rate: 4 }),
     replay: `npx --no-install faultline run ${scenario} --system c.yml`,
     broken: outcome === "broken" ? { code: "NO_DOCKER", message: "no engine", hint: "" } : null,
   };
@@ -41,6 +46,7 @@ function verdictOf(scenario: string, outcome: Outcome): VerdictDocument {
 /** Each cell gives its outcomes in turn. `+` in the log is a fresh stack, and `-` its removal. */
 async function run(cells: Record<string, Outcome[]>, workload = "http://app/") {
   const log: string[] = [];
+  const periods: (number | undefined)[] = [];
   const teardown = async (): Promise<readonly string[]> => {
     log.push("-");
     return [];
@@ -48,8 +54,9 @@ async function run(cells: Record<string, Outcome[]>, workload = "http://app/") {
   const tasks = Object.entries(cells).map(([name, outcomes]): Task => {
     const scenario: ScenarioRuns = {
       ...{ name, title: name, bed: "containers", asked: { name, out: "", commit: "c" } },
-      planFor: () => ({ topology: {}, workload: { name: workload } }) as Plan,
-      async run(_plan, _progress, { spare = { parked: null } } = {}) {
+      planFor: () => ({ topology: {}, workload: { name: workload, choosesRate: true } }) as Plan,
+      async run(plan, _progress, { spare = { parked: null } } = {}) {
+        periods.push(plan.workload.probePeriodMs);
         log.push(spare.parked === null ? `+${name}` : name);
         spare.parked = { finished: [], teardown };
         const verdict = verdictOf(name, outcomes.shift() ?? "broken");
@@ -71,7 +78,11 @@ async function run(cells: Record<string, Outcome[]>, workload = "http://app/") {
     onResult: ignore,
     progress: ignore,
   });
-  return { log: log.join(" "), ...summarizeResults({ command: "run", commit: "c", ...table }) };
+  return {
+    log: log.join(" "),
+    periods,
+    ...summarizeResults({ command: "run", commit: "c", ...table }),
+  };
 }
 
 await t.test("cells share a stack until one does not pass", async (t) => {
@@ -95,6 +106,30 @@ await t.test("damage that a fresh stack does not show fails the table, not the c
   t.match(summary.tests, [
     { status: "fail", why: [/270/, /by crash\/a/], replay: "crash/a cut/a" },
   ]);
+});
+
+await t.test("a cell that the machine disturbed is repeated once", async (t) => {
+  t.match(await run({ "crash/a": ["starved", "pass"], "cut/a": ["unproven", "pass"] }), {
+    log: /^\+crash\/a - \+crash\/a cut\/a - \+cut\/a -$/,
+    verdict: "pass",
+  });
+  const twice = await run({ "crash/a": ["starved", "starved", "pass"], "cut/a": ["pass"] });
+  t.match(twice, { verdict: "unknown", counts: { pass: 1, unknown: 1 } });
+  t.match(await run({ "crash/a": ["starved", "down"], "cut/a": ["pass"] }), { verdict: "fail" });
+});
+
+await t.test("a table stops at a fresh stack without a healthy baseline", async (t) => {
+  t.match(await run({ "crash/a": ["cold"], "cut/a": ["pass"] }), {
+    log: /^\+crash\/a -$/,
+    verdict: "unknown",
+    problems: [/stopped after 1 of 2 runs, because .* no healthy baseline/],
+  });
+});
+
+await t.test("later cells reuse the rate that the first one chose", async (t) => {
+  const summary = await run({ "crash/a": ["pass"], "cut/a": ["pass"] });
+  t.same(summary.periods, [undefined, 250]);
+  t.match(renderSummary(summary, SCREEN), /Load: 4 requests a second/);
 });
 
 await t.test("a stack that does not start is tried once", async (t) => {

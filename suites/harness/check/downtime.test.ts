@@ -50,13 +50,17 @@ function historyOf({ end, outcomeAt }: Run, calm = CALM): readonly HistoryLine[]
   return lines;
 }
 
-function measure(run: Run, others: readonly RunEvent[] = []): RecoveryFigures {
+function measure(
+  run: Run,
+  others: readonly RunEvent[] = [],
+  countsCutOff = false,
+): RecoveryFigures {
   const lines = historyOf(run);
   const events = run.faults.map((ms, index): RunEvent => {
     const [at, fault] = [ms * 1_000, { fault: `fault-${index}`, target: "a" }];
     return { at, source: "harness", what: "fault", state: "injected", ...fault, atInjectUs: at };
   });
-  const options = { convergedAt: run.end * 1_000, probePeriodUs: PERIOD * 1_000 };
+  const options = { convergedAt: run.end * 1_000, probePeriodUs: PERIOD * 1_000, countsCutOff };
   return checkRecovery(
     { lines, operations: operationsOf(lines), events: [...events, ...others] },
     options,
@@ -204,4 +208,22 @@ await t.test("a probe that queues before any fault gets a warning", async (t) =>
   t.equal(warningFor(distant), null);
   const hung: Run = { faults: [], end: 3_000, outcomeAt: () => ({ ...SERVED, type: "info" }) };
   t.match(overloadIn(historyOf(hung, 3_000), [], null), "300 of 300 probes timed out");
+});
+
+await t.test("a request that the fault cut off lowers a stack's availability", async (t) => {
+  const cutOff: Outcome = { type: "info", took: 100, readBack: "unread" };
+  const run = {
+    faults: [CALM],
+    end: 1_000,
+    outcomeAt: (at: number) => (at === 150 ? cutOff : SERVED),
+  };
+  t.equal(measure(run, [], true).availability, 81 / 82);
+  t.equal(measure({ ...run, faults: [300] }, [], true).availability, 1, "not if it ended before");
+});
+
+await t.test("a reply after the last slot ends an outage", async (t) => {
+  const outcomeAt = (at: number): Outcome =>
+    at < CALM ? SERVED : at === 1_000 ? { ...SERVED, took: 5 } : REFUSED;
+  const run = { faults: [CALM], end: 1_008, outcomeAt };
+  t.match(measure(run), { check: { verdict: "pass" }, recovery: [{ measuredMs: 814 }] });
 });

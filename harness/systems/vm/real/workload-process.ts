@@ -8,6 +8,7 @@ import { within } from "../../../bed/process/deadline.ts";
 import { readLines } from "../../../bed/process/lines.ts";
 import { nameOfExit } from "../../../bed/process/ready.ts";
 import { RUN_FILES } from "../../../record/run-folder.ts";
+import type { ProbeStatus } from "../../../rig/client.ts";
 import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
@@ -24,10 +25,21 @@ const PROOF_DEADLINE_MS = 600_000;
 const FINISH_GRACE_MS = 5_000;
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
+const probeStatus = v.object({
+  periodUs: v.number(),
+  replies: count,
+  failures: count,
+  isSteady: v.boolean(),
+  servedSince: v.nullable(v.number()),
+  settledTo: v.number(),
+  fastestUs: v.nullable(v.number()),
+  backlogUs: v.number(),
+});
 const LineSchema = v.union([
   v.object({ ready: v.literal(true) }),
   v.object({ inFlightWrites: count }),
   v.object({ probeReplies: count }),
+  v.object({ probeStatus: v.nullable(probeStatus) }),
   v.object({ done: v.literal(true) }),
   v.object({ finishing: v.literal(true) }),
   v.object({ failed: v.string(), hint: v.string(), code: v.optional(v.string()) }),
@@ -80,6 +92,7 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
     },
     inFlightWrites: () => received.inFlightWrites,
     probeReplies: () => received.probeReplies,
+    probeStatus: () => received.probeStatus,
     async finish(deadline) {
       child.stdin.write(`finish ${deadline}\n`);
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
@@ -100,7 +113,12 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions) {
   const done = settleable();
   // `heartbeats`: how often it has reported that it is still reading back.
   const counts = { inFlightWrites: 0, probeReplies: 0, heartbeats: 0 };
-  const received = { ...counts, ready: ready.promise, done: done.promise };
+  const received = {
+    ...counts,
+    probeStatus: null as ProbeStatus | null,
+    ready: ready.promise,
+    done: done.promise,
+  };
   const fail = (why: string): void => {
     ready.reject(failed(child, why));
     done.reject(failed(child, why));
@@ -114,6 +132,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions) {
     if ("ready" in line.value) ready.resolve();
     if ("inFlightWrites" in line.value) received.inFlightWrites = line.value.inFlightWrites;
     if ("probeReplies" in line.value) received.probeReplies = line.value.probeReplies;
+    if ("probeStatus" in line.value) received.probeStatus = line.value.probeStatus;
     if ("finishing" in line.value) received.heartbeats += 1;
     if ("failed" in line.value) {
       const code = line.value.code === "BAD_REQUESTS" ? line.value.code : "WORKLOAD_FAILED";

@@ -1,0 +1,62 @@
+/**
+ * The rate of a workload whose requests are the probe. Unless the user gives it, the run chooses
+ * it (harness/workload/capacity.ts), and runs that are compared with that run reuse it.
+ */
+import type { Workload } from "../../harness/rig/rig.ts";
+import { sendsRequests } from "../../harness/workload/registry.ts";
+import { isRequestFile, requestFileAt } from "../../harness/workload/requests/file.ts";
+import type { Plan } from "./plan.ts";
+
+type Load = Plan["workload"];
+
+/** A rate such as 3 has no exact period. This many digits give it back. */
+const RATE_DIGITS = 6;
+
+const perSecond = (periodMs: number): number => Number((1_000 / periodMs).toPrecision(RATE_DIGITS));
+
+/** For a plan whose rate the user left open. Without an earlier run's rate, the run chooses. */
+export function withOpenRate(plan: Plan, earlierRate?: number): Plan {
+  if (!sendsRequests(plan.workload.name)) return plan;
+  const chosen = { ...plan, workload: { ...plan.workload, choosesRate: true } };
+  return withChosenRate(chosen, earlierRate);
+}
+
+/** Fixes the rate that an earlier run chose. A rate that the user gave stays. */
+export function withChosenRate(plan: Plan, rate: number | undefined): Plan {
+  if (rate === undefined || plan.workload.choosesRate !== true) return plan;
+  return { ...plan, workload: atPeriod(plan.workload, 1_000 / rate) };
+}
+
+/** The load as it runs now. The same object if its rate was not open. */
+export function atCurrentRate(load: Load, workload: Workload): Load {
+  const status = load.choosesRate === true ? workload.probeStatus?.() : null;
+  return status ? atPeriod(load, status.periodUs / 1_000) : load;
+}
+
+function atPeriod({ choosesRate: _isOpen, ...load }: Load, probePeriodMs: number): Load {
+  return { ...load, probePeriodMs };
+}
+
+/** Empty for other workloads, and while the rate is open. */
+export function rateOf({ workload }: Plan): { readonly rate?: number } {
+  const isKnown = sendsRequests(workload.name) && workload.choosesRate !== true;
+  return isKnown ? { rate: perSecond(workload.probePeriodMs) } : {};
+}
+
+/** The progress line of a load that has started. */
+export function describeLoad(load: Load, plannedPeriodMs: number): string {
+  const isLowered = perSecond(load.probePeriodMs) < perSecond(plannedPeriodMs);
+  const why = isLowered ? " (chosen to leave the application room; --rate sets another)" : "";
+  return `load: ${load.name}, ${describeOperations(load)}${why}`;
+}
+
+function describeOperations({ name, spec, probePeriodMs }: Load): string {
+  const { kind, clients, rate } = spec;
+  const requests = perSecond(probePeriodMs);
+  if (isRequestFile(name) && requestFileAt(name).read) return `${requests} writes a second`;
+  if (sendsRequests(name)) return `${requests} requests a second; no data is checked`;
+  if (rate !== undefined) return `the probe and ${rate} operations a second`;
+  return kind === "reference"
+    ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`
+    : "the probe only";
+}

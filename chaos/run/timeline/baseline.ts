@@ -1,0 +1,107 @@
+/**
+ * Warms the system up and measures its baseline. Without a healthy baseline, an outage after a
+ * fault would say nothing about that fault, so the baseline is repeated until it is healthy.
+ */
+import type { Micros } from "../../../harness/record/types.ts";
+import type { ProbeStatus } from "../../../harness/rig/client.ts";
+import type { Rig, Workload } from "../../../harness/rig/rig.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import { FAILED_SHARE_MAX } from "../../../harness/workload/steadiness.ts";
+import { readyMsOf } from "../../../harness/workload/workload.ts";
+import type { Plan } from "../../plan/plan.ts";
+
+/** Latency that rises by this share of the elapsed time shows a load of 10 % above capacity. */
+const DRIFT_SHARE_MAX = 0.1;
+/** A smaller rise or fall is scheduling noise. */
+const DRIFT_NOISE_US = 100_000;
+/** The end of a warm-up spoils one baseline. If the next is partly served too, the rate is high. */
+const PARTIAL_BASELINES_MAX = 2;
+
+export interface BaselineRun {
+  readonly rig: Pick<Rig, "now" | "waitFor" | "report">;
+  readonly load: Pick<Plan["workload"], "spec" | "enough" | "choosesRate">;
+  readonly workload: Workload;
+  readonly onProgress: (line: string) => void;
+}
+
+/** `partial`: some probes were served, but others failed or a queue grew or drained. */
+type Health = "healthy" | "partial" | "cold";
+
+/**
+ * Returns at the start of the fault phase.
+ * @throws HarnessError WORKLOAD_FAILED if no baseline was healthy in time
+ */
+export async function takeBaseline(run: BaselineRun, startedAt: Micros): Promise<void> {
+  const { rig, load, workload, onProgress } = run;
+  const { spec, enough } = load;
+  const withinMs = workload.warmUpWithinMs ?? readyMsOf(spec);
+  await runFor(run, spec.warmUpMs, enough?.warmUp);
+  // The wait for the first reply has used some of the time, but one baseline always fits.
+  const deadline = Math.max(
+    startedAt + 1_000 * (withinMs + spec.warmUpMs + spec.calmMs),
+    rig.now() + 1_000 * (spec.calmMs + Math.min(withinMs, readyMsOf(spec))),
+  );
+  let partialBaselines = 0;
+  let health = await measure(run, deadline);
+  if (health !== "healthy")
+    onProgress(`warming up for up to ${withinMs / 1_000} s, until the service is steady`);
+  for (; health !== "healthy"; health = await measure(run, deadline)) {
+    if (rig.now() >= deadline) throw await noBaseline(run, health, withinMs);
+    partialBaselines = health === "partial" ? partialBaselines + 1 : 0;
+    if (load.choosesRate !== true || partialBaselines < PARTIAL_BASELINES_MAX) continue;
+    workload.slowDown?.();
+    partialBaselines = 0;
+  }
+  await workload.phase("fault");
+}
+
+/** Ends early after `replies` more replies, if the workload counts them. */
+async function runFor({ rig, workload }: BaselineRun, ms: number, replies?: number): Promise<void> {
+  await rig.waitFor(afterReplies(workload, replies), rig.now() + ms * 1_000);
+}
+
+/** Becomes true after `replies` more replies. It never does without a number or a count. */
+function afterReplies(workload: Workload, replies?: number): () => boolean {
+  const from = workload.probeReplies?.();
+  if (from === undefined || replies === undefined) return () => false;
+  return () => (workload.probeReplies?.() ?? from) >= from + replies;
+}
+
+/** One baseline. It lasts its planned time, and then until the service is steady or has failed. */
+async function measure(run: BaselineRun, deadline: Micros): Promise<Health> {
+  const { rig, load, workload } = run;
+  const before = workload.probeStatus?.() ?? null;
+  const began = rig.now();
+  await workload.phase("calm");
+  await runFor(run, load.spec.calmMs, load.enough?.calm);
+  if (before === null) return "healthy";
+  const status = (): ProbeStatus => workload.probeStatus?.() ?? before;
+  const hasFailed = (): boolean => {
+    const failures = status().failures - before.failures;
+    return failures > FAILED_SHARE_MAX * (failures + status().replies - before.replies);
+  };
+  const isDecided = (): boolean => status().isSteady || hasFailed();
+  if (!isDecided()) await rig.waitFor(isDecided, deadline);
+  const after = status();
+  // A baseline that began without replies has measured the start-up.
+  const wasCold = before.fastestUs === null && load.spec.warmUpMs > 0;
+  const driftUs = Math.abs((after.fastestUs ?? 0) - (before.fastestUs ?? after.fastestUs ?? 0));
+  const isQueueing = driftUs > Math.max(DRIFT_NOISE_US, DRIFT_SHARE_MAX * (rig.now() - began));
+  const isServedWell = after.isSteady && !hasFailed() && !isQueueing;
+  if (isServedWell && !wasCold) return "healthy";
+  // A baseline of no length would not move the clock.
+  await rig.waitFor(() => false, began + after.periodUs);
+  return isServedWell || after.replies === before.replies ? "cold" : "partial";
+}
+
+async function noBaseline(run: BaselineRun, health: Health, withinMs: number): Promise<Error> {
+  const errors = (await run.workload.commonestErrors?.()) ?? "";
+  const found = errors === "" ? "the probe was not served steadily" : errors;
+  const isOverloaded = health === "partial" || (run.workload.probeStatus?.()?.backlogUs ?? 0) > 0;
+  const advice = isOverloaded ? ". If the load is too high, lower --rate" : "";
+  const waited = ` (waited ${withinMs / 1_000} s)`;
+  const why = `too few probes succeeded before the first fault: ${found}${waited}${advice}`;
+  run.rig.report("no-baseline", { why });
+  const hint = "Check the client's write(), and the servers' logs in the run folder.";
+  return new HarnessError("WORKLOAD_FAILED", why, { hint });
+}

@@ -1,0 +1,30 @@
+/** What limits the precision of a measured gap in service. */
+import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
+import type { Operation } from "../operations.ts";
+import type { Gap } from "./gaps.ts";
+
+export type Lag = Extract<HistoryLine, { readonly type: "lag" }>;
+
+/** A lag line reports the worst gap of the last 100 ms before it. */
+const LAG_REPORTED_WITHIN_US = 100_000;
+
+/** How late the clients' own timers were during the gap. */
+export function worstLag(gap: Gap, lags: readonly Lag[]): Micros {
+  const within = lags.filter(({ at }) => at >= gap.from && at <= gap.to + LAG_REPORTED_WITHIN_US);
+  return within.reduce((worst, { lagUs }) => Math.max(worst, lagUs), 0);
+}
+
+/** The longest time between two requests in the gap where slots were held back, and otherwise 0. */
+export function spacingIn(gap: Gap, sent: readonly Operation[]): Micros {
+  let longest = 0;
+  let sentAt = gap.from;
+  let wasHeldBack = false;
+  for (const { invokedAt, end } of sent) {
+    if (invokedAt < gap.from || invokedAt > gap.to) continue;
+    const isHeldBack = end.kind === "fail" && end.error === NOT_SENT;
+    if (wasHeldBack) longest = Math.max(longest, invokedAt - sentAt);
+    if (!isHeldBack) sentAt = invokedAt;
+    wasHeldBack = isHeldBack;
+  }
+  return longest;
+}

@@ -1,0 +1,82 @@
+/**
+ * Chooses a rate of requests that an application sustains with room to spare. It measures the
+ * throughput of 1, 2, 4 and more clients that each wait for their reply, so it builds no backlog.
+ * These requests come before the warm-up, and are not part of the history.
+ */
+import type { Micros } from "../record/types.ts";
+import type { Clock, SystemSession } from "../rig/connection.ts";
+
+/** At half its capacity, an application works off the requests of an outage in as long again. */
+const SPARE_FACTOR = 2;
+/** The lowest value of `--rate`. */
+const RATE_MIN = 1;
+/** Above ten, rates are multiples of five, so that runs on one machine tend to agree. */
+const ROUNDED = { above: 10, to: 5 } as const;
+/** A trial lasts this long, and until each client has had two replies. */
+const TRIAL = { us: 250_000, requestsPerClient: 2 } as const;
+const CLIENTS_MAX = 64;
+/** Twice the clients that add less throughput than this only queue. */
+const GAIN_MIN = 1.25;
+/** One trial without a gain may be chance, such as a cache that was still cold. */
+const FLAT_TRIALS = 2;
+
+export interface RateSearch {
+  /** Each `ping` sends one request. */
+  readonly session: SystemSession;
+  /** Requests a second. */
+  readonly rateMax: number;
+  /** Until then, an application that serves nothing may still be warming up. */
+  readonly deadline: Micros;
+  readonly isClosed: () => boolean;
+}
+
+/** Requests a second. The maximum if nothing was served, which the baseline then reports. */
+export async function chooseRate(clock: Clock, search: RateSearch): Promise<number> {
+  const { rateMax, deadline, isClosed } = search;
+  let best = await throughputOf(1, clock, search);
+  while (best === 0) {
+    if (clock.now() >= deadline || (await clock.until(isClosed, clock.now() + TRIAL.us)))
+      return rateMax;
+    best = await throughputOf(1, clock, search);
+  }
+  let flatTrials = 0;
+  for (let clients = 2; clients <= CLIENTS_MAX && flatTrials < FLAT_TRIALS; clients *= 2) {
+    if (best >= SPARE_FACTOR * rateMax) break;
+    const throughput = await throughputOf(clients, clock, search);
+    flatTrials = throughput < GAIN_MIN * best ? flatTrials + 1 : 0;
+    best = Math.max(best, throughput);
+  }
+  return best >= SPARE_FACTOR * rateMax ? rateMax : Math.min(rateMax, rateFor(best));
+}
+
+/** The rate for an application that serves at most `throughput` requests a second. */
+export function rateFor(throughput: number): number {
+  const rate = throughput / SPARE_FACTOR;
+  const step = rate > ROUNDED.above ? ROUNDED.to : 1;
+  return Math.max(RATE_MIN, step * Math.floor(rate / step));
+}
+
+/** Requests served a second. A client stops at its first failure, so none is flooded with errors. */
+async function throughputOf(clients: number, clock: Clock, search: RateSearch): Promise<number> {
+  const { session, rateMax, isClosed } = search;
+  const began = clock.now();
+  const enough = (SPARE_FACTOR * rateMax * TRIAL.us) / 1_000_000;
+  let served = 0;
+  let running = clients;
+  let endedAt = began;
+  const send = (count: number): void =>
+    session.invoke("ping", [], ({ kind }) => {
+      endedAt = clock.now();
+      if (kind === "ok") served += 1;
+      const isOver = served >= enough || endedAt - began >= TRIAL.us;
+      const isDone = kind !== "ok" || isClosed() || (isOver && count >= TRIAL.requestsPerClient);
+      if (isDone) running -= 1;
+      else send(count + 1);
+    });
+  for (let client = 0; client < clients; client += 1) send(1);
+  // Each request ends by its timeout.
+  await clock.until(() => running === 0, Number.POSITIVE_INFINITY);
+  // A few quick replies before a refusal, as from a rate limit, show no capacity beyond themselves.
+  const spanUs = served >= enough ? endedAt - began : Math.max(TRIAL.us, endedAt - began);
+  return (1_000_000 * served) / Math.max(1, spanUs);
+}

@@ -1,0 +1,138 @@
+/**
+ * The one definition of steady service, for every system and bed. A run needs it before the first
+ * fault, and again after the last one.
+ *
+ * Probes are taken in the order in which they were sent. Service is steady when:
+ * - the latest probes were served, apart from as many failures as the baseline had;
+ * - their latency is level, so no queue is building up or draining;
+ * - no later probe has waited longer than they did.
+ *
+ * The probe calls `sent` for each slot, and the returned function when that slot ends.
+ */
+import type { Micros } from "../record/types.ts";
+import type { ProbeStatus } from "../rig/client.ts";
+
+/**
+ * The latest probes are those of half a second. A slow probe needs the minimum to rule out a lucky
+ * reply, and a fast one learns nothing from more than the maximum.
+ */
+const WINDOW = { us: 500_000, min: 5, max: 20 } as const;
+/** A queue that drains at twice the probe's rate lowers the latency by half of the elapsed time. */
+const LEVEL_SHARE = 0.25;
+/** A smaller change of latency is scheduling noise. */
+const LEVEL_NOISE_US = 50_000;
+/** With a larger share of failed probes, a baseline is not healthy. */
+export const FAILED_SHARE_MAX = 0.1;
+
+interface Sample {
+  readonly sentAt: Micros;
+  /** Null while it is in flight. */
+  endedAt: Micros | null;
+  isServed: boolean;
+}
+
+const latencyOf = ({ sentAt, endedAt }: Sample): Micros => (endedAt ?? sentAt) - sentAt;
+
+/** How many probes show that service is steady. */
+export function windowSize(periodUs: number): number {
+  return Math.min(WINDOW.max, Math.max(WINDOW.min, Math.ceil(WINDOW.us / periodUs)));
+}
+
+export class SteadinessMeter {
+  /** Time between two slots. */
+  periodUs: number;
+  /** From the oldest probe that is in flight to the newest. */
+  readonly #open: Sample[] = [];
+  /** The latest probes before those. */
+  readonly #window: Sample[] = [];
+  #replies = 0;
+  #failures = 0;
+  #atBaseline = { replies: 0, failures: 0 };
+  /** The failures in a window that are normal for this system. */
+  #tolerated = 0;
+  #servedSince: Micros | null = null;
+
+  constructor(periodUs: number) {
+    this.periodUs = periodUs;
+  }
+
+  sent(sentAt: Micros): (isServed: boolean, endedAt: Micros) => void {
+    const sample: Sample = { sentAt, endedAt: null, isServed: false };
+    this.#open.push(sample);
+    return (isServed, endedAt) => {
+      sample.endedAt = endedAt;
+      sample.isServed = isServed;
+      if (isServed) this.#replies += 1;
+      else this.#failures += 1;
+      this.#settle();
+    };
+  }
+
+  beginBaseline(): void {
+    this.#atBaseline = { replies: this.#replies, failures: this.#failures };
+    this.#tolerated = this.#failuresAt(FAILED_SHARE_MAX);
+  }
+
+  endBaseline(): void {
+    const failures = this.#failures - this.#atBaseline.failures;
+    const all = failures + this.#replies - this.#atBaseline.replies;
+    this.#tolerated = this.#failuresAt(Math.min(FAILED_SHARE_MAX, failures / Math.max(1, all)));
+  }
+
+  status(now: Micros): Omit<ProbeStatus, "backlogUs"> {
+    const latencies = this.#window.filter(({ isServed }) => isServed).map(latencyOf);
+    return {
+      periodUs: this.periodUs,
+      replies: this.#replies,
+      failures: this.#failures,
+      isSteady: this.#isSteady(now, latencies),
+      servedSince: this.#servedSince,
+      settledTo: this.#window.at(-1)?.sentAt ?? 0,
+      fastestUs: latencies.length === 0 ? null : Math.min(...latencies),
+    };
+  }
+
+  #failuresAt(share: number): number {
+    return Math.ceil(share * windowSize(this.periodUs));
+  }
+
+  #isSteady(now: Micros, latencies: readonly Micros[]): boolean {
+    const [first] = this.#window;
+    const last = this.#window.at(-1);
+    if (first === undefined || last?.isServed !== true) return false;
+    if (this.#window.length < windowSize(this.periodUs) || this.#servedSince === null) return false;
+    const drift = Math.abs(latencyOf(last) - (latencies[0] ?? 0));
+    const isLevel = drift <= Math.max(LEVEL_NOISE_US, LEVEL_SHARE * (last.sentAt - first.sentAt));
+    const waitedUs = now - (this.#open[0]?.sentAt ?? now);
+    return isLevel && waitedUs <= Math.max(...latencies) + this.periodUs;
+  }
+
+  /** Moves the probes whose predecessors have all ended into the window. */
+  #settle(): void {
+    for (let next = this.#open[0]; next?.endedAt != null; next = this.#open[0]) {
+      this.#open.shift();
+      this.#window.push(next);
+      while (this.#window.length > windowSize(this.periodUs)) this.#window.shift();
+      const failures = this.#window.reduce((sum, { isServed }) => sum + Number(!isServed), 0);
+      if (failures > this.#tolerated) this.#servedSince = null;
+      else this.#servedSince ??= this.#window.find(({ isServed }) => isServed)?.endedAt ?? null;
+    }
+  }
+}
+
+/** Of the probes of several sites or VMs, the worst. Null if there is no probe. */
+export function worstStatus(all: readonly ProbeStatus[]): ProbeStatus | null {
+  const later = (one: Micros | null, other: Micros | null): Micros | null =>
+    one === null || other === null ? null : Math.max(one, other);
+  if (all.length === 0) return null;
+  return all.reduce((one, other) => ({
+    periodUs: Math.max(one.periodUs, other.periodUs),
+    replies: Math.min(one.replies, other.replies),
+    failures: Math.max(one.failures, other.failures),
+    isSteady: one.isSteady && other.isSteady,
+    servedSince: later(one.servedSince, other.servedSince),
+    settledTo: Math.min(one.settledTo, other.settledTo),
+    fastestUs: later(one.fastestUs, other.fastestUs),
+    backlogUs: Math.max(one.backlogUs, other.backlogUs),
+  }));
+}

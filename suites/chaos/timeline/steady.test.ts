@@ -1,0 +1,88 @@
+/** Baselines and recoveries of model applications with random capacity, latency and start times. */
+import t from "tap";
+import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { DEADLINE_MS, type Model, OUTAGES, runModel } from "./model-application.ts";
+
+const SEEDS = 150;
+
+/** From 3 to 16,000 requests a second. */
+function drawModel(seed: number): Model {
+  const random = forkRandom(seed, "model");
+  return {
+    seed,
+    workers: 2 ** random.below(5),
+    workMs: 1 + random.below([10, 100, 300][random.below(3)] ?? 0),
+    latencyMs: 1 + random.below([5, 500][random.below(2)] ?? 0),
+    warmUpMs: random.below(2) * random.below(60_000),
+    outage: OUTAGES[random.below(OUTAGES.length)] ?? "refuse",
+    // The last second is left for the first request to be sent and served.
+    outageMs: random.below(DEADLINE_MS - 1_000),
+  };
+}
+
+const MODELS = Array.from({ length: SEEDS }, (_, index) => drawModel(index + 1));
+const capacityOf = ({ workers, workMs }: Model): number => (1_000 * workers) / workMs;
+/** One worker that serves 10 requests a second. */
+const SLOW: Model = { ...drawModel(1), workers: 1, workMs: 100, latencyMs: 1, warmUpMs: 0 };
+
+await t.test("an application that recovers within the deadline passes", async (t) => {
+  const wrong: string[] = [];
+  for (const model of MODELS) {
+    const { verdict, why, rate, faultAtMs } = await runModel(model);
+    const hasRoom = rate <= 0.65 * capacityOf(model) && rate <= 50;
+    if (verdict !== "pass" || !hasRoom || faultAtMs < model.warmUpMs)
+      wrong.push(`${JSON.stringify(model)}: ${verdict} at ${rate}/s: ${why}`);
+  }
+  t.same(wrong, []);
+});
+
+await t.test("an application that stays down fails", async (t) => {
+  const wrong: string[] = [];
+  for (const model of MODELS) {
+    const { verdict, why } = await runModel({ ...model, outageMs: Infinity });
+    if (verdict !== "fail") wrong.push(`${JSON.stringify(model)}: ${verdict}: ${why}`);
+  }
+  t.same(wrong, []);
+});
+
+await t.test("an application that recovers after the deadline fails", async (t) => {
+  const late = await runModel({ ...SLOW, outage: "refuse", outageMs: DEADLINE_MS + 1_000 });
+  t.match(late, { verdict: "fail", why: /not served steadily within 20 s/ });
+});
+
+await t.test("at a low rate, the downtime ends with the first reply", async (t) => {
+  const { verdict, downtimeMs } = await runModel({
+    ...SLOW,
+    rate: 2,
+    outage: "refuse",
+    outageMs: 9_000,
+  });
+  t.equal(verdict, "pass");
+  t.ok(downtimeMs !== null && Math.abs(downtimeMs - 10_000) <= 1_000, `${downtimeMs} ms`);
+});
+
+await t.test("an application with room for the default rate gets it, also if far", async (t) => {
+  t.match(await runModel({ ...SLOW, workMs: 2 }), { verdict: "pass", rate: 50 });
+  t.match(await runModel({ ...SLOW, workMs: 2, latencyMs: 200 }), { verdict: "pass", rate: 50 });
+});
+
+await t.test("the rate falls below an application's rate limit", async (t) => {
+  const { verdict, rate } = await runModel({ ...SLOW, workMs: 1, rateLimit: 30 });
+  t.equal(verdict, "pass");
+  t.ok(rate <= 30, `${rate} a second`);
+});
+
+await t.test("the probe's own backlog does not keep an application down", async (t) => {
+  // Every request of the outage would take 200 s to work off at this rate.
+  const model = { ...SLOW, workers: 10, rate: 90, outage: "freeze", outageMs: 19_000 } as const;
+  const { verdict, longestQueue } = await runModel(model);
+  t.equal(verdict, "pass");
+  t.ok(longestQueue < 5 * model.rate, `${longestQueue} requests were queued`);
+});
+
+await t.test("no fault is injected without a healthy baseline", async (t) => {
+  const refusal = { code: "WORKLOAD_FAILED", message: /too few probes succeeded/ };
+  await t.rejects(runModel({ ...SLOW, warmUpMs: Infinity }), refusal, "it never warms up");
+  await t.rejects(runModel({ ...SLOW, rate: 50 }), { message: /lower --rate/ }, "overloaded");
+  await t.rejects(runModel({ ...SLOW, rate: 13 }), { message: /lower --rate/ }, "its queue grows");
+});
