@@ -1,6 +1,6 @@
 /** What the package gives to somebody's own suites: docs/guides/suites.md. */
 
-import { loadSystem } from "../harness/systems/registry.ts";
+import { bedFor, loadSystem } from "../harness/systems/registry.ts";
 import { loadGuest } from "../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../harness/workload/registry.ts";
 import { type Cluster, openCluster } from "./run/suite/cluster.ts";
@@ -72,7 +72,8 @@ async function start(given: ClusterOptions): Promise<Cluster> {
       ? { workload: (await loadWorkload(workload, cwd)) ?? workload }
       : {}),
   };
-  if (!usesContainers(options.bed)) return openCluster(options, process.env);
+  const isRemote = usesContainers(options.bed) && usesContainers(bedFor(options, "compose"));
+  if (!isRemote) return openCluster(options, process.env);
   const { openRemoteCluster } = await import("./run/compose/remote-cluster.ts");
   return openRemoteCluster(options, process.env);
 }

@@ -1,7 +1,7 @@
 /** The systems that Faultline can test. */
 
 import { resolve } from "node:path";
-import { BEDS, type BedName } from "../record/beds.ts";
+import { BEDS, type BedName, isSimulated } from "../record/beds.ts";
 import type {
   StartContext,
   StartSystem,
@@ -131,9 +131,11 @@ export function bedsOf({ start }: SystemDefinition): BedName[] {
   return BEDS.filter((bed) => bed in start);
 }
 
-/** For a compose file, flags and stored plans may say `local` and mean `containers`. */
+/**
+ * A compose file has one bed, `containers`. Stored plans may call it `local`, and users `compose`.
+ */
 export function bedFor(choice: Pick<ClusterSpec, "system">, bed: BedName): BedName {
-  return bed === "local" && systemOf(choice).stack !== undefined ? "containers" : bed;
+  return !isSimulated(bed) && systemOf(choice).stack !== undefined ? "containers" : bed;
 }
 
 /** In bed `compose` this must run in the controller container. */

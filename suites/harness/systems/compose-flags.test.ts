@@ -63,6 +63,21 @@ await t.test("an env file's secrets are hidden, and a replay names it", { skip }
   t.match(command, /compose\.yml'? --env-file \S*a,b\.env'? --without shipper,tap /);
 });
 
+await t.test("every real bed runs a compose file in its own containers", { skip }, async (t) => {
+  const cwd = t.testdir({ "compose.yml": FILE });
+  const system = joinSystem({ files: "compose.yml", without: ["tap", "shipper"] });
+  const place = { cwd, env: process.env, packageRoot: process.cwd(), signal: AbortSignal.any([]) };
+  for (const bed of ["compose", "local", "containers"]) {
+    const flags = { system, bed, workload: "redis://cache", out: ".faultline" } as RunFlags;
+    for (const name of ["any/kill-primary", "crash/cache"]) {
+      const [runs] = (await readRequest([name], flags, place)).scenarios;
+      t.equal(runs?.planFor(1).bed, "containers", `${name} with --bed ${bed}`);
+    }
+  }
+  const simulated = await inProject(cwd, `run crash/cache ${SYSTEM} --bed sim`);
+  t.match(simulated, { status: 4, err: /does not run in bed sim/ });
+});
+
 await t.test("a link is listed, and may be named from either end", { skip }, async (t) => {
   const dir = t.testdir({ "compose.yml": FILE });
   const { out } = await inProject(dir, `list --json ${SYSTEM}`);
