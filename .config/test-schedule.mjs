@@ -11,7 +11,7 @@ import { existsSync, readFileSync } from "node:fs";
 
 const REAL_TIME = [
   /^(e2e|node\/io|harness\/(local|workload|adapter))\//,
-  /^(project\/package|reports\/(browser|limits\/page)|tools\/docs\/tutorial)\./,
+  /^(project\/package|reports\/(browser|limits\/page))\./,
   /^long\/(?!simulated\/)/,
 ];
 
@@ -23,7 +23,8 @@ const UNDISTURBED = [
 
 /** A file's imports from suites/support show what it uses. */
 const LANE_BY_IMPORT = {
-  docker: /support\/docker\.ts"/,
+  // Chromium aborts its requests whenever Docker adds or removes a network interface.
+  docker: /support\/(docker|browser|console)\.ts"/,
   servers: /support\/(servers|native|gallery|vm-image)\.ts"/,
 };
 const ALL_LANES = [...Object.keys(LANE_BY_IMPORT), "hosts"];

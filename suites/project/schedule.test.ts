@@ -33,6 +33,7 @@ async function startsOf(jobs: readonly Job[]): Promise<readonly (readonly Job[])
 await t.test("a file holds the lanes of what it uses", async (t) => {
   t.same(lanesOf("e2e/stacks/shop.test.ts"), ["docker"]);
   t.same(lanesOf("e2e/systems/one-client.test.ts"), ["docker", "servers"]);
+  t.same(lanesOf("e2e/console/console.test.ts"), ["docker"]);
   t.same(lanesOf("e2e/scenarios.test.ts"), ["hosts"]);
   t.same(lanesOf("e2e/proxy/link-faults.test.ts"), ["docker", "servers", "hosts"]);
   t.same(lanesOf("failover/level2.test.ts"), []);
