@@ -32,6 +32,9 @@ function groupOf(file) {
   return GROUPS.find((folders) => folders.some((folder) => pathOf(file).startsWith(`${folder}/`)));
 }
 
+/** The figures of a failover on real processes. They are printed at once, as progress. */
+const FIGURES = /^\s*# (local|compose) \S+: downtime /;
+
 /** tap's default timeout, in seconds. */
 const TIMEOUT = "600";
 /** A file that ignores its timeout is killed after this many milliseconds. */
@@ -59,7 +62,10 @@ async function runFile({ file, args }, flags, isYielding) {
     child.on("close", (status) => resolve(status === 0));
   });
   const lines = [];
-  for await (const line of createInterface({ input: child.stdout })) lines.push(line);
+  for await (const line of createInterface({ input: child.stdout })) {
+    lines.push(line);
+    if (FIGURES.test(line)) console.log(line.trim());
+  }
   const isGood = await ended;
   const isEmpty = isGood && !lines.some((line) => /^(not )?ok /.test(line));
   return { file, lines, isGood, isEmpty, took: Math.round(performance.now() - start) };

@@ -5,10 +5,7 @@
 import { Parser } from "tap-parser";
 import { stringify } from "yaml";
 
-/** The figures that suites/failover reports for a run on real processes. */
-const FIGURES = /^# (local|compose) \S+: downtime /;
-
-/** @param print gets each skip, each failure with its diagnostics, and failover figures */
+/** @param print gets each skip, and each failure with its diagnostics */
 export function countTap(text, print) {
   const total = { passed: 0, failed: 0, skipped: 0 };
   const fail = (name, diag) => {
@@ -22,7 +19,6 @@ export function countTap(text, print) {
   const listen = (parser) => {
     let before = { ...total };
     parser.on("child", listen);
-    parser.on("comment", (line) => FIGURES.test(line) && print(line.trim()));
     parser.on("assert", ({ ok, skip, todo, fullname, diag }) => {
       const hasFailures = total.failed > before.failed;
       if (skip === "no tests found") fail(`${fullname} has no tests`);
