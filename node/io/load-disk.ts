@@ -24,17 +24,18 @@ export async function loadDisk(
   const opened = attempt(() => store.open());
   if ("error" in opened) return unreadable(opened);
   if (!opened.ok) return { error: `${opened.code}: ${opened.why}` };
-  const { contents, seal } = opened;
+  const { contents, finishFormat } = opened;
   const flush = (): Promise<string | null> => new Promise((resolve) => device.flush(resolve));
-  const turns = seal === null ? writeAgain(device, store, layoutOf(owner), contents) : [].values();
+  const turns =
+    finishFormat === null ? writeAgain(device, store, layoutOf(owner), contents) : [].values();
   let error: string | null = null;
   for (let isDone = false; !isDone && error === null; error = await flush()) {
     const turn = attempt(() => turns.next());
     if ("error" in turn) return unreadable(turn);
     isDone = turn.done === true;
   }
-  if (error === null && seal !== null) {
-    seal();
+  if (error === null && finishFormat !== null) {
+    finishFormat();
     error = await flush();
   }
   return error === null ? { contents } : { error: `the first flush failed: ${error}` };

@@ -93,9 +93,9 @@ function readCopy(path: string, identity: DiskIdentity): Copy {
     const opened = store.open();
     // An unreadable disk may be the newer one.
     if (!opened.ok || opened.contents.page === null) return { generation: Infinity, blocks: null };
-    const { page, rotten } = opened.contents;
+    const { page, corrupt } = opened.contents;
     const isCurrent = identity.host === STORAGE || page.copy === "in-sync" || page.copy === "ahead";
-    const blocks = isCurrent && rotten.length === 0 ? store.readAll().blocks : null;
+    const blocks = isCurrent && corrupt.length === 0 ? store.readAll().blocks : null;
     return { generation: page.gen?.n ?? 0, blocks };
   } finally {
     file.close();
@@ -114,7 +114,7 @@ function writeDisk(path: string, identity: DiskIdentity, blocks: readonly BootBl
     const store = createStore({ ...reader, write }, crc32, identity);
     const opened = store.open();
     invariant(opened.ok, "an empty file is formatted");
-    opened.seal?.();
+    opened.finishFormat?.();
     store.apply([
       ...blocks.map((block): DiskOp => ({ op: "block", ...block, sum: sumOfBlock(block.data) })),
       { op: "page", page: firstPage(identity) },

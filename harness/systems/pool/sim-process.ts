@@ -176,7 +176,7 @@ export class SimPoolProcess implements SimProcess {
     });
     this.#queues.set(vm, queue);
     disk.flush(() => {
-      found.seal?.();
+      found.finishFormat?.();
       disk.flush(() => this.#openDisks(opened.set(vm, found.contents)));
     });
   }

@@ -43,7 +43,7 @@ export interface DiskContents {
   /** The last stop interrupted no write, so the blocks in `torn` are corrupt. */
   readonly isClean?: boolean;
   /** All other blocks that fail their checksum, through bit rot or a misdirected write. */
-  readonly rotten: readonly CorruptBlock[];
+  readonly corrupt: readonly CorruptBlock[];
   /**
    * Checksum entries that were durable and are now empty, as after a truncation. Their blocks read
    * as valid zeros, and their addresses are unknown.

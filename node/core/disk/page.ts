@@ -111,7 +111,7 @@ export function blankPage(identity: {
  * The page after moving to `gen`. The previous generation becomes the parent and the newest history
  * entry.
  */
-export function succeed(page: Page, gen: Generation): Page {
+export function withNextGeneration(page: Page, gen: Generation): Page {
   const history = page.gen === null ? page.history : [page.gen, ...page.history];
   return { ...page, gen, parent: page.gen, history: history.slice(0, HISTORY_MAX) };
 }

@@ -55,7 +55,7 @@ export type OpenResult =
        * Null if the disk was already formatted. Otherwise writes the superblock. Call it only once
        * everything that `open` wrote is durable, then flush again.
        */
-      readonly seal: (() => void) | null;
+      readonly finishFormat: (() => void) | null;
     }
   | Unusable;
 
@@ -96,8 +96,8 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
       const loaded = load(medium, identity, layout);
       disk = loaded.disk;
       const { headers } = disk;
-      const seal = (): void => headers.write(0, encodeSuperblock(crc32, identity, layout));
-      return { ok: true, contents: loaded.contents, seal: isFresh ? seal : null };
+      const finishFormat = (): void => headers.write(0, encodeSuperblock(crc32, identity, layout));
+      return { ok: true, contents: loaded.contents, finishFormat: isFresh ? finishFormat : null };
     },
     /** Writes to the cache, in order. Only the last page and the last applied record are written. */
     apply: (ops: readonly DiskOp[]): void => applyAll(medium, opened(), ops),
@@ -174,7 +174,7 @@ function load(
     dirty: new Map(Array.from(volumes, ([id, volume]) => [id, volume.dirty.indices()])),
     sums: new Map(Array.from(verified, ([id, { sums }]) => [id, sums])),
     torn: Array.from(verified.values()).flatMap(({ torn }) => torn),
-    rotten: Array.from(verified.values()).flatMap(({ rotten }) => rotten),
+    corrupt: Array.from(verified.values()).flatMap(({ corrupt }) => corrupt),
     lostEntries: Math.max(0, recordedCount(medium, layout, applied?.number ?? 0) - written),
   };
   return { disk, contents };

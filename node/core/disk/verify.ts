@@ -16,7 +16,7 @@ export interface VerifiedVolume {
   /** Suspect blocks whose entry does not match their bytes. */
   readonly torn: readonly CorruptBlock[];
   /** All other blocks whose entry does not match. */
-  readonly rotten: readonly CorruptBlock[];
+  readonly corrupt: readonly CorruptBlock[];
 }
 
 /** A block with an empty entry was never written, whatever its bytes are. */
@@ -28,14 +28,14 @@ export function verifyVolume(
   const { volume, blocks } = layout;
   const sums = new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
   const torn: CorruptBlock[] = [];
-  const rotten: CorruptBlock[] = [];
+  const corrupt: CorruptBlock[] = [];
   const verify = (lba: Lba, bytes: Uint8Array, entry: WrittenEntry): void => {
     const sum = sumOfBlock(bytes);
     sums[lba] = sum;
     const isWhole = entry.kind === "written" && entry.sum === sum;
     if (isWhole) return;
     const stored = entry.kind === "written" ? entry.sum : null;
-    (isSuspect(lba) ? torn : rotten).push({
+    (isSuspect(lba) ? torn : corrupt).push({
       volume,
       lba,
       sum: stored,
@@ -49,5 +49,5 @@ export function verifyVolume(
       verify(first + index, bytes, table.entryOf(first + index) ?? { kind: "bad" });
     }
   }
-  return { sums, torn, rotten };
+  return { sums, torn, corrupt };
 }

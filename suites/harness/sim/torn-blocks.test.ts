@@ -63,7 +63,7 @@ function hostWith(seed: number) {
     while (clock.next() !== null) clock.step();
   };
   const opened = store.open();
-  if (opened.ok) opened.seal?.();
+  if (opened.ok) opened.finishFormat?.();
   persist();
   persist({ op: "intents", volume: 0, set: [0], clear: [] }, opOf(GROWN));
   return { host: { ...look("b"), image }, disk, store, persist };

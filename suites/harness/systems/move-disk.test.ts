@@ -28,7 +28,7 @@ function writeCopy(folder: string, host: string, copy: CopyState, n: number): st
     { ...VM, host },
   );
   const opened = store.open();
-  if (opened.ok) opened.seal?.();
+  if (opened.ok) opened.finishFormat?.();
   const data = new Uint8Array(4_096).fill(n);
   const gen = { n, id: String(n).repeat(32), kind: "joint", by: host } as const;
   store.apply([

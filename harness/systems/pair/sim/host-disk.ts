@@ -85,10 +85,10 @@ function load(
   const opened = attempt(() => store.open());
   if ("error" in opened) failed(opened.error, "it cannot be read");
   else if (opened.ok) {
-    const { contents, seal } = opened;
+    const { contents, finishFormat } = opened;
     flush(() => {
-      seal?.();
-      if (seal === null) done(contents);
+      finishFormat?.();
+      if (finishFormat === null) done(contents);
       else flush(() => done(contents));
     });
   } else failed(opened.code, opened.why);

@@ -1,7 +1,7 @@
 /** Going standalone (T1, T2). Both transitions require that no session is open (P8). */
 
 import type { DiskOp } from "../../disk/ops.ts";
-import { succeed } from "../../disk/page.ts";
+import { withNextGeneration } from "../../disk/page.ts";
 import type { Generation, RandomId } from "../../identity.ts";
 import { invariant } from "../../invariant.ts";
 import type { QuorumAnswer } from "../../quorum/messages.ts";
@@ -268,7 +268,7 @@ export function becomeStandalone(host: HostState, gen: Generation, why: string):
   persistTwice(
     host,
     {
-      ...succeed(page, gen),
+      ...withNextGeneration(page, gen),
       right: "sole",
       copy: "ahead",
       base: joint === null ? null : { gen: joint, parent },

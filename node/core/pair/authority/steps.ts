@@ -3,7 +3,7 @@
  * timeout or the session. `from` is the generation that the step starts from (P7).
  */
 
-import { succeed } from "../../disk/page.ts";
+import { withNextGeneration } from "../../disk/page.ts";
 import { type HostId, type RandomId, sameGeneration } from "../../identity.ts";
 import type { QuorumAnswer } from "../../quorum/messages.ts";
 import { drawId, mark } from "../../vm/host.ts";
@@ -73,7 +73,7 @@ function armWithoutQuorum(host: HostState, session: OpenSession): void {
   host.claim.rearmed();
   persistTwice(
     host,
-    { ...succeed(host.pageNext, gen), right: "open", arbiter: null },
+    { ...withNextGeneration(host.pageNext, gen), right: "open", arbiter: null },
     { kind: "say-armed", session: session.id },
   );
 }
@@ -127,7 +127,7 @@ export function answerRegistration(
   persistTwice(
     host,
     {
-      ...succeed(host.pageNext, step.gen),
+      ...withNextGeneration(host.pageNext, step.gen),
       right: "open",
       arbiter: { service: service.id, instance, counter },
     },
@@ -163,7 +163,7 @@ export function onArmed(
   session.peerGenNow = body.gen;
   persistPage(
     host,
-    { ...succeed(host.pageNext, body.gen), right: "open", arbiter: body.arbiter },
+    { ...withNextGeneration(host.pageNext, body.gen), right: "open", arbiter: body.arbiter },
     { kind: "nothing" },
   );
 }
@@ -269,7 +269,7 @@ export function onCede(
   host.claim.rearmed();
   persistTwice(
     host,
-    { ...succeed(host.pageNext, body.gen), right: "ceded", arbiter: null },
+    { ...withNextGeneration(host.pageNext, body.gen), right: "ceded", arbiter: null },
     { kind: "say-ceded", session: session.id, from },
   );
 }
@@ -300,7 +300,7 @@ export function onCeded(
   session.peerGenNow = body.gen;
   persistPage(
     host,
-    { ...succeed(host.pageNext, body.gen), right: "elected", arbiter: null },
+    { ...withNextGeneration(host.pageNext, body.gen), right: "elected", arbiter: null },
     { kind: "elected", session: session.id },
   );
 }

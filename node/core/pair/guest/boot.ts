@@ -29,7 +29,7 @@ import { blockKey } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { VmState } from "../state/vm.ts";
 import { clearDirty } from "../storage/bitmaps.ts";
-import { forgetBoot } from "../storage/writer.ts";
+import { resetWriteNumbers } from "../storage/writer.ts";
 import { startRunning } from "./run.ts";
 
 type BootingVm = Extract<VmState, { readonly kind: "booting" }>;
@@ -49,7 +49,7 @@ export function bootIfDue(host: HostState): void {
   const { session } = host;
   const peerN = session.kind === "open" ? session.peerBootN : 0;
   const vmBoot = { id: drawId(host), n: Math.max(host.pageNext.vmBoot?.n ?? 0, peerN) + 1 };
-  forgetBoot(host);
+  resetWriteNumbers(host);
   const readToken = host.disk.nextToken();
   host.vm = {
     kind: "booting",

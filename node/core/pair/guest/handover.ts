@@ -3,7 +3,7 @@
 import type { RandomId, VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
 import { passIfDue } from "../lockstep/takeover.ts";
-import { sendClean } from "../mirror/mirror.ts";
+import { sendCleanTo } from "../mirror/mirror.ts";
 import { barSelf, reopenSession } from "../session/close.ts";
 import { endMove } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
@@ -12,7 +12,7 @@ import { isRightChanging, noteOperator, syncedSession } from "../state/context.t
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { clearIdleIntents } from "../storage/bitmaps.ts";
-import { isSettled } from "../storage/complete.ts";
+import { isQuiescent } from "../storage/complete.ts";
 
 /** A move ends with its session. Otherwise the VM could wait for a lost peer for ever. */
 export function endMoveIfCut(host: HostState): void {
@@ -41,8 +41,8 @@ export function handOverIfDue(host: HostState): void {
     else endMove(host, "the peer could not join the running VM");
     return;
   }
-  if (!isSettled(host, vm)) return;
-  sendClean(host);
+  if (!isQuiescent(host, vm)) return;
+  sendCleanTo(host);
   clearIdleIntents(host, 0);
   if (host.intents.count > 0) return;
   const { vmBoot } = vm;

@@ -4,7 +4,7 @@ import type { RandomId } from "../../identity.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import { cancelClaim } from "../authority/claims.ts";
 import type { BodyOf, HelloView, PeerFrame } from "../contract/frames.ts";
-import { isStalledTooLong, peerDiskDead } from "../health/failed-disk.ts";
+import { isStalledTooLong, onPeerDiskDead } from "../health/failed-disk.ts";
 import { compareSettings, settingsOf } from "../health/settings.ts";
 import { describeIncompatibility } from "../lockstep/compatibility.ts";
 import { isCopySuspect, isCopyUnverified } from "../lockstep/mismatch.ts";
@@ -147,7 +147,7 @@ export function onHello(host: HostState, path: PathState, body: BodyOf<"hello">)
   if (body.answers === null) {
     if (isLower(host)) return;
     // On the other A-link a hello can overtake `disk-dead`. Answering it would stop the peer's VM.
-    if (!body.view.diskGood && syncedSession(host)?.verdict.kind === "par") peerDiskDead(host);
+    if (!body.view.diskGood && syncedSession(host)?.verdict.kind === "par") onPeerDiskDead(host);
     if (host.suspicion.exclusion !== null) {
       // Ignore an excluded peer, so that the pending claim stays valid.
       mark(host, "hello-of-a-barred-peer");

@@ -1,6 +1,6 @@
 /** Carries out the reconnect table's verdict when a session opens. */
 
-import { succeed, UNPROTECTED } from "../../disk/page.ts";
+import { UNPROTECTED, withNextGeneration } from "../../disk/page.ts";
 import { extentOf } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
 import { endHold, expireResolve, handleSplitBrain } from "../authority/split-brain.ts";
@@ -8,7 +8,7 @@ import { resyncSourceOf, sendArmed } from "../authority/steps.ts";
 import type { HelloView } from "../contract/frames.ts";
 import { checkPeerCopy } from "../lockstep/mismatch.ts";
 import { connectInLockstep } from "../lockstep/takeover.ts";
-import { appliedOf, resend } from "../mirror/mirror.ts";
+import { lastWriteAtPeer, resend } from "../mirror/mirror.ts";
 import { isExtentEqual } from "../reconnect/equality.ts";
 import type { InSyncVerdict, Refusal, Verdict } from "../reconnect/verdict.ts";
 import { protect } from "../resync/pairing.ts";
@@ -135,7 +135,7 @@ function redirectToPeer(host: HostState, session: OpenSession, peer: HelloView):
   if (host.vm.kind !== "running") return;
   mark(host, "redirected");
   host.vm.overGen = peer.page.gen;
-  resend(host, session, appliedOf(host, peer));
+  resend(host, session, lastWriteAtPeer(host, peer));
 }
 
 function connectStandalone(
@@ -182,7 +182,7 @@ function connectInSync(
   if (verdict.row === "D13" && host.page.right === "open" && peer.page.gen !== null) {
     persistPage(
       host,
-      { ...succeed(host.pageNext, peer.page.gen), right: "elected" },
+      { ...withNextGeneration(host.pageNext, peer.page.gen), right: "elected" },
       { kind: "elected", session: session.id },
     );
   }
@@ -191,5 +191,5 @@ function connectInSync(
     session.peerGenNow = host.page.gen;
   }
   if (verdict.row === "D14" && host.page.right === "open") sendArmed(host, session);
-  if (host.session === session && !isResumed) resend(host, session, appliedOf(host, peer));
+  if (host.session === session && !isResumed) resend(host, session, lastWriteAtPeer(host, peer));
 }

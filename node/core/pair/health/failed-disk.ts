@@ -84,7 +84,7 @@ function isNeeded({ page, pageNext, pages, session, config }: HostState): boolea
 }
 
 /** P23: the host with the good disk claims. Only a boot has to wait for its promise. */
-export function peerDiskDead(host: HostState): void {
+export function onPeerDiskDead(host: HostState): void {
   mark(host, "peer-disk-dead");
   alert(host, "peer-disk-dead", "this host will try to continue standalone");
   const right = rightOf(host);

@@ -10,7 +10,7 @@ import { sendArmed } from "../authority/steps.ts";
 import type { EventOf } from "../contract/contract.ts";
 import { endChoice } from "../lockstep/mismatch.ts";
 import { takeOverFromMemory } from "../lockstep/takeover.ts";
-import { roundSettled } from "../mirror/mirror.ts";
+import { onRoundDurable } from "../mirror/mirror.ts";
 import { merged, sendCopies } from "../resync/source.ts";
 import { noteCopied, receive, sendReady } from "../resync/target.ts";
 import { reopenSession } from "../session/close.ts";
@@ -24,8 +24,8 @@ import type { AfterPage } from "../state/disk-health.ts";
 import type { HostState } from "../state/host-state.ts";
 import { keptVerdict, type OpenSession } from "../state/session.ts";
 import { clearAllIntents, clearDirty } from "../storage/bitmaps.ts";
-import { forgetUnacked, settle } from "../storage/complete.ts";
-import { roundDone } from "../storage/writer.ts";
+import { completeWrites, stopAwaitingPeer } from "../storage/complete.ts";
+import { onRoundCommitted } from "../storage/writer.ts";
 
 export function committed(host: HostState, token: number): void {
   const then = host.disk.commits.get(token);
@@ -37,12 +37,12 @@ export function committed(host: HostState, token: number): void {
   host.disk.completed(token, host.now);
   switch (then.kind) {
     case "round":
-      roundSettled(host, roundDone(host, token));
+      onRoundDurable(host, onRoundCommitted(host, token));
       return;
     case "clear":
       return;
     case "marked":
-      if (host.page.right === "sole") forgetUnacked(host, then.upTo);
+      if (host.page.right === "sole") stopAwaitingPeer(host, then.upTo);
       return;
     case "merged":
     case "mapped": {
@@ -176,7 +176,7 @@ function follow(host: HostState, then: AfterPage): void {
       if (host.vm.kind === "running") announceIfDue(host, host.vm);
       endLockstep(host, "this host is standalone");
       takeOverFromMemory(host);
-      forgetUnacked(host, Number.MAX_SAFE_INTEGER);
+      stopAwaitingPeer(host, Number.MAX_SAFE_INTEGER);
       return;
     case "boot":
       if (host.vm.kind === "booting") host.vm.isPageDurable = true;
@@ -186,7 +186,7 @@ function follow(host: HostState, then: AfterPage): void {
       clearDirty(host);
       host.eligibility.peerResynced();
       becomeSynced(host, openSessionOf(host, then.session));
-      settle(host);
+      completeWrites(host);
       return;
     case "say-paired":
     case "say-ceded":

@@ -20,7 +20,7 @@ import { validate } from "../health/validation.ts";
 import { watchMachine, watchStandby } from "../lockstep/hang.ts";
 import { machineFrozen, machinePart } from "../lockstep/join.ts";
 import { machineRestored, shadowResult } from "../lockstep/standby.ts";
-import { tidyIntents } from "../mirror/mirror.ts";
+import { maintainIntents } from "../mirror/mirror.ts";
 import { countSilence } from "../session/paths.ts";
 import { heartbeatServices, serviceOf, serviceUp } from "../session/services.ts";
 import { HostState } from "../state/host-state.ts";
@@ -162,7 +162,7 @@ function tick(host: HostState): void {
   heartbeatServices(host);
   probeQuorumIfDue(host);
 
-  tidyIntents(host);
+  maintainIntents(host);
 }
 
 function onServiceEvent(

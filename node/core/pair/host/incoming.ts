@@ -8,7 +8,7 @@ import type { BodyOf, PathId, PeerBody, PeerFrame } from "../contract/frames.ts"
 import { onFetched } from "../guest/boot.ts";
 import { onBye, onHandover } from "../guest/handover.ts";
 import { acceptFrame, onHello } from "../handshake/hello.ts";
-import { peerDiskDead } from "../health/failed-disk.ts";
+import { onPeerDiskDead } from "../health/failed-disk.ts";
 import { repairScrubbed } from "../health/scrub.ts";
 import { onLogged } from "../lockstep/active.ts";
 import { onRedirected } from "../lockstep/end-redirect.ts";
@@ -27,7 +27,7 @@ import { expectRead } from "../state/commits.ts";
 import { emit } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
-import { forgetClean } from "../storage/complete.ts";
+import { onCleanTo } from "../storage/complete.ts";
 import { onReserve, onReserved } from "./protect.ts";
 
 export function onPeerFrame(host: HostState, id: PathId, conn: number, frame: PeerFrame): void {
@@ -72,7 +72,7 @@ const FRAME_HANDLERS: FrameHandlers = {
   "beat-ok": (host, body, { session, path }) => onHeartbeatAck(host, session, path, body),
   write: (host, body) => onMirrored(host, body),
   wrote: (host, body) => onWrote(host, body),
-  "clean-to": (host, { number }) => forgetClean(host, number),
+  "clean-to": (host, { number }) => onCleanTo(host, number),
   cede: (host, body, { session, from }) => onCede(host, session, body, from),
   ceded: (host, body, { session, from }) => onCeded(host, session, body, from),
   pair: (host, body, { session, from }) => onPair(host, session, body, from),
@@ -111,7 +111,7 @@ const FRAME_HANDLERS: FrameHandlers = {
   "left-lockstep": (host, body, { session }) => onLeft(host, session, body),
   pass: (host, body, { session }) => onPass(host, session, body),
   took: (host) => onTookOver(host),
-  "disk-dead": (host) => peerDiskDead(host),
+  "disk-dead": (host) => onPeerDiskDead(host),
   reserve: (host, _, { session }) => onReserve(host, session),
   reserved: (host, { shortage }, { session }) => onReserved(host, session, shortage),
   leave: (_, __, { session }) => {

@@ -1,7 +1,7 @@
 /** Operator commands. Each is accepted or refused at once by a note. */
 
 import type { DiskOp } from "../../disk/ops.ts";
-import { type Page, succeed } from "../../disk/page.ts";
+import { type Page, withNextGeneration } from "../../disk/page.ts";
 import type { DrCommand } from "../../dr/contract/messages.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
 import { drawId } from "../../vm/host.ts";
@@ -273,7 +273,7 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
   persistTwice(
     host,
     {
-      ...succeed(withoutHalfPairing(pageNext), gen),
+      ...withNextGeneration(withoutHalfPairing(pageNext), gen),
       right: "sole",
       copy: "ahead",
       base: joint === null ? standaloneBaseOf(pageNext) : { gen: joint, parent },

@@ -75,10 +75,10 @@ function quarantine(host: HostState, page: Page): Page {
   };
 }
 
-function alertBadBlocks(host: HostState, { torn, rotten }: DiskContents, { right }: Page): void {
-  const [first = rotten[0]] = torn;
+function alertBadBlocks(host: HostState, { torn, corrupt }: DiskContents, { right }: Page): void {
+  const [first = corrupt[0]] = torn;
   if (first === undefined) return;
-  const found = `wrong checksum in ${counted(torn.length + rotten.length, "block")}, starting at ${first.volume}/${first.lba}`;
+  const found = `wrong checksum in ${counted(torn.length + corrupt.length, "block")}, starting at ${first.volume}/${first.lba}`;
   const next =
     right === "sole"
       ? "this copy is the only current one, so acknowledged writes may be lost"
@@ -89,9 +89,9 @@ function alertBadBlocks(host: HostState, { torn, rotten }: DiskContents, { right
 
 function loadCopy(host: HostState, disk: DiskContents): void {
   host.checksums.load(disk.sums);
-  host.corrupt.load(disk.rotten);
+  host.corrupt.load(disk.corrupt);
   host.corrupt.loadTorn(disk.torn);
-  const isErased = disk.rotten.some(({ sum, data }) => sum !== null && isBlank(data));
+  const isErased = disk.corrupt.some(({ sum, data }) => sum !== null && isBlank(data));
   host.corrupt.torn.isCorrupt = isErased || disk.isClean === true;
   host.corrupt.torn.waitUntil = host.now + host.config.timing.stepTimeout;
   host.intents.load(disk.intents, host.now);

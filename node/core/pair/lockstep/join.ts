@@ -23,7 +23,7 @@ import { ActiveLockstep, isLockstepOn } from "../state/lockstep.ts";
 import { JOIN_WAIT, JOIN_WAIT_MAX } from "../state/protection.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
-import { isSettled } from "../storage/complete.ts";
+import { isQuiescent } from "../storage/complete.ts";
 import { sendLog } from "./active.ts";
 import { passRedirected } from "./end-redirect.ts";
 import { isCopyUnverified, markUncompared } from "./mismatch.ts";
@@ -98,7 +98,7 @@ function continueJoin(host: HostState, joining: Joining): void {
   }
   if (lock.phase === "on") {
     if (host.now - lock.since >= JOIN_WAIT_MAX) host.protection.provedStable();
-    if (!isLockstepWanted(host) && isSettled(host, vm)) leaveLockstep(host, "Level 2 is wanted");
+    if (!isLockstepWanted(host) && isQuiescent(host, vm)) leaveLockstep(host, "Level 2 is wanted");
     return;
   }
   if (host.now - lock.since > JOIN_MAX) {
@@ -121,7 +121,7 @@ function barrierIfDue(host: HostState, { session, vm, lock }: Joining): void {
     lock.beginBarrier(host.handshake.roundTrip, host.now);
   }
   if (lock.phase !== "meeting") return;
-  if (!isSettled(host, vm) || lock.exec < vm.last) {
+  if (!isQuiescent(host, vm) || lock.exec < vm.last) {
     if (host.now < lock.barrierAt) return;
     mark(host, "meeting-in-vain");
     lock.barrierMissed(host.now);

@@ -20,7 +20,7 @@ import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { Shadow } from "../state/shadow.ts";
 import { RunningVm } from "../state/vm.ts";
-import { settle } from "../storage/complete.ts";
+import { completeWrites } from "../storage/complete.ts";
 import { enqueue } from "../storage/writer.ts";
 
 export function onJoin(host: HostState, session: OpenSession, body: BodyOf<"join">): void {
@@ -131,7 +131,7 @@ export function beginOwnWrites(host: HostState): void {
   host.mismatch.machineReplaced();
   host.mirror.beginLockstep();
   host.writer.startFrom(host.mirror.lastWrite);
-  settle(host);
+  completeWrites(host);
 }
 
 export function executeIfDue(host: HostState): void {
@@ -178,7 +178,7 @@ export function shadowResult(
     host.mirror.awaitPeer(result.writes);
     enqueue(host, result.writes);
   }
-  settle(host);
+  completeWrites(host);
   const session = followingSession(host);
   if (session === null) return;
   sendLogged(host, session, shadow, result);

@@ -17,7 +17,7 @@ import { ActiveLockstep, isLockstepOn, releasableTo } from "../state/lockstep.ts
 import { keptVerdict, type OpenSession } from "../state/session.ts";
 import { Shadow } from "../state/shadow.ts";
 import type { RunningVm } from "../state/vm.ts";
-import { isSettled, settle } from "../storage/complete.ts";
+import { completeWrites, isQuiescent } from "../storage/complete.ts";
 import { sendLog } from "./active.ts";
 import { connectHalted, markUncompared } from "./mismatch.ts";
 import { giveUp, resendExecuted } from "./standby.ts";
@@ -53,7 +53,7 @@ function run(host: HostState, shadow: Readonly<Shadow>, why: string): RunningVm 
   vm.suspendedAt = host.now;
   // Guest time continues from the last entry, by this host's clock since it came (LS25).
   vm.bootedAt = heardAt - vm.lastT / 1_000;
-  settle(host);
+  completeWrites(host);
   holdUnflushed(host, vm);
   note(host, { what: "vm", state: "ready", boot: vm.vmBoot.id, why });
   announceIfDue(host, vm);
@@ -80,7 +80,7 @@ export function passIfDue(host: HostState, session: OpenSession): void {
   if (handover === null || vm.kind !== "running" || vm.lock?.phase !== "on") return;
   // During a change of rights the peer could run the VM under a generation unknown here.
   if (session.step !== null || isRightChanging(host)) return;
-  if (!isSettled(host, vm) || releasableTo(vm, host.config.release) < vm.last) return;
+  if (!isQuiescent(host, vm) || releasableTo(vm, host.config.release) < vm.last) return;
   // A lagging machine would delay clients after the pass and look hung.
   if (vm.lock.exec < vm.last) return;
   const term = vm.term + 1;

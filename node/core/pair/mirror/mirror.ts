@@ -15,7 +15,7 @@ import { blockKey } from "../state/keys.ts";
 import { isLockstepOn } from "../state/lockstep.ts";
 import type { OpenSession } from "../state/session.ts";
 import { clearIdleIntents } from "../storage/bitmaps.ts";
-import { settle } from "../storage/complete.ts";
+import { completeWrites } from "../storage/complete.ts";
 import { enqueue } from "../storage/writer.ts";
 import { sendMismatch } from "./divergence.ts";
 
@@ -41,7 +41,7 @@ export function onWrites(host: HostState, result: MachineResult): void {
   }
   mirror.executed(result);
   if (host.disk.isGood) enqueue(host, result.writes);
-  settle(host);
+  completeWrites(host);
 }
 
 function isAnswered(host: HostState, write: GuestWrite): boolean {
@@ -84,7 +84,7 @@ export function onWrote(host: HostState, body: BodyOf<"wrote">): void {
   if (isHalted(host)) return;
   const differing = mirror.firstDifference(body);
   if (differing !== undefined) giveUpPeer(host, differing);
-  else if (mirror.acknowledged(body)) settle(host);
+  else if (mirror.acknowledged(body)) completeWrites(host);
 }
 
 /**
@@ -109,7 +109,7 @@ function giveUpPeer(host: HostState, number: number): void {
 }
 
 /** The last write of the running VM that the peer reports as durable. */
-export function appliedOf(host: HostState, peer: HelloView): number {
+export function lastWriteAtPeer(host: HostState, peer: HelloView): number {
   const { vm } = host;
   return vm.kind === "running" && sameBoot(peer.vmBoot, vm.vmBoot) ? peer.applied : 0;
 }
@@ -131,7 +131,7 @@ export function resend(host: HostState, session: OpenSession, stated: number): v
   );
   if (due.length > 0) mark(host, "writes-sent-again");
   sendWrites(host, session, due);
-  settle(host);
+  completeWrites(host);
 }
 
 /** The standby takes a mirrored write onto its disk. */
@@ -152,9 +152,9 @@ export function onMirrored(host: HostState, { write, isMoreDue }: BodyOf<"write"
 }
 
 /** A round of this host's copy is durable. */
-export function roundSettled(host: HostState, writes: readonly GuestWrite[]): void {
+export function onRoundDurable(host: HostState, writes: readonly GuestWrite[]): void {
   if (writes.length === 0) return;
-  if (host.vm.kind === "running") settle(host);
+  if (host.vm.kind === "running") completeWrites(host);
   else sendWrote(host, writes);
 }
 
@@ -169,14 +169,14 @@ function sendWrote(host: HostState, writes: readonly GuestWrite[]): void {
 }
 
 /** Tells the peer which writes are complete, and clears idle intents (P16). */
-export function tidyIntents(host: HostState): void {
+export function maintainIntents(host: HostState): void {
   if (!host.mirror.takeTidyTurn(host.now)) return;
-  sendClean(host);
+  sendCleanTo(host);
   clearIdleIntents(host, host.config.timing.intentWarm);
 }
 
 /** Tells the standby that all writes up to a number are durable on both hosts. */
-export function sendClean(host: HostState): void {
+export function sendCleanTo(host: HostState): void {
   const session = flowSession(host);
   if (host.vm.kind !== "running" || session === null) return;
   const number = host.mirror.takeClean();

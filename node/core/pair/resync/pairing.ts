@@ -3,8 +3,8 @@
 import {
   HISTORY_MAX,
   type Page,
-  succeed,
   UNPROTECTED,
+  withNextGeneration,
   withoutProtection,
 } from "../../disk/page.ts";
 import {
@@ -23,14 +23,14 @@ import { persistPage } from "../state/commits.ts";
 import { isRightChanging, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
-import { forgetBoot } from "../storage/writer.ts";
+import { resetWriteNumbers } from "../storage/writer.ts";
 import { isCopied } from "./source.ts";
 
 /** D3: the host that was told to protect makes generation 1. */
 export function protect(host: HostState, source: HostId): void {
   if (source !== host.config.host) return;
   const gen = nextGeneration(host, "alone", drawId(host));
-  const page: Page = { ...succeed(host.pageNext, gen), right: "sole", copy: "ahead" };
+  const page: Page = { ...withNextGeneration(host.pageNext, gen), right: "sole", copy: "ahead" };
   if (host.config.startsUnprotected !== true) {
     persistPage(host, page, { kind: "nothing" });
     return;
@@ -99,7 +99,7 @@ export function onPair(
       mark(host, "pair-ignored");
       return;
     }
-    forgetBoot(host);
+    resetWriteNumbers(host);
   }
   const { gen, parent, history } = body;
   persistPage(
@@ -159,7 +159,7 @@ export function onPaired(
   persistPage(
     host,
     {
-      ...succeed(withoutProtection(host.pageNext), body.gen),
+      ...withNextGeneration(withoutProtection(host.pageNext), body.gen),
       right: "elected",
       copy: "in-sync",
       base: null,

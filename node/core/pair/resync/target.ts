@@ -12,7 +12,7 @@ import type { HostState } from "../state/host-state.ts";
 import { blocksOf } from "../state/keys.ts";
 import type { ResyncTarget } from "../state/resync-target.ts";
 import type { OpenSession } from "../state/session.ts";
-import { forgetBoot, startRoundIfDue } from "../storage/writer.ts";
+import { resetWriteNumbers, startRoundIfDue } from "../storage/writer.ts";
 
 function targetOf(
   host: HostState,
@@ -33,7 +33,7 @@ export function stepDownIfDue(host: HostState): void {
   const page = steppedDown(host.pageNext);
   const boot = session.peerBoot;
   // The source may have continued this same boot and reused its write numbers.
-  forgetBoot(host);
+  resetWriteNumbers(host);
   const vmBoot = boot ?? page.vmBoot;
   const ops: DiskOp[] = vmBoot === null ? [] : [{ op: "applied", boot: vmBoot.id, number: 0 }];
   // Write both slots, since the old `applied` record would claim writes that this copy lacks.

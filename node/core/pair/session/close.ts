@@ -1,7 +1,7 @@
 import { alert, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
-import { markUnacked } from "../storage/complete.ts";
+import { markUnackedDirty } from "../storage/complete.ts";
 import { cutLockstep, dropShadow } from "./end-lockstep.ts";
 import { pathOf } from "./paths.ts";
 import { sendUnordered } from "./send.ts";
@@ -71,7 +71,7 @@ export function closeSession(host: HostState, why: string): void {
 function leaveResync(host: HostState, { resync, verdict }: OpenSession): void {
   if (resync?.side === "source" && verdict.kind === "resync") {
     note(host, { what: "resync", state: "interrupted", isFull: resync.isFull, percent: 0 });
-    markUnacked(host);
+    markUnackedDirty(host);
   }
   host.rejoin.interrupted(host.pageNext.peer?.startId ?? null, host.now);
 }

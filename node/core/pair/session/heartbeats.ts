@@ -7,7 +7,7 @@ import { persistPage } from "../state/commits.ts";
 import { copyOf, isHalted, isRedirected, isStandalone, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
-import { forgetBoot } from "../storage/writer.ts";
+import { resetWriteNumbers } from "../storage/writer.ts";
 import { closeSession } from "./close.ts";
 import { isLower, isPeerRunning, sendUnordered } from "./send.ts";
 import { favoursPeer, seenServices } from "./services.ts";
@@ -122,7 +122,7 @@ export function followBoot(host: HostState, vmBoot: VmBoot): void {
     closeSession(host, "the peer boots anew while writes of its last boot are under way");
     return;
   }
-  forgetBoot(host);
+  resetWriteNumbers(host);
   persistPage(host, { ...host.pageNext, vmBoot }, { kind: "nothing" });
 }
 

@@ -13,7 +13,7 @@ import type { RunningVm } from "../state/vm.ts";
  * Advances the completed writes: those durable here and not in `unacked`. A redirected VM needs
  * only the peer's copy.
  */
-export function settle(host: HostState): void {
+export function completeWrites(host: HostState): void {
   const { mirror, writer } = host;
   mirror.settle(isRedirected(host) ? mirror.lastWrite : writer.durable);
 }
@@ -29,16 +29,16 @@ function isAllComplete(host: HostState): boolean {
 }
 
 /** Stops waiting for the peer, once the dirty map covers these writes. */
-export function forgetUnacked(host: HostState, upTo: number): void {
+export function stopAwaitingPeer(host: HostState, upTo: number): void {
   host.mirror.forgetUnacked(upTo);
-  settle(host);
+  completeWrites(host);
 }
 
 /**
  * A resync was interrupted. Unacknowledged writes complete once they are marked dirty. Writes not
  * yet on this disk are marked too, since no digest shows them.
  */
-export function markUnacked(host: HostState): void {
+export function markUnackedDirty(host: HostState): void {
   const { writer } = host;
   const { unacked } = host.mirror;
   if (!isStandalone(host)) return;
@@ -51,9 +51,9 @@ export function markUnacked(host: HostState): void {
 }
 
 /** Writes up to `upTo` are durable on both hosts. */
-export function forgetClean(host: HostState, upTo: number): void {
+export function onCleanTo(host: HostState, upTo: number): void {
   host.mirror.cleanedTo(upTo, host.shadow !== null);
-  if (host.shadow !== null) settle(host);
+  if (host.shadow !== null) completeWrites(host);
 }
 
 /** Writes of this host that are not durable here, or for which the peer has not answered. */
@@ -65,7 +65,7 @@ export function hasPendingWrites(host: HostState): boolean {
  * Nothing is in flight that only one host has: every entry executed, every write complete, every
  * output released.
  */
-export function isSettled(host: HostState, vm: RunningVm): boolean {
+export function isQuiescent(host: HostState, vm: RunningVm): boolean {
   return (
     !vm.isBusy &&
     vm.backlog.length === 0 &&

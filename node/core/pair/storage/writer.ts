@@ -15,7 +15,7 @@ export function enqueue(host: HostState, writes: readonly GuestWrite[]): void {
 }
 
 /** A new boot counts its writes from 1. */
-export function forgetBoot(host: HostState): void {
+export function resetWriteNumbers(host: HostState): void {
   const { writer } = host;
   invariant(writer.isIdle, "a boot begins with no write of an older one under way");
   writer.startFrom(0);
@@ -71,7 +71,7 @@ function dirtyOps(host: HostState, writes: readonly GuestWrite[]): readonly Disk
 }
 
 /** A commit of the round in flight ended. Returns the writes that are now durable. */
-export function roundDone(host: HostState, token: number): readonly GuestWrite[] {
+export function onRoundCommitted(host: HostState, token: number): readonly GuestWrite[] {
   const { phase, writes } = host.writer.committed(token);
   if (phase === "intents") {
     startData(host, writes);

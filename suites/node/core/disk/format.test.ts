@@ -132,13 +132,13 @@ await t.test(
     for (const before of [small(), used]) {
       const whole = copyOf(before);
       const result = createStore(whole, crc32, MANY_VOLUMES).open();
-      if (!result.ok || result.seal === null) throw new Error("a blank disk is formatted");
+      if (!result.ok || result.finishFormat === null) throw new Error("a blank disk is formatted");
       const format = [...whole.written];
       const unsealed = copyOf(whole);
       whole.written.length = 0;
-      result.seal();
-      const seal = [...whole.written];
-      t.ok((seal[0]?.bytes.length ?? 0) > 512, "the superblock has several sectors");
+      result.finishFormat();
+      const finishFormat = [...whole.written];
+      t.ok((finishFormat[0]?.bytes.length ?? 0) > 512, "the superblock has several sectors");
       for (let round = 0; round < 64; round += 1) {
         const torn = [
           cutShort(
@@ -146,7 +146,7 @@ await t.test(
             format,
             (write, sector) => ((round >> ((write + sector) % 6)) & 1) === 1,
           ),
-          cutShort(unsealed, seal, (_write, sector) => ((round >> sector) & 1) === 1),
+          cutShort(unsealed, finishFormat, (_write, sector) => ((round >> sector) & 1) === 1),
         ];
         for (const disk of torn) {
           const { contents } = opened(disk, MANY_VOLUMES);
@@ -169,8 +169,8 @@ await t.test("a disk with the maximum number of volumes is formatted and reopene
   const disk = memoryDisk(new Uint8Array((last?.data ?? 0) + 4_096 * 70));
   const first = createStore(disk, crc32, identity).open();
   t.ok(first.ok);
-  if (first.ok) first.seal?.();
+  if (first.ok) first.finishFormat?.();
   const again = createStore(disk, crc32, identity).open();
-  t.ok(again.ok && again.seal === null, "it is no longer blank");
+  t.ok(again.ok && again.finishFormat === null, "it is no longer blank");
   t.end();
 });

@@ -60,7 +60,7 @@ export function opened(
   const store = createStore(disk, crc32, identity);
   const result = store.open();
   if (!result.ok) throw new Error(`${result.code}: ${result.why}`);
-  result.seal?.();
+  result.finishFormat?.();
   return { store, contents: result.contents };
 }
 

@@ -157,7 +157,7 @@ class ShadowDisk {
     this.#store = createStore(this, crc32, identity);
     const opened = this.#store.open();
     invariant(opened.ok, "a blank disk can be formatted");
-    opened.seal?.();
+    opened.finishFormat?.();
     this.apply(opsOf(disk), disk);
     return this.#bytes.ranges();
   }

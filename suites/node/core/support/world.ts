@@ -64,7 +64,7 @@ export function boot(world: World, name: Host): void {
     disk: {
       ...{ page, applied, intents, dirty, sums: new Map([[0, sumsOf(host.disk)]]), torn: [] },
       lostEntries: 0,
-      rotten: [...host.disk.rotten]
+      corrupt: [...host.disk.rotten]
         .filter((lba) => intents.get(0)?.has(extentOf(lba)) !== true)
         .map((lba) => ({
           ...{ volume: 0, lba, sum: host.disk.table.get(lba) ?? null },

@@ -71,8 +71,8 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
       },
       {
         file: "node/core/disk/verify.ts",
-        find: "(isSuspect(lba) ? torn : rotten).push",
-        replace: "rotten.push",
+        find: "(isSuspect(lba) ? torn : corrupt).push",
+        replace: "corrupt.push",
       },
     ],
   },

@@ -100,13 +100,13 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
       {
         file: END,
         find: "import { sendStream }",
-        replace: 'import { settle } from "../storage/complete.ts";\nimport { sendStream }',
+        replace: 'import { completeWrites } from "../storage/complete.ts";\nimport { sendStream }',
       },
       {
         file: END,
         find: '  if (vm.kind !== "running" || isLockstepOn(vm)) return;',
         replace:
-          '  if (vm.kind === "running" && vm.lock !== null) {\n    host.mirror.forgetUnacked(Number.MAX_SAFE_INTEGER);\n    settle(host);\n  }\n  if (vm.kind !== "running" || isLockstepOn(vm)) return;',
+          '  if (vm.kind === "running" && vm.lock !== null) {\n    host.mirror.forgetUnacked(Number.MAX_SAFE_INTEGER);\n    completeWrites(host);\n  }\n  if (vm.kind !== "running" || isLockstepOn(vm)) return;',
       },
     ],
   },
@@ -116,7 +116,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: JOIN,
-        find: "if (!isSettled(host, vm) || lock.exec < vm.last) {",
+        find: "if (!isQuiescent(host, vm) || lock.exec < vm.last) {",
         replace: "if (vm.isBusy) {",
       },
     ],
@@ -289,7 +289,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/lockstep/takeover.ts",
-        find: "!isSettled(host, vm) || ",
+        find: "!isQuiescent(host, vm) || ",
         replace: "",
       },
     ],

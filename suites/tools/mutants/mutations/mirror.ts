@@ -161,13 +161,13 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
         file: "node/core/pair/authority/claims.ts",
         find: '    { kind: "sole", why },\n    ops,\n  );\n',
         replace:
-          '    { kind: "sole", why },\n    ops,\n  );\n  forgetUnacked(host, Number.MAX_SAFE_INTEGER);\n',
+          '    { kind: "sole", why },\n    ops,\n  );\n  stopAwaitingPeer(host, Number.MAX_SAFE_INTEGER);\n',
       },
       {
         file: "node/core/pair/authority/claims.ts",
         find: 'import { markIntentsDirty } from "../storage/bitmaps.ts";\n',
         replace:
-          'import { forgetUnacked } from "../storage/complete.ts";\nimport { markIntentsDirty } from "../storage/bitmaps.ts";\n',
+          'import { stopAwaitingPeer } from "../storage/complete.ts";\nimport { markIntentsDirty } from "../storage/bitmaps.ts";\n',
       },
     ],
   },

@@ -74,8 +74,8 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: STEPS,
-        find: '{ ...succeed(host.pageNext, body.gen), right: "ceded", arbiter: null }',
-        replace: '{ ...succeed(host.pageNext, body.gen), right: "open" }',
+        find: '{ ...withNextGeneration(host.pageNext, body.gen), right: "ceded", arbiter: null }',
+        replace: '{ ...withNextGeneration(host.pageNext, body.gen), right: "open" }',
       },
     ],
   },
@@ -100,9 +100,9 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: STEPS,
-        find: '  session.peerRight = "open";\n  host.claim.rearmed();\n  persistTwice(\n    host,\n    { ...succeed(host.pageNext, body.gen), right: "ceded",',
+        find: '  session.peerRight = "open";\n  host.claim.rearmed();\n  persistTwice(\n    host,\n    { ...withNextGeneration(host.pageNext, body.gen), right: "ceded",',
         replace:
-          '  session.peerRight = "open";\n  sendStream(host, session, { kind: "ceded", gen: body.gen }, from);\n  persistTwice(\n    host,\n    { ...succeed(host.pageNext, body.gen), right: "ceded",',
+          '  session.peerRight = "open";\n  sendStream(host, session, { kind: "ceded", gen: body.gen }, from);\n  persistTwice(\n    host,\n    { ...withNextGeneration(host.pageNext, body.gen), right: "ceded",',
       },
     ],
   },

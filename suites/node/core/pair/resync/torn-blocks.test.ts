@@ -27,7 +27,7 @@ const SOURCE = {
 
 /** A corrupt block outside the warm extent. */
 const corrupt = (byte: number, sum: number | null = ACKNOWLEDGED.sum) => ({
-  rotten: [{ volume: 0, lba: 900, sum, data: blockOf(byte).data }],
+  corrupt: [{ volume: 0, lba: 900, sum, data: blockOf(byte).data }],
 });
 
 /** Starts a standalone host whose block holds TORN in place of ACKNOWLEDGED. */
@@ -41,7 +41,7 @@ function started(disk: Partial<DiskContents> = {}, page: Partial<Page> = {}): Ho
     dirty: new Map([[0, new Set()]]),
     sums: new Map([[0, new Uint32Array(BLOCKS).fill(ZERO_BLOCK_SUM).fill(TORN.sum, LBA, LBA + 1)]]),
     torn: [{ volume: 0, lba: LBA, sum: ACKNOWLEDGED.sum, data: TORN.data }],
-    rotten: [],
+    corrupt: [],
     lostEntries: 0,
     ...disk,
   };
