@@ -1,22 +1,15 @@
 /** Reduces the plan of a failed run to a small one that fails for the same reason. */
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { leadingIncident } from "../../../harness/check/causes/incidents.ts";
-import { operationsOf } from "../../../harness/check/operations.ts";
 import { counted } from "../../../harness/check/wording.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
-import { readEvents, readHistory } from "../../../harness/record/reader.ts";
-import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { quoted } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { loadSystem, requireLoaded, systemOf } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { incidentsOf } from "../../run/verdict/causes.ts";
-import { evidenceOf } from "../../run/verdict/evidence.ts";
-import { isRandomOnServer } from "../../run/verdict/promises.ts";
 import { planRunner, type RunPlan } from "../batch/plan-runs.ts";
 import type { Place } from "../batch/types.ts";
 import { isSameReason, reasonOf } from "../replay/reason.ts";
@@ -24,7 +17,7 @@ import { simulate } from "../replay/simulate.ts";
 import { loadStoredFiles, openStoredRun, type StoredRun } from "../replay/stored-run.ts";
 import { RealTrials, type Reproduction } from "./real-trials.ts";
 import { type Failure, type ShrinkState, type Shrunk, shrinkPlan } from "./shrink-plan.ts";
-import { keepSteps } from "./simpler.ts";
+import { suspectsOf } from "./suspects.ts";
 import { fileFlagsOf, SHRUNK_FOLDER, type Written, writeShrunk } from "./write-shrunk.ts";
 
 export interface ShrinkFlags {
@@ -236,37 +229,4 @@ function takenIn(rig: Rig | null, steps: number): Failure["takenAtMs"] {
     if (typeof at !== "number" || start === undefined) return null;
     return Math.max(0, Math.floor((at - start) / 1_000));
   });
-}
-
-/** A plan with no more steps is shrunk as it is. */
-const FEW_STEPS = 4;
-/** Enough load for a bug that needs no fault. */
-const LOAD_MS = 30_000;
-
-/**
- * First guesses for a long random plan on a server, where each trial takes a minute. The record shows
- * when the damage was done, and the rounds around that instant usually suffice.
- * Parts of the plan, the smallest first.
- */
-function suspectsOf(plan: Plan, folder: string, checks: readonly string[]): readonly Plan[] {
-  if (!isRandomOnServer(plan) || plan.steps.length <= FEW_STEPS) return [];
-  const { lines } = readHistory(join(folder, RUN_FILES.history));
-  const evidence = evidenceOf(plan, lines, readEvents(join(folder, RUN_FILES.events)).lines);
-  const seen = { ...evidence, operations: operationsOf(lines) };
-  const incident = leadingIncident(checks.flatMap((check) => incidentsOf(check, seen)));
-  // Without an incident, the run failed in its last round.
-  const at = incident?.fault?.at ?? incident?.to ?? Infinity;
-  const step = evidence.injected.findLast((it) => it.at <= at)?.step;
-  const place = step === undefined ? 0 : plan.steps.indexOf(step);
-  const starts = plan.steps.flatMap(({ when }, index) =>
-    when?.after === "recovered" ? index : [],
-  );
-  const end = starts.find((start) => start > place) ?? plan.steps.length;
-  const earlier = starts.filter((start) => start <= place).reverse();
-  const places = [...plan.steps.keys()];
-  const parts = [...new Set([...earlier.slice(0, 2), 0])].map((start) =>
-    keepSteps(plan, places.slice(start, end)),
-  );
-  const needsNoFault = incident?.kind === "single" || (incident && incident.fault === undefined);
-  return needsNoFault ? [{ ...keepSteps(plan, []), waitAfterMs: LOAD_MS }, ...parts] : parts;
 }

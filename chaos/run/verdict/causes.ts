@@ -1,11 +1,8 @@
-/** Adds the likely cause to a server's lost writes or stale reads. */
-import {
-  describeIncidents,
-  type FaultPeriod,
-  type Incident,
-  lossesIn,
-  staleReadsIn,
-} from "../../../harness/check/causes/incidents.ts";
+/** Adds what was seen, and any likely cause, to a server's lost writes or stale reads. */
+import { describeIncidents } from "../../../harness/check/causes/describe.ts";
+import type { FaultPeriod, Incident } from "../../../harness/check/causes/incidents.ts";
+import { lossesIn } from "../../../harness/check/causes/losses.ts";
+import { staleReadsIn } from "../../../harness/check/causes/stale-reads.ts";
 import { healedAt } from "../../../harness/check/events.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";

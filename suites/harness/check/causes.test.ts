@@ -1,12 +1,9 @@
-/** The likely cause of lost writes and stale reads follows from the evidence alone. */
+/** Lost writes and stale reads get a cause only where the history excludes the others. */
 import t from "tap";
-import {
-  describeIncidents,
-  type FaultPeriod,
-  leadingIncident,
-  lossesIn,
-  staleReadsIn,
-} from "../../../harness/check/causes/incidents.ts";
+import { describeIncidents } from "../../../harness/check/causes/describe.ts";
+import { type FaultPeriod, leadingIncident } from "../../../harness/check/causes/incidents.ts";
+import { lossesIn } from "../../../harness/check/causes/losses.ts";
+import { staleReadsIn } from "../../../harness/check/causes/stale-reads.ts";
 import { describeTally, sumOfTallies, tallyFaults } from "../../../harness/check/fault-tally.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
@@ -35,65 +32,128 @@ const event = (what: string, ms: number, fields: object): RunEvent =>
 const LEADERS = [event("promoted", 0, { host: "a" }), event("promoted", 5_500, { host: "b" })];
 
 /** A write every 50 ms for 20 s, except in the outages that begin at 5 s and at 10 s. */
-function causeOfLoss(
+function incidentsOf(
   lost: readonly Span[],
   faults: readonly FaultPeriod[],
-  reads: readonly Operation[] = [],
-): unknown {
-  const isIn = (ms: number, spans: readonly Span[]): boolean =>
-    spans.some(([from, to]) => ms >= from && ms < to);
+  events: readonly RunEvent[] = [],
+) {
+  const isLost = (ms: number): boolean => lost.some(([from, to]) => ms >= from && ms < to);
+  const nodeAt = (ms: number): string => (events === LEADERS && ms > 5_500 ? "b" : "a");
   const operations = Array.from({ length: 400 }, (_, index) => 50 * index)
     .filter((ms) => ![5, 10].includes(Math.floor(ms / 1_000)))
     .flatMap((ms) => [
-      operation("write", "v", ms, { key: `k${ms}` }),
-      operation("read", isIn(ms, lost) ? null : "v", 30_000, { key: `k${ms}`, role: "readback" }),
+      operation("write", "v", ms, { key: `k${ms}`, node: nodeAt(ms) }),
+      operation("read", isLost(ms) ? null : "v", 30_000, { key: `k${ms}`, role: "readback" }),
     ]);
-  return leadingIncident(
-    lossesIn({ operations: [...operations, ...reads], faults, events: LEADERS }),
-  )?.kind;
+  return lossesIn({ operations, faults, events });
 }
 
-await t.test("lost writes are classified by their extent and the faults around them", async (t) => {
-  const cuts = [fault("power", [5_000, 5_400]), fault("power", [10_000, 10_400])];
-  const both: readonly Span[] = [
-    [2_000, 5_000],
-    [6_000, 10_000],
-  ];
-  t.equal(causeOfLoss([], cuts), undefined);
-  t.equal(causeOfLoss(both, cuts), "unsynced");
-  const survivor = [operation("write", "w", 4_900), operation("read", "w", 6_000)];
-  t.equal(causeOfLoss(both, cuts, survivor), "unsynced-folder", "the second cut took both");
-  t.equal(causeOfLoss([[2_000, 3_000]], [fault("crash", [2_000, 2_900], false)]), "unstored");
-  t.equal(causeOfLoss([[1_000, 3_000]], [fault("crash", [3_000, 3_900], false)]), "in-memory");
-  t.equal(causeOfLoss([[8_000, 10_000]], cuts), "unsynced-folder");
-  t.equal(causeOfLoss([[6_000, 10_000]], cuts), "torn-record");
-  t.equal(causeOfLoss([[9_900, 10_000]], cuts), "early-ack");
-  t.equal(causeOfLoss([[15_000, 15_050]], cuts), "single");
-  t.equal(causeOfLoss([[13_000, 15_000]], cuts), "dropped");
-  t.equal(causeOfLoss([[4_500, 5_000]], [fault("other", [4_500, 7_000], false)]), "unreplicated");
-  t.equal(causeOfLoss([[9_000, 10_000]], [fault("crash", [10_000, 10_200])]), "in-memory");
-  t.equal(causeOfLoss([[9_000, 10_000]], [fault("write-error", [9_000, 10_200])]), "write-error");
-  t.equal(causeOfLoss([[1_000, 3_000]], [fault("damage", [15_000, 15_200], false)]), "damage");
+const CUTS = [fault("power", [5_000, 5_400]), fault("power", [10_000, 10_400])];
+const CRASH = fault("crash", [10_000, 10_200], false);
+const OUTAGE = fault("crash", [2_000, 2_900], false);
+
+interface Case {
+  readonly lost: Span;
+  readonly faults: readonly FaultPeriod[];
+  readonly events?: readonly RunEvent[];
+  readonly cause?: string;
+  readonly says?: RegExp;
+}
+
+const CASES: Readonly<Record<string, Case>> = {
+  "a late sync": { lost: [9_900, 10_000], faults: CUTS, cause: "unsynced" },
+  "no sync at all": { lost: [0, 10_000], faults: CUTS, cause: "unsynced", says: /first 100 were/ },
+  "a power loss that tears a record": {
+    lost: [9_000, 10_000],
+    faults: CUTS,
+    events: [event("torn", 10_100, { process: "a" })],
+    cause: "unsynced",
+    says: /unless recovery discards/,
+  },
+  "a torn tail from an earlier power loss": {
+    lost: [6_000, 10_000],
+    faults: CUTS,
+    says: /begins with the first write after power of a at 5.00 s/,
+  },
+  "a database that commits asynchronously": {
+    lost: [9_800, 10_000],
+    faults: [CRASH],
+    cause: "in-memory",
+  },
+  "the same, still serving until it exits": {
+    lost: [1_900, 2_300],
+    faults: [OUTAGE],
+    events: [event("exit", 2_300, { process: "a" })],
+    cause: "in-memory",
+  },
+  "an application that replies before it stores": {
+    lost: [1_950, 3_500],
+    faults: [OUTAGE],
+    cause: "unstored",
+  },
+  "an ignored write error": {
+    lost: [9_000, 10_000],
+    faults: [fault("write-error", [8_990, 10_200])],
+    cause: "unstored",
+  },
+  "asynchronous replication": {
+    lost: [4_500, 5_000],
+    faults: [fault("other", [4_400, 7_000], false)],
+    events: LEADERS,
+    cause: "unreplicated",
+    says: /b took over at 5.50 s/,
+  },
+  "a failover in a power loss of all nodes": {
+    lost: [4_500, 5_000],
+    faults: CUTS,
+    events: LEADERS,
+    cause: "unsynced",
+  },
+  "a worker that never resumes": {
+    lost: [9_950, 20_000],
+    faults: [CRASH],
+    says: /No later write was found/,
+  },
+  "a gap long before a crash": { lost: [7_000, 8_000], faults: [CRASH], says: /no fault active/ },
+  "a single write": {
+    lost: [15_000, 15_050],
+    faults: CUTS,
+    says: /1 lost write.*Later writes survived/,
+  },
+  "later damage": { lost: [1_000, 3_000], faults: [fault("damage", [15_000, 15_200], false)] },
+};
+
+await t.test("a loss gets its true cause, or none", async (t) => {
+  t.same(incidentsOf([], CUTS), []);
+  for (const [name, { lost, faults, events, cause, says = /^Seen/ }] of Object.entries(CASES)) {
+    const incidents = incidentsOf([lost], faults, events);
+    t.equal(leadingIncident(incidents)?.cause?.kind, cause, name);
+    t.match(describeIncidents(incidents), says, name);
+  }
 });
 
-await t.test("a stale read is classified by its node and the faults", async (t) => {
-  const causeOf = (node: string, faults: readonly FaultPeriod[], value = "old"): string => {
-    const operations = [
-      operation("write", "old", 4_000),
-      operation("write", "new", 6_000, { node: "b" }),
-      operation("read", value, 6_100, { node }),
-    ];
-    return describeIncidents(staleReadsIn({ operations, faults, events: LEADERS }));
-  };
-  const cut = fault("other", [5_000, 8_000], false);
-  t.equal(causeOf("a", [cut], "new"), "");
-  t.match(
-    causeOf("a", [cut]),
-    /deposed primary.* 1 read of an old value, served by node a at 6.10/,
-  );
-  t.match(causeOf("a", [cut, fault("clock", [5_100, 8_000], false)]), /lease on the wall clock/);
-  t.match(causeOf("c", []), /before it has applied.*no fault active/);
-});
+await t.test(
+  "a stale read is blamed on a copy only if the newer value was elsewhere",
+  async (t) => {
+    const causeOf = (node: string, faults: readonly FaultPeriod[], ...values: string[]): string => {
+      const operations = [
+        operation("write", "old", 4_000),
+        operation("write", "new", 6_000, { node: "b" }),
+        ...values.map((value, index) => operation("read", value, 6_100 + index, { node })),
+      ];
+      return describeIncidents(staleReadsIn({ operations, faults, events: LEADERS }));
+    };
+    const cut = fault("other", [5_000, 8_000], false);
+    t.equal(causeOf("a", [cut], "new"), "");
+    t.match(
+      causeOf("a", [cut], "old"),
+      /1 read of an old value, served by node a at 6.10.*deposed/,
+    );
+    t.match(causeOf("a", [cut, fault("clock", [5_100, 8_000], false)], "old"), /during clock of a/);
+    t.match(causeOf("c", [], "old", "new"), /no fault active.*copy that is out of date/);
+    t.match(causeOf("b", [], "old"), /never read again\.$/, "a write applied twice looks the same");
+  },
+);
 
 await t.test("a write that takes effect twice is named as a duplicate", async (t) => {
   const open = { end: { kind: "info" } } as const;
@@ -112,7 +172,7 @@ await t.test("a write that takes effect twice is named as a duplicate", async (t
     operation("read", null, ms + 10, { key: `k${ms}`, node: "c" }),
   ]);
   const mixed = { ...seen, operations: [...history("x"), ...lagging] };
-  t.match(describeIncidents(staleReadsIn(mixed)), /before it has applied/);
+  t.match(describeIncidents(staleReadsIn(mixed)), /^(?!.*twice)/);
   const stale = [...history("x"), operation("read", "y", 50)];
   t.notMatch(judgeLinearizability(stale).check.why, /duplicate/, "the newer value is still there");
   const flipping = stale.map((it) => (it.f === "write" ? { ...it, ...open, invokedAt: 0 } : it));

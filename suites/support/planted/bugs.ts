@@ -1,14 +1,17 @@
-/** The mistakes that ./server.ts can be told to make, and what a report should call each. */
+/**
+ * The mistakes that ./server.ts can be told to make, and what a report should say of each: its
+ * cause, or what was seen if several causes would look alike.
+ */
 export const BUGS = {
-  "early-ack": /acknowledges? writes before (they are replicated|they are on disk)/,
-  "no-fsync": /missing fsync, of the log/,
-  "no-folder-fsync": /missing fsync.* of (a|its) folder/,
+  "early-ack": /before they (were replicated|are synced)/,
+  "no-fsync": /before they are synced to disk/,
+  "no-folder-fsync": /before they are synced to disk/,
   "deposed-reads": /deposed primary serves reads/,
   "retry-twice": /retry is applied twice/,
-  "torn-tail": /torn record/,
-  "rare-loss": /single writes/,
-  "ignored-error": /write error is ignored/,
-  "wall-clock-lease": /lease on the wall clock/,
+  "torn-tail": /begins with the first write after/,
+  "rare-loss": /: [12] lost writes?, /,
+  "ignored-error": /dropped if storing fails|(during|around) break-disk/,
+  "wall-clock-lease": /(during|around) jump-clock/,
 } as const;
 
 export type Bug = keyof typeof BUGS;

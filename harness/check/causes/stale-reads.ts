@@ -1,0 +1,74 @@
+/**
+ * Groups the reads of an overwritten value into incidents. Two causes give such reads: a node's
+ * copy is out of date, or the old write was applied a second time.
+ */
+import { eventsNamed } from "../../record/events.ts";
+import type { RunEvent } from "../../record/types.ts";
+import { operationsByKey } from "../linearizability/linearizability.ts";
+import { isDuplicate, type Regression, regressionsOf } from "../linearizability/regressions.ts";
+import { type Cause, type Incident, type Observed, SAME_INCIDENT_US } from "./incidents.ts";
+
+const APPLIED_TWICE: Cause = {
+  kind: "applied-twice",
+  text: "a retry is applied twice. The old value's write was still open when it was overwritten, and the newer value was never read again",
+};
+
+export function staleReadsIn(seen: Observed): readonly Incident[] {
+  const regressions = [...operationsByKey(seen.operations).values()]
+    .flatMap(regressionsOf)
+    .sort((left, right) => left.read.invokedAt - right.read.invokedAt);
+  const groups = groupsOf(regressions);
+  const staleCopies = groups.map((group) => staleCopy(group, seen.events));
+  // A lagging node also returns old values of slow writes, which look like duplicates.
+  const mayBlameRetries =
+    staleCopies.every((cause) => cause === null) &&
+    2 * groups.filter((group) => group.every(isDuplicate)).length > groups.length;
+  return groups.map((group, index): Incident => {
+    const from = group[0]?.read.invokedAt ?? 0;
+    const to = group.at(-1)?.read.invokedAt ?? 0;
+    const isRetry = mayBlameRetries && group.every(isDuplicate);
+    // A value that was written twice may be read long after the fault that interrupted its write.
+    const since = isRetry ? (group[0]?.write?.invokedAt ?? from) : from;
+    const active = seen.faults.filter(({ at, until }) => at <= to && until >= since);
+    const hasStayed = !isRetry && group.every(({ isTransient }) => !isTransient);
+    return {
+      operations: group.map(({ read }) => read),
+      from,
+      to,
+      fault: active.find(({ effect }) => effect === "clock") ?? active[0],
+      facts: hasStayed ? ["The newer value was never read again."] : [],
+      cause: isRetry ? APPLIED_TWICE : (staleCopies[index] ?? null),
+    };
+  });
+}
+
+function groupsOf(regressions: readonly Regression[]): readonly Regression[][] {
+  const groups: Regression[][] = [];
+  let lastAt = -Infinity;
+  for (const regression of regressions) {
+    if (regression.read.invokedAt - lastAt >= SAME_INCIDENT_US) groups.push([]);
+    groups.at(-1)?.push(regression);
+    lastAt = regression.read.invokedAt;
+  }
+  return groups;
+}
+
+/** Null unless the newer value is known to have been elsewhere, and not gone. */
+function staleCopy(group: readonly Regression[], events: readonly RunEvent[]): Cause | null {
+  // Among peers, a promotion only moves the probe.
+  const hasPeers = eventsNamed(events, "state").some(({ derived }) => derived === "peer");
+  const promotions = hasPeers ? [] : eventsNamed(events, "promoted");
+  const isDeposed = ({ read, newer }: Regression): boolean => {
+    const leaders = promotions.filter(({ at }) => at <= read.invokedAt).map(({ host }) => host);
+    const isFormer = read.node !== undefined && read.node === leaders.at(-2);
+    return isFormer && newer.node !== read.node && newer.node === leaders.at(-1);
+  };
+  if (group.every(isDeposed)) {
+    const text = "a deposed primary serves reads. Its successor already had a newer value";
+    return { kind: "stale-copy", text };
+  }
+  if (!group.some(({ isTransient }) => isTransient)) return null;
+  const text =
+    "reads are served from a copy that is out of date. A later read returned the newer value again";
+  return { kind: "stale-copy", text };
+}
