@@ -3,6 +3,7 @@
 import * as v from "valibot";
 import { vmName } from "../../harness/record/by-vm.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { REFUSALS } from "../../node/core/pair/contract/refusals.ts";
 import type { FaultView } from "../run/timeline/by-hand.ts";
 import type { LiveContext } from "./context.ts";
 import type { ClusterStatus } from "./control/control.ts";
@@ -59,17 +60,25 @@ function refusalOfDrain(target: string, { vms = [], now }: ClusterStatus): Outco
 const WAIT_FOR_PEER = "`faultline status` shows what the peer lacks. Try again once it is in sync.";
 
 function nextStep({ fault, target, proof }: FaultView, vm: string): string {
-  const steps = [
-    ["protect it first", `Run \`faultline protect ${vm} --wait\`.`],
-    ["use level to", `Run \`faultline level ${vm} <level>\`.`],
-    ["undrain it first", `Run \`faultline undrain ${target}\`.`],
-    ["run resolve", "Run `faultline resolve --keep <host>`."],
-    ["use --damaged", `To accept that, run \`faultline force-boot ${target} --damaged\`.`],
-    ["--force gives up", `To accept that, run \`faultline ${fault.replace("-", " ")} --force\`.`],
-    ["no in-sync peer", WAIT_FOR_PEER],
-  ] as const;
-  const step = steps.find(([words]) => proof?.why.includes(words));
-  return step?.[1] ?? "`faultline status` shows the state of each host.";
+  const resolve = "Run `faultline resolve --keep <host>`.";
+  const forceBoot = `To accept that, run \`faultline force-boot ${target} --damaged\`.`;
+  const steps: Readonly<Record<keyof typeof REFUSALS, string>> = {
+    unprotected: `Run \`faultline protect ${vm} --wait\`.`,
+    protectedAlready: `Run \`faultline level ${vm} <level>\`.`,
+    drained: `Run \`faultline undrain ${target}\`.`,
+    machinesDiffer: resolve,
+    splitBrain: resolve,
+    corruptBlock: forceBoot,
+    inconsistentCopy: forceBoot,
+    restartedCopy: "To accept that, repeat the command with `--damaged`.",
+    notReplicating: `To accept that, run \`faultline ${fault.replace("-", " ")} --force\`.`,
+    noPeer: WAIT_FOR_PEER,
+  };
+  const names = Object.keys(steps) as (keyof typeof steps)[];
+  const refusal = names.find((name) => proof?.why.includes(REFUSALS[name]));
+  return refusal === undefined
+    ? "`faultline status` shows the state of each host."
+    : steps[refusal];
 }
 
 function lossOfForce({ dr }: ClusterStatus): string {

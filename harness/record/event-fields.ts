@@ -113,7 +113,10 @@ interface HarnessEvents {
   torn: { process: string; changes: readonly string[] };
   "ping-unanswered": { ports: readonly number[] };
   "no-baseline": { why: string };
-  /** Output of an adapter's node, stamped when the harness read it. Its source is `server a`. */
+  /**
+   * A line of a server's output. Its source is `server a`. An adapter's node is stamped when the
+   * harness read it. A container's sample is added when the run ends, with Docker's timestamps.
+   */
   log: { process: string; line: string };
   redundancy: { isRedundant: boolean };
   /** What the holders of a compose file have counted, and what the run leaves unchecked. */
@@ -180,6 +183,8 @@ interface HostEvents {
   console: { boot: string; line: string };
   "guest-mounted": None;
   "guest-booted": None;
+  /** A native guest ended by itself. The trap that follows has the same `why`. */
+  "guest-exited": { why: string };
   "guest-io": { spanUs: number; flushes: number; bytes: number };
   state: { derived: string; level?: number; why?: string };
   resync: {

@@ -36,7 +36,7 @@ export function startEmulator(options: EmulatorOptions): Sandbox {
     ended = new Promise((resolve) => {
       own.once("close", (status, signal) => {
         if (status === 0 && then !== undefined) then();
-        else if (!isCut) options.onExit(signal ?? `exit status ${status}`);
+        else if (!isCut) options.onExit(signal ?? `exit status ${status}`, signal === null);
         resolve();
       });
     });

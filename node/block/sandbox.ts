@@ -14,7 +14,7 @@ export interface SandboxOptions extends SandboxProgram {
   /** Receives each line of stdout and stderr, also those of the tools. */
   readonly onOutput: (line: string) => void;
   /** Called at most once, after the last output, and never after `cutPower`. */
-  readonly onExit: (how: string) => void;
+  readonly onExit: (how: string, hasExitStatus: boolean) => void;
 }
 
 export interface Sandbox {
@@ -49,6 +49,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   // Node's pipes are socket pairs, so fd 3 carries both directions.
   const [disk, reports] = [child.stdio[3] as Duplex, child.stdio[4] as Readable];
   let how = "the sandbox ended";
+  let hasExitStatus = false;
   let isCut = false;
   let isFrozen = false;
   const end = (): void => {
@@ -63,6 +64,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   }
   createInterface({ input: reports }).on("line", (line) => {
     if (line === "mounted") return options.onMounted();
+    hasExitStatus = line.startsWith("exit");
     how = line.replace("exit", "exit status");
     return void child.stdin.destroy();
   });
@@ -70,7 +72,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
     ended: new Promise((resolve) => {
       child.once("close", () => {
         end();
-        if (!isCut) options.onExit(how);
+        if (!isCut) options.onExit(how, hasExitStatus);
         resolve();
       });
     }),

@@ -81,7 +81,7 @@ export class NativeMachine {
       ...file,
       device: this.volume,
       onOutput: (line: string) => this.#takeOutput(line),
-      onExit: (how: string) => this.fail(this.#explained(`${file.name} ${this.#ended()} (${how})`)),
+      onExit: (how: string, hasExitStatus: boolean) => this.#takeExit(how, hasExitStatus),
     };
     this.#sandbox = isImage
       ? startEmulator({
@@ -103,6 +103,13 @@ export class NativeMachine {
     this.#host.report(event, {});
     await untilReady(this.#file, signal);
     this.#serve();
+  }
+
+  #takeExit(how: string, hasExitStatus: boolean): void {
+    const why = this.#explained(`${this.#file.name} ${this.#ended()} (${how})`);
+    const hasRun = this.#hasBooted || this.#file.imageBytes === undefined;
+    if (hasExitStatus && hasRun) this.#host.report("guest-exited", { why });
+    this.fail(why);
   }
 
   #ended(): string {

@@ -28,6 +28,7 @@ const NOISE: ReadonlySet<string> = new Set([
   "log",
   "dr-lag",
   "health",
+  "guest-exited",
   "guest-io",
 ]);
 

@@ -11,8 +11,8 @@ export interface GuestTrouble {
   readonly warnings: readonly string[];
 }
 
-/** The reason of a trap when the program exited, and was not killed by a fault. */
-const OWN_EXIT = /^\S+ (ended|did not start) \(exit status/;
+/** How releases without the event `guest-exited` worded the trap of a program that exited. */
+const RELEASED_OWN_EXIT = /^\S+ (ended|did not start) \(exit status/;
 /** The service was not restored if most writes of this last period failed. */
 const LAST_WRITES: Micros = 1_000_000;
 
@@ -27,8 +27,10 @@ export function checkGuestExits(
   operations: readonly Call[],
 ): GuestTrouble {
   const full = eventsNamed(events, "alert").find(({ code }) => code === "volume-full");
+  const reported = new Set(eventsNamed(events, "guest-exited").map(({ why }) => why));
   const exits = eventsNamed(events, "vm").filter(
-    ({ state, why }) => state === "trapped" && OWN_EXIT.test(String(why)),
+    ({ state, why }) =>
+      state === "trapped" && (reported.has(why) || RELEASED_OWN_EXIT.test(String(why))),
   );
   const [first] = exits;
   const times = exits.length === 1 ? "once, at" : `${exits.length} times, first at`;

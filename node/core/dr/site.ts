@@ -2,6 +2,7 @@
  * A site's role and its transitions. Both sites run this code, so failback is failover in the other
  * direction. One instance lives for as long as the site's machine runs on one host.
  */
+import { REFUSALS } from "../pair/contract/refusals.ts";
 import type { Instant } from "../units.ts";
 import type {
   Assignment,
@@ -256,7 +257,7 @@ export class Site {
     if (this.#isChanging) return;
     const patience = WAN_TIMEOUT_MS + 8 * this.#port.config.rttMs;
     if (this.#command === null || this.#port.now() - this.#sourceSeenAt < patience) return;
-    this.#answer("refused", "the other site is not replicating; --force gives up unshipped writes");
+    this.#answer("refused", REFUSALS.notReplicating);
   }
 
   #answer(state: "done" | "refused", why: string): void {

@@ -122,6 +122,10 @@ await t.test("a full volume and the guest's exits are named instead of a fault",
     checks: [],
     warnings: ["the guest exited once, at 1.0 s: redis ended (exit status 1)"],
   });
+  const exited = { at: 999, source: "host a", what: "guest-exited", why: "other words" } as const;
+  t.match(checkGuestExits([exited, trap(1_000, "other words")], writes("ok")).warnings, [
+    /exited once/,
+  ]);
   const killed = checkGuestExits([trap(1_000, "crashed by a fault")], writes("fail"));
   t.same(killed, { checks: [], warnings: [] });
 });

@@ -8,6 +8,7 @@ import { drawId } from "../../vm/host.ts";
 import { cancelClaim, nextGeneration, withHigherNumber } from "../authority/claims.ts";
 import { discardOwn, genAbovePeer } from "../authority/split-brain.ts";
 import type { OperatorCommand } from "../contract/contract.ts";
+import { REFUSALS } from "../contract/refusals.ts";
 import { DRAINED } from "../guest/handover.ts";
 import { isPeerUnreached } from "../guest/lan.ts";
 import { isLeftToOperator } from "../handshake/verdicts.ts";
@@ -51,7 +52,7 @@ function refusalOf(host: HostState, command: PairCommand): string | null {
   if (isRightChanging(host) && command.op !== "undrain")
     return "a state change is being persisted: try again";
   if (isHalted(host) && command.op !== "resolve" && command.op !== "force-boot")
-    return "the machines differ: run resolve --keep first";
+    return REFUSALS.machinesDiffer;
   const why = refusalByProtection(host, command.op);
   if (why !== null) return why;
   switch (command.op) {
@@ -81,7 +82,7 @@ function refusalOf(host: HostState, command: PairCommand): string | null {
 
 function refusalOfMove(host: HostState): string | null {
   const session = syncedSession(host);
-  if (session === null) return "no in-sync peer can take over";
+  if (session === null) return REFUSALS.noPeer;
   if (session.verdict.kind === "par" && session.verdict.equalise !== null)
     return "the copies differ";
   if (isPeerUnreached(host, session))
@@ -98,7 +99,7 @@ function refusalOfForce(host: HostState, damaged: boolean): string | null {
   const { session } = host;
   const { barred } = host.eligibility;
   if (host.page.right === "sole" && barred?.why === "bad-block")
-    return damaged ? null : "a block is corrupt: use --damaged to boot this copy anyway";
+    return damaged ? null : REFUSALS.corruptBlock;
   if (session.kind === "open" && !isLeftToOperator(session))
     return "the peer is connected: a forced boot could cause a split brain";
   if (isLookingForPeer(host)) return LOOKING_FOR_PEER;
@@ -106,8 +107,7 @@ function refusalOfForce(host: HostState, damaged: boolean): string | null {
   const { right, copy, gen } = host.page;
   if (right === "sole") return "this host is standalone and boots without force";
   if (gen === null || copy === "blank") return "this disk is blank";
-  if (copy === "inconsistent" && !damaged)
-    return "the copy is inconsistent: use --damaged to boot it anyway";
+  if (copy === "inconsistent" && !damaged) return REFUSALS.inconsistentCopy;
   return null;
 }
 
@@ -236,8 +236,7 @@ function reconnectFirst(host: HostState): string | null {
   const { handshake } = host;
   const { barred } = host.eligibility;
   if (barred?.by !== "own" || (handshake.pending === null && !mustSendHello(host))) return null;
-  if (barred.why === DRAINED)
-    return "this host was drained and its peer may be serving: undrain it first";
+  if (barred.why === DRAINED) return REFUSALS.drained;
   host.eligibility.lift();
   host.handshake.schedule(host.now);
   return "this host is reconnecting to its peer after a VM failure: try again";

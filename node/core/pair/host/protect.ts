@@ -6,6 +6,7 @@
 import { UNPROTECTED } from "../../disk/page.ts";
 import type { OperatorCommand } from "../contract/contract.ts";
 import type { Level } from "../contract/frames.ts";
+import { REFUSALS } from "../contract/refusals.ts";
 import { closeSession } from "../session/close.ts";
 import { isUpAlink } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
@@ -41,12 +42,10 @@ export function refusalByProtection(host: HostState, op: OperatorCommand["op"]):
     return `${change.op} is in progress: try again`;
   if (isUnprotected(host) || isPeerUnprotected) {
     if (op === "unprotect") return "the VM is unprotected already";
-    return needsProtection ? "the VM is unprotected: protect it first" : null;
+    return needsProtection ? REFUSALS.unprotected : null;
   }
   if (op !== "protect") return null;
-  return change === null
-    ? "the VM is protected already: use level to change how"
-    : "the VM is being copied already";
+  return change === null ? REFUSALS.protectedAlready : "the VM is being copied already";
 }
 
 /** Asks the peer for room. The command is accepted once the peer has agreed and that is durable. */
@@ -59,7 +58,7 @@ export function beginProtect(host: HostState, level: Level): string | null {
     return null;
   }
   if (session.verdict.kind === "refuse") return session.verdict.why;
-  if (session.verdict.kind !== "resync") return "the hosts are in a split brain: run resolve first";
+  if (session.verdict.kind !== "resync") return REFUSALS.splitBrain;
   if (level === 3 && session.unlike !== null) return session.unlike;
   const deadline = now + config.timing.stepTimeout;
   host.protection.advance({

@@ -6,6 +6,7 @@
 import type { HostId } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
 import type { BodyOf, HelloView } from "../contract/frames.ts";
+import { REFUSALS } from "../contract/refusals.ts";
 import { halt, sendMismatch } from "../mirror/divergence.ts";
 import { differencesOf } from "../reconnect/equality.ts";
 import { hasRestarted, neverRestarted } from "../reconnect/source.ts";
@@ -129,7 +130,7 @@ export function choose(host: HostState, keep: string, damaged: boolean): string 
   // In a pre-elected pair there is no other choice to offer.
   const isFree = (isOwn ? rightOf(host) : session?.peerRight) === "open";
   if (isFree && host.mismatch.worn === keep && !damaged) {
-    return `${keep} has restarted and its copy may be corrupt: keep the other host, or use --damaged`;
+    return `${keep} ${REFUSALS.restartedCopy}`;
   }
   if (isOwn) return continueStandalone(host);
   if (session === null)
