@@ -41,13 +41,19 @@ export function cellsOf(system: string | undefined): ReadonlyMap<string, CellPla
   return cells;
 }
 
+/** Such as `db crashes`. */
+export function titleOfCell({ service, fault }: CellPlan): string {
+  const [title] = COLUMNS[fault];
+  return `${service.name} ${title}`;
+}
+
 /** Null unless the name is that of a cell. @throws HarnessError BAD_SCENARIO for bad options */
 export function cellScenario(name: string, { system, options }: SystemChoice): Scenario | null {
   const cell = cellsOf(system).get(name);
   if (cell === undefined) return null;
-  const [title, step] = COLUMNS[cell.fault];
+  const [, step] = COLUMNS[cell.fault];
   return scenarioFrom(name, {
-    title: `${cell.service.name} ${title}`,
+    title: titleOfCell(cell),
     system,
     options,
     calmMs: 1_500,

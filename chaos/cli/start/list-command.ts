@@ -1,3 +1,4 @@
+/** `faultline list`: what can be run, broken and checked. */
 import { CHECKERS } from "../../../harness/check/registry.ts";
 import { isExternal } from "../../../harness/record/level.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
@@ -9,8 +10,15 @@ import { wrap } from "../../../reports/support/screen.ts";
 import { faultsOf } from "../../faults/custom.ts";
 import { describeFaults } from "../../faults/registry.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
+import { cellsOf, titleOfCell } from "../../plan/cells.ts";
 import { parseClusterSpec } from "../../plan/topology.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
+
+interface Choice {
+  readonly system?: string;
+}
+
+type Catalogue = ReturnType<typeof catalogueOf>;
 
 /** @throws HarnessError BAD_SCENARIO if a built-in scenario is invalid */
 export async function listCommand(
@@ -21,9 +29,24 @@ export async function listCommand(
     options.system === undefined
       ? {}
       : { system: await loadSystem(options.system, shell.cwd, shell.env) };
-  const checkers = [...CHECKERS, ...(systemOf(choice).checkers ?? [])].map(
-    ({ name, summary = "" }) => ({ name, summary }),
-  );
+  const catalogue = catalogueOf(choice);
+  if (options.json) {
+    shell.out(`${JSON.stringify({ schema: 1, ...catalogue }, null, 2)}\n`);
+    return STATUS.done;
+  }
+  const sections = catalogue.cells === undefined ? sectionsOf(catalogue) : stackSections(catalogue);
+  const texts = Object.entries(sections)
+    .filter(([, rows]) => rows.length > 0)
+    .map(([title, rows]) => `${title}:\n${tableOf(rows, shell.outScreen.width)}\n`);
+  shell.out(texts.join("\n"));
+  return STATUS.done;
+}
+
+/** The output of `--json`. */
+function catalogueOf(choice: Choice) {
+  const cells = [...cellsOf(choice.system)].map(([name, cell]) => {
+    return { name, title: titleOfCell(cell), service: cell.service.name, fault: cell.fault };
+  });
   const scenarios = scenarioNames().map((name) => {
     const scenario = loadScenario(name);
     const { name: system, level = scenario.level } = systemOf(scenario);
@@ -31,6 +54,9 @@ export async function listCommand(
   });
   const { applying, links } = partsOf(choice);
   const faults = describeFaults(applying).map(({ fault, summary }) => ({ fault, summary }));
+  const checkers = [...CHECKERS, ...(systemOf(choice).checkers ?? [])].map(
+    ({ name, summary = "" }) => ({ name, summary }),
+  );
   const systems = SYSTEMS.map(({ name, summary, options: own, contenders = {} }) => {
     return { name, summary, options: Object.keys(own), compare: Object.keys(contenders) };
   });
@@ -39,45 +65,53 @@ export async function listCommand(
     const { name, summary = name, needs = [], options: own = {} } = workload;
     return { name, summary, needs, options: Object.keys(own) };
   });
-  if (options.json) {
-    shell.out(
-      `${JSON.stringify({ schema: 1, scenarios, faults, links, checkers, systems, guests, workloads }, null, 2)}\n`,
-    );
-    return STATUS.done;
-  }
-  const rows = (items: readonly Row[]): string => tableOf(items, shell.outScreen.width);
-  const listed = scenarios.map(({ name, title, level, beds }) => {
-    const notes = [
-      ...(isExternal({ level }) || name.includes(`level${level}`) || name.startsWith("any/")
-        ? []
-        : [`Level ${level}`]),
-      ...(beds.length === 1 ? [`${beds[0]} only`] : []),
-    ];
-    return { name, text: notes.length === 0 ? title : `${title} (${notes.join(", ")})` };
-  });
-  const broken = faults.map(({ fault, summary }) => ({ name: fault, text: summary }));
-  const tested = systems.map(({ name, summary, options: own, compare }) => {
-    const settings = own.length === 0 ? "" : `; options: ${own.join(", ")}`;
-    return { name, text: `${summary}${settings}; in compare: ${compare.join(", ")}` };
-  });
-  const linked = links
-    ? `Links:\n${links.map((id) => `  ${escapeControls(id)}\n`).join("")}\n`
-    : "";
-  const hosted = guests.map(({ name, summary }) => ({ name, text: summary }));
-  shell.out(
-    `Scenarios:\n${rows(listed)}\n\nFaults:\n${rows(broken)}\n\n${linked}Checkers:\n${rows(checkers.map(({ name, summary }) => ({ name, text: summary })))}\n\nSystems:\n${rows(tested)}\n\nGuests:\n${rows(hosted)}\n\nWorkloads:\n${rows(workloads.map(workloadRow))}\n`,
-  );
-  return STATUS.done;
+  const ofTable = cells.length === 0 ? undefined : cells;
+  return { cells: ofTable, scenarios, faults, links, checkers, systems, guests, workloads };
+}
+
+type Sections = Readonly<Record<string, readonly Row[]>>;
+
+function sectionsOf(catalogue: Catalogue) {
+  const { scenarios, faults, links = [], checkers, systems, guests, workloads } = catalogue;
+  return {
+    Scenarios: scenarios.map(scenarioRow),
+    Faults: faults.map(({ fault, summary }) => ({ name: fault, text: summary })),
+    Links: links.map((id) => ({ name: id, text: "" })),
+    Checkers: checkers.map(({ name, summary }) => ({ name, text: summary })),
+    Systems: systems.map(({ name, summary, options, compare }) => {
+      const settings = options.length === 0 ? "" : `; options: ${options.join(", ")}`;
+      return { name, text: `${summary}${settings}; in compare: ${compare.join(", ")}` };
+    }),
+    Guests: guests.map(({ name, summary }) => ({ name, text: summary })),
+    Workloads: workloads.map(workloadRow),
+  } satisfies Sections;
+}
+
+/** A compose file gets its table's cells, and what a scenario of its own can name. */
+function stackSections(catalogue: Catalogue): Sections {
+  const { Faults, Links } = sectionsOf(catalogue);
+  const cells = (catalogue.cells ?? []).map(({ name, title }) => ({ name, text: title }));
+  return { "Cells (`run` takes all, or those that you name)": cells, Faults, Links };
+}
+
+function scenarioRow({ name, title, level, beds }: Catalogue["scenarios"][number]): Row {
+  const isLevelPlain =
+    isExternal({ level }) || name.includes(`level${level}`) || name.startsWith("any/");
+  const notes = [
+    ...(isLevelPlain ? [] : [`Level ${level}`]),
+    ...(beds.length === 1 ? [`${beds[0]} only`] : []),
+  ];
+  return { name, text: notes.length === 0 ? title : `${title} (${notes.join(", ")})` };
 }
 
 /** Without a system: every fault, and no links. */
-function partsOf(choice: { readonly system?: string }) {
+function partsOf(choice: Choice) {
   if (choice.system === undefined) return { applying: faultsOf(choice) };
   const system = systemOf(choice);
   const spec = parseClusterSpec({}, { ...choice, seed: 1, level: 2 });
   const { links, clientLinks = [], services } = system.topology(spec);
   const hasTarget: Readonly<Record<string, boolean>> = {
-    "kill-quorum": services.some((it) => it !== STORAGE),
+    "kill-quorum": services.some((service) => service !== STORAGE),
     "kill-storage": services.includes(STORAGE),
   };
   const applying = faultsOf(choice).filter(
@@ -100,7 +134,10 @@ function tableOf(rows: readonly Row[], width: number): string {
   return rows
     .flatMap(({ name, text }) => {
       const [first = "", ...rest] = wrap(escapeControls(text), width - column);
-      return [`  ${name.padEnd(column - 2)}${first}`, ...rest.map((line) => margin + line)];
+      return [
+        `  ${escapeControls(name).padEnd(column - 2)}${first}`.trimEnd(),
+        ...rest.map((line) => margin + line),
+      ];
     })
     .join("\n");
 }

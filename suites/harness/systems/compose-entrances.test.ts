@@ -135,6 +135,27 @@ await t.test("the URL is the application's, or there is none", async (t) => {
     t.equal((await entrancesOf(nodes(services), { PATH: dir }))[0]?.url, url, name);
 });
 
+await t.test("an installer in the application's image is no candidate", async (t) => {
+  const site = `site: { image: wordpress, ports: [80], needs: [db] } | ${DB}`;
+  for (const job of [
+    "tool: { image: wordpress, command: php install.php, needs: [site, db] }",
+    "wp: { image: wordpress:cli, needs: [site, db] }",
+  ]) {
+    const found = await entrancesOf(nodes(`${job} | ${site}`), { PATH: dir });
+    t.same(
+      found.map(({ url }) => url),
+      ["http://site:80"],
+      job,
+    );
+  }
+  const called = "api: { image: tomcat, command: run } | other: { image: tomcat, needs: [api] }";
+  const found = await entrancesOf(nodes(called), { PATH: dir });
+  t.ok(
+    found.some(({ url }) => url === "http://api:8080"),
+    "a service that another calls stays",
+  );
+});
+
 await t.test("set-up containers and a database's clients get no scenario", async (t) => {
   const all = nodes(
     [

@@ -86,6 +86,11 @@ await t.test("a link is listed, and may be named from either end", { skip }, asy
   t.match(JSON.stringify(faults), /"delay-link".*"kill-host"/);
   t.notMatch(JSON.stringify(faults), /"(cut-power|break-disk|crash-guest|kill-quorum)"/);
 
+  const listed = (await inProject(dir, `list ${SYSTEM}`)).out;
+  t.match(listed, /^Cells.*\n {2}restart\/cache +cache is restarted\n/);
+  t.match(listed, /\n {2}delay\/web +web is 50 ms away\n\nFaults:/);
+  t.notMatch(listed, /level2|Guests/);
+
   const stack = await readStack("compose.yml,--without=shipper,--without=tap", dir, process.env);
   const places = { topology: topologyOf(stack, {}), resolve: String };
   const sentBy = (on: string) => resolveLinks({ on, way: "out" }, places).links;

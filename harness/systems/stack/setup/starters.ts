@@ -10,6 +10,7 @@ import {
   isTask,
   type Kind,
   kindOf,
+  mayBeTask,
   protocolOf,
   stemOf,
   WORKER,
@@ -18,14 +19,36 @@ import {
 
 const MAIN = wordsIn("api backend app application server web gateway");
 const SECONDARY = wordsIn("front-?end client ui admin dashboard docs tests? storybook");
+const COMMAND_LINE = wordsIn("cli wp-?cli");
 /** These route by the site's public name, which a request to the service lacks. */
 const BY_HOST = wordsIn("traefik caddy nginx-proxy");
 
 /** The first node of each service that keeps running. */
 export function startersOf(nodes: readonly StackNode[]): readonly (StackNode & StarterTarget)[] {
   return nodes.filter(
-    (node) => !isTask(node) && nodes.find(({ service }) => service === node.service) === node,
+    (node) =>
+      !isTask(node) &&
+      !isCommandLine(node) &&
+      nodes.find(({ service }) => service === node.service) === node,
   );
+}
+
+/** Such as the `wordpress:cli` container that installs a site. */
+function isCommandLine(node: StackNode): boolean {
+  return mayBeTask(node) && COMMAND_LINE.test(`${node.service} ${node.image}`);
+}
+
+/**
+ * It runs a command of its own in the image of a server, and nothing calls it. The image's port
+ * belongs to that server.
+ */
+function borrowsImage(node: StackNode, services: readonly StackNode[]): boolean {
+  const others = services.filter((other) => other !== node);
+  const isServer = (other: StackNode): boolean => !mayBeTask(other) || commandOf(other) === "";
+  const isLender = (other: StackNode): boolean =>
+    isServer(other) && imageNameOf(other) === imageNameOf(node);
+  const isUnused = !others.some((other) => uses(other, node));
+  return mayBeTask(node) && commandOf(node) !== "" && isUnused && others.some(isLender);
 }
 
 /** The likeliest first. Empty if nothing shows where the application is. */
@@ -62,7 +85,9 @@ function candidatesOf(
   const hasBackEnd = services.some((node) => kindOf(node) === "app" && hasStore(node));
   // A front end's pages show nothing of the store behind the API.
   const isAside = (node: StackNode): boolean =>
-    WORKER.test(node.service) || (hasBackEnd && SECONDARY.test(node.service) && !hasStore(node));
+    WORKER.test(node.service) ||
+    borrowsImage(node, services) ||
+    (hasBackEnd && SECONDARY.test(node.service) && !hasStore(node));
   const ofKind = (kind: Kind) => services.filter((node) => kindOf(node) === kind && !isAside(node));
   // Then a web server is the application, but the balancer of a store is not.
   if (ofKind("app").length === 0)
