@@ -4,7 +4,7 @@ import { type HostState, isState, stateName } from "../trace/columns.ts";
 const COLOURS: Readonly<Record<string, readonly HostState[]>> = {
   green: ["duplex", "pre-elected", "standby", "peer", "member", "healthy"],
   amber: ["simplex", "unprotected", "fenced"],
-  teal: ["redirect"],
+  teal: ["redirect", "running"],
   blue: ["joining", "resync-source", "resync-target", "primary"],
   purple: ["stopped", "split-brain"],
   red: ["paused", "dead"],

@@ -31,6 +31,7 @@ export const HOST_STATES = {
   peer: { letter: "a", meaning: "serving as a peer" },
   waiting: { letter: "w", meaning: "waiting" },
   healthy: { letter: "k", meaning: "healthy" },
+  running: { letter: "g", meaning: "running (no health check)" },
   member: { letter: "m", meaning: "in the pool" },
   fenced: { letter: "n", meaning: "fenced" },
   paused: { letter: "z", meaning: "frozen" },

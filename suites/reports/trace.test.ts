@@ -160,7 +160,7 @@ await t.test("each state of a host has its letter, with the VM in capitals", (t)
   ];
   const text = renderTrace(trace({}, { events, verdict: null }), whole, PIPE);
   const letters = [...text.matchAll(/^ +\d+ +\d\.\d{3}[ +.\d]* {2}(\S) {2}/gm)].map(([, it]) => it);
-  t.equal(letters.join(""), "O?OJDESUFTRWWHYPBAWKMN????Z??xxo", text);
+  t.equal(letters.join(""), "O?OJDESUFTRWWHYPBAWKGMN????Z??xxo", text);
   t.match(text, /! {3}a ended with status 10: A RULE IS BROKEN\n/);
   for (const { letter, meaning } of Object.values(HOST_STATES)) {
     t.ok(TRACE_LEGEND.includes(`${letter} ${meaning}`), `the legend has ${letter}`);

@@ -147,9 +147,15 @@ export function statusLines(
     const outage = outageOf(host, alive, status);
     if (outage !== null) return head + paint("red", outage);
     if (vms.length > 1 && status.pool === undefined) return head + paint("green", "up");
-    const isGood = ["duplex", "member", "primary", "standby", "peer", "healthy"].includes(
-      derived ?? "",
-    );
+    const isGood = [
+      "duplex",
+      "member",
+      "primary",
+      "standby",
+      "peer",
+      "healthy",
+      "running",
+    ].includes(derived ?? "");
     const state = paint(isGood ? "green" : "yellow", stateOf(view, status));
     return head + state + (runsVm(view, status) ? ", runs the VM" : "");
   });

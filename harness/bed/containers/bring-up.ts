@@ -149,17 +149,21 @@ async function untilHealthy(
   const isAtFault = (it: Container): boolean =>
     compose.failure === null ? it.lives > 0 && !containers.isReady(it) : (it.status ?? 0) !== 0;
   const culprit = containers.all.find(hasFailed) ?? containers.all.find(isAtFault);
-  if (culprit !== undefined) throw await notReady(bed, culprit, whyOf(culprit, bed));
+  if (culprit !== undefined) throw await failureOf(culprit, bed);
   const hint = "Allow more time with --option startMs=5m.";
   throw (
     compose.failure ?? new HarnessError("PROCESS_NOT_READY", "Compose did not finish", { hint })
   );
 }
 
-function whyOf({ health, status, isRunning, node }: Container, { setup }: ContainerBed): string {
-  if (health === "unhealthy") return "failed its health check";
-  if (status !== null && status !== 0 && !isRunning) return `exited with status ${status}`;
-  return `did not ${node.isJob ? "complete" : "become healthy"} within ${setup.startMs / 1_000} s`;
+function failureOf(container: Container, bed: ContainerBed): Promise<HarnessError> {
+  const { health, status, isRunning, node, check } = container;
+  if (health === "unhealthy") return notReady(bed, container, "failed its health check");
+  if (status !== null && status !== 0 && !isRunning)
+    return notReady(bed, container, `exited with status ${status}`);
+  const goal = check === null ? "start" : "become healthy";
+  const why = `did not ${node.isJob ? "complete" : goal} within ${bed.setup.startMs / 1_000} s`;
+  return notReady(bed, container, why, { isTimeout: true });
 }
 
 /** The error for a service that did not start, with the end of its log. */
@@ -167,6 +171,7 @@ export async function notReady(
   bed: ContainerBed,
   container: Container,
   why: string,
+  { isTimeout = false } = {},
 ): Promise<HarnessError> {
   const { project, containers } = bed;
   const { node, name, isRunning } = container;
@@ -182,7 +187,7 @@ export async function notReady(
   const hint = [
     "A run starts with empty volumes and no route to the outside.",
     ...(container.health === "unhealthy" ? ["For more time, raise the check's retries."] : []),
-    ...(why.includes(" within ") ? ["For more time: --option startMs=5m"] : []),
+    ...(isTimeout ? ["For more time: --option startMs=5m"] : []),
   ].join(" ");
   return new HarnessError(isRunning ? "PROCESS_NOT_READY" : "PROCESS_EXITED", message, { hint });
 }

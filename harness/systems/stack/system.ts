@@ -98,9 +98,11 @@ export class StackSystem {
           throw await notReady(bed, container, "exited with status 0, but is in the client's URL");
         const crashed = bed.exits().find(({ expected }) => !expected)?.process;
         if (crashed !== undefined)
-          throw await notReady(bed, bed.containers.of(crashed), "did not stay healthy");
+          throw await notReady(bed, bed.containers.of(crashed), "did not stay up");
         if (bed.now() > deadline)
-          throw await notReady(bed, container, `did not listen on port ${port} ${limit}`);
+          throw await notReady(bed, container, `did not listen on port ${port} ${limit}`, {
+            isTimeout: true,
+          });
         await bed.until(bed.now() + 1_000 * TICK_MS);
       }
     }
@@ -179,7 +181,8 @@ export class StackSystem {
       if (!(await this.#bed.waitFor(isDisturbed, this.#bed.now() + STEADY_US))) return;
     }
     const culprit = containers.all.find((it) => !containers.isReady(it));
-    if (culprit !== undefined) throw await notReady(this.#bed, culprit, "did not stay healthy");
+    const lapse = culprit?.check === null ? "did not stay up" : "did not stay healthy";
+    if (culprit !== undefined) throw await notReady(this.#bed, culprit, lapse);
     const message = `the services did not settle ${limit} on one primary with ready standbys (${this.#servers.redact(this.#watch.describe())})`;
     const hint = "Check the client's URL, and the services' logs in the run folder.";
     throw new HarnessError("PROCESS_NOT_READY", message, { hint });
@@ -277,10 +280,11 @@ export class StackSystem {
     return hosts.map((host) => {
       const container = containers.of(host);
       const alive = container.isRunning;
-      const role = roles.of(host) ?? (members.has(host) ? "waiting" : "healthy");
+      const whenReady = container.check === null ? "running" : "healthy";
+      const role = roles.of(host) ?? (members.has(host) ? "waiting" : whenReady);
       const isUnwell = container.health === "unhealthy" || container.isPaused;
       const state =
-        isUnwell || (role === "healthy" && !containers.isReady(container)) ? "waiting" : role;
+        isUnwell || (role === whenReady && !containers.isReady(container)) ? "waiting" : role;
       const runs = alive && host === this.#primary();
       const derived = alive ? state : null;
       return { host, alive, derived, right: null, runs, suspended: runs && !this.#isServed() };
