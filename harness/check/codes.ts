@@ -13,7 +13,7 @@ type Coded = Pick<CheckResult, "name" | "why" | "code" | "rule">;
  */
 const RELEASED_WORDING: readonly { code: CheckCode; name?: string; pattern: RegExp }[] = [
   { code: "violated-as-expected", pattern: /^violated as expected: / },
-  { code: "recovered-late", name: "convergence", pattern: /^recovered \d/ },
+  { code: "recovered-late", name: "convergence", pattern: /^recovered .*, but the deadline is / },
   { code: "process-aborted", name: "invariants", pattern: /^\S+ (?:aborted|ended itself) at / },
   { code: "rule-broken", name: "invariants", pattern: /^(.+?) at \d+\.\d{3} ms: / },
 ];

@@ -299,6 +299,22 @@ export interface StackFigures {
   readonly withoutPolicy?: readonly string[];
 }
 
+/** The application's own words in a run that did not pass, with secrets hidden. */
+export interface Quote {
+  readonly kind: "reply" | "log";
+  /** The error of the request, or the service or node whose log it is. */
+  readonly source: string;
+  readonly text: string;
+  /** How many recorded replies or lines read like this, apart from their numbers. */
+  readonly count: number;
+}
+
+/** A cell of the service table failed on a used stack, and not in its repeat on a fresh one. */
+export interface Intermittent {
+  /** The cells that the stack had been through. */
+  readonly after: readonly string[];
+}
+
 export interface Tested {
   /** The faults that took effect, such as `kill-host of a`. */
   readonly exercised: readonly string[];
@@ -328,6 +344,10 @@ export interface VerdictDocument {
   };
   /** Present if the run passed. */
   readonly tested?: Tested;
+  /** Failed replies and error lines of logs. Absent if the run passed or has none. */
+  readonly quotes?: readonly Quote[];
+  /** Only in the summary of a service table. */
+  readonly intermittent?: Intermittent;
   /** Which proxy ran: `toxiproxy 2.12.0`, `none (sim)`. */
   readonly proxy: string;
   /** Of Faultline itself. */

@@ -111,6 +111,10 @@ const verdict = v.looseObject({
   tested: v.exactOptional(
     v.object({ exercised: v.array(text), checked: v.array(text), summary: text }),
   ),
+  quotes: v.exactOptional(
+    v.array(v.object({ kind: v.picklist(["reply", "log"]), source: text, text, count: number })),
+  ),
+  intermittent: v.exactOptional(v.object({ after: v.array(text) })),
   proxy: text,
   commit: text,
   checks: v.array(checkSchema),

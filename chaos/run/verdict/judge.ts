@@ -2,6 +2,7 @@
 
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
+import { quotesOf } from "../../../harness/check/quotes.ts";
 import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
 import type { CheckResult, VmVerdict } from "../../../harness/record/types.ts";
@@ -19,7 +20,8 @@ export function judge(evidence: Evidence): Judged {
   const judged = judgeByVm(evidence);
   const starved = starvationIn(evidence.events);
   const whole = { ...judged, ...splitSkipped(judged.checks), ...(starved !== null && { starved }) };
-  return whole.verdict === "pass" ? { ...whole, tested: testedBy(evidence, whole) } : whole;
+  if (whole.verdict === "pass") return { ...whole, tested: testedBy(evidence, whole) };
+  return { ...whole, ...quotesOf(evidence) };
 }
 
 function judgeOneVm(evidence: Evidence): Judged {

@@ -105,7 +105,7 @@ export function planIn(path: string, given: string): Plan {
 /** Ignores fields added since the run was stored, and the wording of checks. */
 function differencesOf(stored: unknown, fresh: unknown, path = ""): readonly string[] {
   if (path === "" && isFields(stored) && isFields(fresh)) {
-    const { checks, notJudged: _, tested: _wording, ...figures } = stored;
+    const { checks, notJudged: _, tested: _wording, quotes: _quotes, ...figures } = stored;
     return [
       ...differentChecks(checks, fresh["checks"], fresh["notJudged"]),
       ...Object.keys(figures).flatMap((name) => differencesOf(stored[name], fresh[name], name)),

@@ -105,8 +105,10 @@ export function checkConvergence(evidence: Evidence): CheckResult {
   const last = Math.max(0, ...injected.map(({ at }) => at));
   if (convergedAt === null) {
     const { hosts = "" } = eventsNamed(events, "not-converged")[0] ?? {};
-    const states = usesServices(plan.bed) ? ` (${hosts})` : "";
-    const why = `no ${converge} within ${deadlineMs} ms of the last fault${states}`;
+    const within = `within ${deadlineMs} ms of the last fault`;
+    const why = usesServices(plan.bed)
+      ? `no recovery ${within} (${hosts})`
+      : `no ${converge} ${within}`;
     return { name, verdict: "fail", why };
   }
   const { lateAfterMs: lateMs, isUnsteady } = eventsNamed(events, "converged")[0] ?? {};
@@ -120,7 +122,8 @@ export function checkConvergence(evidence: Evidence): CheckResult {
     return { name, verdict: "fail", code: "recovered-late", why };
   }
   const span = ((convergedAt - last) / 1_000).toFixed(0);
-  return { name, verdict: "pass", why: `${converge} ${span} ms after the last fault` };
+  const state = usesServices(plan.bed) ? "recovered" : converge;
+  return { name, verdict: "pass", why: `${state} ${span} ms after the last fault` };
 }
 
 function describeMissed({ number, step }: MissedStep): string {

@@ -1,6 +1,7 @@
 /** The verdict of a run that was interrupted, or that the harness could not finish. */
 
 import { checkInvariants } from "../../../harness/check/invariants.ts";
+import { quotesOf } from "../../../harness/check/quotes.ts";
 import { composeVerdict, runGuarded } from "../../../harness/check/verdict.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, HistoryLine, RunEvent } from "../../../harness/record/types.ts";
@@ -27,7 +28,7 @@ const INTERRUPTED = { name: "run", verdict: "unknown", why: "the run was interru
  */
 export function judgeUnfinished(plan: Plan, seen: Seen, end: UnfinishedEnd): Judged {
   const causes = end === "broken" ? [] : causesIn(plan, seen.events);
-  const soFar = judgeSoFar(plan, seen);
+  const soFar = { ...judgeSoFar(plan, seen), ...quotesIn(seen) };
   const isOpen = causes.length === 0;
   const checks = [...causes, ...soFar.checks];
   if (isOpen && end !== "interrupted") return { ...soFar, verdict: "broken" };
@@ -54,6 +55,15 @@ function causesIn(plan: Plan, events: readonly RunEvent[]): readonly CheckResult
     ({ why }) => ({ name: "baseline", verdict: "unknown", why: String(why) }) as const,
   );
   return [...failed, ...untested];
+}
+
+function quotesIn(seen: Seen): Pick<Judged, "quotes"> {
+  try {
+    return quotesOf(seen);
+  } catch {
+    // A damaged record must not hide why the run ended.
+    return {};
+  }
 }
 
 function judgeSoFar(plan: Plan, { lines, events }: Seen): Omit<Judged, "verdict"> {

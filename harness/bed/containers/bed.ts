@@ -17,6 +17,7 @@ import { RealTime } from "../local/real-time.ts";
 import type { Deployment, Env } from "./deployment.ts";
 import { Containers } from "./engine/containers.ts";
 import { RunProject } from "./engine/project.ts";
+import type { StampedLine } from "./engine/saved-log.ts";
 import { HolderLinks } from "./network/links.ts";
 import { flowsBetween, HolderNetwork } from "./network/network.ts";
 
@@ -81,6 +82,7 @@ export class ContainerBed extends RealTime implements Bed {
       new Containers(project, {
         onExit: (exit) => owner.bed.report("exit", { ...exit }),
         onStart: (process, life) => owner.bed.report("started", { process, life }),
+        onLog: (process, line) => owner.bed.#recordLog(process, line),
         onBroken: (error) => this.breakBy(error),
       });
     this.links = new HolderLinks(topology, geography, {
@@ -193,6 +195,13 @@ export class ContainerBed extends RealTime implements Bed {
       return this.project.remove();
     })();
     return this.ending;
+  }
+
+  /** An engine in a VM may have another clock, so the time is kept within the run. */
+  #recordLog(process: string, { timeMs, text }: StampedLine): void {
+    const ageUs = Math.max(0, 1_000 * (Date.now() - timeMs));
+    const at = Math.max(0, this.now() - ageUs);
+    this.log.add({ at, source: `server ${process}`, what: "log", process, line: text });
   }
 
   async #onLinks(links: readonly string[], act: () => Promise<Micros>): Promise<Micros> {

@@ -7,9 +7,11 @@ import { noProcess } from "../../../rig/targets.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { pause } from "../../process/deadline.ts";
 import type { ContainerNode } from "../deployment.ts";
+import { crashContainer } from "./crash.ts";
 import { PROJECT_LABEL } from "./leftovers.ts";
 import { followLog } from "./logs.ts";
-import type { RunProject } from "./project.ts";
+import type { Outcome, RunProject } from "./project.ts";
+import { type StampedLine, sampleOf, stampedLinesOf } from "./saved-log.ts";
 
 const SETTLE_MS = 30_000;
 const CHECK_EVERY_MS = 500;
@@ -65,6 +67,8 @@ export class Container {
 interface Observer {
   onExit(exit: ProcessExit & { readonly isCrash?: boolean }): void;
   onStart(name: string, life: number): void;
+  /** Called when a run ends, for a sample of each log. */
+  onLog(name: string, line: StampedLine): void;
   onBroken(error: HarnessError): void;
 }
 
@@ -247,9 +251,13 @@ export class Containers {
 
   /** It may hold secrets. */
   async logOf(name: string): Promise<string> {
+    return (await this.#readLog(name)).all;
+  }
+
+  #readLog(name: string, ...flags: readonly string[]): Promise<Outcome> {
     const since = `--since=${this.#logsSince}`;
-    const command = ["docker", "logs", "--tail", LOG_LINES, since, name] as const;
-    return (await this.#project.attempt(command, { withinMs: SETTLE_MS })).all;
+    const command = ["docker", "logs", "--tail", LOG_LINES, since, ...flags, name] as const;
+    return this.#project.attempt(command, { withinMs: SETTLE_MS });
   }
 
   /** Writes each service's log to the run folder as it grows. */
@@ -279,8 +287,15 @@ export class Containers {
 
   async #saveLogs(runDir: string): Promise<void> {
     const save = async ({ node, name }: Container): Promise<void> => {
-      const log = this.#project.deployment.redact(await this.logOf(name));
-      writeFileSync(join(runDir, `${node.name}.log`), log);
+      const { redact } = this.#project.deployment;
+      // One stream may end inside a line, as after a prompt.
+      const { stdout, stderr } = await this.#readLog(name, "--timestamps");
+      const lines = stampedLinesOf(`${stdout}\n${stderr}`, redact);
+      for (const line of sampleOf(lines)) this.#observer.onLog(node.name, line);
+      writeFileSync(
+        join(runDir, `${node.name}.log`),
+        lines.map(({ text }) => `${text}\n`).join(""),
+      );
     };
     await Promise.allSettled(this.all.filter(({ lives }) => lives > 0).map(save));
   }
@@ -351,33 +366,4 @@ export class Containers {
     const hint = "Check the engine's log and its memory limit.";
     this.#observer.onBroken(new HarnessError("COMPOSE_FAILED", why, { hint }));
   }
-}
-
-const CRASH_WITHIN_MS = 60_000;
-const RIGHTS = ["--pid=host", "--network=none", "--read-only", "--cap-drop=ALL", "--cap-add=KILL"];
-/** It signals the process only if that still belongs to the container. */
-const CRASH_PROGRAM = `const [pid, id] = process.argv.slice(1);
-if (!require("fs").readFileSync("/proc/" + pid + "/cgroup", "latin1").includes(id)) process.exit(1);
-console.log(String(Date.now()));
-process.kill(Number(pid), "SIGKILL");`;
-
-/**
- * Ends a container so that Docker sees a crash. After `docker kill` no restart policy acts, and the
- * kernel ignores a SIGKILL that a container sends to its own first process. So the signal comes
- * from a short-lived container that sees the engine's processes.
- * @param holder any holder, whose image has Node
- * @returns the time of the signal, or null if the engine does not allow it
- */
-async function crashContainer(
-  project: RunProject,
-  name: string,
-  holder: string,
-): Promise<number | null> {
-  const format = "{{.State.Pid}} {{.Id}} {{.Image}}";
-  const lines = (await project.docker("inspect", "--format", format, name, holder)).split("\n");
-  const [[pid = "", id = ""] = [], [, , image = ""] = []] = lines.map((line) => line.split(" "));
-  const run = ["run", "--rm", `--name=${name}_crash`, ...RIGHTS, "--entrypoint=node"];
-  const command = ["docker", ...run, image, "-e", CRASH_PROGRAM, pid, id] as const;
-  const { isOk, stdout } = await project.attempt(command, { withinMs: CRASH_WITHIN_MS });
-  return isOk ? Number(stdout) : null;
 }

@@ -13,6 +13,7 @@ import { folderOf, newProjectName } from "./leftovers.ts";
 export interface Outcome {
   readonly isOk: boolean;
   readonly stdout: string;
+  readonly stderr: string;
   /** Both streams, in the order of arrival. It may hold secrets. */
   readonly all: string;
 }
@@ -58,18 +59,21 @@ export class RunProject {
   async attempt(command: CommandLine, { input = "", withinMs = 0 } = {}): Promise<Outcome> {
     const child = this.spawn(command);
     const timer = withinMs === 0 ? undefined : setTimeout(() => child.kill("SIGKILL"), withinMs);
-    let [stdout, all] = ["", ""];
+    let stdout = "";
+    let stderr = "";
+    let all = "";
     child.stdout.setEncoding("utf8").on("data", (chunk: string) => {
       stdout += chunk;
       all += chunk;
     });
     child.stderr.setEncoding("utf8").on("data", (chunk: string) => {
+      stderr += chunk;
       all += chunk;
     });
     child.stdin.end(input);
     const status = await new Promise((resolve) => child.once("close", resolve));
     clearTimeout(timer);
-    return { isOk: status === 0, stdout, all };
+    return { isOk: status === 0, stdout, stderr, all };
   }
 
   /** @throws HarnessError COMPOSE_FAILED */

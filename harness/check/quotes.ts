@@ -1,0 +1,111 @@
+/**
+ * Chooses what a run that did not pass quotes as evidence: the bodies of failed replies, and the
+ * last error lines of each log. The record has hidden the secrets in both.
+ */
+import { eventsNamed } from "../record/events.ts";
+import type { HistoryLine, Micros, Quote, RunEvent, VerdictDocument } from "../record/types.ts";
+import { isErrorLine } from "./error-lines.ts";
+import { faultsOf } from "./events.ts";
+
+/** These keep a finding on one screen. The report and the run folder have the rest. */
+const REPLIES_MAX = 2;
+const LOGS_MAX = 3;
+const LINES_MAX = 3;
+const LENGTH_MAX = 240;
+
+interface Seen {
+  readonly lines: readonly HistoryLine[];
+  readonly events: readonly RunEvent[];
+}
+
+interface LogLine {
+  readonly at: Micros;
+  readonly process: string;
+  readonly text: string;
+}
+
+interface Start {
+  /** When the first request was sent. */
+  readonly loadAt: Micros;
+  /** The first fault, or 0 without one. */
+  readonly from: Micros;
+}
+
+/** Absent if there is nothing to quote. */
+export function quotesOf({ lines, events }: Seen): Pick<VerdictDocument, "quotes"> {
+  const from = faultsOf(events)[0]?.at ?? 0;
+  const loadAt = lines.find((line) => line.type === "invoke")?.at ?? 0;
+  const quotes = [...repliesIn(lines, from), ...logsIn(events, { loadAt, from })];
+  return quotes.length === 0 ? {} : { quotes };
+}
+
+/** Texts that differ only in numbers, such as times and ids, say the same. */
+function gistOf(text: string): string {
+  return text.replace(/[\da-f]*\d[\da-f]*/gi, "0");
+}
+
+function clipped(text: string): string {
+  const line = text.trim();
+  return line.length <= LENGTH_MAX ? line : `${line.slice(0, LENGTH_MAX)}…`;
+}
+
+/** The commonest first. */
+function repliesIn(lines: readonly HistoryLine[], from: Micros): readonly Quote[] {
+  const byGist = new Map<string, Quote>();
+  for (const line of lines) {
+    if (!("body" in line) || !line.body || line.at < from) continue;
+    const gist = `${line.error} ${gistOf(line.body)}`;
+    const count = 1 + (byGist.get(gist)?.count ?? 0);
+    byGist.set(gist, { kind: "reply", source: line.error, text: clipped(line.body), count });
+  }
+  return [...byGist.values()].sort((left, right) => right.count - left.count).slice(0, REPLIES_MAX);
+}
+
+/** First the logs of processes that ended by themselves, and then those with the latest errors. */
+function logsIn(events: readonly RunEvent[], start: Start): readonly Quote[] {
+  const teardownAt = eventsNamed(events, "teardown")[0]?.at ?? Infinity;
+  const all = eventsNamed(events, "log")
+    .map(({ at, process = "", line = "" }): LogLine => ({ at, process, text: line }))
+    .filter(({ at, text }) => at <= teardownAt && text.trim() !== "");
+  const exits = eventsNamed(events, "exit").filter(
+    ({ expected, isCrash }) => expected === false || isCrash === true,
+  );
+  const logs = [...new Set(all.map(({ process }) => process))].map((name) => {
+    const own = all.filter(({ process }) => process === name);
+    const exitAt = exits.findLast(({ process }) => process === name)?.at;
+    const errors = newErrorsIn(own, start);
+    // A process may end without a word that looks like an error.
+    const lastWords =
+      exitAt === undefined ? [] : own.filter(({ at }) => at >= start.from && at <= exitAt);
+    return { hasExited: exitAt !== undefined, lines: errors.length > 0 ? errors : lastWords };
+  });
+  return logs
+    .filter(({ lines }) => lines.length > 0)
+    .sort(
+      (left, right) =>
+        Number(right.hasExited) - Number(left.hasExited) ||
+        (right.lines.at(-1)?.at ?? 0) - (left.lines.at(-1)?.at ?? 0),
+    )
+    .slice(0, LOGS_MAX)
+    .flatMap(({ lines }) => lastDistinct(lines));
+}
+
+/** An error that the load also caused before the first fault is not due to that fault. */
+function newErrorsIn(log: readonly LogLine[], { loadAt, from }: Start): readonly LogLine[] {
+  const errors = log.filter(({ text }) => isErrorLine(text));
+  const earlier = errors.filter(({ at }) => at >= loadAt && at < from);
+  const usual = new Set(earlier.map(({ text }) => gistOf(text)));
+  return errors.filter(({ at, text }) => at >= from && !usual.has(gistOf(text)));
+}
+
+function lastDistinct(lines: readonly LogLine[]): readonly Quote[] {
+  const byGist = new Map<string, Quote>();
+  for (const { process, text } of lines) {
+    const gist = gistOf(text);
+    const count = 1 + (byGist.get(gist)?.count ?? 0);
+    // A map keeps the order of insertion, and the last occurrence decides.
+    byGist.delete(gist);
+    byGist.set(gist, { kind: "log", source: process, text: clipped(text), count });
+  }
+  return [...byGist.values()].slice(-LINES_MAX);
+}
