@@ -6,6 +6,7 @@ import { cellOf } from "../../harness/record/cells.ts";
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
 import { scenarioOf } from "../model/campaign.ts";
 import { figuresOf, isIdle } from "../model/figures.ts";
+import { quoteTexts } from "../model/quotes.ts";
 import type { Results, RunEntry, RunSummary, TestCase } from "./summary.ts";
 
 const NOTHING_COMPARED = "no scenario, bed and seed passed both here and in the baseline";
@@ -78,7 +79,8 @@ function plannedCases({ command, runs, tests, campaign, skipped }: Results): rea
 
 function runCase(run: RunEntry): TestCase {
   const { scenario: group, seed, verdict: status, replay } = run.verdict;
-  return { group, name: `seed ${seed}`, status, why: figuresOf(run.verdict).reasons, replay, run };
+  const why = [...figuresOf(run.verdict).reasons, ...quoteTexts(run.verdict)];
+  return { group, name: `seed ${seed}`, status, why, replay, run };
 }
 
 function seedCases(state: CampaignState, runs: readonly RunEntry[]): readonly TestCase[] {

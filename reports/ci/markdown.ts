@@ -1,5 +1,6 @@
 /** GitHub-flavoured Markdown, for a job's step summary. */
 
+import { quoteTexts } from "../model/quotes.ts";
 import { markdownText, plainText } from "../support/escape.ts";
 import { casesOf, isTrouble } from "./cases.ts";
 import { headline, overviewNotes, overviewTable, TEXT_COLUMNS } from "./overview.ts";
@@ -25,11 +26,13 @@ export function renderMarkdown(summary: RunSummary): string {
   return `${blocks.join("\n\n")}\n\n`;
 }
 
-function failureBlocks({ group, name, status, why, replay }: TestCase): readonly string[] {
-  const text = `${group}, ${name}: ${why.join("; ")}`.slice(0, REASON_LENGTH_MAX);
-  return [
-    `**${status.toUpperCase()}** ${markdownText(text)}`,
-    // An indented code block has no closing fence that the command could contain.
-    ...(replay === undefined ? [] : [`    ${plainText(replay)}`]),
-  ];
+function failureBlocks({ group, name, status, why, replay, run }: TestCase): readonly string[] {
+  const quotes = run === undefined ? [] : quoteTexts(run.verdict);
+  const reasons = why.filter((line) => !quotes.includes(line));
+  const text = `${group}, ${name}: ${reasons.join("; ")}`.slice(0, REASON_LENGTH_MAX);
+  // An indented code block has no closing fence that its text could contain.
+  const code = [...quotes, ...(replay === undefined ? [] : [replay])].map(
+    (line) => `    ${plainText(line)}`,
+  );
+  return [`**${status.toUpperCase()}** ${markdownText(text)}`, ...code];
 }

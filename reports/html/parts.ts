@@ -1,6 +1,7 @@
 /** Building blocks shared by all report pages. Their styles are in assets/page.css. */
 import type { Verdict } from "../../harness/record/types.ts";
 import type { Fact } from "../model/fact.ts";
+import type { QuoteView } from "../model/quotes.ts";
 import { type Content, type Html, html } from "./template.ts";
 
 export function badge(verdict: Verdict, text: string = verdict.toUpperCase()): Html {
@@ -21,6 +22,15 @@ export function note(text: Content): Html {
 
 export function callout(tone: Verdict, title: string, text: Content): Html {
   return html`<p class="callout ${tone}"><strong>${title}</strong> ${text}</p>`;
+}
+
+/** An application's own words. Consecutive quotes with one label share it. */
+export function quoteList(quotes: readonly QuoteView[]): Content {
+  const items = quotes.map(({ label, text }, index) => [
+    label !== quotes[index - 1]?.label && html`<dt>${label}</dt>`,
+    html`<dd><code>${text}</code></dd>`,
+  ]);
+  return quotes.length > 0 && html`<dl class="quotes">${items}</dl>`;
 }
 
 /** A row of headline figures. */

@@ -1,6 +1,5 @@
 /** The HTML report of any number of runs. Import it lazily: the chart library is slow to load. */
 
-import * as Plot from "@observablehq/plot";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import { decisive } from "../ci/cases.ts";
@@ -8,13 +7,13 @@ import type { ScenarioNote } from "../ci/summary.ts";
 import type { ReportedRun } from "../model/details.ts";
 import { figuresOf } from "../model/figures.ts";
 import { clipped, counted, formatMs, whole } from "../model/format.ts";
-import { groupBy, largest } from "../model/lists.ts";
-import { type Matrix, type MatrixCell, matrixOf } from "../model/matrix.ts";
+import { gatesOverRuns } from "../model/gates.ts";
+import { matrixOf } from "../model/matrix.ts";
 import { serviceTableOf } from "../model/service-table.ts";
 import { summaryView } from "../model/summary.ts";
 import { testedByAll } from "../model/tested.ts";
-import { caveatsOf, totalsOf, worstFirst } from "../model/totals.ts";
-import { decades, svg } from "./chart.ts";
+import { totalsOf, worstFirst } from "../model/totals.ts";
+import { matrixSection } from "./matrix.ts";
 import { page } from "./page.ts";
 import { badge, callout, cards, header, note, searchable, section, table } from "./parts.ts";
 import { runPage } from "./run.ts";
@@ -95,6 +94,7 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
     services !== null && [
       findingsOf(services, link),
       tableSection(services, link),
+      gateSection(runs, link),
       callMap(services.calls),
     ],
     failed.map((run) =>
@@ -106,11 +106,22 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
     runs.length > 0 &&
       services === null && [
         cards(totalsOf(runs)),
+        gateSection(runs, link),
         matrixSection(matrixOf(runs), link),
         runList(runs, link),
       ],
     skipped.length > 0 && section("Skipped", table(["Scenario", "Reason"], skipped)),
   ];
+}
+
+/** Nothing if no run had a gate. */
+function gateSection(runs: readonly VerdictDocument[], link: LinkToRun): Content {
+  const rows = gatesOverRuns(runs).map(({ verdict, held, judged, worst }) => [
+    verdict === "exempt" ? html`<span class="badge muted">EXEMPT</span>` : badge(verdict),
+    html`<span class="nowrap">${whole(held)} of ${counted(judged, "run")}</span>`,
+    html`<div class="prose">${link(worst.run, worst.run.scenario)}: ${worst.why}</div>`,
+  ]);
+  return rows.length > 0 && section("Gates", table(["Result", "Held in", "Worst run"], rows));
 }
 
 function runList(runs: readonly VerdictDocument[], link: LinkToRun): Html {
@@ -139,71 +150,4 @@ function reason(run: VerdictDocument): string {
 function linkedPage(run: ReportedRun, index: number): Html {
   const body = runPage(run, { hasCharts: index < SHOWN.charts, eventsMax: LINKED_EVENTS_MAX });
   return html`<article class="run" id="run-${index + 1}"><p><a href="#">← All runs</a></p>${body}</article>`;
-}
-
-const BINS_PER_DECADE = 12;
-
-function matrixSection({ columns, rows }: Matrix, link: LinkToRun): Html {
-  const all = rows.flatMap(({ cells }) => cells.flatMap((cell) => cell?.downtimes ?? []));
-  const ticks = decades(1, Math.max(1, largest(all.filter(Number.isFinite)) ?? 1));
-  const body = rows.map(({ name, faults, cells }) => [
-    html`<strong>${name}</strong><br><span class="muted">${faults.join(", ")}</span>`,
-    ...cells.map((cell) => (cell === null ? note("not run") : distribution(cell, ticks, link))),
-  ]);
-  return section(
-    "Downtime by fault and level",
-    note("Runs passed, and a histogram of each run's longest downtime on a shared log scale."),
-    table(["Fault", ...columns], body),
-  );
-}
-
-function distribution(cell: MatrixCell, ticks: readonly number[], link: LinkToRun): Html {
-  const { verdict, passed, runs, downtimes } = cell;
-  const ended = downtimes.filter(Number.isFinite);
-  return html`<div class="distribution">
-${link(runs[0], badge(verdict, `${whole(passed)}/${whole(runs.length)}`))}
-${ended.length > 0 && histogram(ended, ticks)}<span>${figures(cell)}</span></div>
-<small class="unknown">${caveatsOf(runs).join(", ")}</small>`;
-}
-
-function figures({ downtime: { n, p50, max }, runs }: MatrixCell): Content {
-  if (n === 0) return "not measured";
-  const found = n === 1 ? formatMs(max) : html`p50 ${formatMs(p50)}<br>max ${formatMs(max)}`;
-  return [found, n < runs.length && html`<br>${whole(runs.length - n)} not measured`];
-}
-
-function histogram(downtimes: readonly number[], ticks: readonly number[]): Html {
-  const binOf = (ms: number): number => Math.floor(Math.log10(Math.max(ms, 1)) * BINS_PER_DECADE);
-  const edge = (bin: number): number => 10 ** (bin / BINS_PER_DECADE);
-  const bins = [...groupBy(downtimes, (ms) => String(binOf(ms)))].map(([bin, { length }]) => {
-    return { from: edge(Number(bin)), to: edge(Number(bin) + 1), runs: length };
-  });
-  return svg({
-    width: 230,
-    height: 36,
-    marginTop: 2,
-    marginBottom: 16,
-    marginLeft: 14,
-    marginRight: 14,
-    x: {
-      type: "log",
-      domain: [1, ticks.at(-1)],
-      ticks,
-      tickSize: 2,
-      label: null,
-      tickFormat: (ms: number) => (ms < 1_000 ? `${ms} ms` : `${ms / 1_000} s`),
-    },
-    y: { axis: null },
-    marks: [
-      Plot.ruleY([0], { stroke: "var(--line)" }),
-      // The outline keeps a single outlier visible beside a bin of thousands.
-      Plot.rectY(bins, {
-        x1: "from",
-        x2: "to",
-        y: "runs",
-        fill: "var(--blue)",
-        stroke: "var(--blue)",
-      }),
-    ],
-  });
 }

@@ -4,8 +4,9 @@ import type { Call, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
 import { figuresOf } from "../model/figures.ts";
 import { clipped } from "../model/format.ts";
+import { quoteViews } from "../model/quotes.ts";
 import { MEASURES, type ServiceTable, type TableCell } from "../model/service-table.ts";
-import { badge, callout, command, note, section, table } from "./parts.ts";
+import { badge, callout, command, note, quoteList, section, table } from "./parts.ts";
 import { type Content, type Html, html } from "./template.ts";
 
 /** Wraps content in a link to a run's page, if it has one. */
@@ -21,6 +22,7 @@ export function findingsOf({ findings }: ServiceTable, link: LinkToRun): Content
       link(run, title),
       figuresOf(run).reasons.map((why) => html`<br>${clipped(why, 500)}`),
     ]),
+    quoteList(quoteViews(run)),
     command("Repeat", storedCommand(run.replay)),
   ]);
 }
@@ -34,13 +36,15 @@ export function tableSection({ rows, notes }: ServiceTable, link: LinkToRun): Ht
   return section("Services against faults", drawn, notes.map(note));
 }
 
-function cellView({ run, result, measures }: TableCell, link: LinkToRun): Content {
+function cellView({ run, result, isIntermittent, measures }: TableCell, link: LinkToRun): Content {
   const tone = result === "not exercised" || result === "slower" ? "unknown" : result;
   const lines = MEASURES.map(
-    (name) => html`<dt>${name}</dt><dd>${measures[name].map((it) => html`<div>${it}</div>`)}</dd>`,
+    (name) =>
+      html`<dt>${name}</dt><dd>${measures[name].map((line) => html`<div>${line}</div>`)}</dd>`,
   );
   return [
     link(run, badge(tone, result.toUpperCase())),
+    isIntermittent && html` <small class="fail">intermittent</small>`,
     result !== "not exercised" && html`<dl>${lines}</dl>`,
   ];
 }

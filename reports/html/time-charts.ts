@@ -33,6 +33,8 @@ const OUTCOMES = [
 
 const MARGINS = { marginLeft: 48, marginRight: 8, marginTop: 8, marginBottom: 24 };
 const CHARACTER_PIXELS = 6.5;
+/** A longer name would take a quarter of a chart on a phone. */
+const SERVICE_NAME_MAX = 12;
 const LANE_PIXELS = 38;
 
 export function timeCharts(recorded: Timeline, { intervals, intervalMs }: Traffic): Content {
@@ -51,13 +53,24 @@ export function timeCharts(recorded: Timeline, { intervals, intervalMs }: Traffi
   );
 }
 
-function overTime(
-  { end, faults, auditPauses, leaders }: Timeline,
-  width: number,
-  options: Plot.PlotOptions,
-): Plot.PlotOptions {
+/** A service's name is its own label. */
+function laneLabel(host: string, { isStack }: Timeline): string {
+  return isStack ? clipped(host, SERVICE_NAME_MAX) : `host ${host}`;
+}
+
+/** The same in every chart, so that their time axes line up. */
+function marginLeftOf(timeline: Timeline): number {
+  const lengths = timeline.hosts.map((host) => laneLabel(host, timeline).length);
+  return timeline.isStack
+    ? Math.max(MARGINS.marginLeft, Math.max(...lengths) * CHARACTER_PIXELS)
+    : MARGINS.marginLeft;
+}
+
+function overTime(timeline: Timeline, width: number, options: Plot.PlotOptions): Plot.PlotOptions {
+  const { end, faults, auditPauses, leaders } = timeline;
   return {
     ...MARGINS,
+    marginLeft: marginLeftOf(timeline),
     ...options,
     x: { domain: [0, end], label: null, ticks: width / 80, tickFormat: (at: number) => `${at} s` },
     color: { type: "identity" },
@@ -84,51 +97,54 @@ function overTime(
 
 function hostLanes(timeline: Timeline): Html {
   const { hosts, states, faults, end } = timeline;
-  const lanes = chart("State of each host over time", (width) => {
-    const perSecond = (width - MARGINS.marginLeft - MARGINS.marginRight) / end;
-    const fits = (text: string, from: number, to: number): boolean =>
-      (text.length + 1) * CHARACTER_PIXELS < (to - from) * perSecond;
-    const bar = { x1: "from", x2: "to", y: "host" };
-    return overTime(timeline, width, {
-      height: 44 + LANE_PIXELS * hosts.length,
-      marginTop: 20,
-      y: {
-        domain: hosts,
-        label: null,
-        tickSize: 0,
-        padding: 0.2,
-        tickFormat: (host: string) => `host ${host}`,
-      },
-      marks: [
-        Plot.barX(states, {
-          ...bar,
-          insetBottom: 6,
-          fill: ({ state }: HostSpan) => stateView(state).colour,
-          title: (span: HostSpan) =>
-            during(`host ${span.host} ${stateView(span.state).label}`, span),
-        }),
-        Plot.ruleY(states, { ...bar, filter: "runsVm", dy: 12, strokeWidth: 3 }),
-        Plot.text(
-          states.filter(({ state, from, to }) => fits(stateView(state).label, from, to)),
-          {
-            x: "from",
-            y: "host",
-            text: ({ state }: HostSpan) => stateView(state).label,
-            textAnchor: "start",
-            dx: 5,
-            dy: -3,
-            fill: "var(--panel)",
-          },
-        ),
-        Plot.text(
-          faults.filter(({ label, from }, index) =>
-            fits(label, from, faults[index + 1]?.from ?? end),
+  const lanes = chart(
+    `State of each ${timeline.isStack ? "service" : "host"} over time`,
+    (width) => {
+      const perSecond = (width - marginLeftOf(timeline) - MARGINS.marginRight) / end;
+      const fits = (text: string, from: number, to: number): boolean =>
+        (text.length + 1) * CHARACTER_PIXELS < (to - from) * perSecond;
+      const bar = { x1: "from", x2: "to", y: "host" };
+      return overTime(timeline, width, {
+        height: 44 + LANE_PIXELS * hosts.length,
+        marginTop: 20,
+        y: {
+          domain: hosts,
+          label: null,
+          tickSize: 0,
+          padding: 0.2,
+          tickFormat: (host: string) => laneLabel(host, timeline),
+        },
+        marks: [
+          Plot.barX(states, {
+            ...bar,
+            insetBottom: 6,
+            fill: ({ state }: HostSpan) => stateView(state).colour,
+            title: (span: HostSpan) =>
+              during(`${laneLabel(span.host, timeline)} ${stateView(span.state).label}`, span),
+          }),
+          Plot.ruleY(states, { ...bar, filter: "runsVm", dy: 12, strokeWidth: 3 }),
+          Plot.text(
+            states.filter(({ state, from, to }) => fits(stateView(state).label, from, to)),
+            {
+              x: "from",
+              y: "host",
+              text: ({ state }: HostSpan) => stateView(state).label,
+              textAnchor: "start",
+              dx: 5,
+              dy: -3,
+              fill: "var(--panel)",
+            },
           ),
-          { x: "from", text: "label", frameAnchor: "top-left", dy: -14, fill: FAULT_COLOUR },
-        ),
-      ],
-    });
-  });
+          Plot.text(
+            faults.filter(({ label, from }, index) =>
+              fits(label, from, faults[index + 1]?.from ?? end),
+            ),
+            { x: "from", text: "label", frameAnchor: "top-left", dy: -14, fill: FAULT_COLOUR },
+          ),
+        ],
+      });
+    },
+  );
   const views = states.map(({ state }) => stateView(state));
   return html`${legend([
     ...new Map(views.map((view) => [view.label, view])).values(),
@@ -148,6 +164,7 @@ function serverLogs(timeline: Timeline): Content {
     const shown = group.slice(0, LOG_LINES_SHOWN).map(({ text }) => clipped(text, 200));
     return {
       ...group[0],
+      colour: group.some(({ isError }) => isError) ? FAULT_COLOUR : "var(--grey)",
       text: [...shown, ...(hidden > 0 ? [`and ${hidden} more`] : [])].join("\n"),
     };
   });
@@ -155,11 +172,26 @@ function serverLogs(timeline: Timeline): Content {
   const drawing = chart("Log lines of each server over time", (width) =>
     overTime(timeline, width, {
       height: 36 + 18 * nodes.length,
-      y: { domain: nodes, label: null, tickSize: 0, type: "band", padding: 0.25 },
-      marks: [Plot.tickX(marks, { x: "at", y: "host", strokeWidth: width / 300, title: "text" })],
+      y: {
+        domain: nodes,
+        tickFormat: (node: string) => clipped(node, SERVICE_NAME_MAX),
+        label: null,
+        tickSize: 0,
+        type: "band",
+        padding: 0.25,
+      },
+      marks: [
+        Plot.tickX(marks, {
+          x: "at",
+          y: "host",
+          stroke: "colour",
+          strokeWidth: width / 300,
+          title: "text",
+        }),
+      ],
     }),
   );
-  return html`<h3>Server logs (point at a mark, or search the events)</h3>${drawing}`;
+  return html`<h3>Logs (errors are red; point at a mark for its lines)</h3>${drawing}`;
 }
 
 function servedBy(timeline: Timeline, intervals: readonly Interval[]): Content {
@@ -225,7 +257,11 @@ function stacked(
   intervals: readonly Interval[],
 ): Content {
   const points = series.flatMap(({ colour, rateIn }) =>
-    intervals.map((it) => ({ at: (it.from + it.to) / 2, rate: rateIn(it), colour })),
+    intervals.map((interval) => ({
+      at: (interval.from + interval.to) / 2,
+      rate: rateIn(interval),
+      colour,
+    })),
   );
   return chart(title, (width) =>
     overTime(timeline, width, {

@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
+import { usesServices } from "../../harness/record/beds.ts";
 import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
@@ -56,7 +57,7 @@ export function readDetails({ verdict, record }: ReportedRun): RunDetails {
       damage.add(describeDamage(error));
     }
   }
-  const timeline = timelineOf(events);
+  const timeline = timelineOf(events, usesServices(verdict.bed));
   return { vm, timeline, traffic, audits: auditsOf(events), conflicts, damage: [...damage] };
 }
 

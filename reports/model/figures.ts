@@ -1,7 +1,12 @@
 /** The figures of one run. Every report format, batch, baseline and comparison reads them here. */
 import { codeOf } from "../../harness/check/codes.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
-import type { CheckResult, Recovery, VerdictDocument } from "../../harness/record/types.ts";
+import type {
+  CheckResult,
+  Intermittent,
+  Recovery,
+  VerdictDocument,
+} from "../../harness/record/types.ts";
 import { whole } from "./format.ts";
 import { largest } from "./lists.ts";
 
@@ -61,9 +66,15 @@ export function figuresOf(run: VerdictDocument): RunFigures {
     reasons: [
       ...(broken === null ? [] : [`${broken.code}: ${broken.message}`]),
       ...problems.map(({ name, why }) => `${name}: ${why}`),
+      ...(run.intermittent === undefined ? [] : [intermittenceOf(run.intermittent)]),
     ],
     caveats: caveatsOf(run),
   };
+}
+
+function intermittenceOf({ after }: Intermittent): string {
+  const other = after.length === 0 ? "" : `, or depend on the cells before it: ${after.join(", ")}`;
+  return `A repeat on a fresh stack did not show this. It may depend on timing${other}.`;
 }
 
 /** No request depended on what the faults hit, and nothing else is wrong with the run. */

@@ -1,5 +1,6 @@
 /** What one fault cost the clients of one site, in words. */
 import type { Latency, Recovery } from "../../harness/record/types.ts";
+import { faultLabel } from "../trace/stack-words.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
 import { counted, instant, ms, whole } from "./format.ts";
 import { type Stage, stagesOf } from "./stages.ts";
@@ -13,18 +14,18 @@ export interface RecoveryView {
   readonly facts: readonly Fact[];
 }
 
-export function recoveryView(entry: Recovery): RecoveryView {
+export function recoveryView(entry: Recovery, isStack = false): RecoveryView {
   const site = entry.site === undefined ? "" : `, clients at ${entry.site}`;
   const vm = entry.vm === undefined ? "" : `; slowest VM: ${entry.vm}`;
   const stages = stagesOf(entry);
   return {
-    fault: `${entry.fault} of ${entry.target}${site}${vm}`,
+    fault: `${faultLabel(entry.fault, entry.target, isStack)}${site}${vm}`,
     downtime: downtime(entry),
     stages,
     facts: [
       downtime(entry),
       ...optional("stages", stages.map(({ text }) => text).join(" + ")),
-      { label: "redundancy", value: redundancy(entry) },
+      isStack ? readiness(entry) : { label: "redundancy", value: redundancy(entry) },
       ...optional("other stalls", otherStalls(entry)),
       ...minor(latencies(entry)),
     ],
@@ -79,6 +80,14 @@ function downtime({ interruptionMs, measuredMs, resolutionMs, silentMs }: Recove
   if (interruptionMs !== null) return { label, value: ms(measuredMs), detail: error };
   const why = silence || "; the client process ran too late for a precise figure";
   return unknown(label, `measured ${ms(measuredMs)} ${error}${why}`);
+}
+
+/** A service is up if it runs and passes any health check. */
+function readiness({ redundantMs }: Recovery): Fact {
+  const label = "services";
+  if (redundantMs === null) return { label, value: "not all up again in this run" };
+  const value = redundantMs === 0 ? "all stayed up" : `all up again after ${ms(redundantMs)}`;
+  return { label, value };
 }
 
 function redundancy({ redundantMs }: Recovery): string {

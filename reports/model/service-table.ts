@@ -14,6 +14,8 @@ export interface TableCell {
   /** Of several seeds, the worst. */
   readonly run: VerdictDocument;
   readonly result: Verdict | "not exercised" | "slower";
+  /** It failed, but another run of it did not. */
+  readonly isIntermittent: boolean;
   /** The lines of each measure. */
   readonly measures: Readonly<Record<(typeof MEASURES)[number], readonly string[]>>;
 }
@@ -44,25 +46,30 @@ export function serviceTableOf(
   const rows = groups.map(([row, own]) => ({
     service: own.find(({ recovery }) => recovery[0])?.recovery[0]?.target.split(" ")[0] ?? row,
     cells: CELL_FAULTS.map((fault) => {
-      const run = own.find((it) => cellOf(it)?.fault === fault);
-      return run === undefined ? null : cellFor(run, slower);
+      const [worst, ...others] = own.filter((run) => cellOf(run)?.fault === fault);
+      return worst === undefined ? null : cellFor(worst, others, slower);
     }),
   }));
   const findings = ordered
     .filter((run) => run.verdict !== "pass" && !isIdle(run))
-    .map((run) => ({ run, title: `${run.scenario}: ${damageOf(run)}` }));
+    .map((run) => ({
+      run,
+      title: `${run.scenario}: ${damageOf(run)}${run.intermittent ? " (intermittent)" : ""}`,
+    }));
   rows.sort((left, right) => left.service.localeCompare(right.service, "en"));
   return { rows, findings, notes: notesOf(rows), calls: callsOf(runs) };
 }
 
 function bySeverity(left: VerdictDocument, right: VerdictDocument): number {
-  const [one, other] = [left, right].map((run) => [
+  const ranksOf = (run: VerdictDocument): readonly number[] => [
     isIdle(run) ? -WORST_FIRST.length : -WORST_FIRST.indexOf(run.verdict),
     run.lost.acknowledged,
     Number(recoveredOf(run) === "no"),
     Math.min(figuresOf(run).downtimeMs ?? 0, Number.MAX_VALUE),
-  ]);
-  return one?.map((it, index) => (other?.[index] ?? 0) - it).find((it) => it !== 0) ?? 0;
+  ];
+  const others = ranksOf(right);
+  const differences = ranksOf(left).map((rank, index) => (others[index] ?? 0) - rank);
+  return differences.find((difference) => difference !== 0) ?? 0;
 }
 
 function damageOf(run: VerdictDocument): string {
@@ -93,7 +100,11 @@ function time(ms: number | null): string {
   return ms < 999.5 ? `${whole(ms)} ms` : `${(ms / 1_000).toFixed(1)} s`;
 }
 
-function cellFor(run: VerdictDocument, slower: readonly string[]): TableCell {
+function cellFor(
+  run: VerdictDocument,
+  others: readonly VerdictDocument[],
+  slower: readonly string[],
+): TableCell {
   const { downtimeMs, lostWrites, faultWriteP99Ms } = figuresOf(run);
   const failures = failuresOf(run);
   const isSlower = run.verdict === "pass" && slower.includes(run.scenario);
@@ -105,7 +116,9 @@ function cellFor(run: VerdictDocument, slower: readonly string[]): TableCell {
     p99: [time(faultWriteP99Ms)],
   };
   const verdict = isSlower ? "slower" : run.verdict;
-  return { run, result: isIdle(run) ? "not exercised" : verdict, measures };
+  const hasPassedToo = others.some((other) => other.verdict === "pass");
+  const isIntermittent = run.intermittent !== undefined || (run.verdict === "fail" && hasPassedToo);
+  return { run, result: isIdle(run) ? "not exercised" : verdict, isIntermittent, measures };
 }
 
 function notesOf(rows: ServiceTable["rows"]): readonly string[] {
@@ -127,12 +140,12 @@ function notesOf(rows: ServiceTable["rows"]): readonly string[] {
     ...(runs.some(({ overload }) => overload !== undefined)
       ? ["! The machine or the stack was overloaded; times may be too high."]
       : []),
-    ...listed(idle, (it) => `Not exercised, because no request depends on it: ${it}.`),
+    ...listed(idle, (list) => `Not exercised, because no request depends on it: ${list}.`),
     ...listed(
       runs.flatMap(({ system }) => system?.withoutPolicy ?? []),
-      (it) => `No restart policy, so Faultline started it after the crash: ${it}.`,
+      (list) => `No restart policy, so Faultline started it after the crash: ${list}.`,
     ),
-    ...[...warnings].map((it) => `Warning: ${it.replace(/\.$/, "")}.`),
+    ...[...warnings].map((warning) => `Warning: ${warning.replace(/\.$/, "")}.`),
   ];
 }
 
@@ -149,14 +162,17 @@ function callsOf(runs: readonly VerdictDocument[]): readonly Call[] {
 export function gridOf({ rows }: ServiceTable): readonly (readonly string[])[] {
   const body = rows.flatMap(({ service, cells }) => [
     [service, ...cells.map((cell) => cell?.result.replace(/^(fail|broken)$/, upper) ?? "-")],
+    ...(cells.some((cell) => cell?.isIntermittent)
+      ? [["", ...cells.map((cell) => (cell?.isIntermittent ? "intermittent" : ""))]]
+      : []),
     ...MEASURES.flatMap((measure) => {
-      const lists = cells.map((it) =>
-        it?.result === "not exercised" ? [] : it?.measures[measure],
+      const lists = cells.map((cell) =>
+        cell?.result === "not exercised" ? [] : cell?.measures[measure],
       );
-      return Array.from({ length: Math.max(...lists.map((it) => it?.length ?? 0)) }, (_, line) => [
-        line === 0 ? ` ${measure}` : "",
-        ...lists.map((list) => list?.[line] ?? ""),
-      ]);
+      return Array.from(
+        { length: Math.max(...lists.map((list) => list?.length ?? 0)) },
+        (_, line) => [line === 0 ? ` ${measure}` : "", ...lists.map((list) => list?.[line] ?? "")],
+      );
     }),
   ]);
   return [["service", ...CELL_FAULTS], ...body];

@@ -1,5 +1,6 @@
 /** A verdict in words. The terminal and the HTML report both render this, so they agree. */
 import { worstVerdict } from "../../harness/check/verdict.ts";
+import { usesServices } from "../../harness/record/beds.ts";
 import { isExternal } from "../../harness/record/level.ts";
 import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
@@ -7,6 +8,7 @@ import { type Fact, minor, optional, unknown } from "./fact.ts";
 import { failuresOf, figuresOf, isExpectedViolation } from "./figures.ts";
 import { counted, instant, labelOfKey, ms, whole } from "./format.ts";
 import { sum } from "./lists.ts";
+import { type QuoteView, quoteViews } from "./quotes.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
 import { slowestRecoveries, vmFacts } from "./vms.ts";
 
@@ -15,6 +17,8 @@ export interface SummaryView {
   readonly replay: string;
   /** Why the run did not pass, most serious first. */
   readonly problems: readonly Fact[];
+  /** The failed replies and error lines behind the problems. */
+  readonly quotes: readonly QuoteView[];
   /** What a run that passed has exercised and checked, and what it has not. */
   readonly tested: readonly Fact[];
   readonly recoveries: readonly RecoveryView[];
@@ -32,26 +36,28 @@ export interface SummaryView {
 }
 
 export function summaryView(document: VerdictDocument): SummaryView {
-  const { seed, bed, level, recovery, operations, proxy, commit, intendedOutage } = document;
+  const { seed, bed, recovery, operations, proxy, commit, intendedOutage } = document;
   const { system } = document;
   const { ok, fail, info } = operations;
   const { worst, problems: troubles } = figuresOf(document);
-  const view = worst === null ? null : recoveryView(worst);
+  const isStack = usesServices(bed);
+  const view = worst === null ? null : recoveryView(worst, isStack);
   const gated = (fact: Fact, ...names: GateName[]): Fact => withGateTone(fact, names, document);
   return {
-    setting: `seed ${seed}, bed ${bed}, ${isExternal({ level }) ? `${system?.name} ${system?.version ?? ""}`.trim() : [`level ${level}`, ...(level > 1 && system?.version !== undefined ? [system.version] : [])].join(", ")}`,
+    setting: `seed ${seed}, bed ${bed}, ${subjectOf(document)}`,
     replay: storedCommand(document.replay),
     problems: problems(document, troubles),
+    quotes: quoteViews(document),
     tested: [
       ...optional("exercised", document.tested?.summary),
       ...optional("not exercised", document.tested && system?.notExercised?.join(", "), "unknown"),
     ],
-    recoveries: slowestRecoveries(document).map(recoveryView),
+    recoveries: slowestRecoveries(document).map((entry) => recoveryView(entry, isStack)),
     vms: vmFacts(document),
     worst: view && { ...view, downtime: gated(view.downtime, "maxDowntimeMs") },
     headline: [
       gated(lostWrites(document), "maxLostWrites", "maxRpoMs"),
-      ...(isExternal({ level }) ? [copies(document)] : level < 2 ? [] : [divergence(document)]),
+      ...differences(document),
       gated(availability(document), "minAvailability"),
       ...failedRequests(document),
     ],
@@ -79,12 +85,34 @@ export function summaryView(document: VerdictDocument): SummaryView {
         },
         passedChecks(document),
       ]),
-      ...(document.notJudged ?? [])
+      ...notJudgedOf(document)
         .filter(({ name }) => name !== "divergence")
         .map(({ name, why }) => ({ label: "not judged", value: name, detail: why })),
       ...minor([...optional("proxy", proxy), ...optional("commit", commit)]),
     ],
   };
+}
+
+function subjectOf({ level, system }: VerdictDocument): string {
+  if (isExternal({ level })) return `${system?.name} ${system?.version ?? ""}`.trim();
+  const guest = level > 1 && system?.version !== undefined ? `, ${system.version}` : "";
+  return `level ${level}${guest}`;
+}
+
+/** A stack is an application, unless its client could compare the copies of a database. */
+function hasCopies({ bed, checks }: VerdictDocument): boolean {
+  return !usesServices(bed) || checks.some(({ name }) => name === "divergence");
+}
+
+/** The checks that had nothing to judge, without those that mean nothing for an application. */
+export function notJudgedOf(document: VerdictDocument): NonNullable<VerdictDocument["notJudged"]> {
+  const { notJudged = [] } = document;
+  return hasCopies(document) ? notJudged : notJudged.filter(({ name }) => name !== "divergence");
+}
+
+function differences(document: VerdictDocument): readonly Fact[] {
+  if (isExternal(document)) return hasCopies(document) ? [copies(document)] : [];
+  return document.level < 2 ? [] : [divergence(document)];
 }
 
 function failedRequests(document: VerdictDocument): readonly Fact[] {
@@ -167,7 +195,8 @@ function divergence({ checks, divergence: found, vms }: VerdictDocument): Fact {
 }
 
 function copies({ checks, notJudged = [], divergence: found }: VerdictDocument): Fact {
-  const [label, { unit, silentBlocks, knownBlocks }] = ["divergence", found];
+  const label = "divergence";
+  const { unit, silentBlocks, knownBlocks } = found;
   const check = checks.find(({ name }) => name === label);
   const skipped = notJudged.find(({ name }) => name === label);
   if (check === undefined) return { label, value: "not checked", detail: skipped?.why ?? "" };
@@ -175,7 +204,7 @@ function copies({ checks, notJudged = [], divergence: found }: VerdictDocument):
   const count = silentBlocks + knownBlocks;
   if (count === 0) return { label, value: "none", detail: check.why };
   const isFailed = checks.some(
-    (it) => it.verdict === "fail" && [label, "catch-up"].includes(it.name),
+    ({ name, verdict }) => verdict === "fail" && [label, "catch-up"].includes(name),
   );
   const detail = `${whole(silentBlocks)} diverged, ${whole(knownBlocks)} behind`;
   return { label, value: counted(count, unit), detail, tone: isFailed ? "fail" : "unknown" };

@@ -1,8 +1,10 @@
 /** Turns a run's events into host lanes, fault spans and a log. Times are in seconds. */
+import { isErrorLine } from "../../harness/check/error-lines.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { type HostState, processesIn } from "../trace/columns.ts";
 import { wordOf } from "../trace/recorded.ts";
 import { type Row, rowsOf } from "../trace/rows.ts";
+import { faultLabel } from "../trace/stack-words.ts";
 import { createStory } from "../trace/story.ts";
 import { seconds } from "./format.ts";
 
@@ -27,7 +29,13 @@ export interface Moment {
   readonly text: string;
 }
 
+export interface LogLine extends Moment {
+  readonly isError: boolean;
+}
+
 export interface Timeline {
+  /** The hosts are the services of a compose file. */
+  readonly isStack: boolean;
   readonly end: number;
   readonly hosts: readonly string[];
   readonly states: readonly HostSpan[];
@@ -37,8 +45,8 @@ export interface Timeline {
   readonly auditPauses: readonly Span[];
   /** Each takeover and re-election. */
   readonly leaders: readonly Moment[];
-  /** The output of an adapter's nodes, by the time at which it was read. */
-  readonly serverLogs: readonly Moment[];
+  /** The output of an adapter's nodes or of a stack's services. */
+  readonly serverLogs: readonly LogLine[];
   readonly log: readonly Row[];
   /** The rows of `log` from the first fault on, as plain sentences. */
   readonly story: readonly Row[];
@@ -47,7 +55,7 @@ export interface Timeline {
 /** A host in one of these states may still hold the VM, but does not run it. */
 const VM_HALTED: ReadonlySet<HostState> = new Set(["paused", "suspended", "blocked", "stopped"]);
 
-export function timelineOf(events: readonly RunEvent[]): Timeline {
+export function timelineOf(events: readonly RunEvent[], isStack = false): Timeline {
   const processes = processesIn(events);
   const rows = rowsOf({ events, history: null }, { processes, vm: null });
   // Teardown stops the hosts one by one, which would look like another failure.
@@ -55,10 +63,11 @@ export function timelineOf(events: readonly RunEvent[]): Timeline {
   const shown = rows.filter(({ at }) => at <= endUs);
   const end = seconds(endUs);
   return {
+    isStack,
     end,
     hosts: processes.hosts,
     states: processes.hosts.flatMap((host, lane) => hostSpans(shown, host, lane, end)),
-    faults: faultSpans(shown, end),
+    faults: faultSpans(shown, end, isStack),
     auditPauses: auditPauses(events),
     leaders: shown
       .filter(({ event }) => event?.what === "promoted" || event?.what === "re-elected")
@@ -66,14 +75,17 @@ export function timelineOf(events: readonly RunEvent[]): Timeline {
       .map(({ at, event, text }) => ({ at: seconds(at), host: wordOf(event?.["host"]), text })),
     serverLogs: shown
       .filter(({ what }) => what === "log")
-      .map(({ at, who, text }) => ({ at: seconds(at), host: who, text })),
+      .map(({ at, who, event }) => {
+        const text = wordOf(event?.["line"]);
+        return { at: seconds(at), host: who, text, isError: isErrorLine(text) };
+      }),
     log: rows.filter(({ noise }) => noise === null || noise === "log"),
-    story: storyOf(shown),
+    story: storyOf(shown, isStack),
   };
 }
 
-function storyOf(rows: readonly Row[]): readonly Row[] {
-  const tell = createStory();
+function storyOf(rows: readonly Row[], isStack: boolean): readonly Row[] {
+  const tell = createStory(isStack);
   const told = rows.flatMap((row) => {
     const text = row.event === null ? null : tell(row.event, row);
     return text === null ? [] : { ...row, text };
@@ -95,7 +107,8 @@ export function mostImportant(log: readonly Row[], limit: number): readonly Row[
 function hostSpans(rows: readonly Row[], host: string, lane: number, end: number): HostSpan[] {
   const changes: Omit<HostSpan, "to">[] = [];
   for (const { at, after } of rows) {
-    const [cell, last] = [after.hosts[lane], changes.at(-1)];
+    const cell = after.hosts[lane];
+    const last = changes.at(-1);
     if (cell === undefined) continue;
     const { state } = cell;
     const runsVm = cell.hasVm && !VM_HALTED.has(state);
@@ -116,12 +129,13 @@ function auditPauses(events: readonly RunEvent[]): readonly Span[] {
   return start === undefined ? [] : [{ from: seconds(start.at), to: seconds(audit.at) }];
 }
 
-function faultSpans(rows: readonly Row[], end: number): readonly FaultSpan[] {
+function faultSpans(rows: readonly Row[], end: number, isStack: boolean): readonly FaultSpan[] {
   const spans: { label: string; step: unknown; from: number; to: number }[] = [];
   for (const { at, event, mark } of rows) {
     if (event?.what !== "fault") continue;
-    const label = `${wordOf(event.fault)} of ${wordOf(event.target)}`;
-    const [step, now] = [event.step, seconds(at)];
+    const label = faultLabel(wordOf(event.fault), wordOf(event.target), isStack);
+    const { step } = event;
+    const now = seconds(at);
     if (event.state === "injected") {
       spans.push({ label, step, from: now, to: mark === "command" ? now : end });
     } else {

@@ -5,6 +5,7 @@ import { type Fact, factText } from "../model/fact.ts";
 import { type SummaryView, summaryView } from "../model/summary.ts";
 import { plainLines, plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
+import { quoteLines } from "./quotes.ts";
 import { COLOURS, verdictWord } from "./verdict.ts";
 
 const INDENT = "  ";
@@ -64,7 +65,11 @@ function reason(
   screen: Screen,
 ): Lines[] {
   const word = verdictWord(verdict, screen);
-  return [[`${word}  ${plainText(`${scenario}  ${view.setting}`)}`], rows(view.problems, screen)];
+  return [
+    [`${word}  ${plainText(`${scenario}  ${view.setting}`)}`],
+    rows(view.problems, screen),
+    quoteLines(view.quotes, screen),
+  ];
 }
 
 /** One line if it can be. Otherwise lines end with a backslash, so that they paste as one command. */

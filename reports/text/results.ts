@@ -12,10 +12,12 @@ import {
 import type { RunEntry, RunSummary, TestCase } from "../ci/summary.ts";
 import { figuresOf, isIdle } from "../model/figures.ts";
 import { formatMs } from "../model/format.ts";
+import { type QuoteView, quoteViews } from "../model/quotes.ts";
 import type { ServiceTable } from "../model/service-table.ts";
 import { plainLines, plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
 import { commandRow } from "./line.ts";
+import { quoteLines } from "./quotes.ts";
 
 const FAILURES_MAX = 10;
 /** Columns of the service table, which add up to 80 without the last gap. */
@@ -36,29 +38,42 @@ export function renderSummary(summary: RunSummary, screen: Screen): string {
   ]);
 }
 
-/** Findings come first, worst first. */
-function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen): string {
-  const finding = (
-    status: string,
-    title: string,
-    why: readonly string[],
-    replay = "",
-  ): string[] => [
+interface FindingText extends Pick<TestCase, "status" | "why"> {
+  readonly title: string;
+  readonly quotes?: readonly QuoteView[];
+  readonly replay: string | undefined;
+}
+
+function findingBlock(finding: FindingText, screen: Screen): readonly string[] {
+  const { status, title, why, quotes = [], replay } = finding;
+  return [
     ...wrap(plainText(title), screen.width - status.length - 2).map((line, index) =>
       index === 0 ? `${paintStatus(status.toUpperCase(), screen)}  ${line}` : `  ${line}`,
     ),
-    ...why.flatMap((it) => wrap(plainLines(it), screen.width - 2)).map((line) => `  ${line}`),
-    ...(replay === "" ? [] : commandRow("repeat", replay, screen)),
+    ...why
+      .flatMap((reason) => wrap(plainLines(reason), screen.width - 2))
+      .map((line) => `  ${line}`),
+    ...quoteLines(quotes, screen),
+    ...(replay ? commandRow("repeat", replay, screen) : []),
   ];
+}
+
+/** Findings come first, worst first. */
+function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen): string {
   const replayOf = (scenario: string): string | undefined =>
     summary.runs.find(({ verdict }) => verdict.scenario === scenario)?.verdict.replay;
   return paragraphs([
     ...table.findings.map(({ run, title }) => {
       const hint = run.broken === null ? [] : [run.broken.hint];
-      return finding(run.verdict, title, [...figuresOf(run).reasons, ...hint], run.replay);
+      const why = [...figuresOf(run).reasons, ...hint];
+      const quotes = quoteViews(run);
+      return findingBlock({ status: run.verdict, title, why, quotes, replay: run.replay }, screen);
     }),
     ...[...summary.tests, ...batchCases(summary)].map(({ status, group, name, why, replay }) =>
-      finding(status, `${group}, ${name}`, why, replay ?? replayOf(group)),
+      findingBlock(
+        { status, title: `${group}, ${name}`, why, replay: replay ?? replayOf(group) },
+        screen,
+      ),
     ),
     overviewTable(summary).flatMap((row) => gridLines(row.map(plainText), screen)),
     overviewNotes(summary).flatMap((note) => wrap(plainText(note), screen.width)),

@@ -6,6 +6,7 @@ import { nameOf } from "../../harness/check/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { plainHosts, stateName } from "./columns.ts";
 import { textIn, wordOf } from "./recorded.ts";
+import { faultLabel } from "./stack-words.ts";
 import { type Description, isCommand, noiseOf } from "./words.ts";
 
 type Phrases = Readonly<Record<string, string>>;
@@ -76,14 +77,17 @@ function tellFault(event: RunEvent): string | undefined {
 
 const TELLERS: Readonly<Partial<Record<string, Teller>>> = {
   fault: tellFault,
-  started: (it) => (it.source === "harness" ? `${wordOf(it["process"])} starts again` : undefined),
-  promoted: (it) => `Clients now use ${wordOf(it["host"])} as the primary`,
-  "re-elected": (it) => `${wordOf(it["host"])} is the primary again`,
-  redundancy: (it) => `The system is ${it["isRedundant"] === true ? "" : "no longer "}redundant`,
+  started: (event) =>
+    event.source === "harness" ? `${wordOf(event["process"])} starts again` : undefined,
+  promoted: (event) => `Clients now use ${wordOf(event["host"])} as the primary`,
+  "re-elected": (event) => `${wordOf(event["host"])} is the primary again`,
+  redundancy: (event) =>
+    `The system is ${event["isRedundant"] === true ? "" : "no longer "}redundant`,
   converged: () => "The system has recovered, and the measurement ends",
-  "not-converged": (it) => `The system did not recover in time: ${plainHosts(wordOf(it["hosts"]))}`,
-  audit: (it) => `The copies are compared: ${wordOf(it["why"])}`,
-  suspect: (it, who) => `${who} loses contact with its peer: ${wordOf(it["why"])}`,
+  "not-converged": (event) =>
+    `The system did not recover in time: ${plainHosts(wordOf(event["hosts"]))}`,
+  audit: (event) => `The copies are compared: ${wordOf(event["why"])}`,
+  suspect: (event, who) => `${who} loses contact with its peer: ${wordOf(event["why"])}`,
   claim: byState(CLAIMS),
   vm: byState(VM),
   resync: byState(RESYNC),
@@ -93,15 +97,28 @@ const TELLERS: Readonly<Partial<Record<string, Teller>>> = {
     `${who} has booted the operating system, which starts the application`,
   state: ({ derived }, who) =>
     PASSING.includes(wordOf(derived)) ? undefined : `${who} is now ${stateName(wordOf(derived))}`,
-  operator: (it, who) =>
-    it["state"] === "done" ? `${who} has completed ${wordOf(it["op"])}` : undefined,
+  operator: (event, who) =>
+    event["state"] === "done" ? `${who} has completed ${wordOf(event["op"])}` : undefined,
   reattached: (_, who) => `${who} uses its disk again`,
-  repaired: (it, who) => `${who} repairs block ${wordOf(it["lba"])} from its peer`,
-  alert: (it, who) => `${who} raises the alert ${wordOf(it["code"])}: ${wordOf(it["detail"])}`,
-  "dr-role": (it) => `The ${wordOf(it["site"])} site is now ${wordOf(it["role"])}`,
-  announce: (it, who) =>
-    it["state"] === "accepted" ? `${who} sends clients to host ${wordOf(it["host"])}` : undefined,
+  repaired: (event, who) => `${who} repairs block ${wordOf(event["lba"])} from its peer`,
+  alert: (event, who) =>
+    `${who} raises the alert ${wordOf(event["code"])}: ${wordOf(event["detail"])}`,
+  "dr-role": (event) => `The ${wordOf(event["site"])} site is now ${wordOf(event["role"])}`,
+  announce: (event, who) =>
+    event["state"] === "accepted"
+      ? `${who} sends clients to host ${wordOf(event["host"])}`
+      : undefined,
   unfollowed: (_, who) => `${who} has no host to send clients to`,
+};
+
+/** In place of the above, for the services of a compose file. */
+const STACK_TELLERS: Readonly<Partial<Record<string, Teller>>> = {
+  fault: ({ fault, target, state }) =>
+    `${state === "healed" ? "Healed" : "Fault"}: ${faultLabel(wordOf(fault), wordOf(target), true)}`,
+  redundancy: (event) =>
+    event["isRedundant"] === true ? "Every service is up" : "Not every service is up",
+  audit: (event, who) => (event["isSkipped"] === true ? undefined : TELLERS["audit"]?.(event, who)),
+  state: ({ source, derived }) => `${nameOf(source, "host")} is now ${stateName(wordOf(derived))}`,
 };
 
 /** Events that report a state, which may be the same as before. */
@@ -111,14 +128,17 @@ const SUBJECTS: Phrases = { announce: "route", unfollowed: "route", state: "stat
  * Returns a function from each event, in order, to its sentence, or to null for protocol detail.
  * A problem or a command always gets a sentence.
  */
-export function createStory(): (event: RunEvent, described: Description) => string | null {
+export function createStory(
+  isStack = false,
+): (event: RunEvent, described: Description) => string | null {
+  const tellers = isStack ? { ...TELLERS, ...STACK_TELLERS } : TELLERS;
   const last = new Map<string, string>();
   return (event, { text, mark }) => {
     if (noiseOf(event) !== null) return null;
     const { source, what } = event;
     const isProcess = source !== "harness" && source !== "invariant";
     const who = nameOf(source, "quorum") === null ? source : source.replace(" ", " service ");
-    const teller = Object.hasOwn(TELLERS, what) ? TELLERS[what] : undefined;
+    const teller = Object.hasOwn(tellers, what) ? tellers[what] : undefined;
     const told = teller?.(event, who.charAt(0).toUpperCase() + who.slice(1));
     if (told === undefined) return mark === null ? null : `${isProcess ? `${who}: ` : ""}${text}.`;
     const vm = textIn(event, "vm");

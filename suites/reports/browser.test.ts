@@ -64,7 +64,7 @@ async function checkOneRun(t: Test, browser: Browser, path: string): Promise<voi
   const story = await region("Events").locator("tbody tr:visible").allInnerTexts();
   t.match(story[0], `Fault: ${MARKUP} of b.`);
   t.notMatch(story.join("\n"), /page |gen \d|D11/, "protocol detail is folded away");
-  await page.getByText("Protocol detail").click();
+  await page.getByText("All recorded events").click();
   await page.getByRole("searchbox").fill("STANDALONE 3.57");
   const found = await region("Events").locator("details tbody tr:visible").allTextContents();
   t.match(found, { length: 1, 0: /^\s*3\.571\s*host a.*standalone/s });

@@ -1,11 +1,11 @@
 /**
  * Runs the cells of the service table. Starting a stack takes longer the more services it has, so
- * cells share one for as long as they pass. A cell is blamed only for what it does to a fresh stack.
+ * cells share one for as long as they pass. One that does not pass is repeated on a fresh stack.
  */
 import type { Spare } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { sendsRequests } from "../../../harness/workload/registry.ts";
-import type { RunEntry, ScenarioNote, TestCase } from "../../../reports/ci/summary.ts";
+import type { RunEntry, ScenarioNote } from "../../../reports/ci/summary.ts";
 import { figuresOf, isIdle } from "../../../reports/model/figures.ts";
 import { cellsOf } from "../../plan/cells.ts";
 import { withChosenRate } from "../../plan/rate.ts";
@@ -15,8 +15,6 @@ import type { Place } from "./types.ts";
 
 export interface TableResults {
   readonly runs: readonly RunEntry[];
-  /** What went wrong on a shared stack, but not on a fresh one. */
-  readonly tests: readonly TestCase[];
   readonly skipped: readonly ScenarioNote[];
   readonly problems: readonly string[];
 }
@@ -35,7 +33,6 @@ export async function runTable(tasks: readonly Task[], by: TableContext): Promis
   const placeOf = ({ scenario }: Task): number => order.indexOf(scenario.name);
   const stack = new SharedStack(by.progress);
   const runs: RunEntry[] = [];
-  const tests: TestCase[] = [];
   const skipped: ScenarioNote[] = [];
   const problems: string[] = [];
   try {
@@ -52,9 +49,10 @@ export async function runTable(tasks: readonly Task[], by: TableContext): Promis
       if (reason !== null) {
         by.progress(`${name} ${reason}; repeating it on a fresh stack`);
         const again = by.signal.aborted ? null : await stack.run(task);
-        if (disturbanceOf(first) === null) tests.push(...unconfirmed(first, again, before));
-        if (again === null) continue;
-        run = again;
+        if (disturbanceOf(first) === null) problems.push(...unexplained(first, again, before));
+        const counted = resultOfCell(first, again, before);
+        if (counted === null) continue;
+        run = counted;
       }
       by.onResult(run, runs.push(run) + skipped.length);
       const done = runs.length + skipped.length;
@@ -66,7 +64,7 @@ export async function runTable(tasks: readonly Task[], by: TableContext): Promis
   } finally {
     await stack.discard();
   }
-  return { runs: inRunOrder(runs), tests, skipped, problems };
+  return { runs: inRunOrder(runs), skipped, problems };
 }
 
 function isUnknown({ verdict }: RunEntry, check: string): boolean {
@@ -92,25 +90,36 @@ function obstacleIn(run: RunEntry, number: number): string | null {
   return number === 1 && run.verdict.broken !== null ? "the first was broken" : null;
 }
 
-/** The first result counts, although the cell is not known to have caused it. */
-function unconfirmed(
+/**
+ * A failure that was seen stays in its cell, as intermittent if the repeat does not show it.
+ * @param again null if it was interrupted
+ */
+function resultOfCell(
   first: RunEntry,
   again: RunEntry | null,
   before: readonly string[],
-): readonly TestCase[] {
-  const hasFailed = first.verdict.verdict === "fail";
-  const isExplained = again?.verdict.verdict === "fail" || (again && !hasFailed && !isClean(again));
-  if (isExplained) return [];
-  const why = [
-    ...figuresOf(first.verdict).reasons,
-    `A fresh stack did not confirm it. It may be intermittent, or caused by ${before.join(", ")}.`,
-    `record: ${first.record}`,
-  ];
+): RunEntry | null {
+  if (first.verdict.verdict !== "fail") return again;
+  if (again === null) return first;
+  const hidesLoss = first.verdict.lost.acknowledged > 0 && again.verdict.lost.acknowledged === 0;
+  if (again.verdict.verdict === "fail" && !hidesLoss) return again;
   const { scenario } = first.verdict;
   const words = [...new Set([...before, scenario])].join(" ");
   const replay = first.verdict.replay.replace(` run ${scenario} `, ` run ${words} `);
-  const status = hasFailed ? "fail" : "unknown";
-  return [{ group: "used stack", name: `during ${scenario}`, status, why, replay }];
+  return { ...first, verdict: { ...first.verdict, replay, intermittent: { after: before } } };
+}
+
+/** A first run without a result keeps the table from passing, unless the repeat has a problem too. */
+function unexplained(
+  first: RunEntry,
+  again: RunEntry | null,
+  before: readonly string[],
+): readonly string[] {
+  const { verdict, scenario } = first.verdict;
+  if (verdict === "fail" || (again !== null && !isClean(again))) return [];
+  const reasons = figuresOf(first.verdict).reasons.join("; ");
+  const what = `${scenario} was ${verdict} on a stack that had been through ${before.join(", ")}`;
+  return [`${what}: ${reasons}. Its record is ${first.record}`];
 }
 
 class SharedStack {

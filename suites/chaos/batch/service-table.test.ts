@@ -100,12 +100,25 @@ await t.test("cells share a stack until one does not pass", async (t) => {
   t.equal(own.log, "+crash/a - +cut/a - +crash/b - +cut/b -", "unless the workload reuses keys");
 });
 
-await t.test("damage that a fresh stack does not show fails the table, not the cell", async (t) => {
-  const summary = await run({ "crash/a": ["pass"], "cut/a": ["lost", "pass"] });
-  t.match(summary, { verdict: "fail", runs: { 1: { verdict: { verdict: "pass" } } } });
-  t.match(summary.tests, [
-    { status: "fail", why: [/270/, /by crash\/a/], replay: "crash/a cut/a" },
-  ]);
+await t.test("a loss that the repeat does not show stays in its cell", async (t) => {
+  for (const repeat of ["pass", "down"] as const) {
+    const summary = await run({ "crash/a": ["pass"], "cut/a": ["lost", repeat] });
+    t.match(summary, { verdict: "fail", counts: { pass: 1, fail: 1 } });
+    const text = renderSummary(summary, SCREEN);
+    t.match(text, /^FAIL {2}cut\/a: 270 acknowledged writes lost \(intermittent\)\n/);
+    t.match(text, /before it: crash\/a\.[\s\S]*run crash\/a cut\/a /);
+    t.match(text, /\na +- +pass +- +FAIL +-\n +intermittent\n[\s\S]*\n lost +- +270\n/);
+    t.match(text, /FAIL {2}1 passed, 1 failed\n$/);
+    t.match(renderReport(summary.runs), ">intermittent</small>");
+  }
+  const twice = await run({ "crash/a": ["pass"], "cut/a": ["lost", "lost"] });
+  t.notMatch(renderSummary(twice, SCREEN), "intermittent");
+});
+
+await t.test("a cell that broke on a used stack keeps the table from passing", async (t) => {
+  const summary = await run({ "crash/a": ["pass"], "cut/a": ["broken", "pass"] });
+  t.match(summary, { verdict: "unknown", counts: { pass: 2, unknown: 0 } });
+  t.match(summary.problems, [/^cut\/a was broken on a stack that had been through crash\/a/]);
 });
 
 await t.test("a cell that the machine disturbed is repeated once", async (t) => {

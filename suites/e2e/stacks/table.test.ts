@@ -27,7 +27,9 @@ if (role === "web") serve(() => ask("LPUSH jobs 1"));
 if (role === "worker") work();
 if (role === "monitor") setInterval(() => ask("PING"), 500);
 if (role === "slow") setTimeout(() => serve(() => true), isRestart ? restartMs : 0);
-if (role === "loop") serve(() => true), isRestart && setTimeout(() => process.exit(1), restartMs);`;
+if (role === "loop") serve(() => true), isRestart && setTimeout(() => {
+  throw new Error("cannot log in as " + process.env.DB_PASSWORD);
+}, restartMs);`;
 
 const service = (words: string, more = ""): string =>
   `{ image: "node:24-slim", command: node /p.cjs ${words}, volumes: ["./p.cjs:/p.cjs"]${more} }`;
@@ -63,11 +65,19 @@ await t.test("cells share a stack, and only an idle service is left out", option
   t.match(await inProject(dir, "check .faultline/runs/latest"), { status: 0 });
 });
 
-await t.test("a service that crashes seconds after each start fails", options, async (t) => {
-  const dir = t.testdir(project(`\n  web: ${service("loop 3000", ", restart: always")}`));
-  t.match(await inProject(dir, `run restart/web ${RUN}`), { status: 1 });
-  t.match(checksOf(latestVerdict(dir)), { stability: /^fail: web keeps crashing/ });
-});
+await t.test(
+  "a service that crashes seconds after each start fails, and is quoted",
+  options,
+  async (t) => {
+    const more = ", restart: always, environment: [DB_PASSWORD=swordfish]";
+    const dir = t.testdir(project(`\n  web: ${service("loop 3000", more)}`));
+    t.match(await inProject(dir, `run restart/web ${RUN}`), {
+      status: 1,
+      out: /log of web:\n(.*\n)* {2}\| Error: cannot log in as \[secret\]\n/,
+    });
+    t.match(checksOf(latestVerdict(dir)), { stability: /^fail: web keeps crashing/ });
+  },
+);
 
 await t.test("a late recovery is reported with its time and the flag", options, async (t) => {
   const dir = t.testdir(project(`\n  web: ${service("slow 6000")}`));

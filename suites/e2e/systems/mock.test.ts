@@ -79,7 +79,7 @@ await Promise.all([
     const page = readFileSync(join(cwd, "run.html"), "utf8");
     for (const text of [
       "no other node took over",
-      "Server logs",
+      "Search the logs",
       "&lt;b&gt;a&lt;/b&gt; listens",
       "node c",
     ])

@@ -1,0 +1,17 @@
+/** A compose file has services and no hosts, so its reports name faults as its table does. */
+
+const FAULTS: ReadonlyMap<string, string> = new Map([
+  ["stop-host", "restart"],
+  ["restart-host", "kill and restart"],
+  ["kill-host", "kill"],
+  ["crash-host", "crash"],
+  ["pause-host", "freeze"],
+  ["isolate-host", "isolation"],
+  ["blackhole-link", "cut"],
+  ["delay-link", "delay"],
+]);
+
+/** Such as `crash of db`, or `crash-host of a` for any other system. */
+export function faultLabel(fault: string, target: string, isStack: boolean): string {
+  return `${(isStack ? FAULTS.get(fault) : undefined) ?? fault} of ${target}`;
+}
