@@ -31,6 +31,17 @@ const ON_HEAP_BYTES_MAX = 64;
 const DRAINED_DELAY_MS = 40;
 const DRAINED_BYTES_MAX = 256 * 1024;
 
+/** Binds a VM's client-facing address. @throws EndProcess addressTaken */
+export function listenForClients(endpoint: Endpoint, accept: (socket: Socket) => void) {
+  const keepAlive = { keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
+  const server = createServer({ allowHalfOpen: true, noDelay: true, ...keepAlive }, (socket) => {
+    // Errors are handled by the `close` event that follows.
+    socket.on("error", () => undefined);
+    accept(socket);
+  });
+  return bind(server, endpoint);
+}
+
 export function createClientSockets(site: SiteNumber, step: (input: SwitchInput) => void) {
   const { dispatch, drained } = batchEvents(step);
   const sockets = new Map<SessionId, Socket>();
@@ -40,8 +51,6 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
   let isStopped = false;
 
   function accept(vm: VmId, socket: Socket): void {
-    // Errors are handled by the `close` event that follows.
-    socket.on("error", () => undefined);
     if (isStopped) return void socket.resetAndDestroy();
     const session = sessionOf(site, next);
     next = (next + 1) % SESSIONS_OF_SITE;
@@ -60,13 +69,8 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
 
   return {
     /** @throws EndProcess addressTaken when the address cannot be bound */
-    async listen(vm: VmId, endpoint: Endpoint): Promise<void> {
-      const alive = { keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
-      const server = createServer({ allowHalfOpen: true, noDelay: true, ...alive }, (socket) =>
-        accept(vm, socket),
-      );
-      await bind(server, endpoint);
-    },
+    listen: (vm: VmId, endpoint: Endpoint): Promise<void> =>
+      listenForClients(endpoint, (socket) => accept(vm, socket)),
     perform(effect: ClientEffect) {
       const { session } = effect;
       const socket = sockets.get(session);

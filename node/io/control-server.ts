@@ -10,10 +10,12 @@ import {
   count,
   flag,
   isRecord,
+  listOf,
   name,
   oneOf,
   orAbsent,
   shape,
+  text,
   variants,
 } from "../wire/checks.ts";
 import type { ControlDone, ControlRequest } from "../wire/control.ts";
@@ -26,6 +28,8 @@ import type { Fields, Reporter } from "./reporter.ts";
 import type { RunningRole } from "./running-process.ts";
 
 const REQUEST_BYTES_MAX = 4_096;
+/** Above the number of links that any cluster has to its switches. */
+const LINKS_MAX = 64;
 
 export interface ControlOptions {
   readonly file: ProcessFile;
@@ -69,6 +73,7 @@ const request = variants<ControlRequest>({
   "crash-machine": { id: count, vm },
   hardware: { id: count, faults: hardwareFaults },
   "swap-disk": { id: count },
+  "clear-links": { id: count, links: listOf(text, LINKS_MAX) },
   status: { id: count, vm },
   stop: { id: count },
 });
@@ -140,6 +145,9 @@ function handle(
       break;
     case "swap-disk":
       role?.hardware?.swapDisk();
+      break;
+    case "clear-links":
+      role?.setClearLinks?.(asked.links);
       break;
     case "quiesce":
       if (role?.quiesce === undefined) answer({});

@@ -51,9 +51,9 @@ export interface HostDriver {
 export function createHostDriver(options: HostDriverOptions): HostDriver {
   const { core, disk, clock } = options;
   const lan = new LanBatching<HostInput>(
-    () => !disk.isIdle || !options.machine.isIdle,
+    // A native guest's requests do not pass the host, so there is nothing to batch.
+    () => options.machine.native === undefined && (!disk.isIdle || !options.machine.isIdle),
     (effect) => perform(effect, options, loop),
-    options.machine.native !== undefined,
   );
   let queue: HostInput[] = [];
   // Events are queued until the core has started.

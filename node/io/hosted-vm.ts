@@ -9,7 +9,7 @@ import { type MachineBuild, NATIVE_ENGINE } from "../core/machine/entry.ts";
 import type { HostConfig } from "../core/pair/contract/contract.ts";
 import { createHost, type HostCore } from "../core/pair/host/host.ts";
 import { ABI_VERSION } from "../machine/abi.ts";
-import type { HostFile, VmFile } from "../ports/process-file.ts";
+import type { HostFile, NativeFile, VmFile } from "../ports/process-file.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import type { FileDevice } from "./file-device.ts";
 import { type HostDisk, openHostDisk } from "./host-disk.ts";
@@ -22,6 +22,7 @@ import {
   type MachineClientOptions,
 } from "./machine-client.ts";
 import { NativeClient } from "./native-client.ts";
+import { RouteLeases } from "./route-leases.ts";
 import type { RoleOptions } from "./running-process.ts";
 import { createSaver } from "./saved-blocks.ts";
 import { WanLinks } from "./wan-links.ts";
@@ -64,17 +65,11 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
     restored: (vmBoot, state) => driver.dispatch({ kind: "machine-restored", vmBoot, state }),
     fatal,
   };
+  const dispatch: HostDriver["dispatch"] = (input) => driver.dispatch(input);
   const machine: MachineClient =
     vmFile.native === undefined
       ? createMachineClient({ ...callbacks, wasm: readGuest(guest) })
-      : new NativeClient(vmFile.native, {
-          ...callbacks,
-          disk,
-          onCorrupt: (volume, corrupt) =>
-            driver.dispatch({ kind: "disk-corrupt", volume, corrupt }),
-          wake: () => driver.dispatch({ kind: "inject", payloads: [{ kind: "tick" }] }),
-          report: (what, fields) => reporter.event(what, { vm, ...fields }),
-        });
+      : nativeClientOf(vmFile.native, options, { vm, disk, callbacks, dispatch });
   const { peer } = config;
   const save = createSaver(diskFile, disk);
   const wan: WanLinks = new WanLinks(reporter, (event) => driver.dispatch(event));
@@ -88,6 +83,31 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
       recordCleanStop(diskFile, core.peek().page);
   };
   return { vm, peer, core, device, disk, machine, driver, farewell };
+}
+
+interface NativeWiring {
+  readonly vm: string;
+  readonly disk: HostDisk;
+  readonly callbacks: Omit<MachineClientOptions, "wasm">;
+  readonly dispatch: HostDriver["dispatch"];
+}
+
+function nativeClientOf(
+  native: NativeFile,
+  options: HostingOptions,
+  { vm, disk, callbacks, dispatch }: NativeWiring,
+): NativeClient {
+  const leases = new RouteLeases(options, options.hardware.clock, native.listen);
+  leases.dial();
+  return new NativeClient(native, {
+    ...callbacks,
+    disk,
+    grantRoute: (host, now) => leases.grant(host, now),
+    revokeRoute: () => leases.revoke(),
+    onCorrupt: (volume, corrupt) => dispatch({ kind: "disk-corrupt", volume, corrupt }),
+    wake: () => dispatch({ kind: "inject", payloads: [{ kind: "tick" }] }),
+    report: (what, fields) => options.reporter.event(what, { vm, ...fields }),
+  });
 }
 
 /**

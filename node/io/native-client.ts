@@ -8,10 +8,12 @@ import { type NativeHost, NativeMachine } from "../native/native-machine.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import type { HostDisk } from "./host-disk.ts";
 import type { MachineClient, MachineClientOptions } from "./machine-client.ts";
+import type { RouteLeases } from "./route-leases.ts";
 import { HostVolume, type StoredVolumeHooks } from "./stored-volume.ts";
 
 interface Options extends NativeHost, Pick<MachineClientOptions, "spec" | "ready" | "result"> {
   readonly disk: HostDisk;
+  readonly grantRoute: RouteLeases["grant"];
   readonly onCorrupt: StoredVolumeHooks["onCorrupt"];
 }
 
@@ -77,9 +79,15 @@ export class NativeClient implements MachineClient {
   observe(host: HostPeek, now: Instant): void {
     const running = this.#running;
     if (!host.isDiskGood) running?.stored.detach();
-    if (running === null || !host.running || host.vmBoot?.id !== running.vmBoot.id) return;
+    if (running === null || !host.running || host.vmBoot?.id !== running.vmBoot.id) {
+      this.#options.revokeRoute();
+      return;
+    }
+    const mayRun = !running.isPaused && !this.#isHeld && host.mayIntake(now);
+    if (mayRun && running.machine.isServing) this.#options.grantRoute(host, now);
+    else this.#options.revokeRoute();
     running.machine.volume.settle(host.completed);
-    running.machine.setFrozen(running.isPaused || this.#isHeld || !host.mayIntake(now));
+    running.machine.setFrozen(!mayRun);
   }
 
   setHeld(isHeld: boolean): void {
@@ -98,7 +106,10 @@ export class NativeClient implements MachineClient {
       return;
     }
     running.isPaused = true;
+    this.#options.revokeRoute();
     running.machine.setFrozen(true);
+    // The host sees no requests, so it detects the hang by a run that does not return.
+    running.machine.wake();
     done(true);
   }
 

@@ -24,6 +24,8 @@ export interface RunningRole {
   quiesce?(done: (fields: Fields) => void): void;
   /** Undoes `quiesce`. */
   release?(): void;
+  /** Switches only: the links that have neither distance nor a fault. */
+  setClearLinks?(links: readonly string[]): void;
   /** Returns false for an unknown VM. */
   operate?(command: OperatorCommand, vm?: string): boolean;
   /** Fault injection targets. Only hosts have them. */

@@ -1,6 +1,10 @@
-/** The `switch` role: connects the switch core to client sockets and to the hosts. */
+/**
+ * The `switch` role: connects the switch core to the hosts, the trunk and the clients. The core
+ * carries the streams of a WebAssembly guest's clients. Those of a native guest take a `GuestRoute`,
+ * and the core only chooses the host.
+ */
 
-import type { SwitchEffect, SwitchEvent } from "../core/switch/contract.ts";
+import type { SwitchEffect, SwitchEvent, SwitchNote } from "../core/switch/contract.ts";
 import type { FromSwitch } from "../core/switch/frames.ts";
 import { SwitchState } from "../core/switch/state.ts";
 import { stepSwitch } from "../core/switch/switch.ts";
@@ -8,6 +12,7 @@ import type { SwitchFile } from "../ports/process-file.ts";
 import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
 import { createClientSockets, type SwitchInput } from "./client-sockets.ts";
 import { monotonicUs } from "./clock.ts";
+import { GuestRoute } from "./guest-route.ts";
 import { acceptHosts } from "./host-acceptor.ts";
 import { createLanSender, type LanSender } from "./lan-sender.ts";
 import type { Fields } from "./reporter.ts";
@@ -15,79 +20,137 @@ import type { RoleOptions, RunningRole } from "./running-process.ts";
 import { startTicker } from "./ticker.ts";
 import { openTrunk, type TrunkEnd } from "./trunk.ts";
 
+/** The core needs a tick at least every `REPORT_EVERY_US`. */
 const TICK_MS = 20;
 
 /** Returns once every address is bound. */
 export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<RunningRole> {
-  const { file, self, reporter } = options;
-  const { site } = file;
-  const vms = file.vms.map(({ vm }) => vm);
-  // Uses wall time: the monotonic clock resets on reboot, but the hosts remember earlier routes.
-  const firstRoute = Date.now() * 1_000;
-  const state = new SwitchState({ site, vms, startedAtUs: monotonicUs(), firstRoute });
-  let trunk: TrunkEnd | null = null;
-  const dispatch = (input: SwitchInput): void => {
-    for (const effect of stepSwitch(state, stamped(input))) perform(effect);
-  };
-  const perform = (effect: SwitchEffect): void => {
-    // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the default is typed
-    switch (effect.kind) {
-      case "send-host":
-        hosts.get(effect.conn)?.send(effect.frame);
-        return;
-      case "send-trunk":
-        trunk?.send(effect.conn, effect.frame);
-        return;
-      case "want-turn":
-        return void setImmediate(dispatch, { kind: "turn" });
-      case "note": {
-        const { what, ...fields } = effect.note;
-        reporter.event(what, fields);
-        return;
-      }
-      case "mark":
-        reporter.mark(effect.mark);
-        return;
-      default:
-        clients.perform(effect);
-    }
-  };
-  const clients = createClientSockets(site, dispatch);
-  /** By connection number. */
-  const hosts = new Map<number, LanSender<FromSwitch>>();
-  await acceptHosts({
-    endpoint: file.listen,
-    self,
-    reporter,
-    parse: (bytes) => TO_SWITCH.parse(bytes),
-    up(conn, host, link) {
-      hosts.set(conn, createLanSender(link, FROM_SWITCH));
-      dispatch({ kind: "host-up", conn, host });
-    },
-    down(conn) {
-      hosts.delete(conn);
-      dispatch({ kind: "host-down", conn });
-    },
-    frame(conn, frames) {
-      for (const frame of frames) dispatch({ kind: "host-frame", conn, frame });
-    },
-  });
-  if (file.trunk !== null) trunk = await openTrunk({ file: file.trunk, self, reporter, dispatch });
-  for (const { vm, client } of file.vms) await clients.listen(vm, client);
-  const takeLag = startTicker(TICK_MS, () => dispatch({ kind: "tick" }));
+  const { file, reporter } = options;
+  const driver = new SwitchDriver(options);
+  const { clients, route } = driver;
+  await driver.listen();
+  const takeLag = startTicker(TICK_MS, () => driver.dispatch({ kind: "tick" }));
   return {
     quiesce(done) {
       clients.stopIntake();
-      dispatch({ kind: "report" });
+      route?.setIntakeStopped(true);
+      driver.dispatch({ kind: "report" });
       done({});
     },
-    release: () => clients.resumeIntake(),
-    farewell: () => dispatch({ kind: "report" }),
-    status() {
-      const vms = statusOf(state);
-      return { switch: file.switch, vms, lag: takeLag(), marks: reporter.marks() };
+    release() {
+      clients.resumeIntake();
+      route?.setIntakeStopped(false);
     },
+    setClearLinks: (links) => route?.setClearLinks(links),
+    farewell: () => driver.dispatch({ kind: "report" }),
+    status: () => ({
+      switch: file.switch,
+      vms: driver.statusOfVms(),
+      lag: takeLag(),
+      marks: reporter.marks(),
+    }),
   };
+}
+
+/** Steps the core and performs its effects. */
+class SwitchDriver {
+  readonly clients: ReturnType<typeof createClientSockets>;
+  /** Null unless the guest is native. */
+  readonly route: GuestRoute | null;
+  readonly #options: RoleOptions<SwitchFile>;
+  readonly #state: SwitchState;
+  /** By connection number. */
+  readonly #hosts = new Map<number, LanSender<FromSwitch>>();
+  #trunk: TrunkEnd | null = null;
+
+  constructor(options: RoleOptions<SwitchFile>) {
+    const { site, vms, guestRoute } = options.file;
+    this.#options = options;
+    this.#state = new SwitchState({
+      site,
+      vms: vms.map(({ vm }) => vm),
+      startedAtUs: monotonicUs(),
+      // Uses wall time: the monotonic clock resets on reboot, but hosts remember earlier routes.
+      firstRoute: Date.now() * 1_000,
+    });
+    this.clients = createClientSockets(site, this.dispatch);
+    this.route =
+      guestRoute === undefined ? null : new GuestRoute(guestRoute, options, this.dispatch);
+  }
+
+  readonly dispatch = (input: SwitchInput): void => {
+    for (const effect of stepSwitch(this.#state, stamped(input))) this.#perform(effect);
+    // Counting a reply changes no route, and happens while the forwarder is at work.
+    if (this.route === null || input.kind === "forwarded") return;
+    for (const { followed } of this.#state.vms.values()) this.route.follow(followed);
+  };
+
+  /** @throws EndProcess addressTaken when an address cannot be bound */
+  async listen(): Promise<void> {
+    const { file, self, reporter } = this.#options;
+    const { dispatch } = this;
+    await acceptHosts({
+      endpoint: file.listen,
+      self,
+      reporter,
+      parse: (bytes) => TO_SWITCH.parse(bytes),
+      up: (conn, host, link) => {
+        this.#hosts.set(conn, createLanSender(link, FROM_SWITCH));
+        dispatch({ kind: "host-up", conn, host });
+      },
+      down: (conn) => {
+        this.#hosts.delete(conn);
+        dispatch({ kind: "host-down", conn });
+      },
+      frame: (conn, frames) => {
+        for (const frame of frames) dispatch({ kind: "host-frame", conn, frame });
+      },
+    });
+    if (file.trunk !== null)
+      this.#trunk = await openTrunk({ file: file.trunk, self, reporter, dispatch });
+    if (this.route !== null) await this.route.listen();
+    else for (const { vm, client } of file.vms) await this.clients.listen(vm, client);
+  }
+
+  statusOfVms(): readonly Fields[] {
+    return [...this.#state.vms.values()].map(({ vm, followed, sessions }) => ({
+      vm,
+      followed: followed?.announcement ?? null,
+      via: followed?.path?.via ?? null,
+      sessions: this.route?.forwarder.connectionCount ?? sessions.size,
+    }));
+  }
+
+  #perform(effect: SwitchEffect): void {
+    // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the default is typed
+    switch (effect.kind) {
+      case "send-host":
+        this.#hosts.get(effect.conn)?.send(effect.frame);
+        return;
+      case "send-trunk":
+        this.#trunk?.send(effect.conn, effect.frame);
+        return;
+      case "want-turn":
+        setImmediate(this.dispatch, { kind: "turn" });
+        return;
+      case "note":
+        this.#report(effect.note);
+        return;
+      case "mark":
+        this.#options.reporter.mark(effect.mark);
+        return;
+      default:
+        this.clients.perform(effect);
+    }
+  }
+
+  /** When the core resets a VM's sessions, the forwarded connections end too. */
+  #report({ what, ...fields }: SwitchNote): void {
+    const { reporter } = this.#options;
+    if (what === "sessions-reset" && this.route !== null)
+      reporter.event(what, { ...fields, count: this.route.forwarder.resetConnections() });
+    else reporter.event(what, fields);
+  }
 }
 
 /** In place: copying an event costs more than most steps. */
@@ -95,13 +158,4 @@ function stamped(input: SwitchInput): SwitchEvent {
   const event = input as SwitchInput & { nowUs: number };
   event.nowUs = monotonicUs();
   return event;
-}
-
-function statusOf(state: SwitchState): readonly Fields[] {
-  return [...state.vms.values()].map(({ vm, followed, sessions }) => ({
-    vm,
-    followed: followed?.announcement ?? null,
-    via: followed?.path?.via ?? null,
-    sessions: sessions.size,
-  }));
 }

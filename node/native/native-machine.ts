@@ -1,7 +1,7 @@
 /**
- * One boot of a native program, as a machine. The program runs by itself, but its block writes and
- * its replies leave only in the result of a run. The host starts a run only while it may serve, so
- * the lease fences the program as it does a WebAssembly guest.
+ * One boot of a native program, as a machine. The program runs by itself, but its block writes leave
+ * only in the result of a run, and the host starts a run only while it may serve. Clients reach the
+ * program without this class, on a route that the host's lease opens (node/route).
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { startEmulator } from "../block/emulator.ts";
@@ -12,12 +12,13 @@ import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { ProgramLog } from "./program-log.ts";
 import { isPortFree, untilReachable, untilReady } from "./readiness.ts";
-import { Relay } from "./relay.ts";
 import { MirroredVolume, type StoredVolume } from "./volume.ts";
 
 export interface NativeHost {
-  /** Asks for a run, even without client input. */
+  /** Asks for a run. */
   readonly wake: () => void;
+  /** Cuts the clients off. Called before the program loses its disk, so no client sees that. */
+  readonly revokeRoute: () => void;
   readonly report: (what: string, fields: Readonly<Record<string, unknown>>) => void;
 }
 
@@ -29,7 +30,6 @@ export class NativeMachine {
   readonly volume: MirroredVolume;
   readonly #file: NativeFile;
   readonly #host: NativeHost;
-  readonly #relay: Relay;
   readonly #log: ProgramLog;
   readonly #ending = new AbortController();
   #sandbox: Sandbox | null = null;
@@ -45,8 +45,12 @@ export class NativeMachine {
     this.#file = file;
     this.#host = host;
     this.volume = new MirroredVolume(shape, stored, () => this.wake(), file.imageBytes);
-    this.#relay = new Relay(file.listen, () => this.wake());
     this.#log = new ProgramLog(file.logFile);
+  }
+
+  /** The program is ready for clients, and has not failed. */
+  get isServing(): boolean {
+    return !this.#isStarting && this.#failure === null;
   }
 
   /** Mounts the volume and starts the program, or boots the image. */
@@ -137,7 +141,9 @@ export class NativeMachine {
       exec,
       writes,
       flushes: volume.flushes,
-      ...this.#relay.run(entries),
+      outputs: [],
+      receives: [],
+      ended: [],
       timerAt: null,
       trap: this.#failure === null ? null : { at: exec, why: this.#failure },
       chains: [],
@@ -161,7 +167,10 @@ export class NativeMachine {
 
   /** Kills the program. The next run reports a trap. */
   fail(why: string): void {
+    // A late failure of a stopped program must not revoke the route of the next boot.
+    if (this.#ending.signal.aborted) return;
     this.#failure ??= why;
+    this.#host.revokeRoute();
     this.#sandbox?.cutPower();
     this.wake();
   }
@@ -169,8 +178,8 @@ export class NativeMachine {
   /** Resolves once the program's processes are gone, and its port is free. */
   async stop(): Promise<void> {
     this.#ending.abort();
+    this.#host.revokeRoute();
     clearTimeout(this.#timer);
-    this.#relay.close();
     this.#sandbox?.cutPower();
     await this.#sandbox?.ended;
   }

@@ -156,6 +156,22 @@ const trunk = v.pipe(
 
 const dialled = v.object({ id: name, dial: endpoint });
 
+/** How a switch forwards clients to a native guest (docs/internals/protocol/switch.md). */
+const guestRoute = v.object({
+  /** Where hosts send their route leases; not through a proxy. */
+  leases: endpoint,
+  /** `dial` is a proxy that has the link's delays and cuts, and leads back to `listen`. */
+  loops: v.array(v.object({ link: v.string(), dial: endpoint, listen: endpoint })),
+  /** The links that a request crosses on its way to each host. */
+  paths: v.array(
+    v.object({
+      host: name,
+      via: v.picklist(["lan", "trunk"]),
+      hops: v.array(v.object({ link: v.string(), direction: v.picklist(["forward", "backward"]) })),
+    }),
+  ),
+});
+
 const pool = v.object({
   hosts: v.pipe(
     v.array(v.object({ host: name, memoryPages: positive })),
@@ -208,7 +224,8 @@ export const FileSchema = v.variant("role", [
       }),
     ),
     services: v.pipe(v.array(dialled), v.maxLength(16)),
-    switches: v.array(dialled),
+    /** With a native guest, `routeLeases` is the switch's `guestRoute.leases`. */
+    switches: v.array(v.object({ ...dialled.entries, routeLeases: v.optional(endpoint) })),
   }),
   v.object({
     ...base,
@@ -231,6 +248,8 @@ export const FileSchema = v.variant("role", [
     listen: endpoint,
     /** The VMs' client-facing addresses at this site. */
     vms: v.array(v.object({ vm: name, client: endpoint })),
+    /** Present if the guest is native. */
+    guestRoute: v.optional(guestRoute),
   }),
   v.object({
     ...base,
@@ -250,6 +269,7 @@ type Output<Schema extends v.GenericSchema> = Frozen<v.InferOutput<Schema>>;
 
 export type Endpoint = Output<typeof endpoint>;
 export type NativeFile = Output<typeof native>;
+export type GuestRouteFile = Output<typeof guestRoute>;
 export type VmFile = Output<typeof vm>;
 export type TrunkFile = Output<typeof trunk>;
 export type PoolLink = Output<typeof poolLink>;

@@ -45,6 +45,8 @@ export type ControlRequest =
   | { readonly kind: "hardware"; readonly id: number; readonly faults: HardwareFaults }
   /** Hosts only: erases the disk, which fails until the host reopens it. */
   | { readonly kind: "swap-disk"; readonly id: number }
+  /** Switches only: the links that a native guest's traffic may cross without their loops. */
+  | { readonly kind: "clear-links"; readonly id: number; readonly links: readonly string[] }
   /**
    * Replies with `fields` that describe the process: right, copy, gen, derived state, positions,
    * memory use and event loop lag.

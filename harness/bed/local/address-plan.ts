@@ -32,6 +32,9 @@ const PORT = {
   clusterControl: 7010,
   proxyApi: 8474,
   client: 6379,
+  /** The first link loop's proxy and its owner's listener, both on the link's proxy address. */
+  loopProxy: 7100,
+  loopOwner: 7200,
 } as const;
 
 /** Cluster numbers run from 1 to this. */
@@ -51,6 +54,8 @@ export interface Route extends Omit<LinkName, "id"> {
   readonly port: number;
   /** The system puts a relay of its own between the proxy and the listener. */
   readonly hasRelay?: boolean;
+  /** Nodes that each get a `LoopPlan` for this link. */
+  readonly loopOwners?: readonly string[];
 }
 
 export function topologyOf({ vms, routes, clientRoutes, ...nodes }: Members): Topology {
@@ -62,6 +67,13 @@ export function topologyOf({ vms, routes, clientRoutes, ...nodes }: Members): To
   };
 }
 
+/** A further proxy with a link's delays and cuts, through which its owner connects to itself. */
+interface LoopPlan {
+  readonly owner: string;
+  readonly listen: Endpoint;
+  readonly upstream: Endpoint;
+}
+
 export interface LinkPlan extends LinkName {
   /** The proxy's address, which the dialler connects to. */
   readonly listen: Endpoint;
@@ -69,6 +81,7 @@ export interface LinkPlan extends LinkName {
   readonly upstream: Endpoint;
   /** Where the proxy connects instead, if the route has a relay. */
   readonly relay?: Endpoint;
+  readonly loops?: readonly LoopPlan[];
   /** The dialler's own address on that network; null where it has only one. */
   readonly from: string | null;
 }
@@ -127,6 +140,9 @@ export function boundEndpoints(plan: AddressPlan): readonly Endpoint[] {
     plan.clusterControl,
     ...plan.control.values(),
     ...plan.links.map(({ listen }) => listen),
+    ...plan.links.flatMap(({ loops = [] }) =>
+      loops.flatMap((loop) => [loop.listen, loop.upstream]),
+    ),
     ...plan.clients.values(),
     // Several diallers share a listener.
     ...new Map(
@@ -155,12 +171,19 @@ function planLinks(number: number, members: Members, place: Place): readonly Lin
     const nth = (used.get(network) ?? 0) + 1;
     used.set(network, nth);
     const relay = { address: addressOf(number, RELAY_SIDE + network, nth), port };
+    const address = addressOf(number, PROXY_SIDE + network, nth);
+    const loops = route.loopOwners?.map((owner, index) => ({
+      owner,
+      listen: { address, port: PORT.loopProxy + index },
+      upstream: { address, port: PORT.loopOwner + index },
+    }));
     return {
       ...nameOfLink(route),
-      listen: { address: addressOf(number, PROXY_SIDE + network, nth), port },
+      listen: { address, port },
       upstream: { address: addressOf(number, network, place(listener)), port },
       from: addressOf(number, network, place(dialler)),
       ...(route.hasRelay === true ? { relay } : {}),
+      ...(loops === undefined ? {} : { loops }),
     };
   });
 }
@@ -170,6 +193,6 @@ function addressOf(number: number, network: number, place: number): string {
 }
 
 function nameOfLink(route: Route): LinkName {
-  const { network: _network, port: _port, hasRelay: _relay, ...link } = route;
+  const { network: _network, port: _port, hasRelay: _relay, loopOwners: _owners, ...link } = route;
   return { id: `${link.dialler}>${link.listener}/${link.channel}`, ...link };
 }

@@ -26,6 +26,8 @@ export class LocalLinks extends LinkTable<LinkPlan> {
     measureRoundTrips;
   /** Ports that a server opens on demand. It would take a probe for the peer that it awaits. */
   idlePorts: readonly number[] = [];
+  /** Called when a link with loops changes. A system that asked for loops replaces it. */
+  tellLoopOwners: () => Promise<void> = () => Promise.resolve();
   readonly #proxy: () => ProxyLinks;
   /** The links that passed a probe before their fault, so that silence proves the fault. In ms. */
   readonly #answered = new Map<Planned, number>();
@@ -41,10 +43,17 @@ export class LocalLinks extends LinkTable<LinkPlan> {
 
   /** The links as the proxy must create them. */
   planned(): readonly ProxyLink[] {
-    return this.all.map(({ name: plan, ownMs: delayMs }) => {
-      const { listen, relay, upstream } = plan;
-      return { name: proxyNameOf(plan), listen, upstream: relay ?? upstream, delayMs };
-    });
+    return this.all.flatMap(({ name, ownMs: delayMs }) =>
+      proxiesOf(name).map((proxy) => ({ ...proxy, delayMs })),
+    );
+  }
+
+  /** The links with loops that have neither distance nor a fault. */
+  clearLinks(): readonly string[] {
+    const isClear = ({ ownMs, cut, added }: Planned): boolean =>
+      ownMs === 0 && cut === null && added === null;
+    const looped = this.all.filter(({ name }) => name.loops !== undefined);
+    return looped.filter(isClear).map(({ name }) => name.id);
   }
 
   roundTrips(id: string, count: number): Promise<readonly number[]> {
@@ -76,17 +85,23 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   }
 
   protected async applyCuts(links: readonly Planned[]): Promise<void> {
-    const applying = links.map(({ name, cut }) =>
-      cut === null
-        ? this.#proxy().mend(proxyNameOf(name))
-        : this.#proxy().cut(proxyNameOf(name), cut.kind, cut.direction),
+    const applying = links.map(({ name: plan, cut }) =>
+      this.#changeProxies(plan, (name) =>
+        cut === null ? this.#proxy().mend(name) : this.#proxy().cut(name, cut.kind, cut.direction),
+      ),
     );
     await Promise.all(applying);
     for (const link of links) void this.#watchCut(link);
   }
 
   protected setDelays({ name }: Planned, { forward, backward }: Delays): Promise<void> {
-    return this.#proxy().delay(proxyNameOf(name), forward, backward);
+    return this.#changeProxies(name, (proxy) => this.#proxy().delay(proxy, forward, backward));
+  }
+
+  async #changeProxies(plan: LinkPlan, change: (proxy: string) => Promise<void>): Promise<void> {
+    const changes = proxiesOf(plan).map(({ name }) => change(name));
+    if (plan.loops !== undefined) changes.push(this.tellLoopOwners());
+    await Promise.all(changes);
   }
 
   protected async proveDelay(link: Planned, by: LinkDelay): Promise<void> {
@@ -136,6 +151,16 @@ export class LocalLinks extends LinkTable<LinkPlan> {
       this.bed.wake();
     }
   }
+}
+
+/** The link's own proxy, then those of its loops. */
+function proxiesOf(plan: LinkPlan): readonly Omit<ProxyLink, "delayMs">[] {
+  const { listen, relay, upstream, loops = [] } = plan;
+  const name = proxyNameOf(plan);
+  return [
+    { name, listen, upstream: relay ?? upstream },
+    ...loops.map(({ owner, ...ends }) => ({ name: `${name}-loop-${owner}`, ...ends })),
+  ];
 }
 
 /** Three one-way trips (connect, request, reply), doubled, plus slack for a loaded machine. */

@@ -15,6 +15,9 @@ const CHANNELS = {
 } as const;
 type Channel = keyof typeof CHANNELS;
 
+/** A switch accepts route leases on this port of its `lan` address. */
+export const ROUTE_LEASE_PORT = 7007;
+
 export function switchesIn({ switches }: Pick<ClusterSpec, "switches">): readonly string[] {
   return switches === "two" ? ["s1", "s2"] : ["s1"];
 }

@@ -4,7 +4,7 @@
  * fencing, so an observer sees both sides of a split brain. See docs/internals/protocol/switch.md.
  */
 
-import type { HostId, RandomId, VmId } from "../identity.ts";
+import type { Generation, HostId, RandomId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";
 import type { SwitchMark } from "../marks.ts";
 import type { FromSwitch, ToSwitch, TrunkFrame } from "./frames.ts";
@@ -79,6 +79,8 @@ export type SwitchEvent = {
   | { readonly kind: "client-gone"; readonly session: SessionId }
   /** The client's socket accepted the `write-client` or `end-client` with this `upTo`. */
   | { readonly kind: "client-drained"; readonly session: SessionId; readonly upTo: Position }
+  /** A native guest's reply reached a client. Its bytes do not pass this core, which counts them. */
+  | { readonly kind: "forwarded"; readonly output: HostOutput }
   /** The event loop turn that emitted `want-turn` has ended. */
   | { readonly kind: "turn" }
   /** Due at least every `REPORT_EVERY_US`. Ticks measure silence. */
@@ -86,6 +88,17 @@ export type SwitchEvent = {
   /** Reports changed outputs now, without waiting for the interval. Used by quiesce and stop. */
   | { readonly kind: "report" }
 );
+
+/** Output that a host released. */
+export interface HostOutput {
+  readonly vm: VmId;
+  readonly vmBoot: VmBoot;
+  readonly gen: Generation;
+  readonly host: HostId;
+  /** When the host accepted the input that caused it. */
+  readonly intakeAtUs: number;
+  readonly bytes: number;
+}
 
 export type SwitchEffect =
   /** Best effort: dropped when that connection is gone. */

@@ -51,6 +51,9 @@ export function stepSwitch(state: SwitchState, event: SwitchEvent): readonly Swi
         onDrained(state, vm, { session, upTo: event.upTo }, out),
       );
       break;
+    case "forwarded":
+      countOutput(state, event.output, event.nowUs);
+      break;
     case "turn":
       endTurn(state, out);
       break;
@@ -84,10 +87,13 @@ function onFrame(
     case "withdraw":
       onWithdrawal(state, path, frame, out);
       break;
-    case "data":
-      countOutput(state, { path, frame }, nowUs);
+    case "data": {
+      const { vm, vmBoot, gen, intakeAtUs } = frame;
+      const bytes = frame.bytes.length;
+      countOutput(state, { vm, vmBoot, gen, host: path.host, intakeAtUs, bytes }, nowUs);
       handleOrRelay(state, path, frame, out);
       break;
+    }
     case "rack":
       handleOrRelay(state, path, frame, out);
       break;

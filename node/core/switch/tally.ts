@@ -2,15 +2,15 @@
  * Counts hosts' output for observers: which host released it in which generation, and when the
  * input that caused it was accepted.
  */
-import type { Arrival, Counted, Out, SwitchState } from "./state.ts";
+import type { HostOutput } from "./contract.ts";
+import type { Counted, Out, SwitchState } from "./state.ts";
 
 /**
  * Counts output that arrived on a direct link, whatever the session's home, so that exactly one
  * switch counts it.
  */
-export function countOutput(state: SwitchState, { path, frame }: Arrival, nowUs: number): void {
-  const { vm, vmBoot, gen, bytes, intakeAtUs } = frame;
-  const { host } = path;
+export function countOutput(state: SwitchState, output: HostOutput, nowUs: number): void {
+  const { vm, vmBoot, gen, host, bytes, intakeAtUs } = output;
   // The newest tally of a VM is nearly always the one.
   const tally = state.tallies.findLast(
     ({ note }) =>
@@ -27,7 +27,7 @@ export function countOutput(state: SwitchState, { path, frame }: Arrival, nowUs:
       maxIntakeAtUs: intakeAtUs,
       firstAtUs: nowUs,
       lastAtUs: nowUs,
-      bytes: bytes.length,
+      bytes,
     };
     state.tallies.push({ note, isChanged: true });
     return;
@@ -36,7 +36,7 @@ export function countOutput(state: SwitchState, { path, frame }: Arrival, nowUs:
   tally.isChanged = true;
   note.maxIntakeAtUs = Math.max(note.maxIntakeAtUs, intakeAtUs);
   note.lastAtUs = nowUs;
-  note.bytes += bytes.length;
+  note.bytes += bytes;
 }
 
 /** Reports what changed since the last report. */

@@ -84,6 +84,7 @@ export function look(name: string, forged: Forged = {}): HostView {
     copy: page.copy,
     running: false,
     vmBoot: null,
+    servingGen: null,
     lastEntry: 0,
     leaseUntil: null,
     promiseUntil: 0,

@@ -39,29 +39,3 @@ await t.test("a receipt leaves before the next frame, or at the next tick", asyn
   lan.tick();
   t.same(sent, ["rack", "beat-ok", "rack"]);
 });
-
-await t.test("a native guest's receipts are merged, except in an upload", async (t) => {
-  const sent: string[] = [];
-  const lan = new LanBatching(
-    () => false,
-    ({ frame }) => void sent.push("position" in frame ? `${frame.kind} ${frame.position}` : ""),
-    true,
-  );
-  const send = (kind: string, session: number, position: number, what = "data"): void => {
-    const frame = { kind, session, position, what } as ToSwitch;
-    lan.send({ kind: "send-switch", switch: "s1", conn: 1, frame });
-  };
-  send("rack", 1, 10);
-  send("rack", 2, 20);
-  send("rack", 1, 30);
-  send("data", 1, 5);
-  t.same(sent.splice(0), ["data 5"]);
-  lan.tick();
-  t.same(sent.splice(0), ["rack 30", "rack 20"]);
-  send("rack", 1, 40);
-  send("data", 1, 6, "fin");
-  t.same(sent.splice(0), ["rack 40", "data 6"], "the end of a session overtakes nothing");
-  send("rack", 2, 50);
-  send("rack", 2, 65_586);
-  t.same(sent, ["rack 65586"]);
-});

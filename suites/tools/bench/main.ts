@@ -11,6 +11,7 @@ import { locateProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import { accuracy } from "./accuracy/accuracy.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
+import { clientPath } from "./client-path.ts";
 import { compose } from "./compose.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
@@ -52,6 +53,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     measure: publishedBugs,
   },
   native: { title: "PostgreSQL and Redis on the mirrored disk, `local`", measure: native },
+  "client-path": { title: "pgbench through the switch, `local`", measure: clientPath },
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
   "native-size": {
     title: "PostgreSQL by size of the data, `local`",

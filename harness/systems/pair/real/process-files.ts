@@ -15,6 +15,7 @@ import { forkRandom } from "../../../workload/forked-random.ts";
 import type { AdapterOptions } from "../../adapter/adapter.ts";
 import { nativeFileOf } from "../../vm/guests/native/host-file.ts";
 import { configuredGuestOf, guestOf } from "../../vm/guests/registry.ts";
+import { routeLeasesOf } from "../../vm/real/guest-route.ts";
 import { diskFileOf, type FileBase, type FileContext, listenOf } from "../../vm/real/run-files.ts";
 import { vmsOf, volumesOf } from "../../vm/vms.ts";
 import { drConfigOf } from "../members.ts";
@@ -62,7 +63,11 @@ function hostFile(name: string, base: FileBase, context: FileContext): HostFile 
     paths: pathsOf(name, plan.links),
     dr: wanOf(name, spec, plan.links),
     services: dials("quorum").map(({ listener, listen }) => ({ id: listener, dial: listen })),
-    switches: dials("lan").map(({ listener, listen }) => ({ id: listener, dial: listen })),
+    switches: dials("lan").map((link) => ({
+      id: link.listener,
+      dial: link.listen,
+      routeLeases: routeLeasesOf(link),
+    })),
   };
 }
 

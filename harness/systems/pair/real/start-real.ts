@@ -23,6 +23,7 @@ import type { NativeProgram } from "../../vm/guests/native/contract.ts";
 import { requireInstalled, START_TIMEOUT_MS } from "../../vm/guests/native/host-file.ts";
 import { configuredGuestOf, wasmOf } from "../../vm/guests/registry.ts";
 import type { Asked } from "../../vm/real/control-client.ts";
+import { withLinkLoops } from "../../vm/real/guest-route.ts";
 import type { Nodes } from "../../vm/real/nodes.ts";
 import { realSystemOf } from "../../vm/real/real-system.ts";
 import { type RealOptions, startNodes } from "../../vm/real/start-nodes.ts";
@@ -66,7 +67,8 @@ export async function startCompose(spec: ClusterSpec, options: RealOptions): Pro
 }
 
 function startPairNodes(bed: RealBedName, spec: ClusterSpec, options: RealOptions): Promise<Nodes> {
-  const members = pairMembersOf(spec);
+  const isNative = configuredGuestOf(spec).program !== undefined;
+  const members = isNative ? withLinkLoops(pairMembersOf(spec)) : pairMembersOf(spec);
   const diskOwners = [...members.hosts, ...(members.others ?? [])];
   const deployment = { members, diskOwners, fileOf: pairFileOf, periodic: "dr-lag" } as const;
   return startNodes(bed, spec, deployment, options);

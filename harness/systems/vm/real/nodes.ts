@@ -16,6 +16,8 @@ import type { RunFiles } from "./run-files.ts";
 
 /** A process that is ending closes its channel first. */
 const EXIT_AFTER_LOSS_MS = 1_000;
+/** A running switch replies within milliseconds, and a link fault must not wait for a frozen one. */
+const CLEAR_LINKS_WITHIN_MS = 200;
 const NOTHING: ControlDone["fields"] = {};
 
 /**
@@ -61,6 +63,9 @@ export class Nodes implements Launcher {
     this.bed = bed;
     this.options = options;
     this.views = createHostViews(bed.plan.topology.hosts, bed.plan.vms);
+    bed.links.tellLoopOwners = async () => {
+      await Promise.all(bed.plan.topology.switches.map((name) => this.#sendClearLinks(name)));
+    };
   }
 
   get files(): RunFiles {
@@ -146,6 +151,17 @@ export class Nodes implements Launcher {
     bed.closeAtEnd(() => control.close());
     const faults = this.hardware.afterRestart(name);
     if (faults !== null) await this.ask(name, { kind: "hardware", faults }, readyMs);
+    const ownsLoops = bed.plan.links.some(({ loops }) =>
+      loops?.some(({ owner }) => owner === name),
+    );
+    if (ownsLoops) await this.#sendClearLinks(name);
+  }
+
+  /** A switch that is frozen reads the request when it continues. One that is down gets it later. */
+  async #sendClearLinks(name: string): Promise<void> {
+    const request = { kind: "clear-links", links: this.bed.links.clearLinks() } as const;
+    const control = this.#controls.get(this.bed.processes.child(name));
+    await control?.ask(request, CLEAR_LINKS_WITHIN_MS).catch(() => undefined);
   }
 
   #roleOf(name: string): Role {

@@ -9,6 +9,7 @@ import { vmName } from "../../../record/by-vm.ts";
 import { makeFolder } from "../../../record/make-folder.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
+import { guestRouteOf } from "./guest-route.ts";
 import {
   claimForGuest,
   refuseOtherDr,
@@ -131,6 +132,7 @@ function switchFile(name: string, base: FileBase, plan: AddressPlan): SwitchFile
     trunk: trunkOf(name, plan),
     listen: listenOf(name, "lan", plan),
     vms,
+    guestRoute: guestRouteOf(name, plan),
   };
 }
 

@@ -1,5 +1,5 @@
 import type { CopyState, Page, Right } from "../../disk/page.ts";
-import type { RandomId, VmBoot, VolumeId } from "../../identity.ts";
+import type { Generation, RandomId, VmBoot, VolumeId } from "../../identity.ts";
 import type { Instant } from "../../units.ts";
 import type { DerivedState } from "../contract/contract.ts";
 import { mayIntake } from "../session/heartbeats.ts";
@@ -73,6 +73,12 @@ export class Peek {
   get vmBoot(): VmBoot | null {
     const { vm } = this.#host;
     return vm.kind === "none" ? null : vm.vmBoot;
+  }
+
+  /** The generation under which the VM runs here, as the switches are told. */
+  get servingGen(): Generation | null {
+    const { vm, page } = this.#host;
+    return vm.kind === "running" ? (vm.overGen ?? page.gen) : null;
   }
 
   /** Highest entry in the log of the VM that runs here; 0: none does. */

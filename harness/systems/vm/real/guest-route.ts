@@ -1,0 +1,46 @@
+/**
+ * Plans the route from each switch to a native guest (docs/internals/protocol/switch.md): which
+ * links lie on it, and the addresses of their loops and of the hosts' route leases.
+ */
+import type { Endpoint, GuestRouteFile } from "../../../../node/ports/process-file.ts";
+import type { AddressPlan, LinkPlan, Members } from "../../../bed/local/address-plan.ts";
+import { ROUTE_LEASE_PORT } from "../routes.ts";
+
+type Path = GuestRouteFile["paths"][number];
+
+/** Gives every switch a loop for each link that its clients' traffic may cross. */
+export function withLinkLoops(members: Members): Members {
+  const routes = members.routes.map((route) =>
+    ["lan", "trunk"].includes(route.channel) ? { ...route, loopOwners: members.switches } : route,
+  );
+  return { ...members, routes };
+}
+
+/** Where the switch at the end of this link accepts route leases. Undefined for other guests. */
+export function routeLeasesOf({ loops, upstream }: LinkPlan): Endpoint | undefined {
+  return loops === undefined ? undefined : { address: upstream.address, port: ROUTE_LEASE_PORT };
+}
+
+/** Undefined unless the guest is native. */
+export function guestRouteOf(name: string, { links }: AddressPlan): GuestRouteFile | undefined {
+  const lans = links.filter(({ channel }) => channel === "lan");
+  const ownLan = lans.find(({ listener }) => listener === name);
+  const leases = ownLan === undefined ? undefined : routeLeasesOf(ownLan);
+  if (leases === undefined) return undefined;
+  const trunk = links.find(({ channel }) => channel === "trunk");
+  const loops = links.flatMap(({ id, loops = [] }) =>
+    loops
+      .filter(({ owner }) => owner === name)
+      .map(({ listen, upstream }) => ({ link: id, dial: listen, listen: upstream })),
+  );
+  return { leases, loops, paths: lans.map((lan) => pathOver(lan, trunk, name)) };
+}
+
+/** Hosts dial their switches, so a request crosses a host's link backward. */
+function pathOver(lan: LinkPlan, trunk: LinkPlan | undefined, from: string): Path {
+  const host = lan.dialler;
+  const lastHop = { link: lan.id, direction: "backward" } as const;
+  if (lan.listener === from || trunk === undefined) return { host, via: "lan", hops: [lastHop] };
+  const direction = trunk.dialler === from ? "forward" : "backward";
+  return { host, via: "trunk", hops: [{ link: trunk.id, direction }, lastHop] };
+}

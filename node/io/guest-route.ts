@@ -1,0 +1,125 @@
+/**
+ * The client side of a switch whose VM is a native guest. It connects a `Forwarder` to the VM's
+ * address, the hosts' route leases and the link loops. The switch process calls `follow` after each
+ * step of its core, which still decides where the VM is.
+ */
+import type { HostId } from "../core/identity.ts";
+import { invariant } from "../core/invariant.ts";
+import type { PathKind } from "../core/switch/contract.ts";
+import type { Followed } from "../core/switch/state.ts";
+import type { GuestRouteFile, SwitchFile } from "../ports/process-file.ts";
+import { Forwarder, type LinkPath } from "../route/forwarder.ts";
+import { LinkLoop } from "../route/link-loop.ts";
+import { parseRouteLease } from "../wire/route-lease.ts";
+import { listenForClients, type SwitchInput } from "./client-sockets.ts";
+import { monotonicUs } from "./clock.ts";
+import { bind } from "./handshake-server.ts";
+import { acceptHosts } from "./host-acceptor.ts";
+import type { RoleOptions } from "./running-process.ts";
+
+export class GuestRoute {
+  readonly forwarder: Forwarder;
+  readonly #file: GuestRouteFile;
+  readonly #vm: SwitchFile["vms"][number];
+  readonly #options: RoleOptions<SwitchFile>;
+  readonly #loops: ReadonlyMap<string, LinkLoop>;
+  readonly #paths: readonly { host: HostId; via: PathKind; links: LinkPath }[];
+  #isIntakeStopped = false;
+
+  constructor(
+    file: GuestRouteFile,
+    options: RoleOptions<SwitchFile>,
+    dispatch: (input: SwitchInput) => void,
+  ) {
+    const [vm, ...others] = options.file.vms;
+    invariant(vm !== undefined && others.length === 0, "a native guest is its cluster's only VM");
+    this.#file = file;
+    this.#vm = vm;
+    this.#options = options;
+    this.#loops = new Map(file.loops.map(({ link }) => [link, new LinkLoop()]));
+    this.#paths = file.paths.map(({ host, via, hops }) => ({
+      host,
+      via,
+      links: this.#linksOf(hops),
+    }));
+    this.forwarder = new Forwarder({
+      nowUs: monotonicUs,
+      onReply: ({ host, lease: { vmBoot, gen }, releasedAtUs: intakeAtUs, bytes }) =>
+        dispatch({
+          kind: "forwarded",
+          output: { vm: vm.vm, vmBoot, gen, host, intakeAtUs, bytes },
+        }),
+    });
+  }
+
+  /** @throws EndProcess addressTaken when an address cannot be bound */
+  async listen(): Promise<void> {
+    for (const { link, listen, dial } of this.#file.loops) {
+      const loop = this.#loopOf(link);
+      await bind(loop.server, listen);
+      loop.dial(dial);
+    }
+    await this.#acceptLeases();
+    await listenForClients(this.#vm.client, (socket) => {
+      if (this.#isIntakeStopped) socket.resetAndDestroy();
+      else this.forwarder.accept(socket);
+    });
+  }
+
+  follow(followed: Followed | null): void {
+    if (followed === null) return;
+    const { host, vmBoot } = followed.announcement;
+    const via = followed.path?.via;
+    const path = this.#paths.find((known) => known.host === host && known.via === via);
+    this.forwarder.follow({ host, vmBoot, path: path?.links ?? null });
+  }
+
+  /** @param links every link that has neither distance nor a fault */
+  setClearLinks(links: readonly string[]): void {
+    for (const [link, loop] of this.#loops) loop.isClear = links.includes(link);
+  }
+
+  /** While stopped, nothing is read from clients and new connections are reset. */
+  setIntakeStopped(isStopped: boolean): void {
+    this.#isIntakeStopped = isStopped;
+    this.forwarder.setIntakeStopped(isStopped);
+  }
+
+  /** A lease ends with its connection, so the guest of a killed host is cut off at once. */
+  async #acceptLeases(): Promise<void> {
+    const { self, reporter } = this.#options;
+    const hosts = new Map<number, HostId>();
+    await acceptHosts({
+      endpoint: this.#file.leases,
+      self,
+      reporter,
+      parse: parseRouteLease,
+      up: (conn, host) => void hosts.set(conn, host),
+      frame: (conn, lease) => {
+        const host = hosts.get(conn);
+        if (host !== undefined) this.forwarder.setLease(host, lease);
+      },
+      down: (conn) => {
+        const host = hosts.get(conn);
+        hosts.delete(conn);
+        if (host !== undefined) this.forwarder.setLease(host, null);
+      },
+    });
+  }
+
+  #linksOf(hops: GuestRouteFile["paths"][number]["hops"]): LinkPath {
+    const opposite = { forward: "backward", backward: "forward" } as const;
+    return {
+      toGuest: hops.map(({ link, direction }) => this.#loopOf(link)[direction]),
+      toClient: hops
+        .map(({ link, direction }) => this.#loopOf(link)[opposite[direction]])
+        .reverse(),
+    };
+  }
+
+  #loopOf(link: string): LinkLoop {
+    const loop = this.#loops.get(link);
+    invariant(loop !== undefined, "every link of a path has a loop");
+    return loop;
+  }
+}

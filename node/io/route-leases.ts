@@ -1,0 +1,88 @@
+/**
+ * Tells every switch for how long it may forward clients to this host's native guest. The native
+ * machine's client calls `grant` or `revoke` after each step of the core, before the step's effects.
+ *
+ * The connections pass no proxy. They stand for a host's control of its own network card, which no
+ * link fault can delay.
+ */
+import type { SkewedClock } from "../core/faults/skewed-clock.ts";
+import type { HostPeek } from "../core/pair/host/peek.ts";
+import type { Instant } from "../core/units.ts";
+import type { Endpoint, HostFile } from "../ports/process-file.ts";
+import { FRAME_BYTES_MAX } from "../wire/envelope.ts";
+import { encodeRouteLease, type RouteLease } from "../wire/route-lease.ts";
+import { startDialler } from "./dialler.ts";
+import type { Link } from "./link.ts";
+import type { RoleOptions } from "./running-process.ts";
+
+export class RouteLeases {
+  readonly #options: RoleOptions<HostFile>;
+  readonly #clock: SkewedClock;
+  readonly #guest: Endpoint;
+  readonly #links = new Set<Link>();
+  #lease: RouteLease | null = null;
+
+  constructor(options: RoleOptions<HostFile>, clock: SkewedClock, guest: Endpoint) {
+    this.#options = options;
+    this.#clock = clock;
+    this.#guest = guest;
+  }
+
+  dial(): void {
+    const { file, self, reporter } = this.#options;
+    for (const { id, routeLeases } of file.switches) {
+      if (routeLeases === undefined) continue;
+      startDialler({
+        endpoint: routeLeases,
+        self,
+        peer: { role: "switch", name: id, path: null },
+        frameBytesMax: FRAME_BYTES_MAX,
+        redialMs: file.timing.redial,
+        greeted: (createOn) => {
+          const link = createOn({
+            message: () => undefined,
+            closed: () => this.#links.delete(link),
+          });
+          this.#links.add(link);
+          link.send(encodeRouteLease(this.#lease));
+        },
+        foreign: (why) => reporter.mark(`answer to the route lease: ${why}`),
+      });
+    }
+  }
+
+  /** Opens or renews the route. The caller has checked that the host may serve at `now`. */
+  grant(host: HostPeek, now: Instant): void {
+    const { vmBoot, servingGen: gen } = host;
+    if (vmBoot === null || gen === null) return;
+    const untilUs = Math.floor(this.#clock.trueTimeOf(this.#expiryOf(host, now)) * 1_000);
+    const last = this.#lease;
+    if (last?.untilUs === untilUs && last.gen === gen && last.vmBoot === vmBoot) return;
+    this.#send({ vmBoot, gen, ...this.#guest, untilUs });
+  }
+
+  revoke(): void {
+    if (this.#lease !== null) this.#send(null);
+  }
+
+  /**
+   * The route ends with the host's own lease. A standalone or elected host needs none, and renews
+   * its route once per heartbeat interval, so that its guest does not serve on if it hangs.
+   */
+  #expiryOf(host: HostPeek, now: Instant): Instant {
+    const needsLease = !host.mayIntake(Number.POSITIVE_INFINITY);
+    if (needsLease) return host.leaseUntil ?? now;
+    const { beat, lease } = this.#options.file.timing;
+    return Math.floor(now / beat) * beat + lease;
+  }
+
+  /** Flushes, so that a revocation is at the switches before the peer can learn of its cause. */
+  #send(lease: RouteLease | null): void {
+    this.#lease = lease;
+    const message = encodeRouteLease(lease);
+    for (const link of this.#links) {
+      link.send(message);
+      link.flush();
+    }
+  }
+}

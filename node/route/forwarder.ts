@@ -1,0 +1,127 @@
+/**
+ * Forwards clients' TCP connections from a switch straight to a native guest:
+ *
+ *     client ── switch ── links (`Transit`) ── host's lease (`LeaseGate`) ── guest
+ *
+ * The switch process passes in accepted sockets, the host that its core follows, and the hosts'
+ * route leases. The forwarder reports every reply, so that checkers can tell which host served.
+ */
+import type { Socket } from "node:net";
+import { type HostId, sameBoot, type VmBoot } from "../core/identity.ts";
+import { SESSIONS_MAX } from "../core/switch/contract.ts";
+import type { RouteLease } from "../wire/route-lease.ts";
+import { Connection, type Route } from "./connection.ts";
+import { LeaseGate } from "./lease-gate.ts";
+import { type Hop, Transit } from "./transit.ts";
+
+/** The links between the switch and a host, in the order in which each direction crosses them. */
+export interface LinkPath {
+  readonly toGuest: readonly Hop[];
+  readonly toClient: readonly Hop[];
+}
+
+/** The boot that the switch follows, and the path to its host, or null while there is none. */
+export interface Destination {
+  readonly host: HostId;
+  readonly vmBoot: VmBoot;
+  readonly path: LinkPath | null;
+}
+
+export interface ForwardedReply {
+  readonly host: HostId;
+  readonly lease: RouteLease;
+  /** When the reply left the host. Its request was accepted no later than that. */
+  readonly releasedAtUs: number;
+  readonly bytes: number;
+}
+
+export interface ForwarderOptions {
+  /** The clock of `RouteLease.untilUs`. */
+  readonly nowUs: () => number;
+  readonly onReply: (reply: ForwardedReply) => void;
+}
+
+export class Forwarder {
+  readonly #onReply: ForwarderOptions["onReply"];
+  readonly #gate: LeaseGate;
+  readonly #requests = new Transit();
+  readonly #replies = new Transit();
+  readonly #leases = new Map<HostId, RouteLease | null>();
+  readonly #connections = new Set<Connection>();
+  #destination: Destination | null = null;
+
+  constructor({ nowUs, onReply }: ForwarderOptions) {
+    this.#gate = new LeaseGate(nowUs);
+    this.#onReply = onReply;
+  }
+
+  get connectionCount(): number {
+    return this.#connections.size;
+  }
+
+  /** Resets the client if no host is reachable, or if the VM has too many connections. */
+  accept(client: Socket): void {
+    const destination = this.#destination;
+    if (destination?.path == null || this.#connections.size >= SESSIONS_MAX) {
+      client.resetAndDestroy();
+      return;
+    }
+    const route = this.#routeTo(destination.host);
+    const connection: Connection = new Connection(client, route, () =>
+      this.#connections.delete(connection),
+    );
+    this.#connections.add(connection);
+  }
+
+  /** Call `resetConnections` first if the boot changes. */
+  follow(destination: Destination): void {
+    this.#destination = destination;
+    this.#updateGate();
+    this.#requests.setPath(destination.path?.toGuest ?? null);
+    this.#replies.setPath(destination.path?.toClient ?? null);
+  }
+
+  /** @param lease null if the host has revoked its route, or is gone */
+  setLease(host: HostId, lease: RouteLease | null): void {
+    this.#leases.set(host, lease);
+    this.#updateGate();
+  }
+
+  /** Resets all clients, because the boot that they talk to is gone. Returns their number. */
+  resetConnections(): number {
+    const count = this.#connections.size;
+    for (const connection of this.#connections) connection.reset();
+    this.#connections.clear();
+    this.#requests.clear();
+    this.#replies.clear();
+    this.#gate.clear();
+    return count;
+  }
+
+  /** Stops or resumes reading from the connected clients. */
+  setIntakeStopped(isStopped: boolean): void {
+    for (const connection of this.#connections) connection.setIntakeStopped(isStopped);
+  }
+
+  /** A host reuses the guest's port for every boot, so the lease of another boot opens nothing. */
+  #updateGate(): void {
+    if (this.#destination === null) return;
+    const { host, vmBoot } = this.#destination;
+    const lease = this.#leases.get(host) ?? null;
+    this.#gate.setLease(lease !== null && sameBoot(lease.vmBoot, vmBoot) ? lease : null);
+  }
+
+  /** The gate is at the host's end of the links, so a request that they delay is checked late. */
+  #routeTo(host: HostId): Route {
+    return {
+      toGuest: (size, deliver) => this.#requests.send(size, () => this.#gate.admitRequest(deliver)),
+      toClient: (size, deliver) =>
+        this.#gate.admitReply((lease, releasedAtUs) =>
+          this.#replies.send(size, () => {
+            deliver();
+            this.#onReply({ host, lease, releasedAtUs, bytes: size });
+          }),
+        ),
+    };
+  }
+}
