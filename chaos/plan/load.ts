@@ -14,9 +14,9 @@ import { configuredGuestOf, guestOf } from "../../harness/systems/vm/guests/regi
 import { operationsOfClient } from "../../harness/workload/clients/guest-endpoint.ts";
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
 import type { WorkloadOptions } from "../../harness/workload/contract.ts";
-import { isUrl, sendsRequests, workloadOf } from "../../harness/workload/registry.ts";
-import { isRequestFile, requestFileAt } from "../../harness/workload/requests/file.ts";
-import { mistake } from "../../harness/workload/requests/syntax.ts";
+import { isUrl, workloadOf } from "../../harness/workload/registry.ts";
+import { mistake } from "../../harness/workload/requests/mistake.ts";
+import { traitsOf } from "../../harness/workload/traits.ts";
 import { parseOptions } from "./problems.ts";
 import { LOAD_FIELDS } from "./settings.ts";
 
@@ -92,12 +92,13 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
   const loaded = { ...plan, workload };
   requireFittingWorkload(loaded);
   requireRoomForHistory(name, workload.spec);
-  return isRequestFile(name) ? { ...loaded, topology: withHostOf(name, plan.topology) } : loaded;
+  return { ...loaded, topology: withHostOf(name, plan.topology) };
 }
 
 /** The address of a file's write means to a system what that URL as `--workload` would. */
-function withHostOf(file: string, topology: ClusterSpec): ClusterSpec {
-  const workload = requestFileAt(file).origins[0]?.text;
+function withHostOf(name: string, topology: ClusterSpec): ClusterSpec {
+  const workload = traitsOf(name).requests?.origins()[0]?.text;
+  if (workload === undefined) return topology;
   const { option } = systemOf(topology).stack?.expandFlags<SystemFlags>({ workload }) ?? {};
   return option ? { ...topology, options: { ...option, ...topology.options } } : topology;
 }
@@ -131,20 +132,27 @@ export function requireFittingWorkload(plan: Plan): void {
   if (problem !== null) throw new UnfitWorkload(name, ...problem);
   systemOf(plan.topology).stack?.validateRun?.(plan.topology, {
     targets: (plan.steps ?? []).flatMap((step) => ("on" in step ? String(step.on) : [])),
-    host: isUrl(name) ? new URL(name).hostname : undefined,
+    ...(isUrl(name) ? hostAndPortOf(name) : {}),
   });
-  if (isRequestFile(name)) requireHostsOf(name, plan.topology);
+  requireHostsOf(name, plan.topology);
+}
+
+function hostAndPortOf(url: string): { readonly host: string; readonly port: number } {
+  const { hostname, port, protocol } = new URL(url);
+  return { host: hostname, port: Number(port || (protocol === "https:" ? 443 : 80)) };
 }
 
 /** @throws HarnessError BAD_SCENARIO with the line of a host that the system does not have */
-export function requireHostsOf(file: string, topology: ClusterSpec): void {
-  for (const origin of requestFileAt(file).origins) {
-    const host = new URL(origin.text).hostname;
+export function requireHostsOf(name: string, topology: ClusterSpec): void {
+  for (const origin of traitsOf(name).requests?.origins() ?? []) {
     try {
-      systemOf(topology).stack?.validateRun?.(topology, { targets: [], host });
+      systemOf(topology).stack?.validateRun?.(topology, {
+        targets: [],
+        ...hostAndPortOf(origin.text),
+      });
     } catch (error: unknown) {
       if (!(error instanceof HarnessError)) throw error;
-      throw mistake(origin, error.message, `Use a service's name and its own port. ${error.hint}`);
+      throw mistake(origin, error.message, error.hint);
     }
   }
 }
@@ -156,7 +164,7 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
   const own = operationsOfSystem(topology);
   const offered = own ?? operationsOfClient(configuredGuestOf(topology).client);
   const isSelfSufficient =
-    sendsRequests(name) || (workloadOf(name).connect !== undefined && offered.length > 0);
+    traitsOf(name).replacesProbe || (workloadOf(name).connect !== undefined && offered.length > 0);
   if (!offered.includes("write") && !isSelfSufficient) {
     const hint =
       "Give a URL, such as --workload http://app:8080/ or --option client=redis://cache.";
@@ -172,7 +180,7 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
 }
 
 function problemOfBed(name: string, { bed }: Plan): Problem {
-  if (isSimulated(bed) && (sendsRequests(name) || workloadOf(name).connect !== undefined))
+  if (isSimulated(bed) && (traitsOf(name).replacesProbe || workloadOf(name).connect !== undefined))
     return ["opens real connections, which bed sim does not have", "Use --bed local."];
   if (usesContainers(bed) && isModulePath(name))
     return ["cannot be reached from the containers of bed compose", "Use --bed local."];
@@ -181,11 +189,11 @@ function problemOfBed(name: string, { bed }: Plan): Problem {
 
 function problemOfPlan(name: string, { topology, checks, workload: { spec } }: Plan): Problem {
   const { idleClients = 0, clients } = spec;
-  if (idleClients > 0 && (sendsRequests(name) || !hasCapability(topology, "vm")))
+  if (idleClients > 0 && (traitsOf(name).replacesProbe || !hasCapability(topology, "vm")))
     return ["can have idle clients only on a VM's own connections", "Leave clients.idle out."];
   if (idleClients > 0 && clients + idleClients > CONNECTIONS_MAX)
     return [`has more than ${CONNECTIONS_MAX} connections`, "Lower clients.count or clients.idle."];
-  const isOpaque = sendsRequests(name) || hasOwnOperations(workloadOf(name));
+  const isOpaque = traitsOf(name).replacesProbe || hasOwnOperations(workloadOf(name));
   // The built-in checkers know which writes these scenarios may lose. Others would not.
   if (isOpaque && (checks.includes("split-brain") || topology.dr !== undefined)) {
     const hint = "Use reference, register or list.";

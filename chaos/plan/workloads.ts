@@ -3,7 +3,8 @@ import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
-import { isUrl, sendsRequests, workloadOf } from "../../harness/workload/registry.ts";
+import { workloadOf } from "../../harness/workload/registry.ts";
+import { traitsOf } from "../../harness/workload/traits.ts";
 import type { BedName } from "./choices.ts";
 
 interface Shape {
@@ -33,9 +34,6 @@ const SHAPES = new Map<string, Shape>(
     bulky: { ...SHORT, thinkMs: 40, valueBytes: 2_000 },
   } as const),
 );
-
-/** An HTTP request costs more than a write, and may go to a service that others use. */
-const REQUEST_PERIOD_MS = { url: 10, file: 20 } as const;
 
 /**
  * Simulated clients are few and slow: each operation costs a dozen core steps, and more seeds are
@@ -114,8 +112,9 @@ export function workloadFor(
   readonly probePeriodMs: number;
 } {
   workloadOf(name);
+  const traits = traitsOf(name);
   const shape: Shape =
-    SHAPES.get(name) ?? (sendsRequests(name) ? { ...FULL, kind: "probe" } : FULL);
+    SHAPES.get(name) ?? (traits.replacesProbe ? { ...FULL, kind: "probe" } : FULL);
   const { kind, warmUpMs, calmMs, afterServiceMs, valueBytes = VALUE_BYTES } = shape;
   const { clients, probePeriodMs, ...bed } = CLIENTS[of.bed];
   const thinkMs = Math.max(
@@ -131,8 +130,8 @@ export function workloadFor(
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
   };
   const isSeldom = of.swarm && isSimulated(of.bed);
-  if (sendsRequests(name))
-    return { spec, afterServiceMs, probePeriodMs: REQUEST_PERIOD_MS[isUrl(name) ? "url" : "file"] };
+  if (traits.probePeriodMs !== undefined)
+    return { spec, afterServiceMs, probePeriodMs: traits.probePeriodMs };
   if (of.swarm && !hasCapability(of, "vm"))
     return { spec, afterServiceMs, probePeriodMs: SERVER_SWARM_PROBE };
   return {

@@ -29,7 +29,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     ...(workload.warmUpWithinMs !== undefined && { warmUpWithinMs: workload.warmUpWithinMs }),
     slowDown: () => workload.slowDown?.(),
     commonestErrors: async () => (await workload.commonestErrors?.()) ?? "",
-    finish: (deadline) => wait(() => workload.finish(deadline)),
+    finish: (deadline, onProgress) => wait(() => workload.finish(deadline, onProgress)),
   });
   const waits = isSimulated(rig.bed) ? slicedWaits(rig, signal) : rig;
   const { examine } = rig;

@@ -132,7 +132,7 @@ export class RunSession {
     await rig.release();
     onProgress("reading back");
     await injections.healAll();
-    await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology));
+    await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology), onProgress);
     if (has(rig, "disks")) onProgress("comparing the disks");
     await recordAudit(rig, { ...audit, name: "divergence-at-end", mustBeEqual });
     if (rig.examine !== undefined) onProgress("comparing the copies");

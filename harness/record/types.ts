@@ -106,6 +106,12 @@ export const CHECK_CODES = [
   "rule-broken",
   /** `invariants`: a process found one of its own invariants broken, and exited. */
   "process-aborted",
+  /** `durability`: acknowledged writes are missing. */
+  "writes-lost",
+  /** `durability`: writes are missing, and one made after the faults did not appear either. */
+  "writes-stalled",
+  /** `durability`: the read could not show the missing writes, even if they are stored. */
+  "writes-unreadable",
 ] as const;
 export type CheckCode = (typeof CHECK_CODES)[number];
 

@@ -90,7 +90,7 @@ export interface Workload {
   /** The commonest errors so far, as text for the user. Empty if there are none. */
   commonestErrors?(): Promise<string>;
   /** Stops the load, then reads every key with role `readback` to complete the history. */
-  finish(deadline: Micros): Promise<void>;
+  finish(deadline: Micros, onProgress?: (line: string) => void): Promise<void>;
 }
 
 /** Where clients of a site reach the VM. */

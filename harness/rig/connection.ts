@@ -87,6 +87,16 @@ export interface Endpoint {
   address?(): Address;
   /** Opens the connections of an HTTP workload, if its host is not on this machine's network. */
   readonly tunnel?: ((to: Address) => Socket) | undefined;
+  /** Present if the servers and their data may outlive the run. */
+  readonly deployment?: ReusableDeployment | undefined;
+}
+
+/** The running servers behind an endpoint. */
+export interface ReusableDeployment {
+  /** The same object in every run that uses these servers. */
+  readonly identity: object;
+  /** Starts another copy of the system, with data of its own. The caller must stop it. */
+  startCopy?(): Promise<{ readonly tunnel: Endpoint["tunnel"]; stop(): Promise<unknown> }>;
 }
 
 /** How the probe and the read-back use an endpoint. */

@@ -200,6 +200,7 @@ export interface PlannedRun {
   readonly targets: readonly string[];
   /** The host in the URL of an HTTP workload. */
   readonly host?: string | undefined;
+  readonly port?: number | undefined;
 }
 
 type Fields = Readonly<Record<string, unknown>>;

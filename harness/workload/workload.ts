@@ -172,7 +172,7 @@ export class RunningLoad implements Workload {
   }
 
   /** Each reply renews the time until the deadline, since a longer run has more keys to read. */
-  async finish(due: Micros): Promise<void> {
+  async finish(due: Micros, onProgress?: (line: string) => void): Promise<void> {
     const { clock, recorder, spec, replicas } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
     const deadline = due + 2_000 * Math.max(0, (spec.timeoutMs ?? 0) - TIMEOUT_MS);
@@ -191,7 +191,7 @@ export class RunningLoad implements Workload {
       renewed = await readBack(clock, readings, { deadline: renewed, patienceUs, isClosed });
     };
     for (const { requests, places } of this.#spaces)
-      await requests?.readBack(places[0].recorder.slot());
+      await requests?.readBack(places[0].recorder.slot(), onProgress);
     if (!isRequestFile(spec.workload))
       await (replicas ? readFromReplicas(clock, replicas, { read, isClosed }) : read());
     if (isClosed()) return;

@@ -10,7 +10,7 @@ import {
 } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
-import { isRequestFile } from "../../../harness/workload/requests/file.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import { withCommandsAt } from "../../live/commands.ts";
 import { startConsole } from "../../live/console/console.ts";
 import { probeClientOf } from "../../live/console/latency-probe.ts";
@@ -37,7 +37,7 @@ export async function upCommand(
     );
   }
   if (given.workload !== undefined) requireProbedUrl(given.workload, given.system, port);
-  const file = isRequestFile(given.workload)
+  const file = traitsOf(given.workload).requests
     ? await loadWorkload(given.workload, shell.cwd)
     : undefined;
   // The console's distance slider needs two sites. Other systems place their own nodes.
@@ -89,7 +89,8 @@ export async function upCommand(
 /** A protocol's URL has become an option by now. Only the console requests an HTTP one. */
 function requireProbedUrl(workload: string, system?: string, consolePort?: number): void {
   const isHttp =
-    isRequestFile(workload) || (/^https?:\/\//i.test(workload) && URL.canParse(workload));
+    traitsOf(workload).requests !== undefined ||
+    (/^https?:\/\//i.test(workload) && URL.canParse(workload));
   if (isHttp && systemOf({ system }).stack !== undefined && consolePort !== undefined) return;
   throw new UsageError(
     "up --workload takes a URL or a .http file that the console of a compose file measures",

@@ -38,6 +38,7 @@ import { planOf, workloadOfSuite } from "../../run/suite/options.ts";
 import { reportFailure } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
+import { printWorkloadNotes } from "../shared/workload-notes.ts";
 
 export interface LimitsOptions extends SweepFlags {
   readonly bed?: BedName;
@@ -122,6 +123,7 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
     shell.out(printed);
     if (settings.isSearch && !isSimulated(bed)) reasonsOf(findings).forEach(onProgress);
   };
+  printWorkloadNotes(workload?.name, shell);
   if (understood !== undefined) onProgress(plainText([understood, ...cautions].join(" ")));
   const run = { settings, origin, folder, env, signal, onProgress, onFailed, onAnswer };
   const swept = await runSweep({ ...run, replayOf: (spec) => pointReplay(flags, spec) });

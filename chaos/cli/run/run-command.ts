@@ -25,6 +25,7 @@ import { placeOf } from "../cluster/place.ts";
 import { progressTo } from "../shared/progress.ts";
 import { publish } from "../shared/publish.ts";
 import type { Shell } from "../shared/shell.ts";
+import { printWorkloadNotes } from "../shared/workload-notes.ts";
 
 /** What one named scenario prints in place of the summary table. */
 interface OwnOutput {
@@ -54,6 +55,7 @@ export async function runCommand(
   const options = { ...typed, ...seedsOf(typed), queue: queueOf(typed, shell) };
   const { json, out, command = "run" } = options;
   const request = await readRequest(patterns, options, shell);
+  printWorkloadNotes(request.options.workload, shell);
   const progress = progressTo(shell, { isQuiet: json });
   const about = { command, commit: request.commit };
   const results = await reportingFullDisk(about, options, shell, () =>

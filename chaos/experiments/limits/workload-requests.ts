@@ -14,10 +14,9 @@ import type { WorkloadOptions } from "../../../harness/workload/contract.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
 import type { Script, Seat } from "../../../harness/workload/loops.ts";
 import { createRecorder } from "../../../harness/workload/recorder.ts";
-import { isUrl, sendsRequests, workloadOf } from "../../../harness/workload/registry.ts";
-import { requestFileAt } from "../../../harness/workload/requests/file.ts";
-import { RequestLoad } from "../../../harness/workload/requests/load.ts";
+import { workloadOf } from "../../../harness/workload/registry.ts";
 import { Scripts } from "../../../harness/workload/scripts.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import type { Chain } from "./timed.ts";
 
 export interface WorkloadChoice {
@@ -59,12 +58,10 @@ export function workloadSource(rig: Rig, spec: ClusterSpec, choice: WorkloadChoi
     () => rig.now(),
   );
   const endpoint = endpointOf(rig, spec);
-  if (sendsRequests(name)) {
-    const setting = { clock: rig.clientClock, target: endpoint };
-    // These writes are only timed.
-    const file = isUrl(name)
-      ? null
-      : new RequestLoad({ ...requestFileAt(name), read: undefined }, setting);
+  const { replacesProbe, requests } = traitsOf(name);
+  if (replacesProbe) {
+    const target = { ...endpoint, deployment: { identity: rig } };
+    const file = requests?.open({ clock: rig.clientClock, target, isTimedOnly: true });
     const http = file?.endpoint(endpoint) ?? httpEndpoint(new URL(name), options, endpoint);
     return {
       untilServed: async () => file?.prove(SERVED_WITHIN_MS).finally(() => file.close()),

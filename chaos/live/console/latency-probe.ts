@@ -16,8 +16,7 @@ import { operationsOfSystem } from "../../../harness/systems/registry.ts";
 import { DRIVER_PACE } from "../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../harness/workload/clients/http.ts";
 import { startTimetable } from "../../../harness/workload/loops.ts";
-import { isRequestFile, requestFileAt } from "../../../harness/workload/requests/file.ts";
-import { RequestLoad } from "../../../harness/workload/requests/load.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import {
   LatencySeries,
   PROBE_OVERDUE_MS,
@@ -135,7 +134,7 @@ export function probeClientOf(
     tunnel: rig.tunnel?.bind(rig, site),
   });
   const setting = { clock: rig.clientClock, target: from("a") };
-  const file = isRequestFile(url) ? new RequestLoad(requestFileAt(url), setting) : null;
+  const file = traitsOf(url).requests?.open(setting);
   const dial = (site: SiteName): SystemSession =>
     (file?.endpoint(from(site)) ?? httpEndpoint(new URL(url), GET, from(site))).dial();
   return { noun: "request", dial };

@@ -18,8 +18,8 @@ import {
 } from "../../../harness/record/types.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { operationsOfSystem, systemOf } from "../../../harness/systems/registry.ts";
-import { findWorkload, isUrl } from "../../../harness/workload/registry.ts";
-import { isRequestFile } from "../../../harness/workload/requests/file.ts";
+import { findWorkload } from "../../../harness/workload/registry.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { isRandomOnServer } from "./promises.ts";
 
@@ -73,14 +73,15 @@ export function runWorkloadCheckers(
 /** @param hasSplit a split brain occurred that the plan allows, so each side had its own data */
 export function checkWorkload(plan: Plan, seen: Seen, hasSplit: boolean): readonly CheckResult[] {
   const { workload = "reference" } = plan.workload.spec;
-  if (isRequestFile(workload)) return [checkDuplicates(seen.operations.filter(isKeyValue))];
+  if (traitsOf(workload).data === "ids")
+    return [checkDuplicates(seen.operations.filter(isKeyValue))];
   const results: readonly CheckResult[] = isModulePath(workload)
     ? seen.events
         .filter((event) => isEvent(event, "workload-check"))
         .map(({ name, verdict, why }) => ({ name, verdict, why }))
     : (findWorkload(workload)?.checkers ?? []).map((checker) => resultOf(checker, plan, seen));
   if (hasSplit) return results.map(({ name }) => notJudged(name, "the run had a split brain"));
-  if (results.length > 0 || seen.operations.every((it) => it.workload === undefined))
+  if (results.length > 0 || seen.operations.every((operation) => operation.workload === undefined))
     return results;
   return [{ name: "workload", verdict: "unknown", why: `no checker of ${workload} has run` }];
 }
@@ -98,24 +99,29 @@ function resultOf(checker: Checker, { workload }: Plan, seen: Seen): CheckResult
 
 /** The probe writes keys. Otherwise it only sends requests. */
 function hasData({ workload, topology }: Plan): boolean {
-  return !isUrl(workload.name) && (operationsOfSystem(topology)?.includes("write") ?? true);
+  return (
+    traitsOf(workload.name).data !== "none" &&
+    (operationsOfSystem(topology)?.includes("write") ?? true)
+  );
 }
 
 /** Withdraws a check of data that did not see the workload's data. */
 export function unlessWithoutData(plan: Plan, seen: Seen, check: CheckResult): CheckResult {
-  if (isRequestFile(plan.workload.name)) return ofRequestFile(seen, check);
+  const { data } = traitsOf(plan.workload.name);
+  if (data === "ids") return ofIds(seen, check);
   if (check.name === "durability" && check.verdict === "pass" && hasData(plan))
     return besideOwnCheckers(plan, seen, check);
   if (hasData(plan)) return check;
-  const why = isUrl(plan.workload.name)
-    ? "an HTTP workload checks no data"
-    : "only the workload's own checkers saw its data";
+  const why =
+    data === "none"
+      ? "an HTTP workload checks no data"
+      : "only the workload's own checkers saw its data";
   if (check.name === "linearizability" || check.name === "durability")
     return notJudged(check.name, why);
   return check;
 }
 
-function ofRequestFile({ operations }: Seen, check: CheckResult): CheckResult {
+function ofIds({ operations }: Seen, check: CheckResult): CheckResult {
   const { name } = check;
   if (name === "linearizability") return notJudged(name, "a request file reads only at the end");
   if (name !== "durability" || operations.every(({ f }) => f !== "ping")) return check;

@@ -50,7 +50,12 @@ const serviceSchema = v.looseObject({
   network_mode: text,
   networks: mapOf(v.nullable(v.looseObject({ aliases: words, ipv4_address: text }))),
   links: words,
-  ports: v.optional(v.array(v.looseObject({ target: v.number(), protocol: text })), []),
+  ports: v.optional(
+    v.array(
+      v.looseObject({ target: v.number(), protocol: text, published: v.optional(v.unknown()) }),
+    ),
+    [],
+  ),
   expose: v.optional(v.array(v.union([v.string(), v.number()])), []),
   depends_on: mapOf(v.looseObject({ condition: text })),
   volumes: v.optional(v.array(v.looseObject({ type: v.string(), source: text })), []),

@@ -13,7 +13,7 @@ const EXAMPLES = 3;
 export function checkDuplicates(operations: readonly Operation[]): CheckResult {
   if (!operations.some(({ f }) => f === "append"))
     return notJudged(name, "only a read that lists all writes can show duplicates");
-  const copies = countsOf(operations.flatMap((it) => (it.f === "list" ? listValue(it) : [])));
+  const copies = countsOf(operations.flatMap((read) => (read.f === "list" ? listValue(read) : [])));
   if (copies.size === 0) return { name, verdict: "unknown", why: "no write was listed" };
   const repeated = [...copies].filter(([, count]) => count > 1);
   const listed = counted(copies.size, "listed write");

@@ -3,6 +3,7 @@
  * hides a lost write, so only lists and keys written once are checked (read-back.ts).
  */
 
+import { UNREADABLE } from "../../record/read-back-codes.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { faultsOf } from "../events.ts";
 import type { Operation } from "../operations.ts";
@@ -85,11 +86,22 @@ function summarize(found: {
   if (first?.outcome.kind === "lost") {
     const { op, key } = first.operation;
     const example = `operation ${op} on key ${JSON.stringify(key)}, found ${first.outcome.found}`;
+    if (first.outcome.isStalled) {
+      const missing = `${grouped(found.lost.length)} of ${counted(found.acknowledged, "acknowledged write")} missing, and so is one made after the faults`;
+      const why = `new writes no longer appear: ${missing}; e.g. ${example}${failures}`;
+      return { name, verdict: "fail", code: "writes-stalled", why };
+    }
     const count = `${found.lost.length} lost, up to ${found.oldestMs} ms old`;
-    return { name, verdict: "fail", why: `${coverage}: ${count}; e.g. ${example}${failures}` };
+    const why = `${coverage}: ${count}; e.g. ${example}${failures}`;
+    return { name, verdict: "fail", code: "writes-lost", why };
   }
   if (found.acknowledged === 0) {
     return { name, verdict: "unknown", why: "no write was acknowledged" };
+  }
+  const unreadable = errorsOf(found.unanswered).find((error) => error.startsWith(UNREADABLE));
+  if (unreadable !== undefined) {
+    const why = `${coverage}: ${unreadable.slice(UNREADABLE.length)}`;
+    return { name, verdict: "unknown", code: "writes-unreadable", why };
   }
   if (failures !== "") return { name, verdict: "unknown", why: `${coverage}${failures}` };
   if (found.checked < CHECKED_SHARE_MIN * found.acknowledged) {
@@ -105,15 +117,17 @@ function summarize(found: {
   return { name, verdict: "pass", why };
 }
 
+function errorsOf(writes: readonly AcknowledgedWrite[]): readonly string[] {
+  return writes.flatMap(({ outcome }) => (outcome.kind === "unanswered" ? outcome.errors : []));
+}
+
 /**
  * Names the commonest error; empty if no read-back failed. A few reads are retried until the
  * deadline and the rest are then abandoned, so the system's errors come first however many those
  * are.
  */
 function describeFailures(unanswered: readonly AcknowledgedWrite[]): string {
-  const errors = unanswered.flatMap(({ outcome }) =>
-    outcome.kind === "unanswered" ? outcome.errors : [],
-  );
+  const errors = errorsOf(unanswered);
   const ofSystem = errors.filter((error) => !ABANDONED.has(error));
   const [commonest] = commonestFirst(ofSystem.length > 0 ? ofSystem : errors);
   if (commonest === undefined) return "";

@@ -1,12 +1,19 @@
 /** Decides whether each acknowledged write was still present at its last read-back. */
+import { NEW_WRITE_KEY } from "../../record/read-back-codes.ts";
 import type { Micros } from "../../record/types.ts";
 import { listValue, registerValue } from "../linearizability/models.ts";
 import type { Operation } from "../operations.ts";
 
 export type WriteOutcome =
   | { readonly kind: "kept" }
-  /** `seenAt`: end of the read that showed the loss. */
-  | { readonly kind: "lost"; readonly seenAt: Micros; readonly found: string }
+  | {
+      readonly kind: "lost";
+      /** End of the read that showed the loss. */
+      readonly seenAt: Micros;
+      readonly found: string;
+      /** A write made after the faults did not appear either. */
+      readonly isStalled?: true;
+    }
   /** Every read-back failed or got no reply. */
   | { readonly kind: "unanswered"; readonly errors: readonly string[] }
   /** It was not read back, or another write may have replaced it. */
@@ -27,13 +34,15 @@ export interface AcknowledgedWrite {
 export function checkWrites(operations: readonly Operation[]): readonly AcknowledgedWrite[] {
   const keys = new Map<string, KeyUse>();
   for (const operation of operations) noteUse(keys, operation);
+  const isStalled = keys.get(NEW_WRITE_KEY)?.writes === 0;
   const checked: AcknowledgedWrite[] = [];
   for (const operation of operations) {
     const { f, end, key } = operation;
     if (end.kind !== "ok" || (f !== "append" && !isWrite(operation))) continue;
     const use = keys.get(key);
     const isChecked = use !== undefined && (f === "append" || use.writes === 1);
-    const outcome = isChecked ? outcomeOf(operation, end.at, use) : UNCHECKED;
+    const found = isChecked ? outcomeOf(operation, end.at, use) : UNCHECKED;
+    const outcome = isStalled && found.kind === "lost" ? { ...found, isStalled } : found;
     checked.push({ operation, ackedAt: end.at, outcome });
   }
   return checked;

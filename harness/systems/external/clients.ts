@@ -243,9 +243,9 @@ export class ExternalClients {
       warmUpWithinMs: readyMs,
       slowDown: () => load.slowDown(),
       commonestErrors: () => history.commonestErrors(),
-      finish: (deadline) => {
+      finish: (deadline, onProgress) => {
         this.#isProbing = false;
-        return load.finish(deadline).finally(() => this.#endHistory());
+        return load.finish(deadline, onProgress).finally(() => this.#endHistory());
       },
     };
   }

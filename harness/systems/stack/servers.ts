@@ -4,7 +4,7 @@
  */
 import type { Socket } from "node:net";
 import type { ContainerBed } from "../../bed/containers/bed.ts";
-import type { Address, Endpoint } from "../../rig/connection.ts";
+import type { Address, Endpoint, ReusableDeployment } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { SiteName, SystemSpec } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -16,6 +16,7 @@ import { contentOf } from "./file/secrets.ts";
 import { CLIENT_NODES, nodesNamed, type Stack, type StackNode } from "./file/stack.ts";
 import { startAfterJobs } from "./jobs.ts";
 import { type ClientUrl, operationsOfStack, optionsOf } from "./setup/options.ts";
+import { addressesOf, behindPublished } from "./setup/published.ts";
 import { requireNodes } from "./setup/topology.ts";
 
 /** `docker exec` is slow, and disturbs the machine. */
@@ -30,6 +31,7 @@ interface Target {
 interface StackRun extends StartContext {
   readonly stack: Stack;
   readonly spec: SystemSpec;
+  readonly deployment: ReusableDeployment;
 }
 
 export class StackServers implements Servers {
@@ -52,6 +54,7 @@ export class StackServers implements Servers {
   readonly #watch: RoleWatch;
   readonly #env: StartContext["env"];
   readonly #onProgress: (line: string) => void;
+  readonly #deployment: ReusableDeployment;
   #turn = 0;
 
   constructor(bed: ContainerBed, watch: RoleWatch, run: StackRun) {
@@ -64,9 +67,10 @@ export class StackServers implements Servers {
     this.#watch = watch;
     this.#env = env;
     this.#onProgress = onProgress;
+    this.#deployment = run.deployment;
     this.protocol = PROTOCOLS.get(url?.scheme ?? "");
-    this.targets = (url?.hosts ?? []).flatMap(({ host, port }) =>
-      requireNodes(stack, host).map((node) => ({ node, port })),
+    this.targets = addressesOf(stack, url).flatMap(({ address, port }) =>
+      requireNodes(stack, address).map((node) => ({ node, port })),
     );
     this.operations = operationsOfStack(spec);
     this.servedBy = this.protocol === undefined ? "any" : (this.protocol.servedBy ?? "primary");
@@ -131,15 +135,16 @@ export class StackServers implements Servers {
     return this.protocol?.isRefusal?.(error) ?? error.message === NO_CONNECTION;
   }
 
-  endpoint(site: SiteName): Pick<Endpoint, "tunnel"> {
+  endpoint(site: SiteName): Pick<Endpoint, "tunnel" | "deployment"> {
     if (this.#bed.setup.topology.sites?.[CLIENT_NODES[site]] !== undefined)
-      return { tunnel: (to) => this.tunnel(site, to) };
+      return { tunnel: (to) => this.tunnel(site, to), deployment: this.#deployment };
     const hint = "Example: --site b=db";
     throw new HarnessError("BAD_SCENARIO", "clients at site b need a service there", { hint });
   }
 
   /** Connections to a service with replicas take turns. */
-  tunnel(site: SiteName, { address, port }: Address): Socket {
+  tunnel(site: SiteName, to: Address): Socket {
+    const { address, port } = behindPublished(this.#stack, to);
     const { name = "" } = this.#next(requireNodes(this.#stack, address)) ?? {};
     return this.#bed.network.dial(CLIENT_NODES[site], name, port);
   }

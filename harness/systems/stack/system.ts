@@ -30,6 +30,7 @@ import { PROTOCOLS } from "../external/protocols/registry.ts";
 import { RoleWatch } from "../external/watch.ts";
 import { CLIENT_NODES, JOB_HINT, type Stack } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
+import { FreshCopy } from "./fresh-copy.ts";
 import { untilJobsEnd } from "./jobs.ts";
 import { StackServers } from "./servers.ts";
 import { optionsOf } from "./setup/options.ts";
@@ -62,6 +63,7 @@ export class StackSystem {
   readonly #watch: RoleWatch;
   readonly #servers: StackServers;
   readonly #clients: ExternalClients;
+  readonly #copy: FreshCopy;
   /** The node that the option `primary` names, unless its role can be followed. */
   #named: string | null;
   #addresses: readonly ClientAddress[] = [];
@@ -82,7 +84,9 @@ export class StackSystem {
       isHealthy: () => containers.all.every((it) => containers.isReady(it)) && !bed.links.hasCuts,
       onMisuse: (message) => this.#servers.onMisuse(message),
     });
-    this.#servers = new StackServers(bed, this.#watch, { ...context, stack, spec });
+    const deployment = { identity: bed.project, startCopy: () => this.#copy.start() };
+    this.#copy = new FreshCopy(context, (own) => startStack(stack, spec, own));
+    this.#servers = new StackServers(bed, this.#watch, { ...context, stack, spec, deployment });
     this.#clients = new ExternalClients(bed, this.#watch, this.#servers);
   }
 
@@ -146,11 +150,12 @@ export class StackSystem {
     this.#watch.close();
     this.#clients.close();
     const bed = this.#bed;
-    if (spare === undefined) return bed.teardown();
+    const left = await this.#copy.stop();
+    if (spare === undefined) return [...left, ...(await bed.teardown())];
     spare.parked = { finished: bed.containers.finished, teardown: () => bed.teardown() };
     PARKED.set(spare.parked, bed);
     await bed.park();
-    return [];
+    return left;
   }
 
   /** Also records the traffic from the start of the load to the end of its baseline. */

@@ -1,12 +1,13 @@
 /** The HTTP client of `--workload http://...` and of request files. It never repeats a request. */
 import * as http from "node:http";
 import * as https from "node:https";
+import { isIP } from "node:net";
 import { connect as connectTls } from "node:tls";
-import { brotliDecompressSync, unzipSync } from "node:zlib";
 import { type Endpoint, type SystemSession, TIMEOUT_MS } from "../../rig/connection.ts";
 import { MIB } from "../../support/input/text-file.ts";
 import type { Ending, WorkloadOptions } from "../contract.ts";
 import { FAILED_BODY_READ_MAX } from "../reply-excerpt.ts";
+import { decoded } from "./content-encoding.ts";
 
 /** As a URL's host, it stands for the address at which clients reach the cluster at the time. */
 export const CLUSTER_HOST = "cluster";
@@ -14,7 +15,9 @@ export const CLUSTER_HOST = "cluster";
 /** A request that is only measured. */
 export const PING = { f: "ping", key: "request", value: null, role: "probe" } as const;
 
+/** A listing of 100,000 rows fits. */
 const BODY_BYTES_MAX = 32 * MIB;
+const LOOPBACK = /^(?:localhost|127\.[\d.]+|\[::1\])$/;
 
 export interface HttpRequest {
   readonly method: string;
@@ -70,7 +73,11 @@ export class HttpSender {
     const at = url.hostname === CLUSTER_HOST ? this.#cluster.address?.() : undefined;
     const host = at === undefined ? url.host : `${at.address}:${url.port || at.port}`;
     const headers = { ...own, ...(body !== "" && { "content-length": Buffer.byteLength(body) }) };
-    const options = { method, headers, signal, agent: this.#agentFor(url.protocol) };
+    // The system under test usually has a self-signed certificate. Any other host must prove itself.
+    const isUnderTest =
+      at !== undefined || this.#cluster.tunnel !== undefined || LOOPBACK.test(url.hostname);
+    const agent = this.#agentFor(url.protocol);
+    const options = { method, headers, signal, agent, rejectUnauthorized: !isUnderTest };
     return new Promise<http.IncomingMessage>((resolve, reject) => {
       (url.protocol === "https:" ? https : http)
         .request(Object.assign(new URL(url), { host }), options, resolve)
@@ -82,12 +89,14 @@ export class HttpSender {
   #agentFor(protocol: string): http.Agent {
     const known = this.#agents.get(protocol);
     if (known !== undefined) return known;
-    const [isSecure, { tunnel }] = [protocol === "https:", this.#cluster];
+    const isSecure = protocol === "https:";
+    const { tunnel } = this.#cluster;
     const agent = new (isSecure ? https : http).Agent({ keepAlive: true, noDelay: true });
     if (tunnel !== undefined) {
-      agent.createConnection = ({ host, port }) => {
+      agent.createConnection = ({ host, port, servername }: https.RequestOptions) => {
         const socket = tunnel({ address: String(host), port: Number(port) });
-        return isSecure ? connectTls({ socket, servername: String(host) }) : socket;
+        const name = servername && isIP(servername) === 0 ? { servername } : {};
+        return isSecure ? connectTls({ socket, ...name, rejectUnauthorized: false }) : socket;
       };
     }
     this.#agents.set(protocol, agent);
@@ -106,10 +115,8 @@ async function replyOf(response: http.IncomingMessage, request: HttpRequest): Pr
     if (size > BODY_BYTES_MAX) throw new Error(`the reply exceeds ${BODY_BYTES_MAX / MIB} MiB`);
     chunks.push(chunk);
   }
-  const [bytes, encoding] = [Buffer.concat(chunks), headers["content-encoding"] ?? "identity"];
-  const decode = encoding === "br" ? brotliDecompressSync : unzipSync;
-  const isPlain = size === 0 || encoding === "identity";
-  const body = isPlain ? bytes : decode(bytes, { maxOutputLength: BODY_BYTES_MAX });
+  const encodings = size === 0 ? "" : (headers["content-encoding"] ?? "");
+  const body = decoded(Buffer.concat(chunks), encodings, BODY_BYTES_MAX);
   return { status, headers, body: body.toString() };
 }
 
@@ -144,7 +151,9 @@ export function requestEndpoint(
 }
 
 export function httpEndpoint(url: URL, options: WorkloadOptions, cluster: Endpoint): Endpoint {
-  const [method, body, { status }] = [String(options["method"]), String(options["body"]), options];
+  const method = String(options["method"]);
+  const body = String(options["body"]);
+  const { status } = options;
   const headers = body === "" ? {} : { "content-type": String(options["contentType"]) };
   return requestEndpoint(cluster, async (via) => {
     const reply = await via.send({ method, url, headers, body, isBodyIgnored: true });

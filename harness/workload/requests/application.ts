@@ -1,10 +1,19 @@
-/** Sends the requests of a file to one application, and keeps its login and its cookies. */
+/**
+ * One running application, as the requests of a file see it. It sends the setup once, keeps the
+ * cookies and values that the setup returns, and logs in again when the login has expired.
+ */
+import { CookieJar } from "tough-cookie";
 import { addSecret } from "../../support/secrets.ts";
-import type { HttpFailure, HttpReply, HttpRequest, HttpSender } from "../clients/http.ts";
-import { type Request, type RequestFile, urlOf } from "./file.ts";
+import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
+import { objectionTo } from "./expectations.ts";
+import type { RequestFile } from "./file.ts";
 import { nextId } from "./ids.ts";
 import { mapLeaves, parseJson } from "./json.ts";
-import { type Part, type Reference, render, type Values } from "./variables.ts";
+import { credentialsOf, isLogin, showsExpiredLogin } from "./login.ts";
+import { formTargetOf, isLoginPage } from "./redirects.ts";
+import { type Request, renderMessage } from "./request.ts";
+import { UserAgent, type Visit } from "./user-agent.ts";
+import { drawValues, type Part, type Reference, render, type Values } from "./variables.ts";
 
 export interface Exchange {
   readonly request: Request;
@@ -12,7 +21,7 @@ export interface Exchange {
   readonly values: Values;
   /** Null without a complete reply. */
   readonly reply: HttpReply | null;
-  /** Null for a 2xx. */
+  /** Null if the reply means success. */
   readonly failure: HttpFailure | null;
   /** What later requests use of it. */
   readonly picked: Values;
@@ -23,52 +32,57 @@ export interface Exchange {
 /** What is needed to read one write back. */
 export type Write = Pick<Exchange, "id" | "picked" | "missing">;
 
-const REDIRECTS_MAX = 5;
+/** What the setup has returned. A new login builds a copy, which requests in flight cannot spoil. */
+interface Session {
+  readonly jar: CookieJar;
+  readonly values: Map<Part, string>;
+}
+
 /** An application may lock an account that logs in too often. */
 const LOGIN_EVERY_MS = 500;
-/** In the reply to `setup`, a shorter value that no request uses is a word or a count. */
+/** In a reply to the setup, a shorter value that no request uses is a word or a count. */
 const SECRET_LENGTH_MIN = 8;
-const HEADERS = { accept: "*/*", "user-agent": "faultline" };
 
 export class Application {
   readonly file: RequestFile;
-  /** False if a second `setup` fails, or does not reach the same data. */
-  mayLogInAgain = true;
-  /** The values of the last `setup` that succeeded. */
-  #session: Values | null;
-  #login: Promise<Exchange> | null = null;
-  #loginAt = Number.NEGATIVE_INFINITY;
-  /** Every `setup` sends the same values, so that it logs in the same user. */
-  readonly #identity: { readonly id: number; readonly values: Values };
-  /** By host name, and then by cookie name. */
-  readonly #cookies = new Map<string, Map<string, string>>();
+  /** How often it has logged in again. */
+  renewals = 0;
+  /** Whether a redirect to this location acknowledges a write. The proof narrows it. */
+  isStoredAt: (location: string) => boolean = () => true;
+  /** How a read that reports errors with a 2xx replied for an id that was never written. */
+  absentReply: string | undefined;
+  readonly #agent: UserAgent;
+  readonly #credentials: ReadonlySet<Part>;
+  /** Every use of a request of the setup sends the same values, so that it logs in the same user. */
+  readonly #setupId = nextId();
+  #session: Session;
+  /** The requests of the setup that have succeeded. */
+  readonly #done = new Set<Request>();
+  /** Those that are sent again when the login has expired. */
+  readonly #logins = new Set<Request>();
+  #running: Promise<Exchange | null> | null = null;
+  #loggedInAt = Number.NEGATIVE_INFINITY;
 
   constructor(file: RequestFile) {
-    const drawn = file.setup?.parts.flatMap((it) =>
-      "draw" in it ? [[it, it.draw()] as const] : [],
-    );
     this.file = file;
-    this.#session = file.setup === undefined ? new Map() : null;
-    this.#identity = { id: nextId(), values: new Map(drawn) };
+    this.#agent = new UserAgent(file);
+    this.#credentials = credentialsOf(file);
+    const values = new Map(drawValues(file.setup.flatMap(({ parts }) => parts)));
+    this.#session = { jar: new CookieJar(), values };
   }
 
-  /** Sends `setup`, unless that is under way. Null if the file has none. */
-  logIn(via: HttpSender): Promise<Exchange> | null {
-    const { setup } = this.file;
-    if (setup === undefined) return null;
-    this.#login ??= this.#exchange(via, setup, this.#identity).then((done) => {
-      const { reply, picked, failure, missing } = done;
-      for (const value of picked.values()) addSecret(value);
-      if (failure === null)
-        mapLeaves(
-          parseJson(reply?.body ?? ""),
-          (it) => it.length >= SECRET_LENGTH_MIN && addSecret(it),
-        );
-      if (failure === null && missing === undefined) this.#session = picked;
-      [this.#login, this.#loginAt] = [null, performance.now()];
-      return done;
-    });
-    return this.#login;
+  get #isSetUp(): boolean {
+    return this.#done.size === this.file.setup.length;
+  }
+
+  /** Sends what is left of the setup. Resolves to the exchange that failed, or else to null. */
+  async setUp(via: HttpSender): Promise<Exchange | null> {
+    return this.#isSetUp ? null : this.#alone(() => this.#sendSetup(via));
+  }
+
+  /** Sends the login again, if the setup has one. `renewals` shows whether that succeeded. */
+  async renewLogin(via: HttpSender): Promise<void> {
+    if (this.#isSetUp) await this.#alone(() => this.#sendLogin(via));
   }
 
   /** Sends the write once, whatever happens. */
@@ -76,51 +90,105 @@ export class Application {
     return this.#inSession(via, this.file.write, { id, picked: new Map() });
   }
 
+  /** Shows how the application replies to a write once its session has gone. */
+  writeWithoutCookies(via: HttpSender, id: number): Promise<Exchange> {
+    const visit = { via, request: this.file.write, jar: new CookieJar() };
+    return this.#exchange(visit, id, this.#session.values);
+  }
+
   read(via: HttpSender, request: Request, write: Write): Promise<Exchange> {
     return this.#inSession(via, request, write);
   }
 
-  /** A refused request stays failed. Only later ones get the new login. */
-  async #inSession(via: HttpSender, request: Request, { id, picked }: Write): Promise<Exchange> {
-    const first = this.#session === null ? await this.logIn(via) : null;
-    if (first !== null && this.#session === null) {
-      const why = first.missing === undefined ? first.failure?.error : lacking(first.missing);
-      return { ...first, failure: { kind: "fail", error: `setup: ${why}` } };
-    }
-    const sentAt = performance.now();
-    const values = new Map([...(this.#session ?? []), ...picked]);
-    const done = await this.#exchange(via, request, { id, values });
-    const isLoggedOut = /^(30.|40[13])$/.test(String(done.reply?.status));
-    if (isLoggedOut && this.mayLogInAgain && sentAt > this.#loginAt + LOGIN_EVERY_MS)
-      void this.logIn(via);
-    return done;
+  /** Callers share the setup or login that is under way. */
+  #alone(send: () => Promise<Exchange | null>): Promise<Exchange | null> {
+    this.#running ??= send().finally(() => {
+      this.#running = null;
+      this.#loggedInAt = performance.now();
+    });
+    return this.#running;
   }
 
-  async #exchange(
-    via: HttpSender,
-    request: Request,
-    { id, values }: Pick<Exchange, "id" | "values">,
-  ): Promise<Exchange> {
-    const { setup, write, read, origins } = this.file;
-    const sent = messageOf(request, id, values);
-    const url = urlOf(render(request.url, id, values), origins[0]?.text);
-    const reply = await this.#send(via, request, url, sent);
+  async #sendSetup(via: HttpSender): Promise<Exchange | null> {
+    const session = this.#session;
+    for (const request of this.file.setup) {
+      // A form's token may be valid for one attempt only, so a GET is sent again.
+      if (this.#done.has(request) && request.method !== "GET") continue;
+      const cookies = cookiesIn(session.jar);
+      const exchange = await this.#sendStep(via, request, session);
+      if (exchange.failure !== null || exchange.missing !== undefined) return exchange;
+      for (const [part, value] of exchange.picked) session.values.set(part, value);
+      if (cookiesIn(session.jar) !== cookies || isLogin(request, this.#credentials))
+        this.#logins.add(request);
+      this.#done.add(request);
+    }
+    return null;
+  }
+
+  async #sendLogin(via: HttpSender): Promise<null> {
+    const { jar, values } = this.#session;
+    const session = { jar: jar.cloneSync() ?? new CookieJar(), values: new Map(values) };
+    let hasSucceeded = false;
+    for (const request of this.file.setup.filter((step) => this.#logins.has(step))) {
+      const { reply, failure, picked } = await this.#sendStep(via, request, session);
+      if (reply === null || reply.status >= 500) return null;
+      // A refusal does not end the login: a request that registers the user succeeds only once.
+      hasSucceeded ||= failure === null;
+      for (const [part, value] of picked)
+        if (this.#credentials.has(part)) session.values.set(part, value);
+    }
+    if (!hasSucceeded) return null;
+    this.#session = session;
+    this.renewals += 1;
+    return null;
+  }
+
+  async #sendStep(via: HttpSender, request: Request, { jar, values }: Session): Promise<Exchange> {
+    const exchange = await this.#exchange({ via, request, jar }, this.#setupId, values);
+    for (const value of exchange.picked.values()) addSecret(value.trim());
+    const json = exchange.failure === null ? parseJson(exchange.reply?.body ?? "") : undefined;
+    mapLeaves(json, (leaf) => leaf.length >= SECRET_LENGTH_MIN && addSecret(leaf));
+    return exchange;
+  }
+
+  /** A refused request stays failed. Only later ones get the new login. */
+  async #inSession(via: HttpSender, request: Request, { id, picked }: Write): Promise<Exchange> {
+    const failed = this.#isSetUp ? null : await this.setUp(via);
+    if (failed !== null) {
+      const why = failed.missing === undefined ? failed.failure?.error : lacking(failed.missing);
+      return { ...failed, failure: { kind: "fail", error: `setup: ${why}` } };
+    }
+    const sentAt = performance.now();
+    const { jar, values } = this.#session;
+    const exchange = await this.#exchange(
+      { via, request, jar },
+      id,
+      new Map([...values, ...picked]),
+    );
+    const { reply, failure } = exchange;
+    const hasExpired = failure !== null && reply !== null && showsExpiredLogin(reply);
+    if (hasExpired && sentAt > this.#loggedInAt + LOGIN_EVERY_MS) void this.renewLogin(via);
+    return exchange;
+  }
+
+  async #exchange(visit: Visit, id: number, given: Values): Promise<Exchange> {
+    const { request } = visit;
+    const { setup, write, read } = this.file;
+    const values = new Map([...drawValues(request.parts), ...given]);
+    const sent = renderMessage(request, id, values);
+    const reply = await this.#agent.send(visit, render(request.url, id, values), sent);
     const base = { request, id, values, picked: new Map<Part, string>() };
     if ("error" in reply) return { ...base, reply: null, failure: reply };
-    const { status } = reply;
-    if (status >= 300) {
-      // A write may have been stored before a 5xx or a redirect.
-      const kind = read === undefined || (status >= 400 && status < 500) ? "fail" : "info";
-      return {
-        ...base,
-        reply,
-        failure: { kind, error: `status ${status}, expected 2xx`, body: reply.body },
-      };
+    const error = this.#objectionTo(reply, request);
+    if (error !== null) {
+      // A write may have been stored before a 5xx, a redirect or an error in the body.
+      const isRefused = read === undefined || (reply.status >= 400 && reply.status < 500);
+      const kind = isRefused ? "fail" : "info";
+      return { ...base, reply, failure: { kind, error, body: reply.body } };
     }
-    const name = request === setup ? "setup" : request === write ? "write" : null;
     let missing: Reference | undefined;
-    for (const part of [...write.parts, ...(read?.parts ?? [])]) {
-      if (!("pick" in part) || part.from !== name) continue;
+    for (const part of [...setup, write, read ?? []].flat().flatMap(({ parts }) => parts)) {
+      if (!("pick" in part) || part.source !== request.block) continue;
       const value = part.pick({ request: sent, response: reply });
       if (value === undefined) missing ??= part;
       else base.picked.set(part, value);
@@ -128,36 +196,15 @@ export class Application {
     return { ...base, reply, failure: null, missing };
   }
 
-  async #send(
-    via: HttpSender,
-    request: Request,
-    url: URL | null,
-    message: Omit<HttpRequest, "url">,
-    redirects = request.flags.includes("no-redirect") ? 0 : REDIRECTS_MAX,
-  ): Promise<HttpReply | HttpFailure> {
-    const { origins, setup } = this.file;
-    if (url === null || !origins.some(({ text }) => text === url.origin))
-      return {
-        kind: "fail",
-        error: `${request.at}: the URL has a host that the file does not name`,
-      };
-    const jar = this.#cookies.get(url.hostname) ?? new Map<string, string>();
-    const hasJar = !request.flags.includes("no-cookie-jar");
-    const cookie = [message.headers["cookie"] ?? [], hasJar ? [...jar.values()] : []]
-      .flat()
-      .join("; ");
-    const headers = { ...message.headers, ...(cookie === "" ? {} : { cookie }) };
-    this.#cookies.set(url.hostname, jar);
-    const reply = await via.send({ ...message, url, headers });
-    if ("error" in reply) return reply;
-    if (hasJar) store(jar, reply, request === setup);
-    const next = redirects > 0 ? redirectOf(reply, url) : null;
-    const isResent = reply.status >= 307 || message.method === "GET";
-    // Any other redirect of a write or a read may lead to a login page that replies with 200.
-    const isSlash = next?.pathname.replace(/\/$/, "") === url.pathname.replace(/\/$/, "");
-    if (next === null || (request !== setup && !(isSlash && isResent))) return reply;
-    const onward = isResent ? message : { method: "GET", headers: HEADERS, body: "" };
-    return this.#send(via, request, next, onward, redirects - 1);
+  #objectionTo(reply: HttpReply, request: Request): string | null {
+    const { expectation, method } = request;
+    const target = method === "GET" || request === this.file.read ? undefined : formTargetOf(reply);
+    const hasOwnRule = expectation.conditions.some(({ section }) => section === "headers");
+    if (target === undefined || hasOwnRule || request !== this.file.write)
+      return objectionTo(reply, expectation, target !== undefined);
+    if (isLoginPage(target)) return `status ${reply.status} to the login page`;
+    if (!this.isStoredAt(target)) return `status ${reply.status} to another page than usual`;
+    return objectionTo(reply, expectation, true);
   }
 }
 
@@ -165,38 +212,6 @@ export function lacking({ at, text }: Reference): string {
   return `${at}: {{${text}}} matches nothing`;
 }
 
-function messageOf(request: Request, id: number, values: Values): Omit<HttpRequest, "url"> {
-  const own = new Map<string, string>();
-  for (const [name, template] of request.headers) {
-    const all = [own.get(name) ?? [], render(template, id, values)].flat();
-    own.set(name, all.join(name === "cookie" ? "; " : ", "));
-  }
-  own.delete("content-length");
-  const [, user, password] =
-    /^basic +([^\s:]+)[ :](.*)/i.exec(own.get("authorization") ?? "") ?? [];
-  if (user !== undefined) {
-    const login = Buffer.from(`${user}:${password}`).toString("base64");
-    addSecret(login);
-    own.set("authorization", `Basic ${login}`);
-  }
-  const headers = { ...HEADERS, ...Object.fromEntries(own) };
-  return { method: request.method, headers, body: render(request.body, id, values) };
-}
-
-/** Null unless the reply redirects within the same origin. */
-function redirectOf({ status, headers: { location } }: HttpReply, from: URL): URL | null {
-  if (![301, 302, 303, 307, 308].includes(status) || !URL.canParse(location ?? "//", from.href))
-    return null;
-  const to = new URL(location ?? "", from);
-  return to.origin === from.origin ? to : null;
-}
-
-function store(jar: Map<string, string>, { headers }: HttpReply, isSecret: boolean): void {
-  for (const cookie of headers["set-cookie"] ?? []) {
-    const [pair = "", name = "", value = ""] = /^([^=;]+)=([^;]*)/.exec(cookie) ?? [];
-    const expires = Date.parse(/;\s*expires=([^;]+)/i.exec(cookie)?.[1] ?? "");
-    if (isSecret) addSecret(value);
-    if (pair === "" || /;\s*max-age=(0|-)/i.test(cookie) || expires < Date.now()) jar.delete(name);
-    else jar.set(name, pair);
-  }
+function cookiesIn(jar: CookieJar): string {
+  return JSON.stringify(jar.serializeSync()?.cookies.map(({ key, value }) => [key, value]));
 }

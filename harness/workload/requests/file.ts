@@ -1,23 +1,21 @@
-/** Reads a request file, and gives each of its requests a role. See docs/reference/http-files.md. */
-import { basename, dirname, resolve } from "node:path";
-import { messageOf } from "../../support/errors.ts";
+/**
+ * Reads a request file: its write, its read, and the setup that they need. Other requests are
+ * ignored. See docs/reference/http-files.md.
+ */
+import { basename, dirname } from "node:path";
+import { distance } from "fastest-levenshtein";
 import { MIB, readTextSync } from "../../support/input/text-file.ts";
 import { addSecret } from "../../support/secrets.ts";
-import { type Line, mistake, parseSyntax, type RawRequest } from "./syntax.ts";
-import { compile, render, type Sources, type Template } from "./variables.ts";
-
-export interface Request extends Pick<RawRequest, "method" | "flags"> {
-  /** Its file and line. */
-  readonly at: string;
-  readonly url: Template;
-  readonly headers: readonly (readonly [name: string, value: Template])[];
-  readonly body: Template;
-  /** Of the URL, the headers and the body. */
-  readonly parts: Template;
-}
+import { Environments } from "./environments.ts";
+import { type Line, mistake } from "./mistake.ts";
+import { compileRequest, type Request, urlOf } from "./request.ts";
+import { NAMES_HINT, nameOf, rolesOf } from "./roles.ts";
+import { type Block, parseSyntax } from "./syntax.ts";
+import { type Part, render, type Sources } from "./variables.ts";
 
 export interface RequestFile {
-  readonly setup: Request | undefined;
+  /** The requests that are sent first, in order. */
+  readonly setup: readonly Request[];
   /** Without a read, it is only measured, and need not write anything. */
   readonly write: Request;
   readonly read: Request | undefined;
@@ -25,11 +23,14 @@ export interface RequestFile {
   readonly isListing: boolean;
   /** Where requests may go, each with its first line. That of the write comes first. */
   readonly origins: readonly Line[];
+  /** What of the file is not used, for the user. */
+  readonly notes: readonly string[];
 }
 
-const ROLES = ["setup", "write", "read"];
-const NAMES_HINT = "Name the requests with # @name setup, # @name write and # @name read.";
-const SIZE = { maxBytes: MIB };
+/** Two swapped letters are two edits. */
+const TYPO_EDITS_MAX = 2;
+/** The note on ignored requests gives this many of their lines. */
+const IGNORED_SHOWN = 5;
 
 export function isRequestFile(workload = ""): boolean {
   return /\.(http|rest)$/i.test(workload) && !workload.includes("://");
@@ -43,107 +44,91 @@ const loaded = new Map<string, RequestFile>();
  * @throws HarnessError BAD_SCENARIO with the line of the mistake; UsageError if it is unreadable
  */
 export function requestFileAt(path: string): RequestFile {
-  // biome-ignore lint/style/noProcessEnv: the file names variables of the user's environment
-  const file = loaded.get(path) ?? parseRequestFile(readTextSync(path, SIZE), path, process.env);
+  const file =
+    loaded.get(path) ??
+    // biome-ignore lint/style/noProcessEnv: the file names variables of the user's environment
+    parseRequestFile(readTextSync(path, { maxBytes: MIB }), path, process.env);
   loaded.set(path, file);
   return file;
 }
 
 export function parseRequestFile(text: string, path: string, env: Sources["env"]): RequestFile {
-  const { requests, variables } = parseSyntax(text, basename(path));
-  const roles = rolesOf(requests);
-  const sources = { variables, env, folder: dirname(path) };
-  const [setup, write, read] = ROLES.map((role, index) => {
-    const raw = roles.get(role);
-    const earlier = ROLES.slice(0, index).filter((it) => roles.has(it));
-    return raw && requestOf(raw, sources, earlier);
-  });
-  if (write === undefined)
-    throw mistake({ at: `${basename(path)}:1` }, "the file has no request", NAMES_HINT);
-  const uses = ({ parts }: Request, source: string): boolean =>
-    parts.some((it) => it.from === source);
+  const syntax = parseSyntax(text, basename(path));
+  const roles = rolesOf(syntax.blocks, basename(path));
+  const folder = dirname(path);
+  const environments = new Environments(folder, syntax.environment);
+  const sources = { ...syntax, roles, environments, env, folder };
+  const write = compileRequest(roles.write, sources);
+  const read = roles.read && compileRequest(roles.read, sources);
+  const setup = setupOf([write, read ?? []].flat(), sources);
+  const sent = [write, ...setup, read ?? []].flat();
+  const ignored = syntax.blocks.filter((block) => !sent.some((used) => used.block === block));
   if (read !== undefined && !uses(write, "id"))
     throw mistake(write, "the write must send {{id}}, by which the read finds it");
-  const all = [write, setup ?? [], read ?? []].flat();
-  const origins = all.flatMap((it) => originOf(it, it === read));
-  for (const part of all.flatMap(({ parts }) => parts)) {
+  if (read === undefined && uses(write, "id")) refuseMisspeltRead(ignored);
+  const origins = sent.flatMap((request) => originOf(request, request !== write));
+  for (const part of sent.flatMap(({ parts }) => parts)) {
     // Records name the services, so an address is no secret.
-    if (part.from === "environment" && !origins.some((it) => it.text.includes(part.text)))
+    if (part.from === "environment" && !origins.some((origin) => origin.text.includes(part.text)))
       addSecret(part.text);
   }
   const isListing = read !== undefined && !uses(read, "id") && !uses(read, "write");
-  return { setup, write, read, isListing, origins };
+  const notes = [noteOn(ignored), environments.note ?? [], sent.flatMap((used) => used.notes)];
+  return { setup, write, read, isListing, origins, notes: notes.flat() };
 }
 
-/** The only request besides a setup is the write, whether or not it has that name. */
-function rolesOf(requests: readonly RawRequest[]): ReadonlyMap<string, RawRequest> {
-  const nameOf = ({ name, title }: RawRequest): string => name?.text ?? title.toLowerCase();
-  const others = requests.filter((it) => nameOf(it) !== "setup");
-  const roles = new Map<string, RawRequest>();
-  for (const request of requests) {
-    const isOnly = requests.length === 1 || (others.length === 1 && others[0] === request);
-    const role = isOnly ? "write" : nameOf(request);
-    const line = request.name ?? request.url;
-    const why = request.name ? `"${role}" is not setup, write or read` : "the request has no name";
-    if (!ROLES.includes(role)) throw mistake(line, why, NAMES_HINT);
-    if (roles.has(role)) throw mistake(line, `there is already a request named ${role}`);
-    roles.set(role, request);
+function uses({ parts }: Request, source: Part["from"]): boolean {
+  return parts.some(({ from }) => from === source);
+}
+
+function setupUsedBy({ parts }: Request): readonly Block[] {
+  return parts.flatMap((part) => (part.from === "setup" ? part.source : []));
+}
+
+/** In the order of the file, except that a request comes after those that it refers to. */
+function setupOf(users: readonly Request[], sources: Sources): readonly Request[] {
+  const needed = new Map<Block, Request>();
+  // The loop also visits what it appends.
+  const queue = [...sources.roles.setup, ...users.flatMap(setupUsedBy)];
+  for (const block of queue) {
+    if (needed.has(block)) continue;
+    const request = compileRequest(block, sources);
+    needed.set(block, request);
+    queue.push(...setupUsedBy(request));
   }
-  return roles;
+  const ordered = new Set<Request>();
+  const add = (block: Block, waiting: readonly Block[]): void => {
+    const request = needed.get(block);
+    if (request === undefined || ordered.has(request)) return;
+    if (waiting.includes(block))
+      throw mistake(request, "this request and another each need the other's reply");
+    for (const earlier of setupUsedBy(request)) add(earlier, [...waiting, block]);
+    ordered.add(request);
+  };
+  for (const block of sources.blocks) add(block, []);
+  return [...ordered];
 }
 
-/** @param earlier the requests whose values it may use */
-function requestOf(raw: RawRequest, sources: Sources, earlier: readonly string[]): Request {
-  const header = (name: string) => raw.headers.find((it) => it.name.toLowerCase() === name);
-  const [host, login, kind] = ["host", "authorization", "x-request-type"].map(header);
-  if (login !== undefined && /^(digest|aws|cognito|ntlm|negotiate)\s+[^\s=]+\s/i.test(login.text))
-    throw mistake(login, "of the editors' logins, only Basic is supported");
-  if (kind?.text.toLowerCase() === "graphql")
-    throw mistake(kind, "GraphQL requests are not supported", 'Send {"query": "…"} as JSON.');
-  const address = host !== undefined && raw.url.text.startsWith("/") ? compile(host, sources) : [];
-  const url = [...address, ...compile(raw.url, sources)];
-  const headers = raw.headers.map((it) => [it.name.toLowerCase(), compile(it, sources)] as const);
-  const body = bodyOf(raw.body, header("content-type")?.text ?? "", sources);
-  const parts = [...url, ...headers.flatMap(([, value]) => value), ...body];
-  for (const part of parts) {
-    if ("pick" in part && !earlier.includes(part.from))
-      throw mistake(part, `{{${part.text}}} needs an earlier request named ${part.from}`);
-  }
-  return { at: raw.url.at, method: raw.method, flags: raw.flags, url, headers, body, parts };
+/** If it were ignored, the run would pass without checking any data. */
+function refuseMisspeltRead(ignored: readonly Block[]): void {
+  const misspelt = ignored.find((block) => distance(nameOf(block), "read") <= TYPO_EDITS_MAX);
+  if (misspelt === undefined) return;
+  const why = `no request is named read, but one is named "${nameOf(misspelt)}"`;
+  throw mistake(misspelt.names[0] ?? misspelt.start, why, NAMES_HINT);
 }
 
-function bodyOf(lines: readonly Line[], type: string, sources: Sources): Template {
-  const isForm = /x-www-form-urlencoded/i.test(type);
-  const newline = /^multipart\//i.test(type) ? "\r\n" : isForm ? "" : "\n";
-  return lines.flatMap((line, index) => {
-    const text = isForm ? line.text.trim().replace(/ ?([=&]) ?/g, "$1") : line.text;
-    const isEnded = index < lines.length - 1 || /^multipart\/|ndjson/i.test(type);
-    const content = included(line, sources.folder) ?? text;
-    return compile({ ...line, text: content + (isEnded ? newline : "") }, sources);
-  });
+function noteOn(ignored: readonly Block[]): readonly string[] {
+  const [first] = ignored;
+  if (first === undefined) return [];
+  const why = "not named write, read or setup, and not referred to";
+  if (ignored.length === 1) return [`${first.start.at}: this request is ignored: ${why}`];
+  const lines = ignored.slice(0, IGNORED_SHOWN).map(({ start }) => start.at.split(":").at(-1));
+  const more = ignored.length > IGNORED_SHOWN ? ", …" : "";
+  const which = `${ignored.length} requests are ignored (lines ${lines.join(", ")}${more})`;
+  return [`${first.start.at}: ${which}: ${why}`];
 }
 
-/** The text of `< ./file`. Undefined for any other line. */
-function included(line: Line, folder: string): string | undefined {
-  const [, encoding, path] = /^<(?:@(\w*))?\s+(\S.*)/.exec(line.text) ?? [];
-  if (path === undefined) return undefined;
-  try {
-    const text = readTextSync(resolve(folder, path.trim()), SIZE);
-    if (/^(utf8)?$/.test(encoding ?? "") && !/[\0\ufffd]/.test(text)) return text;
-    throw new Error("only files of UTF-8 text can be sent");
-  } catch (error: unknown) {
-    throw mistake(line, messageOf(error));
-  }
-}
-
-/** A URL without a scheme is `http`. One that is only a path is relative to `base`. */
-export function urlOf(text: string, base?: string): URL | null {
-  const full = /^\/|^[a-z]+:\/\//i.test(text) ? text : `http://${text}`;
-  const url = URL.canParse(full, base) ? new URL(full, base) : null;
-  return url !== null && /^https?:$/.test(url.protocol) ? url : null;
-}
-
-/** @param mayFollow the whole URL may be one that the write returned */
+/** @param mayFollow the whole URL may be one that an earlier request returned */
 function originOf({ url, at }: Request, mayFollow: boolean): readonly Line[] {
   const end = url.findIndex(({ from }) => from !== "file" && from !== "environment");
   const start = render(end < 0 ? url : url.slice(0, end), 0, new Map());

@@ -21,7 +21,7 @@ const NUMBER = /\\u[\da-f]{4}|%[\da-f]{2}|\d+/gi;
 
 /** Every whole number in the text that this process has given out as an id, with repeats. */
 export function idsIn(text: string): number[] {
-  return (text.match(NUMBER) ?? []).map(Number).filter((it) => it > START && it <= lastId);
+  return (text.match(NUMBER) ?? []).map(Number).filter((id) => id > START && id <= lastId);
 }
 
 export interface Listing {
@@ -31,6 +31,11 @@ export interface Listing {
   readonly rows: number;
 }
 
+/** How often the listing shows an id. Unlike `rows`, this can be counted in any text. */
+export function entriesIn({ counts }: Listing): number {
+  return [...counts.values()].reduce((sum, count) => sum + count, 0);
+}
+
 /** A row may repeat its id, and a field beside the rows may too. Neither is a second row. */
 export function listingOf(body: string): Listing {
   const json = parseJson(body);
@@ -38,8 +43,8 @@ export function listingOf(body: string): Listing {
   let rows = 0;
   const visit = (value: unknown): readonly number[] => {
     if (typeof value !== "object") return [...new Set(idsIn(JSON.stringify([value])))];
-    const children = entriesOf(value).map(([key, it]) => [
-      ...new Set([...idsIn(key), ...visit(it)]),
+    const children = entriesOf(value).map(([key, child]) => [
+      ...new Set([...idsIn(key), ...visit(child)]),
     ]);
     const own = countsOf(children.flat());
     const isCollection = Array.isArray(value)

@@ -2,22 +2,26 @@
  * A request file as the probe. The history holds key-value operations, so the built-in checkers
  * apply: a `write` and a `read` of the key `<id>`, or for a listing an `append` and one `list`.
  */
+import { NEW_WRITE_KEY, UNREADABLE } from "../../record/read-back-codes.ts";
 import type { Clock, Ending, Endpoint, SystemSession } from "../../rig/connection.ts";
 import { type Choice, readBack } from "../choice.ts";
 import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
 import type { WorkloadOptions } from "../contract.ts";
 import type { Slot } from "../recorder.ts";
 import { Application, type Write } from "./application.ts";
+import type { WithCopy } from "./capacity.ts";
 import type { RequestFile } from "./file.ts";
-import { type Listing, nextId } from "./ids.ts";
-import { prove } from "./proof.ts";
-import { READ_TIMEOUT_MS, type Reader, Search } from "./search.ts";
+import { nextId } from "./ids.ts";
+import { searchFor } from "./missing-writes.ts";
+import { firstWrite, prove } from "./proof.ts";
+import { READ_TIMEOUT_MS, type Reader } from "./search.ts";
 
-export const DRAIN_MS = 10_000;
-const CAPPED = "the listing seems to have a size limit: ask for a larger page, or read by id";
-const BLIND = "the read finds nothing, not even a write made after the faults";
+/** BullMQ redelivers a job after up to 60 s, and SQS, JetStream and Kafka after 30 to 45 s. */
+export const DRAIN_MS = 70_000;
+/** Without a fault nothing is redelivered, and a wrong read should be refused soon. */
+const LAG_MS = 10_000;
 
-interface Setting {
+export interface RequestSetting {
   readonly clock: Clock;
   /** Where the proof and the read-back connect. */
   readonly target: Endpoint;
@@ -27,34 +31,58 @@ interface Setting {
   readonly timeoutMs?: number | undefined;
 }
 
+/** What outlives a run, for as long as its deployment does. */
+interface Known {
+  readonly application: Application;
+  /** Null before the proof. */
+  rowsPerWrite: number | null;
+}
+
+const knownByDeployment = new WeakMap<object, Known>();
+
 export class RequestLoad {
+  readonly #setting: RequestSetting;
+  readonly #known: Known;
   readonly #reader: Reader;
+  readonly #drainMs: number;
   readonly #listKey: string;
   /** The probe's ids. Any of them may have been stored. */
   readonly #sent: number[] = [];
   readonly #acknowledged: Write[] = [];
-  #rowsPerWrite = 1;
+  readonly #senders: HttpSender[] = [];
+  readonly #renewalsBefore: number;
+  #readyMs = 0;
   #isClosed = false;
 
-  constructor(file: RequestFile, { clock, target, prefix = "", options, timeoutMs = 0 }: Setting) {
-    const isClosed = (): boolean => this.#isClosed;
+  constructor(file: RequestFile, setting: RequestSetting) {
+    const { target, prefix = "", options } = setting;
+    const identity = target.deployment?.identity ?? this;
+    const known = knownByDeployment.get(identity);
+    this.#setting = setting;
+    this.#known =
+      known?.application.file.write === file.write
+        ? known
+        : { application: new Application(file), rowsPerWrite: null };
+    knownByDeployment.set(identity, this.#known);
+    this.#renewalsBefore = this.#known.application.renewals;
+    this.#drainMs = Number(options?.["drainMs"] ?? DRAIN_MS);
     this.#listKey = `${prefix}writes`;
-    this.#reader = {
-      application: new Application(file),
-      via: new HttpSender(target, Math.max(timeoutMs, READ_TIMEOUT_MS)),
-      drainMs: Number(options?.["drainMs"] ?? DRAIN_MS),
-      now: () => clock.now() / 1_000,
-      pause: (ms) => clock.until(isClosed, clock.now() + ms * 1_000),
-      isClosed,
-    };
+    this.#reader = this.#readerOf(this.#known.application, target);
   }
 
-  /** @throws HarnessError as `prove` does */
+  /**
+   * Waits until a write is acknowledged. On a new deployment it also proves the file.
+   * @throws HarnessError BAD_REQUESTS with the exchange; WORKLOAD_FAILED if nothing is served
+   */
   async prove(readyMs: number): Promise<void> {
-    this.#rowsPerWrite = await prove(this.#reader, readyMs).catch((error: unknown) => {
-      if (this.#isClosed) return 1;
-      throw error;
-    });
+    const known = this.#known;
+    this.#readyMs = readyMs;
+    try {
+      if (known.rowsPerWrite === null) known.rowsPerWrite = await prove(this.#reader, readyMs);
+      else await firstWrite(this.#reader, readyMs);
+    } catch (error: unknown) {
+      if (!this.#isClosed) throw error;
+    }
   }
 
   /** The probe's next operation. */
@@ -62,8 +90,8 @@ export class RequestLoad {
     const { read, isListing } = this.#reader.application.file;
     if (read === undefined) return PING;
     const value = String(nextId());
-    const [f, key] = isListing ? (["append", this.#listKey] as const) : (["write", value] as const);
-    return { f, key, value, role: "probe" };
+    if (isListing) return { f: "append", key: this.#listKey, value, role: "probe" };
+    return { f: "write", key: value, value, role: "probe" };
   }
 
   /** Performs those operations from one site. Any other call sends a write that is not checked. */
@@ -79,29 +107,30 @@ export class RequestLoad {
   }
 
   /** Records only the final answers, so that an interrupted drain shows no loss. */
-  async readBack(slot: Slot): Promise<void> {
-    const { application, via } = this.#reader;
-    const { read, isListing } = application.file;
+  async readBack(slot: Slot, onProgress: (line: string) => void = () => undefined): Promise<void> {
+    const { read, isListing } = this.#reader.application.file;
     if (read === undefined) return;
-    // To a session that was lost, an application may show an empty list.
-    if (application.mayLogInAgain) await application.logIn(via);
-    const search = new Search(this.#reader, read);
-    await search.drain(this.#acknowledged);
-    const doubt = await this.#doubt(search);
+    const { search, absence } = await searchFor(this.#acknowledged, {
+      reader: this.#reader,
+      read,
+      drainMs: this.#drainMs,
+      readyMs: this.#readyMs,
+      renewalsBefore: this.#renewalsBefore,
+      withCopy: this.#withCopy,
+      onProgress,
+    });
     if (this.#isClosed) return;
+    const doubt = absence.kind === "unreadable" ? `${UNREADABLE}${absence.why}` : undefined;
     const failureOf = ({ id }: Write): Ending | undefined => {
       const error = search.counts.has(id) ? undefined : (search.errors.get(id) ?? doubt);
       return error === undefined ? undefined : { kind: "fail", error };
     };
+    if (absence.kind === "stalled")
+      record(slot, readBack("read", NEW_WRITE_KEY), { kind: "ok", value: null });
     if (isListing) {
-      const copiesOf = (id: number): readonly string[] => {
-        const rows = search.counts.get(id) ?? 0;
-        const copies = Math.max(Math.sign(rows), Math.floor(rows / this.#rowsPerWrite));
-        return Array<string>(copies).fill(String(id));
-      };
-      const listed = { kind: "ok", value: this.#sent.flatMap(copiesOf) } as const;
+      const value = this.#sent.flatMap((id) => this.#copiesOf(id, search.counts.get(id) ?? 0));
       const failure = this.#acknowledged.map(failureOf).find(Boolean);
-      record(slot, readBack("list", this.#listKey), failure ?? listed);
+      record(slot, readBack("list", this.#listKey), failure ?? { kind: "ok", value });
       return;
     }
     for (const write of this.#acknowledged) {
@@ -112,27 +141,47 @@ export class RequestLoad {
 
   close(): void {
     this.#isClosed = true;
-    this.#reader.via.close();
+    for (const sender of this.#senders) sender.close();
   }
 
-  /** Why a missing write may not be lost. */
-  async #doubt(search: Search): Promise<string | undefined> {
-    if (!this.#reader.application.file.isListing && search.counts.size > 0) return undefined;
-    const before = search.listing;
-    const outcome = await search.addOne();
-    if (search.counts.size === 0) return BLIND;
-    const isCapped = outcome === "displaces" || (outcome === "missing" && mayBeFull(before));
-    return isCapped ? CAPPED : undefined;
+  #copiesOf(id: number, rows: number): readonly string[] {
+    const copies = Math.max(Math.sign(rows), Math.floor(rows / (this.#known.rowsPerWrite ?? 1)));
+    return Array<string>(copies).fill(String(id));
   }
+
+  #readerOf(application: Application, target: Endpoint): Reader {
+    const { clock, timeoutMs = 0 } = this.#setting;
+    const isClosed = (): boolean => this.#isClosed;
+    const via = new HttpSender(target, Math.max(timeoutMs, READ_TIMEOUT_MS));
+    this.#senders.push(via);
+    return {
+      application,
+      via,
+      // A time that the user chose may be that of a slow pipeline, which needs it without a fault.
+      lagMs: this.#drainMs === DRAIN_MS ? LAG_MS : this.#drainMs,
+      now: () => clock.now() / 1_000,
+      pause: (ms) => clock.until(isClosed, clock.now() + ms * 1_000),
+      isClosed,
+    };
+  }
+
+  readonly #withCopy: WithCopy = async (use) => {
+    const { target } = this.#setting;
+    const copy = await target.deployment?.startCopy?.();
+    if (copy === undefined) throw new Error("no fresh copy of this system can be started");
+    const application = new Application(this.#reader.application.file);
+    const reader = this.#readerOf(application, { ...target, tunnel: copy.tunnel });
+    try {
+      return await use(reader);
+    } finally {
+      reader.via.close();
+      await copy.stop();
+    }
+  };
 }
 
 function record(slot: Slot, choice: Choice, ending: Ending): void {
   const close = (): void => undefined;
   const invoke: SystemSession["invoke"] = (_method, _args, done) => done(ending);
   slot.start(choice, { isOpen: () => true, invoke, close }, close);
-}
-
-/** Limits are round numbers. Where the rows cannot be counted, there may be one. */
-function mayBeFull({ rows }: Listing): boolean {
-  return rows % 50 === 0 || rows % 128 === 0 || (rows + 1) % 500 === 0;
 }

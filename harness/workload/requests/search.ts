@@ -2,14 +2,14 @@
 import { hideSecrets } from "../../support/secrets.ts";
 import type { HttpSender } from "../clients/http.ts";
 import { type Application, type Exchange, lacking, type Write } from "./application.ts";
-import type { Request } from "./file.ts";
 import { idsIn, type Listing, listingOf, nextId } from "./ids.ts";
+import type { Request } from "./request.ts";
 
 export interface Reader {
   readonly application: Application;
   readonly via: HttpSender;
-  /** How long to wait for a missing write after the last one has appeared. */
-  readonly drainMs: number;
+  /** How long a write may take to appear if no fault has hit it. */
+  readonly lagMs: number;
   /** Milliseconds. */
   now(): number;
   /** Ends early if the load is closed. */
@@ -19,9 +19,13 @@ export interface Reader {
 
 /** The proof and the read-back measure nothing, and a long listing is slow. */
 export const READ_TIMEOUT_MS = 10_000;
-/** The longest drain, as a multiple of `drainMs`. */
+/** The pause before another write, after one that failed. */
+export const RETRY_MS = 500;
+/** The longest drain while writes keep appearing, as a multiple of its patience. */
 const DRAINS_MAX = 12;
+/** Between rounds of reads. It doubles, since most queues are only a moment behind. */
 const PAUSE_MS = { first: 50, max: 1_000 } as const;
+/** Few enough for an application with a small pool. */
 const IN_FLIGHT = 8;
 /** An error quotes this much of a reply. */
 const BODY_MAX = 120;
@@ -39,61 +43,100 @@ export async function inParallel<Item>(
   await Promise.all(Array.from({ length: IN_FLIGHT }, lane));
 }
 
+/** A body without its ids, times and request numbers. */
+export function shapeOf(body: string): string {
+  return body.replace(/[\da-f-]{8,}|\d+/gi, "0");
+}
+
 export class Search {
   /** How often each id was seen in one reply, at most. */
   readonly counts = new Map<number, number>();
   /** Why a write is neither found nor known to be absent. */
   readonly errors = new Map<number, string>();
   listing: Listing = { counts: new Map(), rows: 0 };
+  /** A new row has pushed an old one out of the listing, which therefore has a size limit. */
+  hasDisplaced = false;
   last: Exchange | null = null;
   readonly #reader: Reader;
   readonly #read: Request;
   readonly #answered = new Set<number>();
   #answeredAt = 0;
+  /** When a write last appeared, or a read first answered for one. */
+  #progressAt: number;
 
   constructor(reader: Reader, read: Request) {
     this.#reader = reader;
     this.#read = read;
+    this.#progressAt = reader.now();
   }
 
-  /** Reads the missing writes again until all are found, or none has appeared for `drainMs`. */
-  async drain(writes: readonly Write[], drainMs = this.#reader.drainMs): Promise<void> {
+  notFound(writes: readonly Write[]): readonly Write[] {
+    return writes.filter(({ id }) => !this.counts.has(id));
+  }
+
+  /** Reads the writes that have not been found, once. */
+  async look(writes: readonly Write[]): Promise<void> {
     const reader = this.#reader;
+    const known = this.counts.size + this.#answered.size;
     for (const { id, missing } of writes) if (missing) this.errors.set(id, lacking(missing));
-    let pending = writes.filter(({ missing }) => missing === undefined);
-    let [progressAt, deadline] = [reader.now(), Number.POSITIVE_INFINITY];
+    const pending = this.#pending(writes);
+    if (reader.application.file.isListing) await this.#ask(pending);
+    else await this.#askEach(pending);
+    if (this.counts.size + this.#answered.size > known) this.#progressAt = reader.now();
+  }
+
+  /**
+   * Reads the missing writes again until all are found, or none has appeared for `patienceMs`.
+   * @param onWait called before each pause
+   */
+  async drain(
+    writes: readonly Write[],
+    patienceMs: number,
+    onWait?: (missing: number, leftMs: number) => void,
+  ): Promise<void> {
+    const reader = this.#reader;
+    let deadline = Number.POSITIVE_INFINITY;
     for (let pauseMs: number = PAUSE_MS.first; ; pauseMs = Math.min(2 * pauseMs, PAUSE_MS.max)) {
-      const [began, before, answered] = [reader.now(), pending.length, this.#answered.size];
-      await this.#round(pending);
-      pending = pending.filter(({ id }) => !this.counts.has(id));
-      if (pending.length === 0 || reader.isClosed() || drainMs === 0) return;
-      deadline = Math.min(deadline, reader.now() + DRAINS_MAX * drainMs);
-      if (pending.length < before || this.#answered.size > answered) progressAt = reader.now();
-      if (began >= progressAt + drainMs) return;
-      if (progressAt > deadline) break;
+      const began = reader.now();
+      await this.look(writes);
+      const missing = this.#pending(writes).length;
+      if (missing === 0 || reader.isClosed() || began >= this.#progressAt + patienceMs) return;
+      deadline = Math.min(deadline, reader.now() + DRAINS_MAX * patienceMs);
+      if (this.#progressAt > deadline) break;
+      onWait?.(missing, Math.max(0, this.#progressAt + patienceMs - reader.now()));
       await reader.pause(pauseMs);
     }
-    const late = `writes were still appearing after ${(DRAINS_MAX * drainMs) / 1_000} s: raise the workload option drainMs, or lower --rate`;
-    for (const { id } of pending) this.errors.set(id, late);
+    const late = `writes were still appearing after ${(DRAINS_MAX * patienceMs) / 1_000} s: raise the workload option drainMs, or lower --rate`;
+    for (const { id } of this.#pending(writes)) this.errors.set(id, late);
   }
 
   /**
    * Tests the read with one more write. A full listing omits that write or drops another for it.
    * In a queue, it also comes after any second copies of the others.
+   *
+   * @returns null if no write was acknowledged
    */
-  async addOne(): Promise<"found" | "missing" | "displaces"> {
-    const { application, via, drainMs } = this.#reader;
-    const before = this.listing.counts;
-    const write = await application.write(via, nextId());
-    await this.drain([write], write.failure === null ? drainMs : 0);
-    if (!this.counts.has(write.id)) return "missing";
-    const isShorter = [...before].some(([id, rows]) => (this.listing.counts.get(id) ?? 0) < rows);
-    return isShorter ? "displaces" : "found";
+  async addOne(): Promise<Write | null> {
+    const reader = this.#reader;
+    const { application, via, lagMs } = reader;
+    const deadline = reader.now() + lagMs;
+    let write = await application.write(via, nextId());
+    while (write.failure !== null) {
+      if (reader.now() > deadline || reader.isClosed()) return null;
+      await reader.pause(RETRY_MS);
+      write = await application.write(via, nextId());
+    }
+    await this.drain([write], lagMs);
+    return write;
   }
 
-  async #round(writes: readonly Write[]): Promise<void> {
+  /** Those that a read could still find. */
+  #pending(writes: readonly Write[]): readonly Write[] {
+    return this.notFound(writes).filter(({ missing }) => missing === undefined);
+  }
+
+  async #askEach(writes: readonly Write[]): Promise<void> {
     const reader = this.#reader;
-    if (reader.application.file.isListing) return this.#ask(writes);
     this.#answeredAt = reader.now();
     await inParallel(writes, async (write) => {
       // Waiting for every read of a silent application to time out could take hours.
@@ -109,7 +152,7 @@ export class Search {
     const [first = { id: 0, picked: new Map() }] = writes;
     this.last = await application.read(via, this.#read, first);
     const { reply, failure } = this.last;
-    if (failure !== null && !ABSENT.includes(reply?.status ?? 0)) {
+    if (failure !== null && !this.#meansAbsent(this.last)) {
       const said = hideSecrets(reply?.body ?? "")
         .replace(/\s+/g, " ")
         .trim()
@@ -119,14 +162,30 @@ export class Search {
       return;
     }
     const body = failure === null ? (reply?.body ?? "") : "";
-    if (application.file.isListing) this.listing = listingOf(body);
+    if (application.file.isListing) this.#takeListing(listingOf(body));
     else if (idsIn(body).includes(first.id)) this.counts.set(first.id, 1);
-    for (const [id, count] of this.listing.counts)
-      this.counts.set(id, Math.max(count, this.counts.get(id) ?? 0));
     this.#answeredAt = this.#reader.now();
     for (const { id } of writes) {
       this.#answered.add(id);
       this.errors.delete(id);
     }
+  }
+
+  #meansAbsent({ reply }: Exchange): boolean {
+    if (reply === null) return false;
+    const { absentReply } = this.#reader.application;
+    return (
+      ABSENT.includes(reply.status) || (reply.status < 300 && shapeOf(reply.body) === absentReply)
+    );
+  }
+
+  #takeListing(listing: Listing): void {
+    const before = this.listing.counts;
+    const hasNew = [...listing.counts.keys()].some((id) => !before.has(id));
+    const hasDropped = [...before].some(([id, rows]) => (listing.counts.get(id) ?? 0) < rows);
+    this.hasDisplaced ||= hasNew && hasDropped;
+    this.listing = listing;
+    for (const [id, count] of listing.counts)
+      this.counts.set(id, Math.max(count, this.counts.get(id) ?? 0));
   }
 }

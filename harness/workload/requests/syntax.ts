@@ -1,115 +1,162 @@
-/** Splits a file in the `.http` format of VS Code's REST Client and JetBrains into its requests. */
-import { HarnessError } from "../../support/errors.ts";
+/**
+ * The `.http` format of VS Code's REST Client and of JetBrains. `parseSyntax` splits a file into
+ * blocks and refuses nothing. `parseRequest` then reads each block that will be sent, so a request
+ * that is ignored may use any feature of its editor.
+ */
+import { type Line, mistake } from "./mistake.ts";
+import { type Script, takeScripts } from "./scripts.ts";
 
-export const SEE_REFERENCE = "See docs/reference/http-files.md.";
-
-export interface Line {
-  readonly text: string;
-  /** `requests.http:12` */
-  readonly at: string;
-}
-
-export interface RawRequest {
+/** The text of one request, between two lines with `###`. */
+export interface Block {
+  /** Its place in the file, from 0. */
+  readonly index: number;
   /** From `# @name`. */
-  readonly name: Line | undefined;
+  readonly names: readonly Line[];
   /** What follows `###`. JetBrains takes it as the name. */
   readonly title: string;
-  readonly flags: readonly string[];
-  readonly method: string;
-  readonly url: Line;
-  readonly headers: readonly (Line & { readonly name: string })[];
-  readonly body: readonly Line[];
+  readonly start: Line;
+  /** The headers and the body, with the comments among them. */
+  readonly rest: readonly Line[];
+  readonly directives: readonly NamedLine[];
+  readonly scripts: readonly Script[];
+}
+
+/** A header or a directive. `text` is its value. */
+export interface NamedLine extends Line {
+  readonly name: string;
+}
+
+/** A line such as `@host = shop`. `text` is its value. */
+export interface Definition extends Line {
+  /** The index of the first block that follows it. */
+  readonly before: number;
 }
 
 export interface Syntax {
-  readonly requests: readonly RawRequest[];
-  readonly variables: ReadonlyMap<string, Line>;
+  readonly blocks: readonly Block[];
+  readonly variables: ReadonlyMap<string, readonly Definition[]>;
+  /** From `# @environment`, anywhere in the file. */
+  readonly environment: Line | undefined;
 }
 
-export function mistake({ at }: Pick<Line, "at">, why: string, hint = SEE_REFERENCE): HarnessError {
-  return new HarnessError("BAD_SCENARIO", `${at}: ${why}`, { hint });
+export interface RawRequest {
+  readonly flags: readonly string[];
+  readonly method: string;
+  readonly url: Line;
+  readonly headers: readonly NamedLine[];
+  readonly body: readonly Line[];
+  /** Comments inside the body. The editors do not send them either. */
+  readonly dropped: readonly Line[];
 }
 
 const SEPARATOR = /^\s*#{3,}(?!\s*@name\b)(.*)/;
 const COMMENT = /^\s*(#|\/\/)/;
 const NAME = /^\s*(?:#+|\/{2,})\s*@name(?:\s*=|\s)\s*(\S.*)/;
 /** `# @host = …` is a variable that was commented out. */
-const FLAG = /^\s*(?:#|\/\/)\s*@([\w-]+)(?=\s|$)(?!\s*=)/;
-/** The last two only affect the editor. */
-const FLAGS = ["no-redirect", "no-cookie-jar", "no-log", "note"];
+const DIRECTIVE = /^\s*(?:#|\/\/)\s*@([\w-]+)(?=\s|$)(?!\s*=)(.*)/;
+const FLAGS = ["no-redirect", "no-cookie-jar"];
+/** The first three are read elsewhere. The others only affect an editor. */
+const OTHER_DIRECTIVES = ["name", "expect", "environment", "no-log", "note"];
 const VARIABLE = /^\s*@([^\s=]+)\s*=(.*)/;
 const METHOD = /^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)\s+/i;
 const HEADER = /^\s*([\w!$%&'*+.^`|~-]+)\s*:(.*)/;
-/** The last two forms are those of httpYac. */
-const SCRIPT = /^\s*(?:[<>]\s*\{%|>\s+\S+\.js\s*$|\{\{[@\w]*\s*$|\?\? )/;
-const OUTPUT = /^(?:>>!?|<>)\s/;
+/** Tells an editor where to save a reply, or where it saved one. */
+const RESPONSE_FILE = /^(?:>>!?|<>)\s/;
+
+export function parseSyntax(text: string, file: string): Syntax {
+  const blocks: Block[] = [];
+  const variables = new Map<string, Definition[]>();
+  let environment: Line | undefined;
+  for (const section of sectionsOf(text, file)) {
+    const { scripts, others } = takeScripts(section.lines);
+    const lines = others.filter((line) => !RESPONSE_FILE.test(line.text));
+    const first = lines.findIndex(isOfRequest);
+    const end = lines.findLastIndex(isOfRequest) + 1;
+    const index = blocks.length;
+    for (const [place, line] of lines.entries()) {
+      const [, name, value = ""] = VARIABLE.exec(line.text) ?? [];
+      if (name === undefined || (place > first && place < end)) continue;
+      const before = first >= 0 && place >= end ? index + 1 : index;
+      const definition = { ...line, text: value.trim(), before };
+      variables.set(name, [...(variables.get(name) ?? []), definition]);
+    }
+    const directives = lines.flatMap(directiveOf);
+    environment ??= directives.find(({ name }) => name === "environment");
+    const [start, ...rest] = lines.slice(first, end);
+    if (start === undefined) continue;
+    const names = lines.flatMap(nameOf);
+    blocks.push({ index, names, title: section.title, start, rest, directives, scripts });
+  }
+  return { blocks, variables, environment };
+}
+
+function sectionsOf(text: string, file: string): readonly { title: string; lines: Line[] }[] {
+  const sections = [{ title: "", lines: [] as Line[] }];
+  for (const [index, content] of text.split(/\r\n?|\n/).entries()) {
+    const title = SEPARATOR.exec(content)?.[1]?.trim();
+    if (/^\s*###/.test(content)) sections.push({ title: title ?? "", lines: [] });
+    if (title === undefined)
+      sections.at(-1)?.lines.push({ text: content, at: `${file}:${index + 1}` });
+  }
+  return sections;
+}
+
+const isBlank = ({ text }: Line): boolean => text.trim() === "";
+const isComment = ({ text }: Line): boolean => COMMENT.test(text);
+
+function isOfRequest(line: Line): boolean {
+  return !isBlank(line) && !isComment(line) && !VARIABLE.test(line.text);
+}
+
+function nameOf(line: Line): readonly Line[] {
+  const name = NAME.exec(line.text)?.[1];
+  return name === undefined ? [] : [{ ...line, text: name.trim() }];
+}
+
+function directiveOf(line: Line): readonly NamedLine[] {
+  const [, name, value = ""] = DIRECTIVE.exec(line.text) ?? [];
+  return name === undefined ? [] : [{ ...line, name, text: value.trim() }];
+}
 
 /** @throws HarnessError BAD_SCENARIO with the line of what is not supported */
-export function parseSyntax(text: string, file: string): Syntax {
-  const blocks = [{ title: "", lines: [] as Line[] }];
-  for (const [index, content] of text.split(/\r\n?|\n/).entries()) {
-    const line = { text: content, at: `${file}:${index + 1}` };
-    const hint = "Use a reply's value directly, as in {{setup.response.body.$.token}}.";
-    if (SCRIPT.test(content)) throw mistake(line, "scripts are not supported", hint);
-    if (OUTPUT.test(content)) throw mistake(line, "response files are not supported");
-    const title = SEPARATOR.exec(content)?.[1]?.trim();
-    if (/^\s*###/.test(content)) blocks.push({ title: title ?? "", lines: [] });
-    if (title === undefined) blocks.at(-1)?.lines.push(line);
-  }
-  const variables = new Map<string, Line>();
-  const requests = blocks.flatMap(({ title, lines }) => {
-    const code = lines.filter((it) => !COMMENT.test(it.text));
-    const isRequest = (it: Line): boolean => it.text.trim() !== "" && !VARIABLE.test(it.text);
-    const first = code.findIndex(isRequest);
-    const count = code.findLastIndex(isRequest) + 1 - Math.max(first, 0);
-    const [start, ...rest] = code.splice(first, count);
-    for (const line of code) define(variables, line);
-    return start === undefined ? [] : { title, ...directivesOf(lines), ...requestOf(start, rest) };
-  });
-  return { requests, variables };
-}
-
-/** The two editors disagree on which of two definitions applies. */
-function define(variables: Map<string, Line>, { text, at }: Line): void {
-  const [, name, value = ""] = VARIABLE.exec(text) ?? [];
-  if (name === undefined) return;
-  const earlier = variables.get(name);
-  if (earlier !== undefined && earlier.text !== value.trim() && name !== "id")
-    throw mistake({ at }, `@${name} already has another value, from ${earlier.at}`);
-  variables.set(name, { text: value.trim(), at });
-}
-
-function directivesOf(lines: readonly Line[]): Pick<RawRequest, "name" | "flags"> {
-  const flags: string[] = [];
-  let name: Line | undefined;
-  for (const line of lines) {
-    const [given, flag] = [NAME.exec(line.text)?.[1], FLAG.exec(line.text)?.[1]];
-    if (given !== undefined && name !== undefined)
-      throw mistake(line, "a request has one name", "Put a line with ### between two requests.");
-    if (given !== undefined) name = { ...line, text: given.trim() };
-    else if (flag !== undefined && FLAGS.includes(flag)) flags.push(flag);
-    else if (flag !== undefined) throw mistake(line, `@${flag} is not supported`);
-  }
-  return { name, flags };
-}
-
-function requestOf(start: Line, rest: Line[]): Omit<RawRequest, "name" | "flags" | "title"> {
+export function parseRequest(block: Block): RawRequest {
+  const { start } = block;
+  const flags = flagsOf(block);
+  const blank = block.rest.findIndex(isBlank);
+  const head = block.rest
+    .slice(0, blank < 0 ? undefined : blank)
+    .filter((line) => !isComment(line));
   let target = start.text.trim();
-  while (/^\s*[?&]|^\s+\//.test(rest[0]?.text ?? "")) target += rest.shift()?.text.trim();
+  while (/^\s*[?&]|^\s+\//.test(head[0]?.text ?? "")) target += head.shift()?.text.trim();
   const [prefix = "", method = "GET"] = METHOD.exec(target) ?? [];
   if (prefix === "" && /^([a-z]+|<)(\s|$)/i.test(target))
     throw mistake(start, "expected a request such as POST http://shop:8080/orders");
   if (/\sHTTP\/[23]/i.test(target)) throw mistake(start, "only HTTP/1.1 is supported");
   const address = target.slice(prefix.length).replace(/\sHTTP\/[\d.]+$/i, "");
   const url = { ...start, text: address.trim() };
-  const blank = rest.findIndex(({ text }) => text.trim() === "");
-  const headers = rest.splice(0, blank < 0 ? rest.length : blank).map((line) => {
-    const [, name, value = ""] = HEADER.exec(line.text) ?? [];
-    if (name !== undefined) return { ...line, name, text: value.trim() };
-    throw mistake(line, "expected a header", "Put an empty line before the body.");
-  });
-  const second = rest.find(({ text }) => /^[A-Z]{3,7} +(https?:\/\/|\{\{)/.test(text));
+  const headers = head.map(headerOf);
+
+  const tail = blank < 0 ? [] : block.rest.slice(blank);
+  const body = tail.filter((line) => !isComment(line));
+  const second = body.find(({ text }) => /^[A-Z]{3,7} +(https?:\/\/|\{\{)/.test(text));
   if (second !== undefined) throw mistake(second, "a line with ### must come before this request");
-  while (rest[0]?.text.trim() === "") rest.shift();
-  return { method: method.toUpperCase(), url, headers, body: rest };
+  while (body[0] !== undefined && isBlank(body[0])) body.shift();
+  const dropped = tail.filter(isComment);
+  return { flags, method: method.toUpperCase(), url, headers, body, dropped };
+}
+
+function flagsOf({ names: [, secondName], directives }: Block): readonly string[] {
+  if (secondName !== undefined) {
+    const hint = "Put a line with ### between two requests.";
+    throw mistake(secondName, "a request has one name", hint);
+  }
+  const unknown = directives.find(({ name }) => ![...FLAGS, ...OTHER_DIRECTIVES].includes(name));
+  if (unknown !== undefined) throw mistake(unknown, `@${unknown.name} is not supported`);
+  return directives.map(({ name }) => name).filter((name) => FLAGS.includes(name));
+}
+
+function headerOf(line: Line): NamedLine {
+  const [, name, value = ""] = HEADER.exec(line.text) ?? [];
+  if (name !== undefined) return { ...line, name, text: value.trim() };
+  throw mistake(line, "expected a header", "Put an empty line before the body.");
 }

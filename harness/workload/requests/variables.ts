@@ -4,18 +4,20 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
 import { MIB, readTextSync } from "../../support/input/text-file.ts";
-import { entriesOf, keysOf, parseJson, textAt } from "./json.ts";
-import { type Line, mistake } from "./syntax.ts";
-
-export interface Message {
-  /** Names are in lower case. */
-  readonly headers: Readonly<Record<string, string | readonly string[] | undefined>>;
-  readonly body: string;
-}
+import type { Environments } from "./environments.ts";
+import { fieldReader, type Message } from "./fields.ts";
+import { type Line, mistake } from "./mistake.ts";
+import { blockNamed, type Roles } from "./roles.ts";
+import type { ReplyField } from "./scripts.ts";
+import type { Block, Syntax } from "./syntax.ts";
 
 /** A value of an earlier exchange. */
 export interface Reference extends Line {
   readonly from: "setup" | "write";
+  /** The request of that exchange. */
+  readonly source: Block;
+  /** A header's name or a path in the body. */
+  readonly path: string;
   pick(exchange: { readonly request: Message; readonly response: Message }): string | undefined;
 }
 
@@ -23,55 +25,156 @@ type Variable =
   | Reference
   | { readonly from: "id" }
   | { readonly from: "file" | "environment"; readonly text: string }
-  | { readonly from: "dynamic"; draw(): string };
+  | { readonly from: "dynamic"; readonly draw: () => string };
 
 export type Part = Variable & { readonly isEncoded?: boolean };
 export type Template = readonly Part[];
 export type Values = ReadonlyMap<Part, string>;
 
-export interface Sources {
-  readonly variables: ReadonlyMap<string, Line>;
+/** Where the variables of a file get their values. */
+export interface Sources extends Syntax {
+  readonly roles: Roles;
+  readonly environments: Environments;
   readonly env: Readonly<Record<string, string | undefined>>;
   /** The file's folder. */
   readonly folder: string;
 }
 
-const REFERENCE = /^([\w-]+)\.(request|response)\.(body|headers)(?:\.(.+))?$/;
+const REFERENCE = /^([^\s.]+)\.(request|response)\.(body|headers)(?:\.(.+))?$/;
 /** Variables that each use the next one twice would otherwise fill the memory. */
 const PARTS_MAX = 10_000;
+/** What a decoder puts in place of bytes that are not UTF-8. */
+const UNDECODABLE = "\ufffd";
 
-/** @param within the file variables that are being expanded */
-export function compile(line: Line, sources: Sources, within: readonly string[] = []): Template {
-  const parts: Part[] = [];
-  for (const [index, text] of line.text.split(/\{\{(?!\{)(.*?)\}\}/).entries()) {
-    if (index % 2 === 0) parts.push({ from: "file", text });
-    else parts.push(...expand({ ...line, text: text.trim() }, sources, within));
-    if (parts.length > PARTS_MAX) throw mistake(line, "it has too many variables");
+/** Compiles the lines of one request, in which each named variable has one value. */
+export class Compiler {
+  readonly #sources: Sources;
+  readonly #block: Block;
+  /** Null while a variable is being expanded. */
+  readonly #expanded = new Map<string, Template | null>();
+
+  constructor(sources: Sources, block: Block) {
+    this.#sources = sources;
+    this.#block = block;
   }
-  return parts;
+
+  /** @throws HarnessError BAD_SCENARIO */
+  compile(line: Line): Template {
+    if (line.text.includes(UNDECODABLE))
+      throw mistake(line, "this line is not UTF-8 text", "Save the file as UTF-8.");
+    const parts: Part[] = [];
+    for (const [index, text] of line.text.split(/\{\{(?!\{)(.*?)\}\}/).entries()) {
+      if (index % 2 === 0) parts.push({ from: "file", text });
+      else parts.push(...this.#expand({ at: line.at, text: text.trim() }));
+      if (parts.length > PARTS_MAX) throw mistake(line, "it has too many variables");
+    }
+    return parts;
+  }
+
+  #expand(use: Line): Template {
+    const { text: name } = use;
+    // `@id = 1` only lets an editor send the request.
+    if (name === "id") return [{ from: "id" }];
+    if (name.startsWith("$")) return [fromProcess(use, this.#sources) ?? dynamic(use)];
+    if (name.startsWith("%")) {
+      const parts = this.#expand({ ...use, text: name.slice(1) });
+      return parts.map((part) => ({ ...part, isEncoded: true }));
+    }
+    const known = this.#expanded.get(name);
+    if (known === null) throw mistake(use, `@${name} is defined by itself`);
+    if (known !== undefined) return known;
+    this.#expanded.set(name, null);
+    const parts =
+      this.#fromScript(use) ??
+      this.#fromFile(use) ??
+      this.#fromRequest(use) ??
+      this.#fromEnvironment(use);
+    this.#expanded.set(name, parts);
+    return parts;
+  }
+
+  /** Of several scripts that set it, one that runs anyway counts, or else the nearest above. */
+  #fromScript(use: Line): Template | undefined {
+    const { blocks, roles } = this.#sources;
+    const user = this.#block;
+    const setters = blocks.flatMap((block) =>
+      block.scripts.flatMap(({ at, variables }) => {
+        const pieces = variables.get(use.text);
+        const isOfReply = pieces?.some((piece) => typeof piece !== "string") ?? false;
+        const isTooLate =
+          block === user || block === roles.read || (block === roles.write && user !== roles.read);
+        return pieces === undefined || (isOfReply && isTooLate) ? [] : [{ block, at, pieces }];
+      }),
+    );
+    const setter =
+      setters.find(({ block }) => block === user) ??
+      setters.find(({ block }) => block === roles.write) ??
+      setters.findLast(({ block }) => roles.setup.includes(block)) ??
+      (this.#sources.variables.get(use.text)?.some(({ text }) => text !== "")
+        ? undefined
+        : (setters.findLast(({ block }) => block.index < user.index) ?? setters[0]));
+    if (setter === undefined) return undefined;
+    if (setter.pieces === null) {
+      const why = `{{${use.text}}} is computed by the script at ${setter.at}, and no script is run`;
+      throw mistake(
+        use,
+        why,
+        "Use a reply's value directly, as in {{setup.response.body.$.token}}.",
+      );
+    }
+    return setter.pieces.map((piece) =>
+      typeof piece === "string"
+        ? { from: "file", text: piece }
+        : this.#reference(use, setter.block, "response", piece),
+    );
+  }
+
+  /** REST Client takes the last definition, and JetBrains the last one above the request. */
+  #fromFile(use: Line): Template | undefined {
+    const definitions = this.#sources.variables.get(use.text) ?? [];
+    const last = definitions.at(-1);
+    if (last === undefined) return undefined;
+    const above = definitions.findLast(({ before }) => before <= this.#block.index) ?? last;
+    if (above.text === last.text) return this.compile(last);
+    throw mistake(last, `@${use.text} already has another value, from ${above.at}`);
+  }
+
+  #fromRequest(use: Line): Template | undefined {
+    const [, name, side, section, path = "*"] = REFERENCE.exec(use.text) ?? [];
+    if (name === undefined) return undefined;
+    const source = blockNamed(this.#sources.blocks, name);
+    if (source === undefined) throw mistake(use, `{{${use.text}}} needs a request named ${name}`);
+    const field = { section: section === "body" ? "body" : "headers", path } as const;
+    return [this.#reference(use, source, side === "request" ? "request" : "response", field)];
+  }
+
+  #reference(use: Line, source: Block, side: "request" | "response", field: ReplyField): Reference {
+    const { write, read } = this.#sources.roles;
+    if (source === read || source === this.#block || (source === write && this.#block !== read))
+      throw mistake(use, `{{${use.text}}} needs a request that is not sent before this one`);
+    const readField = fieldReader(field, use);
+    const pick: Reference["pick"] = (exchange) => readField(exchange[side]);
+    return { ...use, from: source === write ? "write" : "setup", source, path: field.path, pick };
+  }
+
+  #fromEnvironment(use: Line): Template {
+    const setting = this.#sources.environments.lookUp(use);
+    if (setting === undefined) {
+      const hint = `Replace it with its value, or add a line such as @${use.text} = value.`;
+      throw mistake(use, `{{${use.text}}} is not defined`, hint);
+    }
+    return this.compile({ at: use.at, text: setting.text }).map((part) =>
+      setting.isSecret && part.from === "file" ? { ...part, from: "environment" } : part,
+    );
+  }
 }
 
-function expand(use: Line, sources: Sources, within: readonly string[]): Template {
-  const { text: name } = use;
-  // `@id = 1` only lets an editor send the request.
-  if (name === "id") return [{ from: "id" }];
-  if (name.startsWith("$")) return [fromEnvironment(use, sources) ?? dynamic(use)];
-  if (name.startsWith("%")) {
-    const parts = expand({ ...use, text: name.slice(1) }, sources, within);
-    return parts.map((part) => ({ ...part, isEncoded: true }));
-  }
-  if (within.includes(name)) throw mistake(use, `@${name} is defined by itself`);
-  const defined = sources.variables.get(name);
-  if (defined !== undefined) return compile(defined, sources, [...within, name]);
-  if (REFERENCE.test(name)) return [reference(use)];
-  const hint = `Replace it with its value, or add a line such as @${name} = value.`;
-  throw mistake(use, `{{${name}}} is not defined`, hint);
-}
-
-function fromEnvironment(use: Line, { env, folder }: Sources): Part | undefined {
+/** A variable of the process, or of the file `.env`. */
+function fromProcess(use: Line, { env, folder }: Sources): Part | undefined {
   const [, kind, name = ""] = /^\$(processEnv\s+|dotenv\s+|env\.)([\w.-]+)$/.exec(use.text) ?? [];
   if (kind === undefined) return undefined;
-  const [isFile, path] = [kind.startsWith("dotenv"), join(folder, ".env")];
+  const isFile = kind.startsWith("dotenv");
+  const path = join(folder, ".env");
   const content = isFile && existsSync(path) ? readTextSync(path, { maxBytes: MIB }) : "";
   const text = new Map(Object.entries(isFile ? parseEnv(content) : env)).get(name);
   if (typeof text === "string") return { from: "environment", text };
@@ -95,20 +198,17 @@ function dynamic(use: Line): Part {
   return { from: "dynamic", draw: () => String(draw()) };
 }
 
-function reference(use: Line): Reference {
-  const [, from, side, section, path = "*"] = REFERENCE.exec(use.text) ?? [];
-  if (from !== "setup" && from !== "write")
-    throw mistake(use, `{{${use.text}}} names "${from}", but only setup and write can be used`);
-  const keys = section === "headers" || path === "*" ? [] : keysOf(path);
-  if (keys === null)
-    throw mistake(use, `the path ${path} is not supported`, "Name one value, as in $.items[0].id.");
-  const pick: Reference["pick"] = ({ request, response }) => {
-    const { headers, body } = side === "request" ? request : response;
-    if (section === "headers")
-      return new Map(entriesOf(headers)).get(path.toLowerCase())?.toString();
-    return path === "*" ? body : textAt(parseJson(body), keys);
-  };
-  return { ...use, from, pick };
+/** Draws the dynamic values of one request. The uses of a named variable share a value. */
+export function drawValues(parts: Template): Values {
+  const drawn = new Map<() => string, string>();
+  const values = new Map<Part, string>();
+  for (const part of parts) {
+    if (part.from !== "dynamic") continue;
+    const value = drawn.get(part.draw) ?? part.draw();
+    drawn.set(part.draw, value);
+    values.set(part, value);
+  }
+  return values;
 }
 
 /** @param values those of references, and any others that must not be computed */
@@ -118,6 +218,6 @@ export function render(template: Template, id: number, values: Values): string {
     return values.get(part) ?? (part.from === "dynamic" ? part.draw() : part.text);
   };
   return template
-    .map((it) => (it.isEncoded ? encodeURIComponent(textOf(it)) : textOf(it)))
+    .map((part) => (part.isEncoded ? encodeURIComponent(textOf(part)) : textOf(part)))
     .join("");
 }

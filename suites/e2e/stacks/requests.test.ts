@@ -63,7 +63,7 @@ await t.test(
 
     writeFileSync(
       join(fixed.dir, "local.http"),
-      "# From an editor\nGET http://localhost:8080/orders",
+      "# From an editor\nGET http://localhost:8081/orders",
     );
     const refused = await inProject(fixed.dir, `${RUN} ${flags.replace("requests", "local")}`);
     t.match(refused, { status: 4, err: /local.http:2: .*localhost/ });

@@ -98,7 +98,7 @@ await t.test("each mistake gets one clear message", { skip }, async (t) => {
     [`${RUN} ${http} --option primary=app`, /app has several containers/],
     [`${RUN} ${http}`, /no service is known to be the primary/],
     [`${RUN} ${http} --option primary=seed`, /seed is a job: use app-1/],
-    [`${RUN} --workload http://localhost:8080/`, /clients run inside the stack/],
+    [`${RUN} --workload http://localhost:8080/`, /no service publishes localhost:8080/],
     [`${RUN} --workload redis://bd`, /no service "bd"/],
     [`${RUN} --workload postgres://me:hunter2@db`, /client: must hold no password/],
     [`${RUN} --option primary=db`, /needs a client/],

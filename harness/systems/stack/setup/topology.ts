@@ -12,6 +12,7 @@ import {
 } from "../file/stack.ts";
 import { serversBehind } from "./kinds.ts";
 import { operationsOfStack, optionsOf, type StackOptions } from "./options.ts";
+import { addressesOf, behindPublished } from "./published.ts";
 
 type Nodes = Pick<Stack, "nodes">;
 type Site = SiteName | "third";
@@ -90,7 +91,7 @@ export function validate(stack: Nodes, spec: SystemSpec): void {
   const { links, clientLinks = [] } = topologyOf(stack, spec);
   if (links.length + clientLinks.length === 0)
     refuse("no service has a network", "Give at least one service a network.");
-  for (const { host } of client?.hosts ?? []) {
+  for (const { address: host } of addressesOf(stack, client)) {
     if (requireNodes(stack, host).some((it) => networkOwner(stack, it).networks.length === 0))
       refuse(`${host} has no network, so clients cannot reach it`, "Name another service.");
   }
@@ -103,10 +104,12 @@ export const NO_PRIMARY = "no service is known to be the primary";
 export const NO_PRIMARY_HINT = "Give --option primary=<service>, or name a service in the step.";
 
 /** @throws HarnessError BAD_SCENARIO */
-export function validateRun(stack: Nodes, spec: SystemSpec, { targets, host }: PlannedRun): void {
+export function validateRun(stack: Nodes, spec: SystemSpec, run: PlannedRun): void {
+  const { targets, host, port = 80 } = run;
   const { primary, siteB, siteThird } = optionsOf(spec);
   const { hosts, links, clientLinks = [], sites = {} } = topologyOf(stack, spec);
-  if (host !== undefined) requireNodes(stack, host);
+  if (host !== undefined)
+    requireNodes(stack, behindPublished(stack, { address: host, port }).address);
   const isApart = ({ dialler, listener }: LinkName): boolean =>
     dialler !== CLIENT_NODES.b && sites[dialler] !== sites[listener];
   const wantsSiteB = targets.includes("site-b") && siteB === undefined;

@@ -1,6 +1,7 @@
 /** The `.http` format: what is sent for each construct, and the line of each refusal. */
 import { join } from "node:path";
 import t from "tap";
+import { hideSecrets } from "../../../../harness/support/secrets.ts";
 import { isRequestFile, parseRequestFile } from "../../../../harness/workload/requests/file.ts";
 import { listingOf, nextId } from "../../../../harness/workload/requests/ids.ts";
 import { keysOf, parseJson, textAt } from "../../../../harness/workload/requests/json.ts";
@@ -8,6 +9,18 @@ import { render, type Template } from "../../../../harness/workload/requests/var
 
 const dir = t.testdir({
   ".env": "FROM_FILE='dot env value'\n",
+  "http-client.env.json": JSON.stringify({
+    $shared: { path: "/orders" },
+    dev: { base: "http://localhost:8080" },
+    ci: { base: "http://shop" },
+  }),
+  "http-client.private.env.json": '{"dev": {"word": "private-word"}}',
+  ".vscode": {
+    "settings.json": '{ // Editor\n"rest-client.environmentVariables": {"ci": {"word": "w"},}}',
+  },
+  remote: {
+    "http-client.env.json": '{"dev": {"base": "https://dev.shop.example"}, "prod": {"base": "x"}}',
+  },
   "order.json": '{"n": {{id}}}',
   "image.png": Buffer.from([0x89, 0x50, 0, 0xff]),
 });
@@ -64,7 +77,7 @@ await t.test("a read is a listing only if it uses nothing of a write", (t) => {
   t.equal(parse(withRead("GET {{write.response.headers.Location}}")).isListing, false);
   t.equal(parse("### Write\nPUT http://a/{{id}}\n### @name read\nhttp://a").isListing, true);
   t.match(parse("// @name = setup\nhttp://a\n###\nhttp://b"), {
-    setup: {},
+    setup: { length: 1 },
     origins: { length: 2 },
   });
   t.same(["a.http", "./b.REST", "http://c.rest", "d.mjs"].map(isRequestFile), [
@@ -85,12 +98,8 @@ await t.test("what is not supported is refused with its line", (t) => {
     "GET http://shop/{{$aadToken}}": "1: {{$aadToken}} is not supported",
     "GET http://shop/{{$randomInt 2 1}}": "1: {{$randomInt 2 1}} is not supported",
     "@a = {{a}}\nGET http://shop/{{a}}": "1: @a is defined by itself",
-    "@a = 1\n@a = 2\nGET http://shop/": "2: @a already has another value",
-    "GET http://shop/\n\n> {% client.log(1) %}": "3: scripts",
-    "< {%\n%}\nGET http://shop/": "1: scripts",
-    "GET http://shop/\n\n> ./check.js": "3: scripts",
+    "@a = 1\nGET http://shop/{{a}}\n###\n@a = 2": "4: @a already has another value",
     "< ./before.js\nGET http://shop/": "1: expected a request",
-    "GET http://shop/\n\n>> out.json": "3: response files",
     "# @prompt code\nGET http://shop/": "1: @prompt is not supported",
     "curl http://shop/": "1: expected a request",
     "GET http://shop/ HTTP/2": "1: only HTTP/1.1",
@@ -102,19 +111,77 @@ await t.test("what is not supported is refused with its line", (t) => {
     "POST http://shop/\nX-REQUEST-TYPE: GraphQL": "2: GraphQL",
     "POST http://shop/\n\n< ./none.json": "3: cannot read",
     "POST http://shop/\n\n< ./image.png": "3: only files of UTF-8 text",
-    [`${WRITE}###\n# @name raed\nGET http://shop/`]: '4: "raed" is not setup, write or read',
-    [`${WRITE}###\nGET http://shop/`]: "4: the request has no name",
+    [`${WRITE}###\n# @name raed\nGET http://shop/`]:
+      '4: no request is named read, but one is named "raed"',
+    "GET http://shop/a\n###\nGET http://shop/b": "1: none of the 2 requests is named write",
+    'PUT http://shop/\n\n"J\ufffdrgen"': "3: this line is not UTF-8",
+    "# @expect it to work\nGET http://shop/": "1: cannot read the rule",
     [`${WRITE}###\n${WRITE}`]: "4: there is already a request named write",
     [withRead("GET http://shop/{{login.response.body.$.a}}")]:
-      '5: {{login.response.body.$.a}} names "login"',
+      "5: {{login.response.body.$.a}} needs a request named login",
     [withRead("GET http://shop/{{setup.response.body.$.a}}")]:
-      "5: {{setup.response.body.$.a}} needs an earlier",
+      "5: {{setup.response.body.$.a}} needs a request named setup",
     [withRead("GET http://shop/{{write.response.body.$..a}}")]: "5: the path $..a is not supported",
     [withRead("GET http://shop/{{write.response.body.//a}}")]: "5: the path //a is not supported",
     [withRead("GET http://shop/").replace("{{id}}", "1")]: "2: the write must send {{id}}",
   };
   for (const [text, why] of Object.entries(cases))
     t.throws(() => parse(text), { code: "BAD_SCENARIO", message: `a.http:${why}` }, text);
+  t.end();
+});
+
+await t.test("what is not sent may use any feature, and gets one note", (t) => {
+  const others = [
+    "# @prompt code\nGET {{nowhere}} HTTP/2\n\n> {% client.log(1) %}",
+    "@a = 1\n@a = 2\ncurl \ufffd",
+  ];
+  const file = parse([withRead("GET http://shop/"), ...others].join("\n###\n"));
+  t.match(file, { setup: { length: 0 }, notes: { length: 1 } });
+  t.match(file.notes[0], "a.http:8: 2 requests are ignored (lines 8, 14)");
+  t.same(parse(withRead("GET http://shop/").replace("write", "Write")).notes, []);
+  t.end();
+});
+
+await t.test("scripts and comments are left out of a body, with a note", (t) => {
+  const text = "PUT http://shop\n\n# Heading\nnote\n\n> {%\nclient.assert(true);\n%}\n>> a.json";
+  t.same(sent(text), ["PUT http://shop", "note"]);
+  t.match(parse(text).notes, [/^a.http:3: .* comment/, /^a.http:6: .* assertions are skipped/]);
+  t.end();
+});
+
+await t.test("a script's variable is read only if it copies a value of the reply", (t) => {
+  const withScript = (code: string) =>
+    parse(`POST http://shop/login\n\n> {% ${code} %}\n###\n${WRITE}\n{{token}}`);
+  const response = { headers: { "x-token": "h" }, body: '{"a": [{"b": "v"}]}' };
+  const copies = {
+    "response.body.a[0].b": "v",
+    "response.body?.['a'][0].b.toString()": "v",
+    'jsonPath(response.body, "$.a[0].b")': "v",
+    'response.headers.valueOf("X-Token")': "h",
+  };
+  for (const [value, expected] of Object.entries(copies)) {
+    const { write, notes } = withScript(`client.global.set("token", ${value});`);
+    const [reference] = write.body.flatMap((part) => ("pick" in part ? part : []));
+    t.same([reference?.pick({ request: response, response }), notes], [expected, []], value);
+  }
+  for (const value of ["response.body.a.trim()", "response.body.a + 1", "sign(response.body)"])
+    t.throws(() => withScript(`client.global.set("token", ${value})`), /script at a.http:3/, value);
+  t.end();
+});
+
+await t.test("variables come from the editors' environment files", (t) => {
+  const request = "GET {{base}}{{path}}?{{word}}";
+  t.same(sent(request), ["GET http://localhost:8080/orders?private-word"]);
+  t.equal(hideSecrets("private-word"), "[secret]");
+  t.match(parse(request).notes, [/using the environment dev/]);
+  t.same(sent(`# @environment ci\n${request}`), ["GET http://shop/orders?w"]);
+  t.same(sent("@base = http://own\nGET {{base}}"), ["GET http://own"]);
+  t.throws(() => parse(`# @environment qa\n${request}`), /a.http:1: there is no environment qa/);
+  t.throws(
+    () => parseRequestFile("GET {{base}}", join(dir, "remote", "a.http"), {}),
+    /depends on the environment/,
+    "one that names another machine is not chosen unasked",
+  );
   t.end();
 });
 

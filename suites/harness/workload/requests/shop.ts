@@ -1,15 +1,15 @@
 /** A shop on loopback that a test can damage, and a request file's load on it. */
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type OutgoingHttpHeaders } from "node:http";
-import type { AddressInfo } from "node:net";
+import { type AddressInfo, connect } from "node:net";
 import { text } from "node:stream/consumers";
 import type { Test } from "tap";
 import { checkDuplicates } from "../../../../harness/check/durability/duplicates.ts";
 import { checkDurability } from "../../../../harness/check/durability/durability.ts";
 import { operationsOf } from "../../../../harness/check/operations.ts";
-import type { Ending } from "../../../../harness/rig/connection.ts";
+import type { Ending, Endpoint } from "../../../../harness/rig/connection.ts";
 import { realClock } from "../../../../harness/workload/real-clock.ts";
-import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";
+import { parseRequestFile, type RequestFile } from "../../../../harness/workload/requests/file.ts";
 import { RequestLoad } from "../../../../harness/workload/requests/load.ts";
 import { bench, endpointOf } from "../bench.ts";
 
@@ -58,20 +58,59 @@ export function fileOf(read: string, header = "A: b"): string {
   return `${write}###\n# @name read\nGET http://cluster${read}\n${header}\n`;
 }
 
+export function shopWith(handle: Shop["handle"]): Shop {
+  return Object.assign(new Shop(), { handle });
+}
+
+interface Setting {
+  /** Null for the product's default. */
+  readonly drainMs?: number | null;
+  readonly readyMs?: number;
+  /** Stands for a fresh copy of the system. */
+  readonly copy?: Shop;
+  /** The clock jumps over each pause of the load. */
+  readonly skipsPauses?: boolean;
+}
+
 /** The load after its proof. */
-export async function proved(t: Test, shop: Shop, text: string, drainMs = 20) {
-  const { history, recorder, now } = bench();
-  const target = endpointOf(await shop.listen(t));
+export async function proved(t: Test, shop: Shop, text: string, setting: Setting = {}) {
+  const { copy } = setting;
+  const startCopy = async () => {
+    const port = await (copy ?? shop).listen(t);
+    return { tunnel: () => connect(port, "127.0.0.1"), stop: async () => undefined };
+  };
+  const deployment = { identity: shop, ...(copy && { startCopy }) };
+  const target = { ...endpointOf(await shop.listen(t)), deployment };
   const file = parseRequestFile(text, "/a.http", { PASSWORD });
-  const load = new RequestLoad(file, { clock: realClock(now), target, options: { drainMs } });
+  const nextRun = () => startRun(t, file, target, setting);
+  return { ...(await nextRun()), nextRun };
+}
+
+async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: Setting) {
+  const { drainMs = 20, readyMs = 0, skipsPauses = false } = setting;
+  const { history, recorder, now } = bench();
+  let skippedUs = 0;
+  const clock = { ...realClock(() => now() + skippedUs) };
+  if (skipsPauses) {
+    clock.until = async (_condition, deadline) => {
+      skippedUs += deadline - clock.now();
+      return false;
+    };
+  }
+  const options = drainMs === null ? {} : { drainMs };
+  const load = new RequestLoad(file, { clock, target, options });
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
   t.teardown(() => load.close());
   t.teardown(() => session.close());
-  await load.prove(0);
+  await load.prove(readyMs);
   const write = () =>
     new Promise<Ending>((done) => recorder.slot().start(load.choose(), session, done));
+  const progress: string[] = [];
   return {
     history,
+    progress,
+    nowMs: () => clock.now() / 1_000,
+    skippedMs: () => skippedUs / 1_000,
     async write(count: number): Promise<readonly Ending[]> {
       const endings: Ending[] = [];
       while (endings.length < count) endings.push(await write());
@@ -79,12 +118,13 @@ export async function proved(t: Test, shop: Shop, text: string, drainMs = 20) {
     },
     /** Each check as `verdict: why`. */
     async judge() {
-      await load.readBack(recorder.slot());
+      await load.readBack(recorder.slot(), (line) => progress.push(line));
       const operations = operationsOf(history.lines);
       const { check, lost } = checkDurability(operations, []);
       const { verdict, why } = checkDuplicates(operations);
       const durability = `${check.verdict}: ${check.why}`;
-      return { lost: lost.acknowledged, durability, duplicates: `${verdict}: ${why}` };
+      const duplicates = `${verdict}: ${why}`;
+      return { lost: lost.acknowledged, code: check.code, durability, duplicates };
     },
   };
 }

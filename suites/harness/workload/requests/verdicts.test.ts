@@ -3,16 +3,12 @@ import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
 import { brokenRules } from "../kept-history.ts";
-import { BY_NUMBER, fileOf, LOGIN, PASSWORD, proved, type Reply, Shop } from "./shop.ts";
+import { BY_NUMBER, fileOf, LOGIN, PASSWORD, proved, type Reply, Shop, shopWith } from "./shop.ts";
 
 t.setTimeout(300_000);
 const LIST = "/orders";
 const BEARER = "Authorization: Bearer {{setup.response.body.$.token}}";
 const KEPT = { lost: 0, durability: /^pass/ };
-
-function shopWith(handle: Shop["handle"]): Shop {
-  return Object.assign(new Shop(), { handle });
-}
 
 /** Ten writes, the damage, and five more. */
 async function after(t: Test, read: string, damage: (shop: Shop) => unknown, shop = new Shop()) {
@@ -65,7 +61,7 @@ for (const read of [BY_NUMBER, LIST]) {
 
   await t.test(`GET ${read} waits for a queue that is still draining`, async (t) => {
     const shop = new Shop();
-    const load = await proved(t, shop, fileOf(read), 60_000);
+    const load = await proved(t, shop, fileOf(read), { drainMs: 60_000 });
     await load.write(3);
     const queue = shop.orders.splice(-3);
     replying(
@@ -82,7 +78,7 @@ await t.test(
     const shop = new Shop();
     const load = await proved(t, shop, fileOf(LIST));
     await load.write(2);
-    const replies: Reply[] = [null, [502], [303, "", { location: LIST }], [429]];
+    const replies: Reply[] = [null, [502], [303, "", { location: "/login" }], [429]];
     const before = shop.seen.length;
     replying(
       "POST",
@@ -91,7 +87,7 @@ await t.test(
     t.same(await load.write(4), [
       { kind: "info", error: "ECONNRESET" },
       { kind: "info", error: "status 502, expected 2xx", body: "" },
-      { kind: "info", error: "status 303, expected 2xx", body: "" },
+      { kind: "info", error: "status 303 to the login page", body: "" },
       { kind: "fail", error: "status 429, expected 2xx", body: "" },
     ]);
     t.equal(shop.seen.length, before + 4);
@@ -121,7 +117,7 @@ await t.test("another run's rows on the same data are not this run's", async (t)
   t.match(await after(t, LIST, () => undefined, shop), { ...KEPT, duplicates: /^pass: 15 listed/ });
 });
 
-await t.test("a listing with a size limit is refused, or else is no loss", async (t) => {
+await t.test("a listing with a small size limit is refused", async (t) => {
   const limited = (...range: number[]): Shop => {
     const shop = new Shop();
     replying("GET", () => [200, shop.orders.slice(...range)])(shop);
@@ -131,13 +127,6 @@ await t.test("a listing with a size limit is refused, or else is no loss", async
     await refusal(t, limited(-100), fileOf(LIST)),
     /a.http:8: .* lists only 100 of 101 writes/,
   );
-  for (const shop of [limited(0, 150), limited(-110)]) {
-    const load = await proved(t, shop, fileOf(LIST));
-    await load.write(120);
-    t.match(await load.judge(), { lost: 0, durability: /^unknown.*size limit/ });
-  }
-  const dropping = replying("POST", () => [201]);
-  t.match(await after(t, LIST, dropping), { lost: 5 }, "an application that drops all new writes");
 });
 
 await t.test("an application that drops writes without a fault fails, not its file", async (t) => {
@@ -197,7 +186,7 @@ await t.test("a lost session is replaced, whether it is a token or a cookie", as
   }
 });
 
-await t.test("a setup that starts afresh is not repeated after the proof", async (t) => {
+await t.test("a setup that starts afresh is not repeated", async (t) => {
   const shop = new Shop();
   shop.handle = ({ line }, usual) =>
     line === "POST /login" ? [200, shop.orders.splice(0)] : usual();

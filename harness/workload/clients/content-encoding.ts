@@ -1,0 +1,36 @@
+/** Decompresses the body of an HTTP reply. */
+import { brotliDecompressSync, inflateRawSync, unzipSync } from "node:zlib";
+import { Decompress } from "fzstd";
+
+/**
+ * @param encodings the header `Content-Encoding`, which lists them in the order of their use
+ * @throws Error for an unknown encoding, corrupt data, or a result of more than `maxBytes`
+ */
+export function decoded(body: Buffer, encodings: string, maxBytes: number): Buffer {
+  const names = encodings.toLowerCase().match(/[\w-]+/g) ?? [];
+  return [...names].reduceRight((bytes, name) => decode(bytes, name, maxBytes), body);
+}
+
+function decode(bytes: Buffer, encoding: string, maxOutputLength: number): Buffer {
+  if (encoding === "identity") return bytes;
+  if (encoding === "br") return brotliDecompressSync(bytes, { maxOutputLength });
+  if (encoding === "zstd") return zstdDecompress(bytes, maxOutputLength);
+  if (!/^(x-gzip|gzip|deflate)$/.test(encoding))
+    throw new Error(`the reply has the unknown encoding ${encoding}`);
+  // Some servers omit the zlib header, whose low four bits name the method 8.
+  const isRaw = encoding === "deflate" && (bytes.readUInt8(0) & 0x0f) !== 8;
+  return (isRaw ? inflateRawSync : unzipSync)(bytes, { maxOutputLength });
+}
+
+/** Node has zstd only from version 22.15 on. */
+function zstdDecompress(bytes: Buffer, maxBytes: number): Buffer {
+  const chunks: Buffer[] = [];
+  let size = 0;
+  const stream = new Decompress((chunk) => {
+    size += chunk.length;
+    if (size > maxBytes) throw new Error("the decompressed reply is too large");
+    chunks.push(Buffer.from(chunk));
+  });
+  stream.push(bytes, true);
+  return Buffer.concat(chunks);
+}

@@ -1,0 +1,86 @@
+/**
+ * Decides whether a listing that has stopped growing is full. A size limit and a worker that hangs
+ * look the same, so the same number of writes goes to a fresh copy that no fault has hit.
+ */
+import { messageOf } from "../../support/errors.ts";
+import type { Write } from "./application.ts";
+import type { RequestFile } from "./file.ts";
+import { entriesIn, type Listing, nextId } from "./ids.ts";
+import { firstWrite } from "./proof.ts";
+import type { Request } from "./request.ts";
+import { inParallel, RETRY_MS, type Reader, Search } from "./search.ts";
+
+/** Lends a reader of a fresh copy of the system. Rejects if no copy can be started. */
+export type WithCopy = <Result>(use: (copy: Reader) => Promise<Result>) => Promise<Result>;
+
+export type Capacity =
+  | { readonly kind: "has-room" | "full" }
+  | { readonly kind: "undecided"; readonly why: string };
+
+/** The entries that a file's listing has shown without a fault, and whether that was its limit. */
+const measured = new WeakMap<
+  RequestFile,
+  { readonly entries: number; readonly isLimit: boolean }
+>();
+
+/** Writes beyond the listing's size, so that an occasional dropped write does not decide. */
+const EXTRA_WRITES = 10;
+
+export interface Trial {
+  readonly read: Request;
+  readonly withCopy: WithCopy;
+  readonly readyMs: number;
+  readonly onProgress: (line: string) => void;
+}
+
+export async function capacityOf(
+  file: RequestFile,
+  listing: Listing,
+  trial: Trial,
+): Promise<Capacity> {
+  const entries = entriesIn(listing);
+  let known = measured.get(file);
+  if (known === undefined || (known.entries <= entries && !known.isLimit)) {
+    try {
+      const shown = await trial.withCopy((copy) => fill(copy, listing, trial));
+      known = { entries: shown, isLimit: shown <= entries };
+    } catch (error: unknown) {
+      return { kind: "undecided", why: messageOf(error).split("\n")[0] ?? "" };
+    }
+    measured.set(file, known);
+  }
+  return { kind: known.entries > entries ? "has-room" : "full" };
+}
+
+/** Writes more than the listing holds, and returns the entries that the copy then shows. */
+async function fill(copy: Reader, listing: Listing, trial: Trial): Promise<number> {
+  const { application, via, lagMs } = copy;
+  const wanted = listing.counts.size + EXTRA_WRITES;
+  trial.onProgress(`sending ${wanted} writes to a fresh copy, to see whether the listing is full`);
+  const writes: Write[] = [(await firstWrite(copy, trial.readyMs)) ?? []].flat();
+  let acknowledgedAt = copy.now();
+  let hasGivenUp = false;
+  const mayGoOn = (): boolean => !copy.isClosed() && copy.now() <= acknowledgedAt + trial.readyMs;
+  await inParallel(Array.from({ length: wanted }), async () => {
+    if (hasGivenUp) return;
+    do {
+      const write = await application.write(via, nextId());
+      if (write.failure === null) {
+        writes.push(write);
+        acknowledgedAt = copy.now();
+        return;
+      }
+      await copy.pause(RETRY_MS);
+    } while (mayGoOn());
+    hasGivenUp = true;
+  });
+  if (writes.length < wanted) throw new Error(`a fresh copy took only ${writes.length} writes`);
+  const search = new Search(copy, trial.read);
+  await search.drain(writes, lagMs);
+  const [error] = search.errors.values();
+  if (error !== undefined || copy.isClosed()) throw new Error(`on a fresh copy: ${error}`);
+  // The copy has no duplicates, which would otherwise make the other listing seem the longer.
+  return search.notFound(writes).length === 0
+    ? Math.max(entriesIn(search.listing), entriesIn(listing) + 1)
+    : entriesIn(search.listing);
+}

@@ -1,0 +1,85 @@
+/**
+ * Decides whether a reply means success. By default that is a 2xx without a top-level `errors`,
+ * which is how GraphQL reports a failure. A request's `# @expect` lines state any other rule.
+ */
+import type { HttpReply } from "../clients/http.ts";
+import { type FieldReader, fieldReader } from "./fields.ts";
+import { entriesOf, parseJson } from "./json.ts";
+import { type Line, mistake } from "./mistake.ts";
+
+interface Condition {
+  /** As the file has it. */
+  readonly text: string;
+  readonly section: "body" | "headers";
+  holds(reply: HttpReply): boolean;
+}
+
+export interface Expectation {
+  /** Such as `201` or `2xx`. Empty if the request states none. */
+  readonly statuses: readonly string[];
+  readonly conditions: readonly Condition[];
+}
+
+const STATUSES = /^status(?:\s*==)?((?:[\s,]+[1-5](?:\d\d|xx))+)$/;
+const CONDITION = /^(body|header\s+[\w-]+|\$\S*)\s+(==|!=|contains|lacks)\s+(.+)$/;
+const EXAMPLES =
+  'Examples: # @expect status 201 409, # @expect $.ok == true, # @expect body contains "Saved".';
+
+/** @throws HarnessError BAD_SCENARIO */
+export function parseExpectation(lines: readonly Line[]): Expectation {
+  const statuses: string[] = [];
+  const conditions: Condition[] = [];
+  for (const line of lines) {
+    const listed = STATUSES.exec(line.text)?.[1]?.match(/\w+/g);
+    if (listed) statuses.push(...listed);
+    else conditions.push(parseCondition(line));
+  }
+  return { statuses, conditions };
+}
+
+function parseCondition(line: Line): Condition {
+  const [, subject, operator, operand = ""] = CONDITION.exec(line.text) ?? [];
+  if (subject === undefined || operand.includes("{{"))
+    throw mistake(line, `cannot read the rule "${line.text}"`, EXAMPLES);
+  const header = /^header\s+(.+)/.exec(subject)?.[1];
+  const section = header === undefined ? "body" : "headers";
+  const path = header ?? (subject === "body" ? "*" : subject);
+  const read: FieldReader = fieldReader({ section, path }, line);
+  const wanted = operand === "null" ? undefined : operand.replace(/^(["'])(.*)\1$/, "$2");
+  const isNegated = operator === "!=" || operator === "lacks";
+  const matches = (found: string | undefined): boolean =>
+    operator === "==" || operator === "!="
+      ? found === wanted
+      : (found?.includes(wanted ?? operand) ?? false);
+  return { text: line.text, section, holds: (reply) => matches(read(reply)) !== isNegated };
+}
+
+export function isSuccess(status: number): boolean {
+  return status >= 200 && status < 300;
+}
+
+/**
+ * Says how a reply differs from what is expected. Null if it does not.
+ * @param isRedirectAccepted the reply is a redirect that counts like a 2xx
+ */
+export function objectionTo(
+  reply: HttpReply,
+  { statuses, conditions }: Expectation,
+  isRedirectAccepted: boolean,
+): string | null {
+  const { status } = reply;
+  const isListed = statuses.some((listed) => `${status}`.startsWith(listed.replace("xx", "")));
+  const isExpected = statuses.length > 0 ? isListed : isSuccess(status) || isRedirectAccepted;
+  if (!isExpected) return `status ${status}, expected ${statuses.join(" or ") || "2xx"}`;
+  const unmet = conditions.find((condition) => !condition.holds(reply));
+  if (unmet !== undefined) return `status ${status}, expected ${unmet.text}`;
+  const hasOwnRule = !isSuccess(status) || conditions.some(({ section }) => section === "body");
+  return hasOwnRule || !hasErrors(reply.body) ? null : `status ${status} with errors`;
+}
+
+function hasErrors(body: string): boolean {
+  // Spares a long listing the parser.
+  if (!body.includes('"errors"')) return false;
+  const errors = new Map(entriesOf(parseJson(body))).get("errors");
+  return typeof errors === "object" ? entriesOf(errors).length > 0 : Boolean(errors);
+}

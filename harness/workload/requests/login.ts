@@ -1,0 +1,59 @@
+/**
+ * Tells the login apart from the rest of a file's setup. When a login expires, only its requests
+ * are sent again and only credentials are replaced. A second bucket or project would hide the
+ * writes that went to the first.
+ */
+import type { HttpReply } from "../clients/http.ts";
+import { isSuccess } from "./expectations.ts";
+import type { RequestFile } from "./file.ts";
+import { isLoginPage } from "./redirects.ts";
+import type { Request } from "./request.ts";
+import { nameOf } from "./roles.ts";
+import { type Part, render } from "./variables.ts";
+
+const CREDENTIAL = /token|nonce|[cx]srf|session|jwt|auth(?!or(?!iz))|api.?key|secret|ticket/i;
+const PASSWORD = /passw|pwd/i;
+/** 419 and 440 are what Laravel and IIS reply to an expired session. */
+const EXPIRED_STATUSES = [401, 403, 419, 440];
+/** How a GraphQL server reports it, with status 200. */
+const EXPIRED_ERROR = /unauthenticated|unauthori[sz]ed|expired|invalid[ _-](?:jwt|token)/i;
+
+/** @param reply one that did not mean success */
+export function showsExpiredLogin({ status, body }: HttpReply): boolean {
+  if (isSuccess(status)) return EXPIRED_ERROR.test(body);
+  return EXPIRED_STATUSES.includes(status) || (status >= 300 && status < 400);
+}
+
+/** It goes to a login page or sends a password. */
+function looksLikeLogin({ block, url, body }: Request): boolean {
+  return (
+    isLoginPage(`${nameOf(block)} ${render(url, 0, new Map())}`) ||
+    PASSWORD.test(render(body, 0, new Map()))
+  );
+}
+
+/**
+ * The values of the setup that are named like a credential. Any other value that a login returns
+ * or a header carries is one too, unless it is an id.
+ */
+export function credentialsOf({ setup, write, read }: RequestFile): ReadonlySet<Part> {
+  const logins = setup.filter(looksLikeLogin).map(({ block }) => block);
+  const credentials = new Set<Part>();
+  for (const { parts, headers } of [...setup, write, read ?? []].flat()) {
+    const inHeaders = headers.flatMap(([, value]) => value);
+    for (const part of parts) {
+      if (part.from !== "setup") continue;
+      const isUsedLikeOne = inHeaders.includes(part) || logins.includes(part.source);
+      const isId = /id\W*$/i.test(part.path);
+      if ((isUsedLikeOne && !isId) || CREDENTIAL.test(`${part.text} ${part.path}`))
+        credentials.add(part);
+    }
+  }
+  return credentials;
+}
+
+/** A request that sets a cookie belongs to the login too, which only its reply shows. */
+export function isLogin(request: Request, credentials: ReadonlySet<Part>): boolean {
+  const sources = [...credentials].flatMap((part) => ("source" in part ? part.source : []));
+  return sources.includes(request.block) || looksLikeLogin(request);
+}

@@ -1,0 +1,14 @@
+/** Places in a request file, and the error that points at one. */
+import { HarnessError } from "../../support/errors.ts";
+
+export const SEE_REFERENCE = "See docs/reference/http-files.md.";
+
+export interface Line {
+  readonly text: string;
+  /** `requests.http:12` */
+  readonly at: string;
+}
+
+export function mistake({ at }: Pick<Line, "at">, why: string, hint = SEE_REFERENCE): HarnessError {
+  return new HarnessError("BAD_SCENARIO", `${at}: ${why}`, { hint });
+}

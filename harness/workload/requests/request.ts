@@ -1,0 +1,118 @@
+/** One request of a file, compiled into templates, and the message that they give. */
+import { resolve } from "node:path";
+import { messageOf } from "../../support/errors.ts";
+import { MIB, readTextSync } from "../../support/input/text-file.ts";
+import { addSecret } from "../../support/secrets.ts";
+import type { HttpRequest } from "../clients/http.ts";
+import { type Expectation, parseExpectation } from "./expectations.ts";
+import { type Line, mistake } from "./mistake.ts";
+import { type Block, parseRequest, type RawRequest } from "./syntax.ts";
+import { Compiler, render, type Sources, type Template, type Values } from "./variables.ts";
+
+export interface Request extends Pick<RawRequest, "method" | "flags"> {
+  readonly block: Block;
+  /** Its file and line. */
+  readonly at: string;
+  readonly url: Template;
+  readonly headers: readonly (readonly [name: string, value: Template])[];
+  readonly body: Template;
+  /** Of the URL, the headers and the body. */
+  readonly parts: Template;
+  readonly expectation: Expectation;
+  /** What of its text is not sent or not run. */
+  readonly notes: readonly string[];
+}
+
+export const DEFAULT_HEADERS = { accept: "*/*", "user-agent": "faultline" };
+
+/** @throws HarnessError BAD_SCENARIO */
+export function compileRequest(block: Block, sources: Sources): Request {
+  const raw = parseRequest(block);
+  const compiler = new Compiler(sources, block);
+  const header = (wanted: string): Line | undefined =>
+    raw.headers.find(({ name }) => name.toLowerCase() === wanted);
+  const login = header("authorization");
+  if (login !== undefined && /^(digest|aws|cognito|ntlm|negotiate)\s+[^\s=]+\s/i.test(login.text))
+    throw mistake(login, "of the editors' logins, only Basic is supported");
+  const kind = header("x-request-type");
+  if (kind?.text.toLowerCase() === "graphql")
+    throw mistake(kind, "GraphQL requests are not supported", 'Send {"query": "…"} as JSON.');
+  const host = header("host");
+  const address = host !== undefined && raw.url.text.startsWith("/") ? compiler.compile(host) : [];
+  const url = [...address, ...compiler.compile(raw.url)];
+  const headers = raw.headers.map(
+    (line) => [line.name.toLowerCase(), compiler.compile(line)] as const,
+  );
+  const type = render(headers.find(([name]) => name === "content-type")?.[1] ?? [], 0, new Map());
+  const body = bodyLines(raw.body, type, sources.folder).flatMap((line) => compiler.compile(line));
+  const parts = [...url, ...headers.flatMap(([, value]) => value), ...body];
+  const expectation = parseExpectation(block.directives.filter(({ name }) => name === "expect"));
+  const { method, flags } = raw;
+  const notes = notesOn(block, raw);
+  return { block, at: raw.url.at, method, flags, url, headers, body, parts, expectation, notes };
+}
+
+function notesOn({ scripts }: Block, { dropped }: RawRequest): readonly string[] {
+  const notes = dropped
+    .slice(0, 1)
+    .map(({ at }) => `${at}: a line of a body that starts with # or // is a comment, and not sent`);
+  for (const { at, isPartlySkipped, variables } of scripts) {
+    if (isPartlySkipped) notes.push(`${at}: the script is not run, so its assertions are skipped`);
+    if (variables.has("id"))
+      notes.push(`${at}: {{id}} is the id of a write; give the script's variable another name`);
+  }
+  return notes;
+}
+
+/** The lines as they are sent, with their line ends. */
+function bodyLines(lines: readonly Line[], type: string, folder: string): readonly Line[] {
+  const isForm = /x-www-form-urlencoded/i.test(type);
+  const newline = /^multipart\//i.test(type) ? "\r\n" : isForm ? "" : "\n";
+  return lines.map((line, index) => {
+    const text = isForm ? line.text.trim().replace(/ ?([=&]) ?/g, "$1") : line.text;
+    const isEnded = index < lines.length - 1 || /^multipart\/|ndjson/i.test(type);
+    return { ...line, text: (included(line, folder) ?? text) + (isEnded ? newline : "") };
+  });
+}
+
+/** The text of `< ./file`. Undefined for any other line. */
+function included(line: Line, folder: string): string | undefined {
+  const [, encoding, path] = /^<(?:@(\w*))?\s+(\S.*)/.exec(line.text) ?? [];
+  if (path === undefined) return undefined;
+  try {
+    const file = resolve(folder, path.trim().replaceAll("\\", "/"));
+    const text = readTextSync(file, { maxBytes: MIB });
+    if (/^(utf8)?$/.test(encoding ?? "") && !/[\0\ufffd]/.test(text)) return text;
+    throw new Error("only files of UTF-8 text can be sent");
+  } catch (error: unknown) {
+    throw mistake(line, messageOf(error));
+  }
+}
+
+export type Outgoing = Omit<HttpRequest, "url">;
+
+export function renderMessage(request: Request, id: number, values: Values): Outgoing {
+  const own = new Map<string, string>();
+  for (const [name, template] of request.headers) {
+    // A token that is a whole body may end with a newline.
+    const all = [own.get(name) ?? [], render(template, id, values).trim()].flat();
+    own.set(name, all.join(name === "cookie" ? "; " : ", "));
+  }
+  own.delete("content-length");
+  const [, user, password] =
+    /^basic +([^\s:]+)[ :](.*)/i.exec(own.get("authorization") ?? "") ?? [];
+  if (user !== undefined) {
+    const login = Buffer.from(`${user}:${password}`).toString("base64");
+    addSecret(login);
+    own.set("authorization", `Basic ${login}`);
+  }
+  const headers = { ...DEFAULT_HEADERS, ...Object.fromEntries(own) };
+  return { method: request.method, headers, body: render(request.body, id, values) };
+}
+
+/** A URL without a scheme is `http`. One that is only a path is relative to `base`. */
+export function urlOf(text: string, base?: string): URL | null {
+  const full = /^\/|^[a-z]+:\/\//i.test(text) ? text : `http://${text}`;
+  const url = URL.canParse(full, base) ? new URL(full, base) : null;
+  return url !== null && /^https?:$/.test(url.protocol) ? url : null;
+}

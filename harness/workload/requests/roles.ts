@@ -1,0 +1,47 @@
+/** Decides by their names which requests of a file are the write, the read and the setup. */
+import { mistake } from "./mistake.ts";
+import type { Block } from "./syntax.ts";
+
+export const NAMES_HINT = "Name the requests with # @name write and # @name read.";
+
+export interface Roles {
+  readonly write: Block;
+  readonly read: Block | undefined;
+  /** Those whose names start with `setup`. The requests that others refer to come on top. */
+  readonly setup: readonly Block[];
+}
+
+/** In lower case. Without `# @name`, the title is the name. */
+export function nameOf({ names, title }: Block): string {
+  return (names[0]?.text ?? title).toLowerCase();
+}
+
+/** @throws HarnessError BAD_SCENARIO unless exactly one request is the write */
+export function rolesOf(blocks: readonly Block[], file: string): Roles {
+  const [first] = blocks;
+  if (first === undefined)
+    throw mistake({ at: `${file}:1` }, "the file has no request", NAMES_HINT);
+  if (blocks.length === 1) return { write: first, read: undefined, setup: [] };
+  const setup = blocks.filter((block) => nameOf(block).startsWith("setup"));
+  const [only, ...more] = blocks.filter((block) => !setup.includes(block));
+  // The only request besides the setup is the write, whether or not it has that name.
+  if (only !== undefined && more.length === 0) return { write: only, read: undefined, setup };
+  const write = blockNamed(blocks, "write");
+  if (write !== undefined) return { write, read: blockNamed(blocks, "read"), setup };
+  throw mistake(first.start, `none of the ${blocks.length} requests is named write`, NAMES_HINT);
+}
+
+/**
+ * `# @name` takes precedence over a title.
+ * @throws HarnessError BAD_SCENARIO if two requests have the name
+ */
+export function blockNamed(blocks: readonly Block[], name: string): Block | undefined {
+  const wanted = name.toLowerCase();
+  const named = blocks.filter(({ names }) =>
+    names.some(({ text }) => text.toLowerCase() === wanted),
+  );
+  const [found, second] =
+    named.length > 0 ? named : blocks.filter((block) => nameOf(block) === wanted);
+  if (second === undefined) return found;
+  throw mistake(second.names[0] ?? second.start, `there is already a request named ${name}`);
+}

@@ -1,0 +1,46 @@
+/** The error that refuses a request file, with the exchanges that show why. Secrets are hidden. */
+import { HarnessError, type HarnessErrorCode } from "../../support/errors.ts";
+import { HIDDEN, hideSecrets } from "../../support/secrets.ts";
+import type { Exchange } from "./application.ts";
+import type { RequestFile } from "./file.ts";
+import { mapLeaves, parseJson } from "./json.ts";
+import { SEE_REFERENCE } from "./mistake.ts";
+import { render } from "./variables.ts";
+
+/** Five lines of a terminal. */
+const SHOWN_MAX = 400;
+/** JSON has no spaces at which a terminal report could wrap it. */
+const LONG_WORD = /\S{60}(?=\S)/g;
+
+export function refusal(
+  file: RequestFile,
+  why: string,
+  exchanges: readonly (Exchange | null)[],
+  hint: string,
+  code: HarnessErrorCode = "BAD_REQUESTS",
+): HarnessError {
+  const shown = exchanges.flatMap((exchange) =>
+    exchange ? linesOf(exchange, file.setup.includes(exchange.request)) : [],
+  );
+  return new HarnessError(code, [why, ...shown].join("\n"), { hint: `${hint} ${SEE_REFERENCE}` });
+}
+
+/** Leaves out headers and the body of a setup, which may spell out a password. */
+function linesOf({ request, id, values, reply, failure }: Exchange, isSetup: boolean): string[] {
+  const secret = request.parts.filter(({ from }) => from === "environment" || from === "setup");
+  const masked = new Map([...values, ...secret.map((part) => [part, HIDDEN] as const)]);
+  const { status, headers, body = "" } = reply ?? {};
+  const isSecret = isSetup && (status ?? 0) < 400 && failure === null;
+  const location = isSetup || !headers?.location ? "" : ` Location: ${headers.location}`;
+  const lines = [
+    `> ${request.method} ${render(request.url, id, masked).replace(/\/\/[^/]*@/, "//")}`,
+    `> ${isSetup ? "" : render(request.body, id, masked)}`,
+    `< ${status ?? failure?.error}${location}`,
+    `< ${isSecret && body !== "" ? mapLeaves(parseJson(body) ?? "", () => HIDDEN) : body}`,
+  ];
+  return lines
+    .map((line) => hideSecrets(line).replace(/\s+/g, " ").trim())
+    .filter(({ length }) => length > 1)
+    .map((line) => (line.length > SHOWN_MAX ? `${line.slice(0, SHOWN_MAX)}…` : line))
+    .map((line) => line.replace(LONG_WORD, "$&\n"));
+}

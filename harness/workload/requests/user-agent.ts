@@ -1,0 +1,105 @@
+/** Sends a request as an editor would: with cookies and redirects, and only to the file's hosts. */
+import { Cookie, type CookieJar, domainMatch } from "tough-cookie";
+import { addSecret } from "../../support/secrets.ts";
+import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
+import type { RequestFile } from "./file.ts";
+import { DEFAULT_HEADERS, type Outgoing, type Request, urlOf } from "./request.ts";
+import { render } from "./variables.ts";
+
+const REDIRECTS_MAX = 5;
+const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
+
+export interface Visit {
+  readonly via: HttpSender;
+  readonly request: Request;
+  readonly jar: CookieJar;
+}
+
+export class UserAgent {
+  readonly #file: RequestFile;
+  /** The origin to which the file sends each `Host` header. A reply's links have that host. */
+  readonly #originByHost = new Map<string, string>();
+
+  constructor(file: RequestFile) {
+    this.#file = file;
+    for (const { headers, at } of [file.read ?? [], ...file.setup, file.write].flat()) {
+      const host = headers.find(([name]) => name === "host")?.[1];
+      const origin = file.origins.find((line) => line.at === at);
+      if (host !== undefined && origin !== undefined)
+        this.#originByHost.set(render(host, 0, new Map()).toLowerCase(), origin.text);
+    }
+  }
+
+  /** Never rejects. */
+  async send(visit: Visit, address: string, message: Outgoing): Promise<HttpReply | HttpFailure> {
+    const url = urlOf(address, this.#file.origins[0]?.text);
+    const redirects = visit.request.flags.includes("no-redirect") ? 0 : REDIRECTS_MAX;
+    const reply = url === null ? null : await this.#follow(visit, url, message, redirects);
+    const error = `${visit.request.at}: the URL has a host that the file does not name`;
+    return reply ?? { kind: "fail", error };
+  }
+
+  /** Null if the file does not name the host. */
+  async #follow(
+    visit: Visit,
+    url: URL,
+    message: Outgoing,
+    redirects: number,
+  ): Promise<HttpReply | HttpFailure | null> {
+    const isNamed = this.#file.origins.some(({ text }) => text === url.origin);
+    const origin = isNamed ? url.origin : this.#originByHost.get(url.host);
+    if (origin === undefined) return null;
+    const target = isNamed ? url : new URL(origin + url.pathname + url.search);
+    const headers = isNamed ? message.headers : { ...message.headers, host: url.host };
+    const reply = await this.#sendOnce(visit, target, { ...message, headers });
+    if ("error" in reply || redirects === 0) return reply;
+    const next = redirectOf(reply, url);
+    if (next === null) return reply;
+    const isResent = reply.status >= 307 || message.method === "GET";
+    const isSameHost = next.origin === url.origin || next.host === headers["host"];
+    const isSlash = next.pathname.replace(/\/$/, "") === url.pathname.replace(/\/$/, "");
+    const isSetup = this.#file.setup.includes(visit.request);
+    // Any other redirect of a write or a read may lead to a login page that replies with 200.
+    if (!isSameHost || !(isSetup || (isSlash && isResent))) return reply;
+    if (isResent) return (await this.#follow(visit, next, message, redirects - 1)) ?? reply;
+    const { host } = headers;
+    const page = {
+      method: "GET",
+      headers: { ...DEFAULT_HEADERS, ...(host && { host }) },
+      body: "",
+    };
+    const landing = await this.#follow(visit, next, page, redirects - 1);
+    // The form has been accepted, whatever becomes of the page after it.
+    return landing === null || "error" in landing || landing.status >= 400 ? reply : landing;
+  }
+
+  async #sendOnce(
+    { via, request, jar }: Visit,
+    url: URL,
+    message: Outgoing,
+  ): Promise<HttpReply | HttpFailure> {
+    if (request.flags.includes("no-cookie-jar")) return via.send({ ...message, url });
+    // As https, because a service behind a proxy that ends TLS sets Secure cookies over http.
+    const site = urlOf(`https://${message.headers["host"] ?? url.host}${url.pathname}`) ?? url;
+    const cookies = [message.headers["cookie"], jar.getCookieStringSync(site.href)];
+    const cookie = cookies.filter(Boolean).join("; ");
+    const headers = { ...message.headers, ...(cookie === "" ? {} : { cookie }) };
+    const reply = await via.send({ ...message, url, headers });
+    if ("error" in reply) return reply;
+    for (const line of reply.headers["set-cookie"] ?? []) {
+      const given = Cookie.parse(line);
+      if (given === undefined) continue;
+      if (this.#file.setup.includes(request)) addSecret(given.value);
+      // An application names its public domain, which a service's name never matches.
+      if (given.domain === site.hostname || !domainMatch(site.hostname, given.domain))
+        given.domain = null;
+      jar.setCookieSync(given, site.href, { ignoreError: true });
+    }
+    return reply;
+  }
+}
+
+function redirectOf({ status, headers: { location } }: HttpReply, from: URL): URL | null {
+  if (!REDIRECT_STATUSES.includes(status) || location === undefined) return null;
+  return URL.canParse(location, from.href) ? new URL(location, from) : null;
+}

@@ -1,0 +1,62 @@
+/**
+ * What each kind of workload declares about itself. Shared code asks `traitsOf`, and never which
+ * kind it has. A name is enough, so a stored run can be checked without the workload's file.
+ */
+import { isUrl } from "./registry.ts";
+import { isRequestFile, requestFileAt } from "./requests/file.ts";
+import { RequestLoad, type RequestSetting } from "./requests/load.ts";
+import type { Line } from "./requests/mistake.ts";
+
+export interface WorkloadTraits {
+  /** Its HTTP requests take the place of the probe's writes, and it has no other clients. */
+  readonly replacesProbe: boolean;
+  /** The time between two of those requests, unless the run has another rate. */
+  readonly probePeriodMs?: number;
+  /**
+   * What the history shows of the data. `keys`: reads and writes throughout the run. `ids`: writes
+   * that are each sent once, and read only at the end. `none`: only whether requests were served.
+   */
+  readonly data: "keys" | "ids" | "none";
+  /** How long its start may take, if it does more than wait for a first reply. */
+  readonly startMs?: number;
+  /** Present if a user's file defines its requests. Its members read that file. */
+  readonly requests?: {
+    /** Where they go, each with its line. That of the write comes first. */
+    origins(): readonly Line[];
+    /** What of the file is not used. */
+    notes(): readonly string[];
+    hasRead(): boolean;
+    /** With `isTimedOnly`, the writes are never read back. */
+    open(setting: RequestSetting & { readonly isTimedOnly?: boolean }): RequestLoad;
+  };
+}
+
+const OF_OPERATIONS: WorkloadTraits = { replacesProbe: false, data: "keys" };
+
+/** An HTTP request costs more than a write, and may go to a service that others use. */
+const OF_URL: WorkloadTraits = { replacesProbe: true, probePeriodMs: 10, data: "none" };
+
+function ofRequestFile(path: string): WorkloadTraits {
+  return {
+    replacesProbe: true,
+    // Each request stores something, so it costs more than that of a URL.
+    probePeriodMs: 20,
+    data: "ids",
+    // The proof waits for queues.
+    startMs: 600_000,
+    requests: {
+      origins: () => requestFileAt(path).origins,
+      notes: () => requestFileAt(path).notes,
+      hasRead: () => requestFileAt(path).read !== undefined,
+      open({ isTimedOnly, ...setting }) {
+        const file = requestFileAt(path);
+        return new RequestLoad(isTimedOnly ? { ...file, read: undefined } : file, setting);
+      },
+    },
+  };
+}
+
+export function traitsOf(workload = ""): WorkloadTraits {
+  if (isUrl(workload)) return OF_URL;
+  return isRequestFile(workload) ? ofRequestFile(workload) : OF_OPERATIONS;
+}

@@ -1,0 +1,140 @@
+/** Which replies acknowledge the write of a request file. */
+import { deflateRawSync, gzipSync } from "node:zlib";
+import t, { type Test } from "tap";
+import { decoded } from "../../../../harness/workload/clients/content-encoding.ts";
+import { BY_NUMBER, fileOf, LOGIN, proved, type Reply, Shop, shopWith } from "./shop.ts";
+
+t.setTimeout(300_000);
+
+/** The shop stores a write and replies with `stored`. Then it stores none and gives these replies. */
+async function errorsFor(t: Test, rules: string, stored: Reply, replies: readonly Reply[]) {
+  const shop = shopWith(({ line }, usual) =>
+    line.startsWith("POST") ? usual() && stored : usual(),
+  );
+  const load = await proved(t, shop, `${rules}\n${fileOf("/orders")}`);
+  const left = [...replies];
+  shop.handle = () => left.shift() ?? null;
+  const endings = await load.write(replies.length);
+  return endings.map((ending) => (ending.kind === "ok" ? "ok" : ending.error));
+}
+
+await t.test(
+  "a 2xx with a top-level `errors` that is not empty acknowledges nothing",
+  async (t) => {
+    const reply = (errors: unknown): Reply => [200, { errors }];
+    const failed = [[{ message: "down" }], { name: ["taken"] }, "down", true].map(reply);
+    const served = [...[[], {}, null, false].map(reply), [200, { data: { errors: [1] } }] as const];
+    t.same(await errorsFor(t, "", [200], [...failed, ...served]), [
+      ...failed.map(() => "status 200 with errors"),
+      ...served.map(() => "ok"),
+    ]);
+  },
+);
+
+await t.test("@expect states any other rule", async (t) => {
+  t.same(await errorsFor(t, "# @expect status 201 4xx", [201], [[200], [409]]), [
+    "status 200, expected 201 or 4xx",
+    "ok",
+  ]);
+  const replies: Reply[] = [
+    [200, { ok: false }],
+    [200, { ok: true, error: "x" }],
+    [200, { ok: true, errors: ["a warning"] }],
+    [500, { ok: true }],
+  ];
+  const rules = "# @expect $.ok == true\n// @expect $.error == null";
+  t.same(await errorsFor(t, rules, [200, { ok: true }], replies), [
+    "status 200, expected $.ok == true",
+    "status 200, expected $.error == null",
+    "ok",
+    "status 500, expected 2xx",
+  ]);
+  t.same(await errorsFor(t, '# @expect body lacks "Try again"', [200], [[200, "Try again."]]), [
+    'status 200, expected body lacks "Try again"',
+  ]);
+});
+
+const redirect = (location: string): Reply => [303, "", { location }];
+
+await t.test(
+  "a form's redirect acknowledges a write if it leads where stored ones do",
+  async (t) => {
+    const locations = ["/page/2?saved=1", "/page/1?saved=0", "/orders/new", "/users/sign_in"];
+    t.same(await errorsFor(t, "", redirect("/page/1?saved=1"), locations.map(redirect)), [
+      "ok",
+      "status 303 to another page than usual",
+      "status 303 to another page than usual",
+      "status 303 to the login page",
+    ]);
+    const rule = "# @expect header Location contains /done";
+    t.same(await errorsFor(t, rule, redirect("/done"), ["/a/done", "/a"].map(redirect)), [
+      "ok",
+      "status 303, expected header Location contains /done",
+    ]);
+  },
+);
+
+await t.test("a form that redirects to each new order shows its losses", async (t) => {
+  const shop: Shop = shopWith(({ line }, usual) =>
+    line.startsWith("POST") ? usual() && redirect(`/orders/${shop.orders.length - 1}`) : usual(),
+  );
+  const file = fileOf("READ").replace(/\S+READ/, "{{write.response.headers.Location}}");
+  const load = await proved(t, shop, file);
+  await load.write(4);
+  shop.orders.pop();
+  t.match(await load.judge(), { lost: 1, code: "writes-lost" });
+});
+
+await t.test("a form that redirects alike without a login is refused", async (t) => {
+  const shop = shopWith(({ line, headers }, usual) => {
+    if (line === "POST /login") return [200, "", { "set-cookie": "s=1" }];
+    const reply = headers.cookie === "s=1" ? usual() : null;
+    return line.startsWith("POST") ? redirect("/") : reply;
+  });
+  await t.rejects(proved(t, shop, LOGIN + fileOf("/orders")), {
+    code: "BAD_REQUESTS",
+    hint: /@expect header Location/,
+  });
+});
+
+await t.test("a read's `errors` mean a loss only if they did for an unwritten id", async (t) => {
+  for (const [message, expected] of [
+    ["no such order", { lost: 1, code: "writes-lost" }],
+    ["database is down", { lost: 0, durability: /^unknown.*database is down/ }],
+  ] as const) {
+    let error = "no such order";
+    const shop: Shop = shopWith(({ line }, usual) => {
+      if (line.startsWith("POST")) return usual();
+      const order = `tea-${line.split("/").at(-1)}`;
+      return [200, shop.orders.includes(order) ? { order } : { errors: [`${order}: ${error}`] }];
+    });
+    const load = await proved(t, shop, fileOf("/find/{{id}}"));
+    await load.write(3);
+    shop.orders.pop();
+    error = message;
+    t.match(await load.judge(), expected, message);
+  }
+});
+
+await t.test("a write that reported errors and was not stored is no loss", async (t) => {
+  const shop = new Shop();
+  const load = await proved(t, shop, fileOf(BY_NUMBER));
+  await load.write(2);
+  shop.handle = ({ line }, usual) =>
+    line.startsWith("POST") ? [200, { errors: ["down"], number: 99 }] : usual();
+  t.match(await load.write(1), [{ kind: "info" }]);
+  t.match(await load.judge(), { lost: 0, durability: /^pass: 2 of 2/ });
+});
+
+await t.test("each encoding that a browser asks for is decoded, up to a size", (t) => {
+  // A zstd frame of one segment, whose only block repeats "a" 200 times.
+  const zstd = Buffer.from("28b52ffd20c843060061", "hex");
+  const text = "a".repeat(200);
+  const cases = { zstd, deflate: deflateRawSync(text), "zstd, GZIP": gzipSync(zstd) };
+  for (const [encodings, bytes] of Object.entries(cases)) {
+    t.equal(decoded(bytes, encodings, 200).toString(), text, encodings);
+    t.throws(() => decoded(bytes, encodings, 199), encodings);
+  }
+  t.throws(() => decoded(zstd, "lzma", 200), /unknown encoding lzma/);
+  t.end();
+});

@@ -1,0 +1,150 @@
+/** The setup of a request file: its order, how often it is sent, and logins that expire. */
+import t from "tap";
+import { BY_NUMBER, fileOf, LOGIN, proved, type Reply, Shop, shopWith } from "./shop.ts";
+
+t.setTimeout(300_000);
+const KEPT = { lost: 0, durability: /^pass/ };
+const sent = (shop: Shop, line: string): number =>
+  shop.seen.filter((request) => request.line === line).length;
+
+type Load = Awaited<ReturnType<typeof proved>>;
+
+async function untilAcknowledged(load: Load): Promise<void> {
+  while ((await load.write(1))[0]?.kind !== "ok");
+}
+
+/** A form login with a CSRF token, and projects that each have their own orders. */
+class Portal {
+  session = "";
+  readonly projects: Shop[] = [];
+  #logins = 0;
+  readonly shop = shopWith(({ line, headers, body }): Reply => {
+    if (line === "GET /csrf") return [200, "csrf-value\n"];
+    if (headers["x-csrf"] !== "csrf-value") return [403];
+    if (line === "POST /session") {
+      this.session = `s=${++this.#logins}`;
+      return [204, "", { "set-cookie": [this.session, "s=other; Path=/admin"] }];
+    }
+    if (headers.cookie !== this.session) return [401];
+    if (line === "POST /projects") return [201, { id: this.projects.push(new Shop()) - 1 }];
+    const { orders = [] } = this.projects[Number(line.split("/")[2])] ?? {};
+    if (line.startsWith("POST")) orders.push(body);
+    return [200, orders];
+  });
+}
+
+const CSRF = "X-CSRF: {{csrf.response.body.*}}";
+const ORDERS = `http://cluster/projects/{{project.response.body.$.id}}\n${CSRF}`;
+const PORTAL = [
+  `# @name setup-session\nPOST http://cluster/session\n${CSRF}`,
+  `# @name write\nPOST ${ORDERS}\n\n{{id}}`,
+  "DELETE http://cluster/everything",
+  `# @name project\nPOST http://cluster/projects\n${CSRF}`,
+  "# @name csrf\nGET http://cluster/csrf",
+  `# @name read\nGET ${ORDERS}`,
+].join("\n###\n");
+
+await t.test("the setup runs in order, once for a deployment", async (t) => {
+  const { shop } = new Portal();
+  const first = await proved(t, shop, PORTAL);
+  t.same(
+    shop.seen.slice(0, 4).map(({ line }) => line),
+    ["GET /csrf", "POST /session", "POST /projects", "POST /projects/0"],
+  );
+  for (const load of [first, await first.nextRun()]) {
+    await load.write(3);
+    t.match(await load.judge(), { ...KEPT, duplicates: /^pass: 3 listed/ });
+  }
+  const lines = ["GET /csrf", "POST /session", "POST /projects", "DELETE /everything"];
+  t.same(
+    lines.map((line) => sent(shop, line)),
+    [1, 1, 1, 0],
+  );
+});
+
+await t.test("an expired login is renewed without making a second project", async (t) => {
+  const portal = new Portal();
+  const load = await proved(t, portal.shop, PORTAL);
+  await load.write(3);
+  portal.session = "forgotten";
+  await untilAcknowledged(load);
+  t.equal(sent(portal.shop, "POST /session"), 2);
+  t.equal(portal.projects.length, 1);
+  portal.projects[0]?.orders.splice(-2, 1);
+  t.match(await load.judge(), { lost: 1, code: "writes-lost" }, "a loss is still found");
+});
+
+await t.test("a setup that fails halfway goes on from there", async (t) => {
+  let refusals = 1;
+  const shop = shopWith(({ line }, usual) => {
+    if (line === "POST /login") return [refusals-- > 0 ? 503 : 200];
+    return line === "PUT /bucket" ? [201] : usual();
+  });
+  const file = `### Setup bucket\nPUT http://cluster/bucket\n###\n${LOGIN}${fileOf(BY_NUMBER)}`;
+  await proved(t, shop, file, { readyMs: 60_000 });
+  t.same([sent(shop, "PUT /bucket"), sent(shop, "POST /login")], [1, 2]);
+});
+
+await t.test("an expired login that shows an empty list is no loss", async (t) => {
+  let isLoggedIn = false;
+  const shop = shopWith(({ line }, usual) => {
+    isLoggedIn ||= line === "POST /login";
+    if (line === "POST /login") return [200];
+    return isLoggedIn ? usual() : [200, []];
+  });
+  const load = await proved(t, shop, LOGIN + fileOf("/orders"));
+  await load.write(3);
+  isLoggedIn = false;
+  t.match(await load.judge(), KEPT);
+});
+
+await t.test("writes that a new login cannot see are not called lost", async (t) => {
+  let isLoggedIn = false;
+  const shop: Shop = shopWith(({ line }, usual) => {
+    if (line !== "POST /login") return isLoggedIn ? usual() : [401];
+    isLoggedIn = true;
+    shop.orders = [];
+    return [200];
+  });
+  const load = await proved(t, shop, LOGIN + fileOf("/orders"));
+  await load.write(3);
+  isLoggedIn = false;
+  await untilAcknowledged(load);
+  t.match(await load.judge(), { lost: 0, code: "writes-unreadable", durability: /new login/ });
+});
+
+await t.test("a token that a script copies is sent, and the script is not run", async (t) => {
+  const shop = shopWith(({ line, headers }, usual) => {
+    if (line === "POST /login") return [200, { data: { jwt: "abcd" } }];
+    return headers.authorization === "Bearer abcd" ? usual() : [401];
+  });
+  const script = `> {%\nprocess.exit(9);\nconst data = response.body["data"];\nclient.global.set("auth", "Bearer " + data.jwt); // "x"\n%}`;
+  const login = `### Log in\nPOST http://cluster/login\n\n${script}\n###\n`;
+  const load = await proved(t, shop, login + fileOf(BY_NUMBER, "Authorization: {{auth}}"));
+  await load.write(2);
+  t.match(await load.judge(), KEPT);
+});
+
+await t.test("cookies and links follow the Host header", async (t) => {
+  const cookie = "s=1; Domain=shop.example; Secure";
+  const shop = shopWith(({ line, headers }, usual) => {
+    if (line === "POST /login") return [200, "", { "set-cookie": cookie }];
+    if (headers.host !== "shop.example" || headers.cookie !== "s=1") return [400];
+    const [status = 0, body] = usual() ?? [];
+    return [status, body, { location: `http://shop.example/orders/${shop.orders.length - 1}` }];
+  });
+  const host = "Host: shop.example";
+  const file = fileOf("READ", host).replace(/\S+READ/, "{{write.response.headers.Location}}");
+  const load = await proved(t, shop, LOGIN.replace("/login", `/login\n${host}`) + file);
+  await load.write(2);
+  t.match(await load.judge(), KEPT);
+});
+
+await t.test("a named dynamic value is drawn once for each request", async (t) => {
+  const shop = new Shop();
+  const file = "@key = {{$guid}}\nPOST http://cluster/orders\n\n{{key}} {{%key}} {{$guid}}";
+  await (await proved(t, shop, file)).write(1);
+  const [first = [], second = []] = shop.orders.map((order) => order.split(" "));
+  t.equal(first[0], first[1]);
+  t.equal(new Set([...first, ...second]).size, 4);
+});
