@@ -3,8 +3,7 @@
  * it (harness/workload/capacity.ts), and runs that are compared with that run reuse it.
  */
 import type { Workload } from "../../harness/rig/rig.ts";
-import { sendsRequests } from "../../harness/workload/registry.ts";
-import { isRequestFile, requestFileAt } from "../../harness/workload/requests/file.ts";
+import { traitsOf } from "../../harness/workload/traits.ts";
 import type { Plan } from "./plan.ts";
 
 type Load = Plan["workload"];
@@ -16,7 +15,7 @@ const perSecond = (periodMs: number): number => Number((1_000 / periodMs).toPrec
 
 /** For a plan whose rate the user left open. Without an earlier run's rate, the run chooses. */
 export function withOpenRate(plan: Plan, earlierRate?: number): Plan {
-  if (!sendsRequests(plan.workload.name)) return plan;
+  if (!traitsOf(plan.workload.name).replacesProbe) return plan;
   const chosen = { ...plan, workload: { ...plan.workload, choosesRate: true } };
   return withChosenRate(chosen, earlierRate);
 }
@@ -39,7 +38,7 @@ function atPeriod({ choosesRate: _isOpen, ...load }: Load, probePeriodMs: number
 
 /** Empty for other workloads, and while the rate is open. */
 export function rateOf({ workload }: Plan): { readonly rate?: number } {
-  const isKnown = sendsRequests(workload.name) && workload.choosesRate !== true;
+  const isKnown = traitsOf(workload.name).replacesProbe && workload.choosesRate !== true;
   return isKnown ? { rate: perSecond(workload.probePeriodMs) } : {};
 }
 
@@ -53,8 +52,8 @@ export function describeLoad(load: Load, plannedPeriodMs: number): string {
 function describeOperations({ name, spec, probePeriodMs }: Load): string {
   const { kind, clients, rate } = spec;
   const requests = perSecond(probePeriodMs);
-  if (isRequestFile(name) && requestFileAt(name).read) return `${requests} writes a second`;
-  if (sendsRequests(name)) return `${requests} requests a second; no data is checked`;
+  if (traitsOf(name).requests?.hasRead()) return `${requests} writes a second`;
+  if (traitsOf(name).replacesProbe) return `${requests} requests a second; no data is checked`;
   if (rate !== undefined) return `the probe and ${rate} operations a second`;
   return kind === "reference"
     ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`

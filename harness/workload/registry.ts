@@ -89,11 +89,6 @@ export function isUrl(workload: string): boolean {
   return /^[a-z]+:\/\//i.test(workload);
 }
 
-/** A URL or a request file. Its requests take the place of the probe's writes. */
-export function sendsRequests(workload = ""): boolean {
-  return isUrl(workload) || isRequestFile(workload);
-}
-
 /**
  * Imports a workload file or accepts a URL, and returns the name under which `workloadOf` finds
  * it. Call it only with what the user typed: data must not run code or send requests.

@@ -36,10 +36,10 @@ import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-
 import { awaitService } from "./readiness.ts";
 import { type LagMeter, startLagMeter } from "./real-clock.ts";
 import type { Recorder } from "./recorder.ts";
-import { isUrl, sendsRequests, workloadOf } from "./registry.ts";
-import { isRequestFile, requestFileAt } from "./requests/file.ts";
-import { RequestLoad } from "./requests/load.ts";
+import { isUrl, workloadOf } from "./registry.ts";
+import type { RequestLoad } from "./requests/load.ts";
 import { Scripts } from "./scripts.ts";
+import { traitsOf } from "./traits.ts";
 import { worstStatus } from "./steadiness.ts";
 
 export interface LoadOptions {
@@ -67,7 +67,7 @@ const LIVE_MAX = 8_000;
 type Space = KeySpace<Endpoint> & {
   readonly scripts: Scripts | null;
   /** Present for a request file, whose write is the probe's. */
-  readonly requests?: RequestLoad;
+  readonly requests?: RequestLoad | undefined;
 };
 
 interface Probing {
@@ -123,7 +123,8 @@ export class RunningLoad implements Workload {
     const isClosed = (): boolean => this.#isClosed;
     const readyBy = clock.now() + readyMs * 1_000;
     const spaces = keySpacesOf(spec, this.#places, liveMax);
-    if (isRequestFile(spec.workload)) this.#spaces = spaces.map((it) => this.#withRequests(it));
+    if (traitsOf(spec.workload).requests)
+      this.#spaces = spaces.map((space) => this.#withRequests(space));
     else await awaitService(clock, this.#places, { ...spec, readyMs, isClosed });
     for (const { requests } of this.#spaces) await requests?.prove(readyMs);
     const periodUs = await this.#choosePeriod(readyBy);
@@ -192,7 +193,7 @@ export class RunningLoad implements Workload {
     };
     for (const { requests, places } of this.#spaces)
       await requests?.readBack(places[0].recorder.slot(), onProgress);
-    if (!isRequestFile(spec.workload))
+    if (traitsOf(spec.workload).data !== "ids")
       await (replicas ? readFromReplicas(clock, replicas, { read, isClosed }) : read());
     if (isClosed()) return;
     for (const client of this.#idle) client.wake();
@@ -229,7 +230,7 @@ export class RunningLoad implements Workload {
   #withRequests(space: KeySpace<Endpoint>): Space {
     const { spec, clock } = this.#options;
     const setting = { ...spec, ...space.places[0], clock };
-    const requests = new RequestLoad(requestFileAt(spec.workload ?? ""), setting);
+    const requests = traitsOf(spec.workload).requests?.open(setting);
     return { ...space, scripts: null, requests };
   }
 
@@ -299,7 +300,7 @@ export class RunningLoad implements Workload {
       seat,
       connections: pace.connections,
       periodUs,
-      backlog: sendsRequests(spec.workload) ? new Backlog(timeoutUs, clock.now()) : undefined,
+      backlog: traitsOf(spec.workload).replacesProbe ? new Backlog(timeoutUs, clock.now()) : undefined,
       choose: (slot) =>
         requests?.choose() ??
         (operations.includes("write") ? probeWrite(place.prefix, slot) : PING),

@@ -4,7 +4,7 @@
  */
 import type { Spare } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { sendsRequests } from "../../../harness/workload/registry.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import type { RunEntry, ScenarioNote } from "../../../reports/ci/summary.ts";
 import { figuresOf, isIdle } from "../../../reports/model/figures.ts";
 import { cellsOf } from "../../plan/cells.ts";
@@ -149,7 +149,7 @@ class SharedStack {
     for (const name of this.#spare.parked?.finished ?? []) this.jobs.add(name);
     this.served.push(scenario.name);
     // Other workloads reuse their keys, so an earlier cell's data could hide a lost write.
-    if (!isClean(run) || !sendsRequests(plan.workload.name) || this.#spare.parked === null)
+    if (!isClean(run) || !traitsOf(plan.workload.name).replacesProbe || this.#spare.parked === null)
       await this.discard();
     return outcome.isInterrupted && outcome.verdict.verdict !== "fail" ? null : run;
   }

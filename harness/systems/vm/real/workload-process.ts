@@ -13,14 +13,12 @@ import { WORKLOAD_PROCESS, type Workload, type WorkloadSpec } from "../../../rig
 import { HarnessError } from "../../../support/errors.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
 import type { SiteTarget } from "../../../workload/places.ts";
-import { isRequestFile } from "../../../workload/requests/file.ts";
+import { traitsOf } from "../../../workload/traits.ts";
 import { readyMsOf } from "../../../workload/workload.ts";
 import { parseWith } from "./control-client.ts";
 
 /** Of the clients' own deadline for a first reply, so that they give up first, with a reason. */
 const READY_FACTOR = 2.5;
-/** The proof of a request file waits for queues. */
-const PROOF_DEADLINE_MS = 600_000;
 /** After their deadline, the clients may be silent for this long. */
 const FINISH_GRACE_MS = 5_000;
 
@@ -81,7 +79,7 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
   });
   options.onSpawn(child);
   const received = listen(child, options);
-  const readyMs = isRequestFile(spec.workload) ? PROOF_DEADLINE_MS : READY_FACTOR * readyMsOf(spec);
+  const readyMs = traitsOf(spec.workload).startMs ?? READY_FACTOR * readyMsOf(spec);
   await within(received.ready, readyMs, () =>
     failed(child, `no answer of the guest within ${readyMs} ms`),
   );
