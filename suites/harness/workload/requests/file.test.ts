@@ -2,6 +2,7 @@
 import { join } from "node:path";
 import t from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
+import { fieldReader } from "../../../../harness/workload/requests/fields.ts";
 import { isRequestFile, parseRequestFile } from "../../../../harness/workload/requests/file.ts";
 import { listingOf, nextId } from "../../../../harness/workload/requests/ids.ts";
 import { keysOf, parseJson, textAt } from "../../../../harness/workload/requests/json.ts";
@@ -182,6 +183,16 @@ await t.test("variables come from the editors' environment files", (t) => {
     /depends on the environment/,
     "one that names another machine is not chosen unasked",
   );
+  t.end();
+});
+
+await t.test("a form's token is read from its HTML", (t) => {
+  const body = `<input name=user><INPUT value='a&#x2B;b&amp;c&#61;'\n name="csrf"><input name="z">`;
+  const fieldNamed = (name: string) => {
+    const path = `//input[@name='${name}']/@value`;
+    return fieldReader({ section: "body", path }, { at: "", text: "" })({ headers: {}, body });
+  };
+  t.strictSame(["csrf", "user", "none"].map(fieldNamed), ["a+b&c=", undefined, undefined]);
   t.end();
 });
 
