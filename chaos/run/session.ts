@@ -24,13 +24,16 @@ import { awaitRecovery } from "./timeline/recovery.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/evidence.ts";
 
+/** @param isLongWait the line explains a delay, so a table of runs shows it too */
+export type OnProgress = (line: string, isLongWait?: boolean) => void;
+
 export interface SessionOptions {
   /** Default: the built-in faults and those of the system. */
   readonly faults?: readonly AnyFault[];
   readonly plan: Plan;
   readonly record: RunRecord;
   /** Receives progress lines, without the newline. */
-  readonly onProgress?: (line: string) => void;
+  readonly onProgress?: OnProgress;
   /** Once this is aborted, the session's calls reject with `Interrupted`. `stop` still works. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -42,7 +45,7 @@ export class RunSession {
   /** The same cluster, unaffected by `signal`. */
   readonly unguardedRig: Rig;
   readonly injections: Injections;
-  readonly onProgress: (line: string) => void;
+  readonly onProgress: OnProgress;
   /** Watches the fault phase in real time. Null before it, and in virtual time. */
   machine: MachineWatch | null = null;
   #workload: Workload | null = null;
@@ -132,7 +135,8 @@ export class RunSession {
     await rig.release();
     onProgress("reading back");
     await injections.healAll();
-    await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology), onProgress);
+    const onWait = (line: string): void => onProgress(line, true);
+    await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology), onWait);
     if (has(rig, "disks")) onProgress("comparing the disks");
     await recordAudit(rig, { ...audit, name: "divergence-at-end", mustBeEqual });
     if (rig.examine !== undefined) onProgress("comparing the copies");

@@ -39,8 +39,8 @@ import type { Recorder } from "./recorder.ts";
 import { isUrl, workloadOf } from "./registry.ts";
 import type { RequestLoad } from "./requests/load.ts";
 import { Scripts } from "./scripts.ts";
-import { traitsOf } from "./traits.ts";
 import { worstStatus } from "./steadiness.ts";
+import { traitsOf } from "./traits.ts";
 
 export interface LoadOptions {
   readonly spec: Omit<WorkloadSpec, "sites">;
@@ -300,7 +300,9 @@ export class RunningLoad implements Workload {
       seat,
       connections: pace.connections,
       periodUs,
-      backlog: traitsOf(spec.workload).replacesProbe ? new Backlog(timeoutUs, clock.now()) : undefined,
+      backlog: traitsOf(spec.workload).replacesProbe
+        ? new Backlog(timeoutUs, clock.now())
+        : undefined,
       choose: (slot) =>
         requests?.choose() ??
         (operations.includes("write") ? probeWrite(place.prefix, slot) : PING),

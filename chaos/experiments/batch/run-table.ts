@@ -9,6 +9,7 @@ import type { RunEntry, ScenarioNote } from "../../../reports/ci/summary.ts";
 import { figuresOf, isIdle } from "../../../reports/model/figures.ts";
 import { cellsOf } from "../../plan/cells.ts";
 import { withChosenRate } from "../../plan/rate.ts";
+import type { OnProgress } from "../../run/session.ts";
 import type { Task } from "./plan-batch.ts";
 import { entryOf, inRunOrder } from "./run-batch.ts";
 import type { Place } from "./types.ts";
@@ -140,7 +141,10 @@ class SharedStack {
   async run({ scenario, seed }: Task): Promise<RunEntry | null> {
     const plan = withChosenRate(scenario.planFor(seed), this.#rate);
     const began = performance.now();
-    const outcome = await scenario.run(plan, () => undefined, { spare: this.#spare });
+    const onProgress: OnProgress = (line, isLongWait = false) => {
+      if (isLongWait) this.#progress(`${scenario.name}: ${line}`);
+    };
+    const outcome = await scenario.run(plan, onProgress, { spare: this.#spare });
     const run = entryOf(scenario.title, plan, outcome, began);
     if (plan.workload.choosesRate === true && run.verdict.rate !== undefined) {
       this.#rate = run.verdict.rate;

@@ -41,6 +41,9 @@ export async function capacityOf(
   const entries = entriesIn(listing);
   let known = measured.get(file);
   if (known === undefined || (known.entries <= entries && !known.isLimit)) {
+    trial.onProgress(
+      "a new write is not listed: testing the read on a fresh copy, without a fault",
+    );
     try {
       const shown = await trial.withCopy((copy) => fill(copy, listing, trial));
       known = { entries: shown, isLimit: shown <= entries };
@@ -56,7 +59,6 @@ export async function capacityOf(
 async function fill(copy: Reader, listing: Listing, trial: Trial): Promise<number> {
   const { application, via, lagMs } = copy;
   const wanted = listing.counts.size + EXTRA_WRITES;
-  trial.onProgress(`sending ${wanted} writes to a fresh copy, to see whether the listing is full`);
   const writes: Write[] = [(await firstWrite(copy, trial.readyMs)) ?? []].flat();
   let acknowledgedAt = copy.now();
   let hasGivenUp = false;

@@ -66,7 +66,7 @@ await t.test(
       "# From an editor\nGET http://localhost:8081/orders",
     );
     const refused = await inProject(fixed.dir, `${RUN} ${flags.replace("requests", "local")}`);
-    t.match(refused, { status: 4, err: /local.http:2: .*localhost/ });
+    t.match(refused, { status: 4, err: /local.http:2: no service publishes localhost/ });
   },
 );
 

@@ -54,7 +54,7 @@ for (const { name, cells, control } of APPLICATIONS) {
 
   await t.test(`${name} loses writes in ${control} with its control`, options, async (t) => {
     const folder = copyOf(t, name);
-    const command = `run ${control} --system compose.yml,control.yml --workload ./requests.http`;
+    const command = `run ${control} --system compose.yml,control.yml --workload ./requests.http --workload-option drainMs=20s`;
     const ended = await inProject(folder, command);
     t.equal(ended.status, 1, "exit status", { out: ended.out, err: ended.err });
     const { acknowledged } = latestVerdict(folder).lost;

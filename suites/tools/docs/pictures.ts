@@ -57,7 +57,8 @@ const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promi
   async services(cwd, browser) {
     cpSync("docs/examples/shop", cwd, { recursive: true });
     const file = join(cwd, "report.html");
-    const line = "run --system ./compose.yml --workload ./requests.http --reporter";
+    const line =
+      "run --system ./compose.yml --workload ./requests.http --workload-option drainMs=5s --reporter";
     const { status, out, err } = await inProject(cwd, line, `html:${file}`);
     if (status !== 1) throw new Error(`the shop should fail, but got ${status}\n${out}${err}`);
     const { page } = await openFile(browser, file, { viewport: { width: 1_200, height: 1_080 } });
