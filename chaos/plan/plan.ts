@@ -102,6 +102,8 @@ const planSchema = v.strictObject({
   converge: convergeSchema,
   budget: budgetSchema,
   deadlineMs: deadlineSchema,
+  /** The user set no deadline, so a restart also gets the time that the first start took. */
+  isDeadlineOpen: v.exactOptional(v.boolean()),
   checks: v.pipe(v.array(wordSchema), v.minLength(1)),
   expect: v.optional(expectationsSchema, {}),
   /** Limits from the command line. */

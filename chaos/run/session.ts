@@ -20,7 +20,7 @@ import type { RunRecord } from "./run-record.ts";
 import { takeBaseline } from "./timeline/baseline.ts";
 import { describeHosts } from "./timeline/converge.ts";
 import { Injections } from "./timeline/injections.ts";
-import { awaitRecovery } from "./timeline/recovery.ts";
+import { awaitRecovery, withObservedDeadline } from "./timeline/recovery.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/evidence.ts";
 
@@ -96,16 +96,16 @@ export class RunSession {
     const settled = atCurrentRate(load, workload);
     if (settled.probePeriodMs !== started.probePeriodMs)
       onProgress(describeLoad(settled, probePeriodMs));
-    this.plan = { ...this.plan, workload: settled };
-    if (settled !== load) this.record.rewritePlan(this.plan);
+    if (settled !== load) this.#revise({ ...this.plan, workload: settled });
     if (rig.real !== undefined) this.machine = watchMachine();
     return workload;
   }
 
   /** Ends the fault phase and collects the evidence for the verdict. The cluster keeps running. */
   async finish(ofSuite?: Extensions["checkers"]): Promise<void> {
-    const { rig, plan, injections, onProgress } = this;
+    const { rig, injections, onProgress } = this;
     await this.#untilSettled();
+    const plan = this.#revise(withObservedDeadline(this.plan, rig));
     const hasFaultPhase = plan.swarm || plan.steps.length === 0 || injections.all.length > 0;
     if (!hasFaultPhase) {
       rig.report("not-redundant", { hosts: describeHosts(rig) });
@@ -158,6 +158,13 @@ export class RunSession {
     throw new HarnessError("LEFTOVERS", `still running: ${left.join("; ")}`, {
       hint: "Stop these processes manually before the next run.",
     });
+  }
+
+  /** Stores what the run has observed in its plan, so that a check or a replay uses the same. */
+  #revise(plan: Plan): Plan {
+    if (plan !== this.plan) this.record.rewritePlan(plan);
+    this.plan = plan;
+    return plan;
   }
 
   /** Waits for the scheduled heals, and for commands and faults that take time to have effect. */

@@ -33,6 +33,8 @@ export interface System {
   readonly drStatus?: (() => DrStatus) | undefined;
   /** Whether clients got a reply after `at`. Absent where a serving system always replies. */
   hasRepliedSince?(at: Micros): boolean;
+  /** How long the first start took from healthy to steady service. Null before the baseline. */
+  firstWarmUpMs?(): number | null;
   /** Stops accepting work and writes out what is queued, so that stored data can be inspected. */
   quiesce(): Promise<void>;
   /** Undoes `quiesce`. Idempotent. */

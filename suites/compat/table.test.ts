@@ -24,7 +24,10 @@ for (const [folder, fault] of [
     ) as VerdictDocument;
     const { status, out, err } = await commandHere(dir, "check", ".", "--json");
     t.equal(status, 0, err);
-    t.hasStrict(JSON.parse(out), { verdict, recovery, operations, lost, divergence, availability });
+    // That release withheld the cell's downtime, only because its requests were 200 ms apart.
+    const measured = recovery.map((entry) => ({ ...entry, interruptionMs: entry.measuredMs }));
+    const figures = { verdict, recovery: measured, operations, lost, divergence, availability };
+    t.hasStrict(JSON.parse(out), figures);
     t.match(await commandHere(dir, "report", ".", "--output", "run.html"), { status: 0 });
     t.match(readFileSync(join(dir, "run.html"), "utf8"), fault);
     t.match(await commandHere(dir, "trace", "."), { status: 0, out: new RegExp(fault) });

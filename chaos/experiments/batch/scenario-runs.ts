@@ -2,7 +2,12 @@
 
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { isSimulated, usesChildProcesses, usesContainers } from "../../../harness/record/beds.ts";
+import {
+  isSimulated,
+  usesChildProcesses,
+  usesContainers,
+  usesServices,
+} from "../../../harness/record/beds.ts";
 import { cellOf } from "../../../harness/record/cells.ts";
 import type { StartContext, SystemDefinition } from "../../../harness/rig/definition.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
@@ -158,7 +163,9 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
     title: scenario.title,
     bed,
     planFor(seed) {
-      const plan = planRun(scenarioOf(seed), { seed, ...options });
+      const planned = planRun(scenarioOf(seed), { seed, ...options });
+      const isOpen = usesServices(bed) && asked.deadline === undefined && !scenario.setsDeadline;
+      const plan = isOpen ? { ...planned, isDeadlineOpen: true } : planned;
       const isGiven = (asked.rate ?? scenario.load.rate) !== undefined;
       return isGiven ? plan : withOpenRate(plan, asked.baselineRate);
     },

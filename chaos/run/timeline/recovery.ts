@@ -20,6 +20,9 @@ const REPLYING_FOR_US = 20_000;
 /** A recovery that misses its deadline is measured for this long, so the user can allow for it. */
 const LATE_MAX_US = 20_000_000;
 
+/** A restart also includes the start of the process, and recovers its data. */
+const RESTART_FACTOR = 1.5;
+
 export interface RecoveryRun {
   readonly rig: Rig;
   readonly plan: Plan;
@@ -27,6 +30,14 @@ export interface RecoveryRun {
   /** Null if the run has no load. */
   readonly workload: Workload | null;
   readonly onProgress: (line: string) => void;
+}
+
+/** The plan with its final deadline. A service that restarted may have to warm up again. */
+export function withObservedDeadline(plan: Plan, rig: Rig): Plan {
+  const hasRestarted = eventsNamed(rig.events(), "started").length > 0;
+  if (plan.isDeadlineOpen !== true || !hasRestarted) return plan;
+  const neededMs = 1_000 * Math.ceil((RESTART_FACTOR * (rig.firstWarmUpMs?.() ?? 0)) / 1_000);
+  return neededMs > plan.deadlineMs ? { ...plan, deadlineMs: neededMs } : plan;
 }
 
 /** Reports `converged` or `not-converged`. False if the system is not in the plan's state. */

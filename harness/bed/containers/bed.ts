@@ -58,6 +58,8 @@ export class ContainerBed extends RealTime implements Bed {
   };
   /** The traffic without load. Null until `measureIdle`. */
   idle: Pick<Traffic, "idle" | "idleUs"> | null;
+  /** From the first load on these containers to its healthy baseline. Null until then. */
+  firstWarmUpMs: number | null;
   /** The bed that the containers and holders report to: the last to take them over. */
   readonly #owner: { bed: ContainerBed };
   #isParked = false;
@@ -74,6 +76,7 @@ export class ContainerBed extends RealTime implements Bed {
     this.#owner = owner;
     this.proxy = parked?.proxy ?? "";
     this.idle = parked?.idle ?? null;
+    this.firstWarmUpMs = parked?.firstWarmUpMs ?? null;
     this.setup = setup;
     this.project = project;
     this.network = parked?.network ?? new HolderNetwork(deployment);

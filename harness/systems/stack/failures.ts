@@ -1,7 +1,7 @@
 /** The failed requests of a run on a stack, counted by HTTP status or by kind of error. */
 import { phaseStart } from "../../check/operations.ts";
 import { commonestFirst } from "../../check/stats.ts";
-import { ABORTED, type HistoryLine, type Micros } from "../../record/types.ts";
+import { ABORTED, type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
 import type { SystemFindings } from "../../rig/definition.ts";
 
 /** A cell of the table has room for this many lines. The rest count as `other`. */
@@ -28,6 +28,7 @@ export function failuresIn(lines: readonly HistoryLine[]): readonly Failure[] {
 function labelOf(error: string): string {
   const [, status] = /\bstatus (\d{3})\b/.exec(error) ?? [];
   if (status !== undefined) return status;
+  if (error === NOT_SENT) return "not sent";
   if (/TIMEOUT|ETIMEDOUT/.test(error)) return "timeout";
   if (/ECONNREFUSED|NO_CONNECTION/.test(error)) return "refused";
   if (/ECONNRESET|EPIPE|RESET|hang up|fetch failed/.test(error)) return "reset";

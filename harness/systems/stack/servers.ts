@@ -21,6 +21,8 @@ import { requireNodes } from "./setup/topology.ts";
 
 /** `docker exec` is slow, and disturbs the machine. */
 const COMMAND_PACE = { everyMs: 1_000, timeoutMs: 60_000 };
+/** Most applications have replied by then, and need no progress line. */
+const QUIET_MS = 10_000;
 const NO_CONNECTION = "NO_CONNECTION";
 
 interface Target {
@@ -111,7 +113,10 @@ export class StackServers implements Servers {
   }
 
   startLoad(start: () => Promise<void>): Promise<void> {
-    return startAfterJobs(start, this.#bed, this.#stack, this.#onProgress);
+    const waiting = `waiting up to ${this.readyMs / 1_000} s for good replies (--option startMs)`;
+    const timer = setTimeout(() => this.#onProgress(waiting), QUIET_MS).unref();
+    const started = startAfterJobs(start, this.#bed, this.#stack, this.#onProgress);
+    return started.finally(() => clearTimeout(timer));
   }
 
   roundTripMs(): number {

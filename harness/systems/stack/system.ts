@@ -129,6 +129,7 @@ export class StackSystem {
       resolve: (target: string) => this.#resolve(target, random),
       ...this.#clients.rigMembers(),
       isServed: () => this.#isServed(),
+      firstWarmUpMs: () => bed.firstWarmUpMs,
       startWorkload: (load: WorkloadSpec) => this.#startLoad(load),
       terminate: (...nodes: readonly string[]) => bed.terminate(...nodes),
       crash: (...nodes: readonly string[]) => bed.crash(...nodes),
@@ -158,17 +159,21 @@ export class StackSystem {
     return left;
   }
 
-  /** Also records the traffic from the start of the load to the end of its baseline. */
+  /** Also records the length of the warm-up, and the traffic until the end of the baseline. */
   async #startLoad(spec: WorkloadSpec): Promise<Workload> {
     const bed = this.#bed;
+    const startedAt = bed.now();
     const load = await this.#clients.rigMembers().startWorkload(spec);
     const { idle, network } = bed;
     if (idle === null) return load;
     const before = await network.flows();
     const fromUs = bed.now();
+    let baselineAt = fromUs;
     const phase: Workload["phase"] = async (name) => {
       await load.phase(name);
+      if (name === "calm") baselineAt = bed.now();
       if (name !== "fault") return;
+      bed.firstWarmUpMs ??= (baselineAt - startedAt) / 1_000;
       const loaded = flowsBetween(before, await network.flows());
       bed.report("traffic", { ...idle, fromUs, toUs: bed.now(), loaded });
     };

@@ -1,5 +1,8 @@
 /** Baselines and recoveries of model applications with random capacity, latency and start times. */
 import t from "tap";
+import type { Plan } from "../../../chaos/plan/plan.ts";
+import { withObservedDeadline } from "../../../chaos/run/timeline/recovery.ts";
+import type { Rig } from "../../../harness/rig/rig.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { DEADLINE_MS, type Model, OUTAGES, runModel } from "./model-application.ts";
 
@@ -86,3 +89,17 @@ await t.test("no fault is injected without a healthy baseline", async (t) => {
   await t.rejects(runModel({ ...SLOW, rate: 50 }), { message: /lower --rate/ }, "overloaded");
   await t.rejects(runModel({ ...SLOW, rate: 13 }), { message: /lower --rate/ }, "its queue grows");
 });
+
+await t.test(
+  "a restart gets the time of the first warm-up, unless a deadline is set",
+  async (t) => {
+    const deadlineAfter = (what: string, warmUpMs: number, isDeadlineOpen = true): number => {
+      const rig = { events: () => [{ what }], firstWarmUpMs: () => warmUpMs } as unknown as Rig;
+      return withObservedDeadline({ deadlineMs: 20_000, isDeadlineOpen } as Plan, rig).deadlineMs;
+    };
+    t.equal(deadlineAfter("started", 70_000), 105_000);
+    t.equal(deadlineAfter("started", 3_000), 20_000, "it is never shortened");
+    t.equal(deadlineAfter("fault", 70_000), 20_000, "nothing restarted");
+    t.equal(deadlineAfter("started", 70_000, false), 20_000);
+  },
+);
