@@ -3,11 +3,11 @@ import {
   type ClientSession,
   finishReceiving,
   finishSending,
-  forgetSent,
-  isOver,
+  freeAcknowledged,
+  isFullyClosed,
   openedSession,
+  receiveSegment,
   send,
-  takeIn,
 } from "../core/client-session/session.ts";
 import type { MachineOutput, Position, Segment, SessionId } from "../core/machine/entry.ts";
 import { joined, type Outbox, type OutputStamp } from "./outbox.ts";
@@ -61,7 +61,7 @@ export function createNic(outbox: Outbox, from: NicCopy) {
     receive(segment: Segment): Uint8Array {
       const session = sessions.get(segment.session);
       if (session === undefined) return NOTHING;
-      const fresh = takeIn(session, segment);
+      const fresh = receiveSegment(session, segment);
       if (fresh.length > 0) outbox.received({ session: session.id, position: session.nextReceive });
       return fresh;
     },
@@ -70,7 +70,7 @@ export function createNic(outbox: Outbox, from: NicCopy) {
       const session = sessions.get(id);
       if (session === undefined || !finishReceiving(session)) return false;
       outbox.received({ session: id, position: session.nextReceive });
-      if (isOver(session)) end(id);
+      if (isFullyClosed(session)) end(id);
       return true;
     },
     /** The client's reset; false when there is no such session. */
@@ -78,8 +78,8 @@ export function createNic(outbox: Outbox, from: NicCopy) {
     sentThrough(id: SessionId, position: Position): void {
       const session = sessions.get(id);
       if (session === undefined) return;
-      forgetSent(session, position);
-      if (isOver(session)) end(id);
+      freeAcknowledged(session, position);
+      if (isFullyClosed(session)) end(id);
     },
     /**
      * Guest calls. All ignore an unknown session, and `send` and `close` also ignore one that the

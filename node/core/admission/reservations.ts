@@ -1,11 +1,13 @@
 /**
- * The memory and disk space that a host has set aside for its VMs. A standby reserves as much as
- * the active host, so that a failover never lacks room. The cores of one host share one instance.
+ * Admission control: the memory and disk space that a host has set aside for its VMs. A standby
+ * reserves as much as the active host, so that a failover never lacks room. The cores of one host
+ * share one instance. Each asks `shortage` before it accepts a VM, and then calls `hold`.
  */
 import type { VmId } from "../identity.ts";
 import { BLOCK_SIZE } from "../units.ts";
 
 export const MIB = 2 ** 20;
+/** The size of a WebAssembly page. */
 const MEMORY_PAGE = 2 ** 16;
 
 interface Resources {

@@ -1,6 +1,8 @@
 /**
  * The machine's side of one client session: receive and send positions, and the bytes retained for
- * retransmission. Only entries and the guest change this state, so equal entries give equal
+ * retransmission. The machine's network card (node/machine/nic.ts) keeps one for each client.
+ *
+ * Only entries and the guest change this state, so equal entries give equal
  * sessions. A host that takes over can retransmit from any unacknowledged position.
  */
 import { invariant } from "../invariant.ts";
@@ -48,11 +50,11 @@ export const openedSession = (id: SessionId): ClientSession => ({
  *
  * @returns the new bytes as a view into the segment, or empty if there are none
  */
-export function takeIn(session: ClientSession, segment: Segment): Uint8Array {
-  if (session.isReceiveFinished || segment.position > session.nextReceive) return NOTHING;
-  const known = session.nextReceive - segment.position;
-  if (known >= segment.bytes.length) return NOTHING;
-  const fresh = segment.bytes.subarray(known);
+export function receiveSegment(session: ClientSession, segment: Segment): Uint8Array {
+  if (session.isReceiveFinished || segment.position > session.nextReceive) return NO_BYTES;
+  const duplicateBytes = session.nextReceive - segment.position;
+  if (duplicateBytes >= segment.bytes.length) return NO_BYTES;
+  const fresh = segment.bytes.subarray(duplicateBytes);
   session.nextReceive += fresh.length;
   return fresh;
 }
@@ -90,25 +92,25 @@ export function finishSending(session: ClientSession): Position {
 }
 
 /** Frees acknowledged bytes. Ignores a position that moves back or exceeds what was sent. */
-export function forgetSent(session: ClientSession, through: Position): void {
+export function freeAcknowledged(session: ClientSession, through: Position): void {
   if (through <= session.sentThrough || through > session.nextSend) return;
   session.sentThrough = through;
-  let whole = 0;
+  let freedChunks = 0;
   for (const { position, bytes } of session.kept) {
     if (position + bytes.length > through) break;
     session.bufferedBytes -= bytes.length;
-    whole += 1;
+    freedChunks += 1;
   }
-  session.kept.splice(0, whole);
+  session.kept.splice(0, freedChunks);
   const first = session.kept[0];
   if (first === undefined || first.position >= through) return;
-  const cut = through - first.position;
-  session.kept[0] = { position: through, bytes: first.bytes.subarray(cut) };
-  session.bufferedBytes -= cut;
+  const freedBytes = through - first.position;
+  session.kept[0] = { position: through, bytes: first.bytes.subarray(freedBytes) };
+  session.bufferedBytes -= freedBytes;
 }
 
 /** True once both directions are closed and all output, including the FIN, is acknowledged. */
-export const isOver = (session: ClientSession): boolean =>
+export const isFullyClosed = (session: ClientSession): boolean =>
   session.isReceiveFinished && session.isSendFinished && session.sentThrough === session.nextSend;
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);

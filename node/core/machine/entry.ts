@@ -1,7 +1,8 @@
 /**
- * A virtual machine's inputs and outputs. Both are plain data, so a machine is driven the same way
- * in a worker thread, inline in the simulator, or on both hosts at Level 3. Equal entries give
- * equal results.
+ * A virtual machine's inputs and outputs. A host appends each input to a log as an `Entry`, gives
+ * batches of entries to `Machine.run`, and gets a `MachineResult` for each. Both are plain data, so
+ * a machine is driven the same way in a worker thread, inline in the simulator, or on both hosts at
+ * Level 3. Equal entries give equal results.
  */
 
 import type { CopyReply, CopyRequest } from "../dr/contract/messages.ts";

@@ -1,7 +1,7 @@
 /**
  * The client → VM half of a session, which works like a TCP send buffer. The switch forwards bytes
  * to the followed host: the one that it believes runs the VM. It buffers them until that host
- * acknowledges them with a `rack` frame, so that it can retransmit them after a failover. As with
+ * acknowledges them with a `rack` (receive acknowledgement) frame, so that it can retransmit them after a failover. As with
  * SYN and FIN, `open` and `fin` each occupy one position of the stream.
  */
 
@@ -13,9 +13,9 @@ import type { SessionFrame } from "./frames.ts";
 import { homeOf } from "./home.ts";
 import {
   bootOf,
+  type Effects,
   forgetSession,
   type HostPath,
-  type Out,
   Session,
   type SwitchState,
   sendHost,
@@ -26,7 +26,7 @@ export function acceptClient(
   state: SwitchState,
   vm: VmState | undefined,
   id: SessionId,
-  out: Out,
+  out: Effects,
 ): void {
   invariant(!state.sessions.has(id), "a session number is used once");
   invariant(homeOf(id) === state.config.site, "a switch numbers its sessions as its own");
@@ -42,10 +42,10 @@ export function acceptClient(
   send(vm, session, { position: 0, what: "open", bytes: EMPTY }, out);
 }
 
-export function onClientData(vm: VmState, session: Session, bytes: Uint8Array, out: Out): void {
+export function onClientData(vm: VmState, session: Session, bytes: Uint8Array, out: Effects): void {
   invariant(session.clientFinAt === null, "a client sends nothing after its fin");
-  if (session.isGone || bytes.length === 0) return;
-  session.kept.push(bytes);
+  if (session.isClientGone || bytes.length === 0) return;
+  session.unacked.push(bytes);
   session.bufferedBytes += bytes.length;
   sendBytes(vm, session, session.received, bytes, out);
   session.received += bytes.length;
@@ -55,8 +55,8 @@ export function onClientData(vm: VmState, session: Session, bytes: Uint8Array, o
   }
 }
 
-export function onClientFin(vm: VmState, session: Session, out: Out): void {
-  if (session.isGone || session.clientFinAt !== null) return;
+export function onClientFin(vm: VmState, session: Session, out: Effects): void {
+  if (session.isClientGone || session.clientFinAt !== null) return;
   session.clientFinAt = session.received;
   session.received += 1;
   send(vm, session, { position: session.clientFinAt, what: "fin", bytes: EMPTY }, out);
@@ -66,11 +66,16 @@ export function onClientFin(vm: VmState, session: Session, out: Out): void {
  * The client's connection broke. Drops its buffer and resets the session at the followed host, now
  * or as soon as a host announces the same boot.
  */
-export function onClientLost(state: SwitchState, vm: VmState, session: Session, out: Out): void {
-  if (session.isGone) return;
-  session.isGone = true;
-  vm.taken.delete(session.id);
-  session.kept = [];
+export function onClientLost(
+  state: SwitchState,
+  vm: VmState,
+  session: Session,
+  out: Effects,
+): void {
+  if (session.isClientGone) return;
+  session.isClientGone = true;
+  vm.receiptsDue.delete(session.id);
+  session.unacked = [];
   session.bufferedBytes = 0;
   sendSessionGone(state, vm, session, out);
 }
@@ -84,7 +89,7 @@ export function onReceiveAck(
   state: SwitchState,
   { host }: HostPath,
   frame: Extract<SessionFrame, { readonly kind: "rack" }>,
-  out: Out,
+  out: Effects,
 ): void {
   const vm = state.vms.get(frame.vm);
   const session = vm?.sessions.get(frame.session);
@@ -106,14 +111,14 @@ export function onReceiveAck(
 }
 
 /** Retransmits everything not yet freed to the currently followed host. */
-export function retransmit(state: SwitchState, vm: VmState, session: Session, out: Out): void {
-  if (session.isGone) {
+export function retransmit(state: SwitchState, vm: VmState, session: Session, out: Effects): void {
+  if (session.isClientGone) {
     sendSessionGone(state, vm, session, out);
     return;
   }
   if (session.freed === 0) send(vm, session, { position: 0, what: "open", bytes: EMPTY }, out);
   let position = Math.max(session.freed, 1);
-  for (const bytes of session.kept) {
+  for (const bytes of session.unacked) {
     sendBytes(vm, session, position, bytes, out);
     position += bytes.length;
   }
@@ -127,7 +132,7 @@ export function retransmit(state: SwitchState, vm: VmState, session: Session, ou
 export function forgetIfDone(state: SwitchState, vm: VmState, session: Session): void {
   const { clientFinAt, hostFinAt, freed, delivered, received } = session;
   if (clientFinAt === null || hostFinAt === null) return;
-  if (freed >= received && delivered > hostFinAt && !vm.taken.has(session.id)) {
+  if (freed >= received && delivered > hostFinAt && !vm.receiptsDue.has(session.id)) {
     forgetSession(state, vm, session);
   }
 }
@@ -140,7 +145,7 @@ interface StreamEvent {
   readonly bytes: Uint8Array;
 }
 
-function send(vm: VmState, session: Session, event: StreamEvent, out: Out): void {
+function send(vm: VmState, session: Session, event: StreamEvent, out: Effects): void {
   const { followed } = vm;
   if (followed === null || followed.path === null) return;
   const { announcement, route, path } = followed;
@@ -159,7 +164,7 @@ function sendBytes(
   session: Session,
   position: Position,
   bytes: Uint8Array,
-  out: Out,
+  out: Effects,
 ): void {
   for (let at = 0; at < bytes.length; at += CLIENT_FRAME_BYTES) {
     const piece = bytes.subarray(at, at + CLIENT_FRAME_BYTES);
@@ -167,7 +172,7 @@ function sendBytes(
   }
 }
 
-function sendSessionGone(state: SwitchState, vm: VmState, session: Session, out: Out): void {
+function sendSessionGone(state: SwitchState, vm: VmState, session: Session, out: Effects): void {
   if (vm.followed?.path == null) return;
   send(vm, session, { position: session.received, what: "reset", bytes: EMPTY }, out);
   forgetSession(state, vm, session);
@@ -177,11 +182,11 @@ function sendSessionGone(state: SwitchState, vm: VmState, session: Session, out:
 function dropBuffered(session: Session, position: Position): void {
   let excess = Math.min(position - Math.max(session.freed, 1), session.bufferedBytes);
   while (excess > 0) {
-    const first = session.kept[0];
-    invariant(first !== undefined, "kept bytes are counted");
+    const first = session.unacked[0];
+    invariant(first !== undefined, "unacknowledged bytes are counted");
     const dropped = Math.min(excess, first.length);
-    if (dropped === first.length) session.kept.shift();
-    else session.kept[0] = first.subarray(dropped);
+    if (dropped === first.length) session.unacked.shift();
+    else session.unacked[0] = first.subarray(dropped);
     session.bufferedBytes -= dropped;
     excess -= dropped;
   }

@@ -1,7 +1,20 @@
 /**
- * The switch's interface: events in, effects out. A switch is part of the environment. It survives
- * host failures, follows the hosts' announcements and carries clients' TCP streams. It does no
- * fencing, so an observer sees both sides of a split brain. See docs/internals/protocol/switch.md.
+ * The switch's interface. A driver passes each `SwitchEvent` to `stepSwitch` and performs the
+ * `SwitchEffect`s that it returns.
+ *
+ * A switch stands for a site's LAN. It owns the VM's address, survives host failures, and carries
+ * clients' TCP streams to the host that runs the VM. It does no fencing, so an observer sees both
+ * sides of a split brain. The terms of this folder:
+ *
+ * - announcement: a host's message that it runs the VM. The followed host is the one whose
+ *   announcement ranks highest.
+ * - session: one client connection. Its home is the switch that accepted it.
+ * - position: a sequence number in one direction of a session, as in TCP.
+ * - trunk: the link between the switches of two sites.
+ * - route: a number that grows whenever a switch changes the host or its path, so that a host can
+ *   drop frames from an older one.
+ *
+ * Names such as SW1 and LAN3 are the rules in docs/internals/protocol/switch.md.
  */
 
 import type { Generation, HostId, RandomId, VmBoot, VmId } from "../identity.ts";

@@ -62,6 +62,7 @@ export type SessionFrame =
        */
       readonly intakeAtUs: number;
     })
+  /** Receive acknowledgement: the machine has the client's bytes below `position`. */
   | ({ readonly kind: "rack" } & StreamPlace);
 
 export type ToSwitch =
@@ -125,7 +126,7 @@ export type FromSwitch =
       readonly what: "open" | "data" | "fin" | "reset";
       readonly bytes: Uint8Array;
     })
-  /** The client's socket accepted everything below `position`. */
+  /** A delivery receipt: the client's socket accepted everything below `position`. */
   | ({ readonly kind: "taken" } & StreamPlace);
 
 /** Sent in both directions over the trunk. */

@@ -7,6 +7,7 @@ import type { SessionId } from "../machine/entry.ts";
 /** Number of a site, 1 to 15. */
 export type SiteNumber = number;
 
+/** The modulus of session numbers, whose remainder is the site. */
 const SITES = 16;
 /** A machine takes session numbers of 32 bits. */
 export const SESSIONS_OF_SITE = 2 ** 28;

@@ -1,6 +1,9 @@
 /**
- * The VM → client stream. Bytes are written only at the stream's current position. Retransmitted
- * bytes are compared and dropped. A frame after a gap is dropped and answered with positions (SW3).
+ * The VM → client half of a session, which works like a TCP receiver. `onHostOutput` takes each
+ * frame of output, and writes its bytes to the client only at the stream's current position.
+ * Retransmitted bytes are compared and dropped. A frame after a gap is dropped, and the host is
+ * asked to retransmit (SW3).
+ *
  * Any host of the followed boot may supply bytes: a dead host's late packet is either a duplicate
  * or what the survivor would send (SW4).
  */
@@ -8,23 +11,23 @@ import { sameBoot } from "../identity.ts";
 import { LAST_POSITION, type Position } from "../machine/entry.ts";
 import { forgetIfDone, onClientLost } from "./client-stream.ts";
 import { COMPARE_WINDOW, GAP_AGAIN_US, PENDING_OUTPUT_MAX } from "./contract.ts";
-import { isOtherSide } from "./follow.ts";
+import { isOtherSide } from "./ranking.ts";
 import {
   type Arrival,
   bootOf,
+  type Effects,
   forgetSession,
-  noteAsked,
-  type Out,
+  recordRetransmitRequest,
+  requestTurn,
   type Session,
   type SwitchState,
   sendHost,
   type VmState,
-  wantTurn,
 } from "./state.ts";
 
 type DataFrame = Arrival["frame"];
 
-export function onHostOutput(state: SwitchState, arrival: Arrival, out: Out): void {
+export function onHostOutput(state: SwitchState, arrival: Arrival, out: Effects): void {
   const { path, frame } = arrival;
   const vm = state.vms.get(frame.vm);
   if (vm === undefined) return void out.push({ kind: "mark", mark: "switch-unknown-vm" });
@@ -33,39 +36,39 @@ export function onHostOutput(state: SwitchState, arrival: Arrival, out: Out): vo
   }
   const session = vm.sessions.get(frame.session);
   if (session === undefined) {
-    answerUnknown(vm, arrival, out);
+    resetUnknownSession(vm, arrival, out);
     return;
   }
-  if (session.isGone) return;
+  if (session.isClientGone) return;
   if (frame.position > session.written && frame.position !== LAST_POSITION) {
     out.push({ kind: "mark", mark: "switch-gap" });
     // A frame from another path or host is stale. The followed host already has the positions.
     if (vm.followed?.path !== path) return;
     // Every frame in flight at the last request shows the same gap. A request per frame would make
     // the host retransmit everything that many times.
-    const isAsked = session.askedFor === session.written;
-    if (isAsked && state.tickedAtUs - session.askedAtUs < GAP_AGAIN_US) return;
-    noteAsked(state, session);
+    const isRequested = session.retransmitFrom === session.written;
+    if (isRequested && state.tickedAtUs - session.retransmitRequestedAtUs < GAP_AGAIN_US) return;
+    recordRetransmitRequest(state, session);
     state.gaps.add(vm.vm);
-    wantTurn(state, out);
+    requestTurn(state, out);
     return;
   }
-  const isForeign = isOfOtherSide(vm, frame);
+  const isFromOtherSide = comesFromOtherSide(vm, frame);
   if (frame.what === "reset") {
-    if (!isForeign) onReset(state, vm, session, arrival, out);
+    if (!isFromOtherSide) onReset(state, vm, session, arrival, out);
     return;
   }
   const overlap = Math.min(session.written - frame.position, lengthOf(frame));
   if (overlap > 0) {
     out.push({ kind: "mark", mark: "switch-repeated" });
-    if (!isRepetition(session, frame, overlap)) noteConflict(vm, session, arrival, out);
+    if (!matchesSentBytes(session, frame, overlap)) noteConflict(vm, session, arrival, out);
     else if (session.delivered >= frame.position + lengthOf(frame)) {
       // A retransmission means that the sender missed the acknowledgement.
-      vm.taken.add(session.id);
-      wantTurn(state, out);
+      vm.receiptsDue.add(session.id);
+      requestTurn(state, out);
     }
   }
-  if (overlap < lengthOf(frame) && !isForeign)
+  if (overlap < lengthOf(frame) && !isFromOtherSide)
     append(state, vm, session, { arrival, overlap }, out);
 }
 
@@ -73,7 +76,7 @@ export function onHostOutput(state: SwitchState, arrival: Arrival, out: Out): vo
  * At Level 3 the other side of a split brain runs the same boot. Its output is compared but never
  * delivered, even if it arrives after one side was chosen.
  */
-function isOfOtherSide({ followed }: VmState, { gen }: DataFrame): boolean {
+function comesFromOtherSide({ followed }: VmState, { gen }: DataFrame): boolean {
   return followed !== null && isOtherSide(gen, followed.announcement);
 }
 
@@ -82,18 +85,18 @@ export function onDrained(
   state: SwitchState,
   vm: VmState,
   { session, upTo }: { readonly session: Session; readonly upTo: Position },
-  out: Out,
+  out: Effects,
 ): void {
-  if (session.isGone || upTo <= session.delivered) return;
+  if (session.isClientGone || upTo <= session.delivered) return;
   session.delivered = upTo;
-  vm.taken.add(session.id);
-  wantTurn(state, out);
+  vm.receiptsDue.add(session.id);
+  requestTurn(state, out);
 }
 
 /** Acknowledges to the followed host what clients' sockets accepted since the last turn. */
-export function sendTaken(state: SwitchState, vm: VmState, out: Out): void {
-  const sessions = [...vm.taken];
-  vm.taken.clear();
+export function sendReceipts(state: SwitchState, vm: VmState, out: Effects): void {
+  const sessions = [...vm.receiptsDue];
+  vm.receiptsDue.clear();
   for (const id of sessions) {
     const session = vm.sessions.get(id);
     if (session === undefined) continue;
@@ -111,7 +114,7 @@ export function sendTaken(state: SwitchState, vm: VmState, out: Out): void {
  * Repeats the reset of a session that ended here but is still open in the machine. The first reset
  * was lost with its connection.
  */
-function answerUnknown(vm: VmState, { path, frame }: Arrival, out: Out): void {
+function resetUnknownSession(vm: VmState, { path, frame }: Arrival, out: Effects): void {
   out.push({ kind: "mark", mark: "switch-unknown-session" });
   const { followed } = vm;
   if (followed?.path !== path || frame.what === "reset") return;
@@ -130,7 +133,7 @@ function onReset(
   vm: VmState,
   session: Session,
   arrival: Arrival,
-  out: Out,
+  out: Effects,
 ): void {
   // The machine already sent different output at this position.
   if (arrival.frame.position < session.written) {
@@ -138,7 +141,7 @@ function onReset(
     return;
   }
   out.push({ kind: "reset-client", session: session.id });
-  vm.taken.delete(session.id);
+  vm.receiptsDue.delete(session.id);
   forgetSession(state, vm, session);
   // Both hosts retain the output until it is acknowledged.
   const { vmBoot, position } = arrival.frame;
@@ -152,7 +155,7 @@ function append(
   vm: VmState,
   session: Session,
   { arrival, overlap }: { readonly arrival: Arrival; readonly overlap: number },
-  out: Out,
+  out: Effects,
 ): void {
   const { frame } = arrival;
   const isFirst = session.written === 0;
@@ -168,9 +171,9 @@ function append(
     case "data": {
       const bytes = overlap === 0 ? frame.bytes : frame.bytes.subarray(overlap);
       session.written += bytes.length;
-      remember(session, bytes);
+      retainForComparison(session, bytes);
       out.push({ kind: "write-client", session: session.id, bytes, upTo: session.written });
-      giveUpIfStuck(state, vm, session, out);
+      resetIfStuck(state, vm, session, out);
       break;
     }
     case "fin":
@@ -186,37 +189,37 @@ function append(
 }
 
 /** A client that does not read must not exhaust this process's memory. */
-function giveUpIfStuck(state: SwitchState, vm: VmState, session: Session, out: Out): void {
+function resetIfStuck(state: SwitchState, vm: VmState, session: Session, out: Effects): void {
   if (session.written - session.delivered <= PENDING_OUTPUT_MAX) return;
   out.push({ kind: "mark", mark: "switch-client-stuck" });
   out.push({ kind: "reset-client", session: session.id });
   onClientLost(state, vm, session, out);
 }
 
-function remember(session: Session, bytes: Uint8Array): void {
+function retainForComparison(session: Session, bytes: Uint8Array): void {
   session.recent.push(bytes);
   session.recentBytes += bytes.length;
-  let first = session.recent[session.recentForgotten];
+  let first = session.recent[session.recentExpired];
   while (first !== undefined && session.recentBytes - first.length >= COMPARE_WINDOW) {
-    session.recentForgotten += 1;
+    session.recentExpired += 1;
     session.recentBytes -= first.length;
-    first = session.recent[session.recentForgotten];
+    first = session.recent[session.recentExpired];
   }
   // Compact in bulk: the window can hold thousands of short replies, and each shift is O(n).
-  if (2 * session.recentForgotten <= session.recent.length) return;
-  session.recent = session.recent.slice(session.recentForgotten);
-  session.recentForgotten = 0;
+  if (2 * session.recentExpired <= session.recent.length) return;
+  session.recent = session.recent.slice(session.recentExpired);
+  session.recentExpired = 0;
 }
 
 /** Compares the bytes still in the window. Older bytes count as equal. */
-function isRepetition(session: Session, frame: DataFrame, overlap: number): boolean {
+function matchesSentBytes(session: Session, frame: DataFrame, overlap: number): boolean {
   const { hostFinAt } = session;
   if (frame.what === "accept") return frame.position === 0;
   if (frame.what === "fin") return frame.position === hostFinAt;
   const bytesEnd = hostFinAt ?? session.written;
   if (frame.position === 0 || frame.position + overlap > bytesEnd) return false;
   let at = bytesEnd - session.recentBytes;
-  for (const chunk of session.recent.slice(session.recentForgotten)) {
+  for (const chunk of session.recent.slice(session.recentExpired)) {
     const from = Math.max(at, frame.position);
     const to = Math.min(at + chunk.length, frame.position + overlap);
     for (let position = from; position < to; position += 1) {
@@ -227,7 +230,7 @@ function isRepetition(session: Session, frame: DataFrame, overlap: number): bool
   return true;
 }
 
-function noteConflict(vm: VmState, session: Session, { path, frame }: Arrival, out: Out): void {
+function noteConflict(vm: VmState, session: Session, { path, frame }: Arrival, out: Effects): void {
   out.push({ kind: "mark", mark: "switch-conflict" });
   if (session.hasConflict) return;
   session.hasConflict = true;

@@ -11,13 +11,13 @@ import {
 } from "./contract.ts";
 import { epochOf, onPathLost, onPathRecovered } from "./follow.ts";
 import { sendTrunk } from "./paths.ts";
-import type { HostPath, Out, Silence, SwitchState, Trunk } from "./state.ts";
+import type { Effects, HostPath, Silence, SwitchState, Trunk } from "./state.ts";
 
 /**
  * Sends heartbeats even on links with recent traffic. That traffic proves only one direction, and a
  * host whose VM sends unprompted would otherwise receive nothing.
  */
-export function tickHeartbeats(state: SwitchState, nowUs: number, out: Out): void {
+export function tickHeartbeats(state: SwitchState, nowUs: number, out: Effects): void {
   const gapUs = nowUs - state.tickedAtUs;
   state.tickedAtUs = nowUs;
   // After a stall of this process, frames that arrived meanwhile are only read after this tick.
@@ -25,7 +25,7 @@ export function tickHeartbeats(state: SwitchState, nowUs: number, out: Out): voi
   for (const path of state.lan.values()) {
     if (addSilence(path.silence, countedUs)) onPathLost(state, path, "silent", out);
     if (!isDue(path.silence, nowUs, LAN_HEARTBEAT_US)) continue;
-    const isHeard = isPrompt(path.silence);
+    const isHeard = repliesInTime(path.silence);
     const sentAtMs = Math.floor(nowUs / 1_000);
     for (const { vm, followed } of state.vms.values()) {
       const frame = {
@@ -48,7 +48,7 @@ export function tickHeartbeats(state: SwitchState, nowUs: number, out: Out): voi
 }
 
 /** Any frame from a host proves liveness, and reinstates its earlier announcements. */
-export function onLanTraffic(state: SwitchState, path: HostPath, out: Out): void {
+export function onLanTraffic(state: SwitchState, path: HostPath, out: Effects): void {
   if (endSilence(path.silence)) onPathRecovered(state, path, out);
 }
 
@@ -56,11 +56,11 @@ export function onLanTraffic(state: SwitchState, path: HostPath, out: Out): void
  * Counts client traffic as liveness, since it can delay heartbeat replies. A trunk that has already
  * timed out recovers only with a reply.
  */
-export function noteBusy({ silence, unansweredUs }: Trunk): void {
+export function onTrunkData({ silence, unansweredUs }: Trunk): void {
   if (silence.us <= LAN_SILENCE_US && unansweredUs <= TRUNK_BUSY_US) silence.us = 0;
 }
 
-export function onTrunkTraffic(state: SwitchState, trunk: Trunk, out: Out): void {
+export function onTrunkHeartbeatReply(state: SwitchState, trunk: Trunk, out: Effects): void {
   trunk.unansweredUs = 0;
   if (!endSilence(trunk.silence)) return;
   for (const path of trunk.paths.values()) onPathRecovered(state, path, out);
@@ -81,8 +81,8 @@ function endSilence(silence: Silence): boolean {
 }
 
 function isDue(silence: Silence, nowUs: number, periodUs: number): boolean {
-  if (nowUs - silence.askedAtUs < periodUs) return false;
-  silence.askedAtUs = nowUs;
+  if (nowUs - silence.probedAtUs < periodUs) return false;
+  silence.probedAtUs = nowUs;
   return true;
 }
 
@@ -90,6 +90,6 @@ function isDue(silence: Silence, nowUs: number, periodUs: number): boolean {
 const ROUND_TRIP_MAX_MS = 1_000;
 
 /** A host learns of a failing link early, while the switch still uses it, and can move its VM. */
-function isPrompt({ us, roundTripMs }: Silence): boolean {
+function repliesInTime({ us, roundTripMs }: Silence): boolean {
   return us < 2 * LAN_HEARTBEAT_US && roundTripMs <= ROUND_TRIP_MAX_MS;
 }

@@ -1,4 +1,7 @@
-/** A switch's whole state. The modules of this folder mutate it in place. */
+/**
+ * A switch's whole state. A driver creates one `SwitchState` and passes it to `stepSwitch`, and the
+ * modules of this folder change it in place. contract.ts defines the terms.
+ */
 import type { HostId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";
 import {
@@ -10,18 +13,22 @@ import {
 } from "./contract.ts";
 import type { Announcement, FromSwitch, SessionFrame, SessionPositions } from "./frames.ts";
 
+/** One client connection: a byte stream in each direction, with a position for every byte. */
 export class Session {
   readonly id: SessionId;
   readonly vm: VmId;
   /** Client → VM. Bytes from `max(freed, 1)` to `received`, without the fin. */
-  kept: Uint8Array[] = [];
+  unacked: Uint8Array[] = [];
   bufferedBytes = 0;
+  /** Client → VM: the machine has acknowledged everything below. */
   freed: Position = 0;
+  /** Client → VM: everything below has arrived from the client. */
   received: Position = 1;
   clientFinAt: Position | null = null;
+  /** The client's socket is not read, because `unacked` is full. */
   isPaused = false;
   /** The client is gone, and the followed host has not been notified yet. */
-  isGone = false;
+  isClientGone = false;
   /** VM → client: everything below was given to the client's socket. */
   written: Position = 0;
   /** VM → client: the socket accepted everything below this position. */
@@ -29,15 +36,16 @@ export class Session {
   /** The most recent bytes written. They end at `written`, not counting the FIN. */
   recent: Uint8Array[] = [];
   /** Number of leading chunks in `recent` that have left the window. */
-  recentForgotten = 0;
+  recentExpired = 0;
   recentBytes = 0;
   hostFinAt: Position | null = null;
   /**
    * VM → client: the position of the last retransmission request, and the time of the tick before
    * it.
    */
-  askedFor: Position | null = null;
-  askedAtUs = 0;
+  retransmitFrom: Position | null = null;
+  retransmitRequestedAtUs = 0;
+  /** A conflict is reported once per session. */
   hasConflict = false;
 
   constructor(id: SessionId, vm: VmId) {
@@ -52,7 +60,7 @@ export class Silence {
   /** Round trip of the last answered probe of a host. */
   roundTripMs = 0;
   /** When this switch last sent a heartbeat. */
-  askedAtUs = 0;
+  probedAtUs = 0;
 }
 
 /** A path to a host. */
@@ -62,11 +70,12 @@ export interface HostPath {
   /** The host's direct connection, or the trunk's. */
   readonly conn: number;
   /** The host's current announcement over this path, by VM (LAN3). */
-  readonly heard: Map<VmId, Announcement>;
+  readonly announcements: Map<VmId, Announcement>;
   /** All paths over a trunk share the trunk's `Silence`. */
   readonly silence: Silence;
 }
 
+/** The link to the other site's switch. */
 export interface Trunk {
   readonly conn: number;
   readonly silence: Silence;
@@ -76,6 +85,7 @@ export interface Trunk {
   readonly paths: Map<HostId, HostPath>;
 }
 
+/** The host that gets a VM's clients, and the announcement for which it was chosen. */
 export interface Followed {
   readonly announcement: Announcement;
   /** The path in use, or null if no host announces the VM. */
@@ -91,7 +101,7 @@ export class VmState {
   followed: Followed | null = null;
   readonly sessions = new Map<SessionId, Session>();
   /** Sessions whose client socket accepted bytes in this turn. */
-  readonly taken = new Set<SessionId>();
+  readonly receiptsDue = new Set<SessionId>();
 
   constructor(vm: VmId) {
     this.vm = vm;
@@ -99,14 +109,14 @@ export class VmState {
 }
 
 /** A running count. Reports are copies of it. */
-export interface Counted extends OutputsNote {
+export interface OutputCount extends OutputsNote {
   maxIntakeAtUs: number;
   lastAtUs: number;
   bytes: number;
 }
 
 interface Tally {
-  readonly note: Counted;
+  readonly note: OutputCount;
   isChanged: boolean;
 }
 
@@ -123,7 +133,7 @@ export class SwitchState {
   readonly tallies: Tally[] = [];
   /** VMs whose followed host left a gap in this turn. */
   readonly gaps = new Set<VmId>();
-  isTurnWanted = false;
+  isTurnRequested = false;
   reportedAtUs = -REPORT_EVERY_US;
   tickedAtUs: number;
 
@@ -142,7 +152,7 @@ export interface Arrival {
 }
 
 /** The effects of the current step, in order. */
-export type Out = SwitchEffect[];
+export type Effects = SwitchEffect[];
 
 /** The boot that sessions belong to; null before the first announcement. */
 export function bootOf({ followed }: VmState): VmBoot | null {
@@ -159,7 +169,7 @@ export function positionsOf(vm: VmState): readonly SessionPositions[] {
 }
 
 /** Best effort, over the host's direct link or relayed by the other switch. */
-export function sendHost({ via, conn, host }: HostPath, frame: FromSwitch, out: Out): void {
+export function sendHost({ via, conn, host }: HostPath, frame: FromSwitch, out: Effects): void {
   if (via === "lan") out.push({ kind: "send-host", conn, frame });
   else out.push({ kind: "send-trunk", conn, frame: { kind: "to", host, frame } });
 }
@@ -167,14 +177,14 @@ export function sendHost({ via, conn, host }: HostPath, frame: FromSwitch, out: 
 /**
  * Records that `positions` is being sent for this session, so the host will retransmit from there.
  */
-export function noteAsked({ tickedAtUs }: SwitchState, session: Session): void {
-  session.askedFor = session.written;
-  session.askedAtUs = tickedAtUs;
+export function recordRetransmitRequest({ tickedAtUs }: SwitchState, session: Session): void {
+  session.retransmitFrom = session.written;
+  session.retransmitRequestedAtUs = tickedAtUs;
 }
 
-export function wantTurn(state: SwitchState, out: Out): void {
-  if (state.isTurnWanted) return;
-  state.isTurnWanted = true;
+export function requestTurn(state: SwitchState, out: Effects): void {
+  if (state.isTurnRequested) return;
+  state.isTurnRequested = true;
   out.push({ kind: "want-turn" });
 }
 

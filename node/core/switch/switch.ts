@@ -1,18 +1,22 @@
+/**
+ * The switch's state machine. A driver (node/io/switch-process.ts, or the simulator) calls
+ * `stepSwitch` for every event. This file only dispatches events to the other modules.
+ */
 import { unreachable } from "../invariant.ts";
 import type { SessionId } from "../machine/entry.ts";
 import { acceptClient, onClientData, onClientFin, onClientLost } from "./client-stream.ts";
 import { REPORT_EVERY_US, type SwitchEffect, type SwitchEvent } from "./contract.ts";
 import { onAnnouncement, onPathLost, onWithdrawal, sendPositions } from "./follow.ts";
-import { onDrained, sendTaken } from "./host-stream.ts";
+import { onDrained, sendReceipts } from "./host-stream.ts";
 import { openLan } from "./paths.ts";
 import { onLanTraffic, tickHeartbeats } from "./silence.ts";
-import type { Out, Session, SwitchState, VmState } from "./state.ts";
+import type { Effects, Session, SwitchState, VmState } from "./state.ts";
 import { countOutput, reportOutputs } from "./tally.ts";
 import { handleOrRelay, loseTrunk, onTrunkFrame, openTrunk } from "./trunk.ts";
 
 /** Changes `state` in place. The effects are started in their order, none awaited. */
 export function stepSwitch(state: SwitchState, event: SwitchEvent): readonly SwitchEffect[] {
-  const out: Out = [];
+  const out: Effects = [];
   switch (event.kind) {
     case "host-up":
       openLan(state, event.conn, event.host);
@@ -74,7 +78,7 @@ export function stepSwitch(state: SwitchState, event: SwitchEvent): readonly Swi
 function onFrame(
   state: SwitchState,
   { conn, frame, nowUs }: Extract<SwitchEvent, { readonly kind: "host-frame" }>,
-  out: Out,
+  out: Effects,
 ): void {
   const path = state.lan.get(conn);
   // Its connection closed while the frame was in flight.
@@ -105,15 +109,15 @@ function onFrame(
   }
 }
 
-function loseHost(state: SwitchState, conn: number, out: Out): void {
+function loseHost(state: SwitchState, conn: number, out: Effects): void {
   const path = state.lan.get(conn);
   state.lan.delete(conn);
   if (path !== undefined) onPathLost(state, path, "closed", out);
 }
 
-function endTurn(state: SwitchState, out: Out): void {
-  state.isTurnWanted = false;
-  for (const vm of state.vms.values()) sendTaken(state, vm, out);
+function endTurn(state: SwitchState, out: Effects): void {
+  state.isTurnRequested = false;
+  for (const vm of state.vms.values()) sendReceipts(state, vm, out);
   if (state.gaps.size === 0) return;
   for (const id of state.gaps) {
     const vm = state.vms.get(id);

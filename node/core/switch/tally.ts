@@ -1,9 +1,10 @@
 /**
- * Counts hosts' output for observers: which host released it in which generation, and when the
- * input that caused it was accepted.
+ * Counts each host's output by boot and generation, with the time at which the host accepted its
+ * input. The switch calls `countOutput` for every reply and `reportOutputs` periodically. From
+ * these reports the check `one-runner` tells whether two hosts served at once.
  */
 import type { HostOutput } from "./contract.ts";
-import type { Counted, Out, SwitchState } from "./state.ts";
+import type { Effects, OutputCount, SwitchState } from "./state.ts";
 
 /**
  * Counts output that arrived on a direct link, whatever the session's home, so that exactly one
@@ -17,7 +18,7 @@ export function countOutput(state: SwitchState, output: HostOutput, nowUs: numbe
       note.vm === vm && note.host === host && note.gen === gen.id && note.boot === vmBoot.id,
   );
   if (tally === undefined) {
-    const note: Counted = {
+    const note: OutputCount = {
       what: "outputs",
       vm,
       boot: vmBoot.id,
@@ -40,7 +41,7 @@ export function countOutput(state: SwitchState, output: HostOutput, nowUs: numbe
 }
 
 /** Reports what changed since the last report. */
-export function reportOutputs(state: SwitchState, nowUs: number, out: Out): void {
+export function reportOutputs(state: SwitchState, nowUs: number, out: Effects): void {
   state.reportedAtUs = nowUs;
   for (const tally of state.tallies) {
     if (!tally.isChanged) continue;

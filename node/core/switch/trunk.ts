@@ -1,6 +1,7 @@
 /**
- * The trunk protocol. Each switch reports the hosts on its direct links, and relays frames to and
- * from them.
+ * The protocol on the trunk, the link between two sites' switches. Each switch reports the hosts on
+ * its direct links and relays frames to and from them, so a site still reaches a host whose link to
+ * it has failed. switch.ts calls in with the trunk's events and with every session frame.
  */
 
 import { unreachable } from "../invariant.ts";
@@ -10,27 +11,32 @@ import type { FromSwitch, SessionFrame, TrunkFrame } from "./frames.ts";
 import { homeOf } from "./home.ts";
 import { onHostOutput } from "./host-stream.ts";
 import { isUsable, pathsTo, sendTrunk, trunkPath } from "./paths.ts";
-import { noteBusy, onTrunkTraffic } from "./silence.ts";
-import { type HostPath, type Out, Silence, type SwitchState } from "./state.ts";
+import { onTrunkData, onTrunkHeartbeatReply } from "./silence.ts";
+import { type Effects, type HostPath, Silence, type SwitchState } from "./state.ts";
 
 /** Replaces any older connection. */
-export function openTrunk(state: SwitchState, conn: number, out: Out): void {
+export function openTrunk(state: SwitchState, conn: number, out: Effects): void {
   closeTrunk(state, out);
   state.trunk = { conn, silence: new Silence(), unansweredUs: 0, paths: new Map() };
   for (const path of state.lan.values()) {
     if (!isUsable(path)) continue;
-    for (const announcement of path.heard.values()) {
+    for (const announcement of path.announcements.values()) {
       sendTrunk(state, { kind: "heard", announcement }, out);
     }
   }
 }
 
-export function loseTrunk(state: SwitchState, conn: number, out: Out): void {
+export function loseTrunk(state: SwitchState, conn: number, out: Effects): void {
   if (state.trunk?.conn === conn) closeTrunk(state, out);
 }
 
 /** Frames from an older connection are stale and are dropped. */
-export function onTrunkFrame(state: SwitchState, conn: number, frame: TrunkFrame, out: Out): void {
+export function onTrunkFrame(
+  state: SwitchState,
+  conn: number,
+  frame: TrunkFrame,
+  out: Effects,
+): void {
   const { trunk } = state;
   if (trunk?.conn !== conn) return void out.push({ kind: "mark", mark: "switch-old-trunk" });
   switch (frame.kind) {
@@ -38,7 +44,7 @@ export function onTrunkFrame(state: SwitchState, conn: number, frame: TrunkFrame
       sendTrunk(state, { kind: "beat-ok" }, out);
       return;
     case "beat-ok":
-      onTrunkTraffic(state, trunk, out);
+      onTrunkHeartbeatReply(state, trunk, out);
       return;
     case "heard": {
       const { announcement } = frame;
@@ -49,11 +55,11 @@ export function onTrunkFrame(state: SwitchState, conn: number, frame: TrunkFrame
       onAnnouncementLost(state, trunkPath(trunk, frame.host), frame.vm, out);
       return;
     case "from":
-      noteBusy(trunk);
+      onTrunkData(trunk);
       onRelayedFrame(state, trunkPath(trunk, frame.host), frame.frame, out);
       return;
     case "to":
-      noteBusy(trunk);
+      onTrunkData(trunk);
       passToHost(state, frame.host, frame.frame, out);
       return;
     default:
@@ -66,7 +72,7 @@ export function handleOrRelay(
   state: SwitchState,
   path: HostPath,
   frame: SessionFrame,
-  out: Out,
+  out: Effects,
 ): void {
   if (homeOf(frame.session) === state.config.site) {
     onRelayedFrame(state, path, frame, out);
@@ -81,20 +87,25 @@ export function handleOrRelay(
  * Drops a relayed frame whose home is elsewhere. Two switches that disagree would otherwise forward
  * it in a loop.
  */
-function onRelayedFrame(state: SwitchState, path: HostPath, frame: SessionFrame, out: Out): void {
+function onRelayedFrame(
+  state: SwitchState,
+  path: HostPath,
+  frame: SessionFrame,
+  out: Effects,
+): void {
   if (homeOf(frame.session) !== state.config.site) {
     out.push({ kind: "mark", mark: "switch-not-home" });
   } else if (frame.kind === "rack") onReceiveAck(state, path, frame, out);
   else onHostOutput(state, { path, frame }, out);
 }
 
-function passToHost(state: SwitchState, host: string, frame: FromSwitch, out: Out): void {
+function passToHost(state: SwitchState, host: string, frame: FromSwitch, out: Effects): void {
   const path = pathsTo(state, host).findLast(({ via }) => via === "lan");
   if (path === undefined) return void out.push({ kind: "mark", mark: "switch-host-gone" });
   out.push({ kind: "send-host", conn: path.conn, frame });
 }
 
-function closeTrunk(state: SwitchState, out: Out): void {
+function closeTrunk(state: SwitchState, out: Effects): void {
   const { trunk } = state;
   if (trunk === null) return;
   state.trunk = null;

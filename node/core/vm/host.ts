@@ -1,6 +1,7 @@
 /**
- * What a running VM needs from its host. This folder runs a machine and talks to the switches. The
- * host decides when input may be accepted and when writes are durable.
+ * What a running VM needs from its host. This folder runs a machine and talks to the switches, for
+ * both a pair's host and a pool's. Each passes itself as a `VmHost`, and decides when input may be
+ * accepted and when writes are durable.
  */
 import type { Generation, HostId, RandomId, SwitchId, VmBoot, VmId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
@@ -69,10 +70,13 @@ export function mark(host: VmHost, name: HostMark): void {
   host.out.push({ kind: "mark", mark: name });
 }
 
-/** The driver supplies random ids. The core asks for more at half its stock. */
+/** Half of what a driver supplies at a time, and more than one step uses. */
+const IDS_LOW = 16;
+
+/** Takes one of the random ids that the driver supplies, and asks for more when they run low. */
 export function drawId(host: VmHost): RandomId {
   const id = host.ids.pop();
   invariant(id !== undefined, "the stock of ids never runs out within a step");
-  if (host.ids.length === 16) host.out.push({ kind: "need-ids" });
+  if (host.ids.length === IDS_LOW) host.out.push({ kind: "need-ids" });
   return id;
 }

@@ -1,4 +1,8 @@
-/** A host's connections to the switches. */
+/**
+ * A host's view of its links to the switches. The host reports connections, frames and ticks, and
+ * reads `silentFor` and `hasMissedProbe` to decide whether its clients can still reach it, or
+ * whether the VM should move to the peer.
+ */
 import type { SwitchId } from "../identity.ts";
 import type { FromSwitch } from "../switch/frames.ts";
 import type { Milliseconds } from "../units.ts";

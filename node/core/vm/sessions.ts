@@ -1,4 +1,12 @@
-/** The host's side of the LAN: announcements, and the streams of clients' sessions. */
+/**
+ * The host's side of the protocol with the switches (docs/internals/protocol/switch.md). A host
+ * announces the VM with `announceIfDue`, passes each frame of a switch to `onSwitchFrame`, and
+ * sends the VM's output with `sendOutput`.
+ *
+ * A session is one client connection. Like TCP, this file numbers its bytes by position, drops
+ * duplicates and retransmits what the client has not received, so that a session survives a change
+ * of path or of host.
+ */
 
 import { type Generation, type SwitchId, sameBoot, sameGeneration } from "../identity.ts";
 import {
@@ -18,7 +26,7 @@ function sendSwitch(host: VmHost, id: SwitchId, frame: ToSwitch): void {
 }
 
 /** Sends through the switch that last carried the session, which forwards to its home switch. */
-function forward(host: VmHost, vm: Vm, session: SessionId, frame: ToSwitch): void {
+function sendForSession(host: VmHost, vm: Vm, session: SessionId, frame: ToSwitch): void {
   const id = vm.switchOf.get(session);
   if (id !== undefined) sendSwitch(host, id, frame);
 }
@@ -30,14 +38,20 @@ function genOf(host: VmHost, vm: Vm): Generation | null {
 
 export function sendReceiveAck(host: VmHost, vm: Vm, session: SessionId, position: Position): void {
   const { vmBoot } = vm;
-  forward(host, vm, session, { kind: "rack", vm: host.config.vm, vmBoot, session, position });
+  sendForSession(host, vm, session, {
+    kind: "rack",
+    vm: host.config.vm,
+    vmBoot,
+    session,
+    position,
+  });
 }
 
 export function sendOutput(host: VmHost, vm: Vm, output: MachineOutput, intakeAt: number): void {
   const gen = genOf(host, vm);
   if (gen === null) return;
   const { session, position, what, bytes } = output;
-  forward(host, vm, session, {
+  sendForSession(host, vm, session, {
     kind: "data",
     vm: host.config.vm,
     vmBoot: vm.vmBoot,
@@ -107,7 +121,7 @@ export function onSwitchFrame(
         mark(host, "client-of-another-route");
         return false;
       }
-      if (!isUnbroken(vm, frame)) {
+      if (!isContiguous(vm, frame)) {
         mark(host, "fin-beyond-a-gap");
         return false;
       }
@@ -116,7 +130,7 @@ export function onSwitchFrame(
       vm.inbox.push(frame);
       return false;
     case "taken":
-      noteTaken(host, vm, frame.session, frame.position);
+      onReceipt(host, vm, frame.session, frame.position);
       return false;
     case "positions":
       onPositions(host, vm, id, frame);
@@ -140,11 +154,11 @@ export function onSwitchFrame(
  * Rejects a `fin` after a gap, which a broken trunk can cause. The machine detects gaps before
  * data, but its `fin` entry has no position.
  */
-function isUnbroken(vm: Vm, frame: ClientFrame): boolean {
+function isContiguous(vm: Vm, frame: ClientFrame): boolean {
   const { session, position, what, bytes } = frame;
-  const to = what === "open" ? 0 : vm.unbrokenTo.get(session);
+  const to = what === "open" ? 0 : vm.contiguousTo.get(session);
   if (to === undefined || position > to) return what !== "fin";
-  vm.unbrokenTo.set(session, Math.max(to, position + (what === "data" ? bytes.length : 1)));
+  vm.contiguousTo.set(session, Math.max(to, position + (what === "data" ? bytes.length : 1)));
   return true;
 }
 
@@ -168,23 +182,23 @@ function onPositions(
     if (isBehind) vm.announcedGen = null;
     return;
   }
-  const isAnew = vm.routes.get(home) !== route;
+  const isNewRoute = vm.routes.get(home) !== route;
   vm.routes.set(home, route);
   // The new route resends this input, and a session could end between the two copies.
-  if (isAnew)
-    vm.inbox = vm.inbox.filter((it) => it.what === "reset" || homeOf(it.session) !== home);
+  if (isNewRoute)
+    vm.inbox = vm.inbox.filter((frame) => frame.what === "reset" || homeOf(frame.session) !== home);
   for (const { session, delivered, freed } of sessions) {
-    if (isAnew) vm.unbrokenTo.set(session, freed);
+    if (isNewRoute) vm.contiguousTo.set(session, freed);
     vm.switchOf.set(session, id);
     onDelivered(host, vm, session, delivered);
-    resume(host, vm, session, delivered);
-    const racked = vm.racked.get(session) ?? 0;
-    if (racked > freed) sendReceiveAck(host, vm, session, racked);
-    if ((freed > 0 || delivered > 0) && isForgotten(vm, session)) endAtSwitch(host, vm, session);
+    retransmitOutput(host, vm, session, delivered);
+    const ackedInput = vm.ackedInput.get(session) ?? 0;
+    if (ackedInput > freed) sendReceiveAck(host, vm, session, ackedInput);
+    if ((freed > 0 || delivered > 0) && isForgotten(vm, session)) resetAtSwitch(host, vm, session);
   }
   const listed = new Set(sessions.map(({ session }) => session));
-  // After a takeover only `racked` knows the sessions.
-  for (const session of new Set([...vm.switchOf.keys(), ...vm.racked.keys()]))
+  // After a takeover only `ackedInput` knows the sessions.
+  for (const session of new Set([...vm.switchOf.keys(), ...vm.ackedInput.keys()]))
     if (homeOf(session) === home && !listed.has(session)) endSession(host, vm, session, route);
 }
 
@@ -194,9 +208,9 @@ function isForgotten(vm: Vm, session: SessionId): boolean {
   return !vm.received.has(session) && vm.exec >= vm.inheritedTo;
 }
 
-function endAtSwitch(host: VmHost, vm: Vm, session: SessionId): void {
-  const nothing = { bytes: new Uint8Array(0), barrier: 0, cause: 0 };
-  sendOutput(host, vm, { session, position: LAST_POSITION, what: "reset", ...nothing }, host.now);
+function resetAtSwitch(host: VmHost, vm: Vm, session: SessionId): void {
+  const empty = { bytes: new Uint8Array(0), barrier: 0, cause: 0 };
+  sendOutput(host, vm, { session, position: LAST_POSITION, what: "reset", ...empty }, host.now);
   vm.switchOf.delete(session);
 }
 
@@ -204,14 +218,14 @@ function endAtSwitch(host: VmHost, vm: Vm, session: SessionId): void {
 function onDelivered(host: VmHost, vm: Vm, session: SessionId, delivered: Position): void {
   const first = vm.sent.get(session)?.[0];
   if (first === undefined || endOf(first) > delivered) return;
-  noteTaken(host, vm, session, delivered);
+  onReceipt(host, vm, session, delivered);
 }
 
 /** An older receipt can arrive late through the trunk. */
-function noteTaken(host: VmHost, vm: Vm, session: SessionId, position: Position): void {
+function onReceipt(host: VmHost, vm: Vm, session: SessionId, position: Position): void {
   vm.taken.set(session, Math.max(position, vm.taken.get(session) ?? 0));
   vm.takenSince ??= host.now;
-  forgetTaken(vm, session, position);
+  freeDeliveredOutput(vm, session, position);
 }
 
 export function noteEnded(vm: Vm, ended: readonly SessionId[]): void {
@@ -232,9 +246,13 @@ export function noteEnded(vm: Vm, ended: readonly SessionId[]): void {
 }
 
 function forgetSession(vm: Vm, session: SessionId): void {
-  const { switchOf, sent, racked, received, taken, ended, unbrokenTo } = vm;
-  for (const map of [switchOf, sent, racked, received, taken, ended, unbrokenTo])
-    map.delete(session);
+  vm.switchOf.delete(session);
+  vm.sent.delete(session);
+  vm.ackedInput.delete(session);
+  vm.received.delete(session);
+  vm.taken.delete(session);
+  vm.ended.delete(session);
+  vm.contiguousTo.delete(session);
 }
 
 /** After the inherited entries have run, ends their sessions that no switch lists. */
@@ -249,9 +267,9 @@ function endSession(host: VmHost, vm: Vm, session: SessionId, route: number): vo
   const hasEnded = vm.ended.has(session);
   forgetSession(vm, session);
   if (hasEnded) return;
-  const nothing = { position: 0, what: "reset", bytes: new Uint8Array(0) } as const;
+  const empty = { position: 0, what: "reset", bytes: new Uint8Array(0) } as const;
   const { vmBoot } = vm;
-  vm.inbox.push({ kind: "client", vm: host.config.vm, vmBoot, route, session, ...nothing });
+  vm.inbox.push({ kind: "client", vm: host.config.vm, vmBoot, route, session, ...empty });
 }
 
 /** Detects retransmissions. The machine does so too, but not for sessions that have ended. */
@@ -265,14 +283,14 @@ function endOf({ position, what, bytes }: MachineOutput | ClientFrame): number {
 }
 
 /** The client has everything below `position`. */
-export function forgetTaken(vm: Vm, session: SessionId, position: number): void {
+export function freeDeliveredOutput(vm: Vm, session: SessionId, position: number): void {
   const kept = vm.sent.get(session)?.filter((output) => endOf(output) > position) ?? [];
   if (kept.length === 0) vm.sent.delete(session);
   else vm.sent.set(session, kept);
 }
 
 /** Resends output that the client has not received. */
-function resume(host: VmHost, vm: Vm, session: SessionId, delivered: number): void {
+function retransmitOutput(host: VmHost, vm: Vm, session: SessionId, delivered: number): void {
   for (const output of vm.sent.get(session) ?? []) {
     if (endOf(output) > delivered) sendOutput(host, vm, output, vm.tookOverAt ?? vm.bootedAt);
   }

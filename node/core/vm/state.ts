@@ -1,4 +1,7 @@
-/** A running VM: its input log, held output and client sessions. */
+/**
+ * The state of a running VM: its input log, held output and client sessions. The host creates a
+ * `Vm` at each boot or takeover, and input.ts, output.ts and sessions.ts change it in place.
+ */
 import type { Generation, SwitchId, VmBoot } from "../identity.ts";
 import type { Entry, EntryPayload, MachineOutput, Position, SessionId } from "../machine/entry.ts";
 import type { FromSwitch } from "../switch/frames.ts";
@@ -9,33 +12,42 @@ import { drawId, type VmHost } from "./host.ts";
 export class Vm {
   readonly kind = "running";
   readonly vmBoot: VmBoot;
+  /** Seeds the guest's random generator in the boot entry. */
   readonly seed: Uint8Array;
   /** Highest entry in the log; at most one run of the machine is behind it. */
   last = 0;
   /** Highest entry executed. */
   exec = 0;
+  /** Guest time of the last entry, in microseconds. */
   lastT = 0;
   /** When virtual time was 0, on this host's clock. */
   bootedAt: Instant;
+  /** The machine is executing a batch of entries. */
   isBusy = false;
   /** As the last `MachineResult` reported it. */
   isStarting = false;
   isAnnounced = false;
+  /** The host may not accept input, for example because its lease has expired. */
   isSuspended = false;
   /** When `isSuspended` last changed, or the wait for a lease restarted. */
   suspendedAt: Instant;
+  /** Client frames that are not in the log yet. */
   inbox: (FromSwitch & { readonly kind: "client" })[] = [];
   /** Entries from the host itself that wait for the next batch. */
   injected: EntryPayload[] = [];
   /** Receipts that are not logged yet: how far each client has read the guest's output. */
   readonly taken = new Map<SessionId, number>();
+  /** When the oldest receipt in `taken` arrived. */
   takenSince: Instant | null = null;
+  /** Guest time at which the guest's timer fires, or null if none is armed. */
   timerAt: number | null = null;
   /** Entries in flight or with outputs held: when they were accepted. */
   readonly intakeAt = new Map<number, Instant>();
+  /** Output that waits for a flush or for the standby, in order. */
   held: MachineOutput[] = [];
-  /** Released and not yet taken by the client: sent again when a switch connects again. */
+  /** Released output without a receipt. It is retransmitted on a new route. */
   readonly sent = new Map<SessionId, MachineOutput[]>();
+  /** The switch that last carried each session. */
   readonly switchOf = new Map<SessionId, SwitchId>();
   /**
    * For each home switch, the route of its last `positions`. Client bytes on any other route are
@@ -43,13 +55,14 @@ export class Vm {
    */
   readonly routes = new Map<SiteNumber, number>();
   /** How far each client's stream has arrived without a gap on the current route (LAN6). */
-  readonly unbrokenTo = new Map<SessionId, Position>();
+  readonly contiguousTo = new Map<SessionId, Position>();
   /** Acknowledged input positions, repeated if the acknowledgement was lost (LAN7). */
-  readonly racked = new Map<SessionId, Position>();
+  readonly ackedInput = new Map<SessionId, Position>();
   /** Input positions that the machine has received, to drop retransmissions. */
   readonly received = new Map<SessionId, Position>();
   /** Recently ended sessions, oldest first, for which a switch may repeat a request. */
   readonly ended = new Set<SessionId>();
+  /** The generation in the last announcement. Null asks for a new announcement. */
   announcedGen: Generation | null = null;
   /** Replaces the host's generation while the VM runs on another host's copy. */
   overGen: Generation | null = null;
@@ -62,6 +75,7 @@ export class Vm {
   inheritedTo = 0;
   /** When this host took the VM over; null if it booted here. */
   tookOverAt: Instant | null = null;
+  /** The next batch reseeds the random generator. */
   isSeedDue = false;
   /** When this host last logged its wall clock; null if it has not since it became active. */
   wallAt: Instant | null = null;
@@ -74,6 +88,7 @@ export class Vm {
   }
 }
 
+/** 32 random bytes. */
 export function drawSeed(host: VmHost): Uint8Array {
   const hex = drawId(host) + drawId(host);
   return Uint8Array.from(hex.match(/../g) ?? [], (pair) => Number.parseInt(pair, 16));

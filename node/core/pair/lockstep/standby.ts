@@ -9,7 +9,7 @@ import {
   type RestoredMachine,
 } from "../../machine/entry.ts";
 import { mark } from "../../vm/host.ts";
-import { forgetTaken, noteEnded } from "../../vm/sessions.ts";
+import { freeDeliveredOutput, noteEnded } from "../../vm/sessions.ts";
 import type { BodyOf, EndedSession } from "../contract/frames.ts";
 import { reopenSession } from "../session/close.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
@@ -153,7 +153,7 @@ function rememberEnded(vm: RunningVm, { session, received, isReset }: EndedSessi
 /** Only the active host acknowledges. The standby keeps the positions for a takeover. */
 function noteReceived(vm: RunningVm, marks: readonly ReceiveMark[]): void {
   for (const { session, position } of marks) {
-    vm.racked.set(session, position);
+    vm.ackedInput.set(session, position);
     vm.received.set(session, position);
   }
 }
@@ -169,7 +169,7 @@ export function shadowResult(
   noteReceived(vm, result.receives);
   // This comes after `keepOutputs`, since the client may already have that output.
   for (const entry of entries) {
-    if (entry.kind === "sent-through") forgetTaken(vm, entry.session, entry.position);
+    if (entry.kind === "sent-through") freeDeliveredOutput(vm, entry.session, entry.position);
     if (entry.kind === "session" && entry.what === "reset") vm.sent.delete(entry.session);
   }
   noteEnded(vm, result.ended);

@@ -100,7 +100,7 @@ function becomeStandby(host: HostState, vm: RunningVm): void {
   vm.inbox = [];
   vm.injected = [];
   vm.routes.clear();
-  vm.unbrokenTo.clear();
+  vm.contiguousTo.clear();
   vm.switchOf.clear();
   host.shadow = Shadow.ofPassed(vm);
   host.vm = { kind: "none" };

@@ -34,7 +34,7 @@ export const DR_MUTATIONS: readonly Mutation[] = [
     only,
     edits: [
       {
-        file: "node/core/switch/follow.ts",
+        file: "node/core/switch/ranking.ts",
         find: "isAccepted: epochs > 0,",
         replace: "isAccepted: true,",
       },

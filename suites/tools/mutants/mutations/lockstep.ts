@@ -242,7 +242,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
       },
       {
         file: "node/core/switch/host-stream.ts",
-        find: "if (overlap < lengthOf(frame) && !isForeign)\n",
+        find: "if (overlap < lengthOf(frame) && !isFromOtherSide)\n",
         replace: 'if (overlap < lengthOf(frame) || frame.what === "data")\n',
       },
     ],

@@ -63,14 +63,14 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
       },
       {
         file: "node/core/vm/output.ts",
-        find: "  const free = stop === -1 ? vm.held : vm.held.slice(0, stop);\n",
+        find: "  const releasable = firstBlocked === -1 ? vm.held : vm.held.slice(0, firstBlocked);\n",
         replace:
-          "  const free = vm.held.filter(({ barrier, cause }) => barrier <= flushed && cause <= known);\n",
+          "  const releasable = vm.held.filter(({ barrier, cause }) => barrier <= flushed && cause <= known);\n",
       },
       {
         file: "node/core/vm/output.ts",
-        find: "    vm.held = stop === -1 ? [] : vm.held.slice(stop);\n",
-        replace: "    vm.held = vm.held.filter((one) => stop >= 0 && !free.includes(one));\n",
+        find: "    vm.held = firstBlocked === -1 ? [] : vm.held.slice(firstBlocked);\n",
+        replace: "    vm.held = vm.held.filter((one) => firstBlocked >= 0 && !releasable.includes(one));\n",
       },
     ],
   },
