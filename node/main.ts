@@ -55,7 +55,7 @@ function fatal(error: unknown): never {
 }
 
 function endAsked(why: string): never {
-  role?.farewell?.();
+  role?.beforeExit?.();
   return end("asked", why);
 }
 

@@ -1,4 +1,7 @@
-/** Runs a virtual machine whose disk is a block device that this process serves. */
+/**
+ * Runs a virtual machine under an emulator such as QEMU, on a block device that this process
+ * serves. `startEmulator` returns the same handle as `startSandbox`, so a caller treats both alike.
+ */
 import { type ChildProcess, spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Duplex } from "node:stream";
@@ -18,33 +21,33 @@ export interface EmulatorOptions
 export function startEmulator(options: EmulatorOptions): Sandbox {
   let child: ChildProcess | undefined;
   let ended: Promise<void> = Promise.resolve();
-  let isCut = false;
+  let isPowerCut = false;
   let isFrozen = false;
-  const run = ([file = "", ...args]: readonly string[], then?: () => void): void => {
-    if (isCut) return;
+  const run = ([file = "", ...args]: readonly string[], onSuccess?: () => void): void => {
+    if (isPowerCut) return;
     const env = { PATH: options.path, LC_ALL: "C.UTF-8" };
-    const own = spawn(file, args, { cwd: "/", env, stdio: ["pipe", "pipe", "pipe", "pipe"] });
-    child = own;
-    if (isFrozen) own.kill("SIGSTOP");
-    serveNbd(own.stdio[3] as Duplex, options.device);
-    own.on("error", (error) => options.onOutput(error.message));
-    for (const input of [own.stdout, own.stderr]) {
+    const spawned = spawn(file, args, { cwd: "/", env, stdio: ["pipe", "pipe", "pipe", "pipe"] });
+    child = spawned;
+    if (isFrozen) spawned.kill("SIGSTOP");
+    serveNbd(spawned.stdio[3] as Duplex, options.device);
+    spawned.on("error", (error) => options.onOutput(error.message));
+    for (const input of [spawned.stdout, spawned.stderr]) {
       createInterface({ input }).on("line", (line) => {
-        if (!isCut) options.onOutput(stripVTControlCharacters(line));
+        if (!isPowerCut) options.onOutput(stripVTControlCharacters(line));
       });
     }
     ended = new Promise((resolve) => {
-      own.once("close", (status, signal) => {
-        if (status === 0 && then !== undefined) then();
-        else if (!isCut) options.onExit(signal ?? `exit status ${status}`, signal === null);
+      spawned.once("close", (status, signal) => {
+        if (status === 0 && onSuccess !== undefined) onSuccess();
+        else if (!isPowerCut) options.onExit(signal ?? `exit status ${status}`, signal === null);
         resolve();
       });
     });
-    if (then === undefined) options.onStarted();
+    if (onSuccess === undefined) options.onStarted();
   };
   const boot = (): void => run(options.command);
   if (options.install === undefined) boot();
-  else run(options.install, () => isCut || options.onInstalled(boot));
+  else run(options.install, () => isPowerCut || options.onInstalled(boot));
   return {
     get ended() {
       return ended;
@@ -54,7 +57,7 @@ export function startEmulator(options: EmulatorOptions): Sandbox {
       isFrozen = isWanted;
     },
     cutPower() {
-      isCut = true;
+      isPowerCut = true;
       child?.stdio[3]?.destroy();
       child?.kill("SIGKILL");
     },

@@ -34,12 +34,14 @@ const OPTION_REPLY = { ack: 1, server: 2, info: 3, unsupported: 0x8000_0001 } as
 const COMMAND = { read: 0, write: 1, disconnect: 2, flush: 3 } as const;
 /** HAS_FLAGS, SEND_FLUSH and SEND_FUA. */
 const EXPORT_FLAGS = 0b1101;
+/** Force Unit Access: the write must be durable before it is acknowledged. */
 const FUA = 1;
 /** The protocol's default limit for one payload. */
 const PAYLOAD_MAX = 32 * 1_024 * 1_024;
 
 /** Yielded to be resumed after `RETRY_MS`. */
 const WAIT = -1;
+/** How often a request is retried while the device throws `NotReadable`. */
 export const RETRY_MS = 5;
 
 /** Yields the number of bytes that it needs next. Returns when the connection must end. */
@@ -47,7 +49,7 @@ type Reader<Result = void> = Generator<number, Result, Buffer>;
 
 /** Serves one client until it disconnects or breaks the protocol. */
 export function serveNbd(socket: Duplex, device: NbdDevice): void {
-  const reader = converse(socket, device);
+  const reader = serveConnection(socket, device);
   let wanted = reader.next();
   let chunks: Buffer[] = [];
   let length = 0;
@@ -89,7 +91,7 @@ function* whenReadable(act: () => void): Reader {
   }
 }
 
-function* converse(socket: Duplex, device: NbdDevice): Reader {
+function* serveConnection(socket: Duplex, device: NbdDevice): Reader {
   socket.write(Buffer.from([...Buffer.from(`NBDMAGIC${OPTION_MAGIC}`), 0, FIXED_NEWSTYLE]));
   yield 4;
   if (yield* negotiate(socket, device)) yield* transmit(socket, device);
@@ -99,7 +101,8 @@ function* converse(socket: Duplex, device: NbdDevice): Reader {
 function* negotiate(socket: Duplex, { size }: NbdDevice): Reader<boolean> {
   for (;;) {
     const head = yield 16;
-    const [option, length] = [head.readUInt32BE(8), head.readUInt32BE(12)];
+    const option = head.readUInt32BE(8);
+    const length = head.readUInt32BE(12);
     if (head.toString("latin1", 0, 8) !== OPTION_MAGIC || length > PAYLOAD_MAX) return false;
     yield length;
     const reply = (type: number, data = Buffer.alloc(0)): void => {
@@ -126,7 +129,8 @@ function* negotiate(socket: Duplex, { size }: NbdDevice): Reader<boolean> {
 function* transmit(socket: Duplex, device: NbdDevice): Reader {
   for (;;) {
     const head = yield 28;
-    const [command, length] = [head.readUInt16BE(6), head.readUInt32BE(24)];
+    const command = head.readUInt16BE(6);
+    const length = head.readUInt32BE(24);
     const offset = Number(head.readBigUInt64BE(16));
     const isValid = head.readUInt32BE(0) === REQUEST_MAGIC && length <= PAYLOAD_MAX;
     if (!isValid || command === COMMAND.disconnect) return;

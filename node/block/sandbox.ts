@@ -1,4 +1,8 @@
-/** Runs an unmodified program on ext4 on a block device that this process serves. */
+/**
+ * Runs an unmodified program on ext4 on a block device that this process serves. `startSandbox`
+ * starts the script of sandbox-script.ts in private namespaces, and returns a handle that can
+ * freeze the program or cut its power.
+ */
 import { spawn } from "node:child_process";
 import { createInterface } from "node:readline";
 import type { Duplex, Readable } from "node:stream";
@@ -47,10 +51,11 @@ export function startSandbox(options: SandboxOptions): Sandbox {
     stdio: ["pipe", "pipe", "pipe", "pipe", "pipe"],
   });
   // Node's pipes are socket pairs, so fd 3 carries both directions.
-  const [disk, reports] = [child.stdio[3] as Duplex, child.stdio[4] as Readable];
+  const disk = child.stdio[3] as Duplex;
+  const reports = child.stdio[4] as Readable;
   let how = "the sandbox ended";
   let hasExitStatus = false;
-  let isCut = false;
+  let isPowerCut = false;
   let isFrozen = false;
   const end = (): void => {
     disk.destroy();
@@ -60,7 +65,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   child.stdin.on("error", end);
   child.on("error", (error) => options.onOutput(error.message));
   for (const input of [child.stdout, child.stderr]) {
-    createInterface({ input }).on("line", (line) => isCut || options.onOutput(line));
+    createInterface({ input }).on("line", (line) => isPowerCut || options.onOutput(line));
   }
   createInterface({ input: reports }).on("line", (line) => {
     if (line === "mounted") return options.onMounted();
@@ -72,7 +77,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
     ended: new Promise((resolve) => {
       child.once("close", () => {
         end();
-        if (!isCut) options.onExit(how, hasExitStatus);
+        if (!isPowerCut) options.onExit(how, hasExitStatus);
         resolve();
       });
     }),
@@ -82,7 +87,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
       isFrozen = isWanted;
     },
     cutPower() {
-      isCut = true;
+      isPowerCut = true;
       end();
     },
   };

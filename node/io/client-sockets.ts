@@ -1,24 +1,24 @@
 /** A switch's TCP side: the VMs' client-facing addresses, and client sockets by session number. */
+
 import { randomInt } from "node:crypto";
 import { createServer, type Socket } from "node:net";
 import type { VmId } from "../core/identity.ts";
 import { unreachable } from "../core/invariant.ts";
-import type { Position, SessionId } from "../core/machine/entry.ts";
-import type { SwitchEffect, SwitchEvent } from "../core/switch/contract.ts";
+import type { SessionId } from "../core/machine/entry.ts";
+import type { SwitchEffect } from "../core/switch/contract.ts";
 import { SESSIONS_OF_SITE, type SiteNumber, sessionOf } from "../core/switch/home.ts";
 import type { Endpoint } from "../ports/process-file.ts";
-import type { Unstamped } from "./clock.ts";
+import { batchEvents, type SwitchInput } from "./client-events.ts";
 import { bind } from "./handshake-server.ts";
 
-export type SwitchInput = Unstamped<SwitchEvent>;
 export type ClientEffect = Extract<SwitchEffect, { readonly session: SessionId }>;
 
 /**
  * Session numbers count up from a random multiple of this step, so that a restarted switch is
  * unlikely to reuse one.
  */
-const BEGIN_STEP = 2 ** 12;
-const BEGINS = SESSIONS_OF_SITE / BEGIN_STEP;
+const FIRST_SESSION_STEP = 2 ** 12;
+const FIRST_SESSION_CHOICES = SESSIONS_OF_SITE / FIRST_SESSION_STEP;
 
 /**
  * TCP keepalive delay, the same as Redis's. A client that loses power sends no FIN, so its session
@@ -26,11 +26,8 @@ const BEGINS = SESSIONS_OF_SITE / BEGIN_STEP;
  */
 const KEEP_ALIVE_MS = 300_000;
 
+/** V8 keeps typed arrays up to this size on its heap. */
 const ON_HEAP_BYTES_MAX = 64;
-/** Like TCP's delayed ACK. The delay only makes the VM retain delivered bytes a little longer. */
-const DRAINED_DELAY_MS = 40;
-const DRAINED_BYTES_MAX = 256 * 1024;
-
 /** Binds a VM's client-facing address. @throws EndProcess addressTaken */
 export function listenForClients(endpoint: Endpoint, accept: (socket: Socket) => void) {
   const keepAlive = { keepAlive: true, keepAliveInitialDelay: KEEP_ALIVE_MS };
@@ -47,7 +44,7 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
   const sockets = new Map<SessionId, Socket>();
   /** Sessions that the switch core has paused. */
   const paused = new Set<SessionId>();
-  let next = randomInt(BEGINS) * BEGIN_STEP;
+  let next = randomInt(FIRST_SESSION_CHOICES) * FIRST_SESSION_STEP;
   let isStopped = false;
 
   function accept(vm: VmId, socket: Socket): void {
@@ -108,39 +105,6 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
     resumeIntake(): void {
       isStopped = false;
       for (const [session, socket] of sockets) if (!paused.has(session)) socket.resume();
-    },
-  };
-}
-
-/** Batches the events of client sockets, so that the switch sends its host fewer packets. */
-function batchEvents(step: (input: SwitchInput) => void) {
-  const queue: SwitchInput[] = [];
-  const positions = new Map<SessionId, Position>();
-  let unreportedBytes = 0;
-
-  function stepAll(): void {
-    for (const input of queue.splice(0)) step(input);
-  }
-
-  /** Events of one pass of the event loop are handled together, in order. */
-  function dispatch(input: SwitchInput): void {
-    if (queue.push(input) === 1) setImmediate(stepAll);
-  }
-
-  function reportDrained(): void {
-    for (const [session, upTo] of positions) dispatch({ kind: "client-drained", session, upTo });
-    positions.clear();
-    unreportedBytes = 0;
-  }
-
-  return {
-    dispatch,
-    /** A socket accepted `length` more bytes. Only each session's newest position is reported. */
-    drained: (session: SessionId, upTo: Position, length: number): void => {
-      if (positions.size === 0) setTimeout(reportDrained, DRAINED_DELAY_MS);
-      positions.set(session, upTo);
-      unreportedBytes += length;
-      if (unreportedBytes > DRAINED_BYTES_MAX) reportDrained();
     },
   };
 }

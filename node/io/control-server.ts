@@ -27,6 +27,7 @@ import type { Link } from "./link.ts";
 import type { Fields, Reporter } from "./reporter.ts";
 import type { RunningRole } from "./running-process.ts";
 
+/** Far above the largest request. */
 const REQUEST_BYTES_MAX = 4_096;
 /** Above the number of links that any cluster has to its switches. */
 const LINKS_MAX = 64;
@@ -100,9 +101,9 @@ export function serveControl(options: ControlOptions): Promise<HandshakeServer> 
     kind: "text",
     frameBytesMax: REQUEST_BYTES_MAX,
     admit: ({ role }) => (role === "harness" ? { ok: true, value: null } : refuse("wrong role")),
-    greeted(_hello, createOn) {
+    connected(_hello, openLink) {
       const follow = (event: object): void => link.send(JSON.stringify(event));
-      const link = createOn({
+      const link = openLink({
         message: (data) => take(link, data),
         closed: () => reporter.unfollow(follow),
       });
@@ -157,7 +158,7 @@ function handle(
       answer({ role: file.role, pid: process.pid, ...role?.status(asked.vm) });
       return;
     case "stop":
-      role?.farewell?.();
+      role?.beforeExit?.();
       answer({});
       // Let the reply go out first.
       setImmediate(exit);

@@ -1,4 +1,7 @@
-/** Maintains one connection to an address: dials, handshakes, and redials while it is down. */
+/**
+ * Maintains one connection to an address: dials, handshakes, and redials while it is down. The
+ * caller of `startDialler` gets each new connection through `connected`, and opens a `Link` on it.
+ */
 import { connect, type Socket } from "node:net";
 import { WebSocket } from "ws";
 import type { Endpoint } from "../ports/process-file.ts";
@@ -26,11 +29,11 @@ export interface DiallerOptions {
   /** Shared with other diallers of the same address. */
   readonly queue?: DialQueue | undefined;
   /** Called when the handshake completes. The dialler redials once this link has closed. */
-  greeted(createOn: (handlers: LinkHandlers) => Link): void;
+  connected(openLink: (handlers: LinkHandlers) => Link): void;
   /** A dial was refused, or accepted and closed before the other side's hello. */
   refused?(): void;
   /** The remote side failed the handshake check. `why` comes from a small fixed set. */
-  foreign(why: string): void;
+  wrongPeer(why: string): void;
 }
 
 export interface Dialler {
@@ -123,11 +126,11 @@ function handshake(
     });
     socket.once("message", (data: Buffer, isBinary: boolean) => {
       if (isEnded) return;
-      const hello = isBinary ? refuse("no hello") : judge(data, options);
+      const hello = isBinary ? refuse("no hello") : checkHello(data, options);
       end(hello.ok ? "connected" : "unanswered");
-      if (!hello.ok) return options.foreign(hello.why);
+      if (!hello.ok) return options.wrongPeer(hello.why);
       const { series } = hello.value;
-      options.greeted((handlers) => createLink({ socket, carrier, series }, "binary", handlers));
+      options.connected((handlers) => createLink({ socket, carrier, series }, "binary", handlers));
     });
   }
 }
@@ -144,7 +147,7 @@ function openSocket(carrier: Socket, { endpoint, frameBytesMax }: DiallerOptions
 }
 
 /** Accepts only the hello of the expected peer. */
-function judge(data: Buffer, { self, peer }: DiallerOptions): Parsed<Hello> {
+function checkHello(data: Buffer, { self, peer }: DiallerOptions): Parsed<Hello> {
   const hello = parseOwnHello(data.toString(), self);
   if (!hello.ok) return hello;
   const { role, name, path } = hello.value;

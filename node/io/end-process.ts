@@ -1,3 +1,7 @@
+/**
+ * Fatal errors of a node's process. Code throws `EndProcess`, and node/main.ts exits with its
+ * status.
+ */
 import type { ExitName } from "../wire/control.ts";
 
 /** A fatal error with a known cause. The process exits with the status that `exit` names. */

@@ -189,7 +189,7 @@ function openFile(path: string): number {
 
 /** Syncs the folder even for an existing file: its creator may have been killed before it did. */
 function openDurably(path: string): number {
-  const file = openOrMake(path);
+  const file = openOrCreate(path);
   try {
     syncFolder(dirname(path));
     return file;
@@ -199,7 +199,7 @@ function openDurably(path: string): number {
   }
 }
 
-function openOrMake(path: string): number {
+function openOrCreate(path: string): number {
   try {
     return openSync(path, "r+");
   } catch (error: unknown) {

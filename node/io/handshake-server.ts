@@ -39,7 +39,7 @@ export interface HandshakeServerOptions {
   /** Checks role, name and path. Cluster and secret are already verified. */
   readonly admit: (hello: Hello) => Parsed<null>;
   /** Called when the handshake completes, in the event loop turn that received the peer's hello. */
-  greeted(hello: Hello, createOn: (handlers: LinkHandlers) => Link): void;
+  connected(hello: Hello, openLink: (handlers: LinkHandlers) => Link): void;
   /** A connection was rejected. `why` comes from a small fixed set. */
   refused(why: string): void;
 }
@@ -63,13 +63,13 @@ export async function listenWithHandshake(
   const pending = new Map<Duplex, NodeJS.Timeout>();
   const pendingMax = Math.max(PENDING_MAX, options.handshakes ?? 0);
   const open = new Set<Duplex>();
-  const leave = (socket: Duplex): void => {
+  const endPending = (socket: Duplex): void => {
     clearTimeout(pending.get(socket));
     pending.delete(socket);
   };
-  const turnAway = (socket: Duplex, why: string): void => {
+  const reject = (socket: Duplex, why: string): void => {
     if (pending.has(socket)) options.refused(why);
-    leave(socket);
+    endPending(socket);
     socket.destroy();
   };
   http.on("connection", (socket: Socket) => {
@@ -77,11 +77,11 @@ export async function listenWithHandshake(
     socket.on("error", () => undefined);
     socket.once("close", () => {
       open.delete(socket);
-      leave(socket);
+      endPending(socket);
     });
     const oldest = pending.keys().next().value;
-    if (pending.size >= pendingMax && oldest !== undefined) turnAway(oldest, "crowded out");
-    pending.set(socket, setTimeout(turnAway, HELLO_WITHIN_MS, socket, "no hello in time"));
+    if (pending.size >= pendingMax && oldest !== undefined) reject(oldest, "crowded out");
+    pending.set(socket, setTimeout(reject, HELLO_WITHIN_MS, socket, "no hello in time"));
   });
   http.on("request", (_request, response) => {
     options.refused("no upgrade");
@@ -94,7 +94,7 @@ export async function listenWithHandshake(
       return;
     }
     sockets.handleUpgrade(request, socket, head, (ws) => {
-      handshake(ws, request.socket, options, { leave, turnAway });
+      handshake(ws, request.socket, options, { endPending, reject });
     });
   });
   await bind(http, options.endpoint);
@@ -106,39 +106,39 @@ export async function listenWithHandshake(
   };
 }
 
-interface Pending {
-  readonly leave: (socket: Duplex) => void;
-  readonly turnAway: (socket: Duplex, why: string) => void;
+interface PendingSockets {
+  readonly endPending: (socket: Duplex) => void;
+  readonly reject: (socket: Duplex, why: string) => void;
 }
 
 function handshake(
   ws: WebSocket,
   socket: Socket,
   options: HandshakeServerOptions,
-  { leave, turnAway }: Pending,
+  { endPending, reject }: PendingSockets,
 ): void {
-  const onError = (): void => turnAway(socket, "malformed");
+  const onError = (): void => reject(socket, "malformed");
   // Counted from the start of the connection, so the 4 KiB include the upgrade request.
   const onData = (): void => {
-    if (socket.bytesRead > HELLO_BYTES_MAX) turnAway(socket, "too much before the hello");
+    if (socket.bytesRead > HELLO_BYTES_MAX) reject(socket, "too much before the hello");
   };
   ws.on("error", onError);
   // Runs before the WebSocket's own reader sees the bytes.
   socket.prependListener("data", onData);
   ws.once("message", (data: Buffer, isBinary: boolean) => {
     if (socket.destroyed) return;
-    const hello = isBinary ? null : judge(data.toString(), options);
-    if (hello === null || !hello.ok) return turnAway(socket, hello?.why ?? "no hello");
-    leave(socket);
+    const hello = isBinary ? null : checkHello(data.toString(), options);
+    if (hello === null || !hello.ok) return reject(socket, hello?.why ?? "no hello");
+    endPending(socket);
     socket.off("data", onData);
     ws.off("error", onError);
     ws.send(encodeHello({ ...options.self, path: hello.value.path }));
     const carried = { socket: ws, carrier: socket, series: hello.value.series };
-    options.greeted(hello.value, (handlers) => createLink(carried, options.kind, handlers));
+    options.connected(hello.value, (handlers) => createLink(carried, options.kind, handlers));
   });
 }
 
-function judge(text: string, { self, admit }: HandshakeServerOptions): Parsed<Hello> {
+function checkHello(text: string, { self, admit }: HandshakeServerOptions): Parsed<Hello> {
   const hello = parseOwnHello(text, self);
   if (!hello.ok) return hello;
   const admitted = admit(hello.value);
@@ -162,5 +162,7 @@ export function bind(server: Server, { address, port }: Endpoint): Promise<void>
 /** Each address once, since the links of several peers may share one listener. */
 export function listenersOf(ends: readonly { readonly listen: Endpoint | null }[]): Endpoint[] {
   const all = ends.flatMap(({ listen }) => listen ?? []);
-  return [...new Map(all.map((it) => [`${it.address} ${it.port}`, it])).values()];
+  return [
+    ...new Map(all.map((endpoint) => [`${endpoint.address} ${endpoint.port}`, endpoint])).values(),
+  ];
 }

@@ -37,10 +37,10 @@ export async function acceptHosts<Frame>(
     kind: "binary",
     frameBytesMax: FRAME_BYTES_MAX,
     admit: ({ role }) => (role === "host" ? { ok: true, value: null } : refuse("wrong role")),
-    greeted({ name }, createOn) {
+    connected({ name }, openLink) {
       lastConn += 1;
       const conn = lastConn;
-      const link = createOn({
+      const link = openLink({
         message(data) {
           const parsed = options.parse(data);
           if (parsed.ok) return options.frame(conn, parsed.value);

@@ -89,14 +89,14 @@ interface Waiting {
  * Limits a flush to the size of a mirror round. Otherwise a slow disk could complete nothing for so
  * long that it is declared failed.
  */
-const OPS_A_FLUSH = 256;
+const OPS_PER_FLUSH = 256;
 
 /** How many leading commits fit in one flush. Always at least one. */
 function countForFlush(commits: readonly Waiting[]): number {
   let size = 0;
   const rest = commits.findIndex(({ ops }, index) => {
     size += ops.length;
-    return index > 0 && size > OPS_A_FLUSH;
+    return index > 0 && size > OPS_PER_FLUSH;
   });
   return rest === -1 ? commits.length : rest;
 }

@@ -20,6 +20,7 @@ import type { WanLinks } from "./wan-links.ts";
 
 /** Ids given to the core at a time. */
 const IDS_AT_ONCE = 32;
+/** A random id has 128 bits. */
 const ID_BYTES = 16;
 
 export interface SteppedCore {
@@ -178,14 +179,16 @@ function sendToDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop):
       const { token, ops } = effect;
       // Send frames first, so that the peer's disk works in parallel with this one.
       links.flush();
-      disk.commit(ops, (code) => loop.dispatch(endOf(token, code)));
+      disk.commit(ops, (code) => loop.dispatch(diskResultOf(token, code)));
       return;
     }
     case "read-volumes": {
       const { token } = effect;
       const done: Parameters<HostDisk["readAll"]>[0] = (read) =>
         loop.dispatch(
-          "error" in read ? endOf(token, read.error) : { kind: "volumes-read", token, ...read },
+          "error" in read
+            ? diskResultOf(token, read.error)
+            : { kind: "volumes-read", token, ...read },
         );
       disk.readAll(done, effect.only);
       return;
@@ -194,7 +197,9 @@ function sendToDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop):
       const { token } = effect;
       disk.readBlocks(effect.volume, effect.lbas, (read) =>
         loop.dispatch(
-          "error" in read ? endOf(token, read.error) : { kind: "blocks-read", token, blocks: read },
+          "error" in read
+            ? diskResultOf(token, read.error)
+            : { kind: "blocks-read", token, blocks: read },
         ),
       );
       return;
@@ -233,16 +238,19 @@ function maintainDisk(effect: DiskUpkeepEffect, disk: HostDisk, { dispatch }: Lo
   }
 }
 
+/** The peer frames that show that the disks may still change. */
 const WORK: ReadonlySet<string> = new Set(["write", "wrote", "sums", "copy", "copied"]);
 
-function isWork(it: HostInput | HostEffect): boolean {
-  if (it.kind === "peer-frame" || it.kind === "send-peer") {
-    return WORK.has(it.frame.body.kind);
+function isWork(action: HostInput | HostEffect): boolean {
+  if (action.kind === "peer-frame" || action.kind === "send-peer") {
+    return WORK.has(action.frame.body.kind);
   }
-  return it.kind === "commit" || it.kind === "machine-run" || it.kind === "machine-result";
+  return (
+    action.kind === "commit" || action.kind === "machine-run" || action.kind === "machine-result"
+  );
 }
 
-function endOf(token: number, code: string | null): HostInput {
+function diskResultOf(token: number, code: string | null): HostInput {
   return code === null ? { kind: "disk-done", token } : { kind: "disk-failed", token, code };
 }
 

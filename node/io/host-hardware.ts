@@ -15,6 +15,7 @@ import { FaultyDevice } from "./faulty-device.ts";
 import { type FileDevice, openFileDevice } from "./file-device.ts";
 import type { Reporter } from "./reporter.ts";
 
+/** How soon the harness learns of a fault's effect, which is the fault's evidence. */
 const REPORT_EVERY_MS = 50;
 
 export class HostHardware {
@@ -27,7 +28,7 @@ export class HostHardware {
   /**
    * The next affected call is reported at once, since the host may crash before the timer fires.
    */
-  #isProofDue = false;
+  #isReportDue = false;
   #reported: HardwareReport = { diskCalls: 0, driftMs: 0, jumpMs: 0 };
   #timer: NodeJS.Timeout | null = null;
 
@@ -40,8 +41,8 @@ export class HostHardware {
   openDisk(path: string, destageSeed: number | null): FileDevice {
     const device = new FaultyDevice(openFileDevice(path, destageSeed), () => {
       this.#diskCalls += 1;
-      if (this.#isProofDue) this.#report();
-      this.#isProofDue = false;
+      if (this.#isReportDue) this.#report();
+      this.#isReportDue = false;
     });
     if (this.#faults.disk.kind !== "misdirected") device.setFault(this.#faults.disk);
     this.#disks.set(path, device);
@@ -57,7 +58,7 @@ export class HostHardware {
       this.#timer = setInterval(() => this.#report(), REPORT_EVERY_MS).unref();
     this.clock.set(faults.clock, monotonicMs());
     if (!isDiskChanged) return;
-    this.#isProofDue = true;
+    this.#isReportDue = true;
     for (const [index, device] of [...this.#disks.values()].entries()) {
       // The offsets of a misdirected write refer to the first file.
       const isSpared = index > 0 && faults.disk.kind === "misdirected";

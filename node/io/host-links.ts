@@ -86,9 +86,9 @@ export class HostLinks {
           hello.role === "host" && placeOf(hello) !== undefined
             ? { ok: true, value: null }
             : refuse("no path of ours"),
-        greeted: (hello, createOn) => {
+        connected: (hello, openLink) => {
           const place = placeOf(hello);
-          if (place !== undefined) this.#attach(place, createOn);
+          if (place !== undefined) this.#attach(place, openLink);
         },
         refused: (why) => reportRefusal(reporter, "refused", why),
       });
@@ -103,12 +103,12 @@ export class HostLinks {
         self,
         frameBytesMax: place.kind === "path" ? PEER_FRAME_BYTES_MAX : FRAME_BYTES_MAX,
         redialMs: file.timing.redial,
-        greeted: (createOn) => this.#attach(place, createOn),
+        connected: (openLink) => this.#attach(place, openLink),
         refused: () => {
           if (place.kind !== "path") return;
           this.#events.changed(place, { kind: "path-refused", path: place.id });
         },
-        foreign: (why) => reportRefusal(reporter, `answer on ${keyOf(place)}`, why),
+        wrongPeer: (why) => reportRefusal(reporter, `answer on ${keyOf(place)}`, why),
       });
     for (const path of file.paths) {
       if (path.dial === null) continue;
@@ -162,10 +162,10 @@ export class HostLinks {
   }
 
   /** Replaces an older connection of the same place. */
-  #attach(place: Place, createOn: (handlers: LinkHandlers) => Link): void {
+  #attach(place: Place, openLink: (handlers: LinkHandlers) => Link): void {
     this.#lastConn += 1;
     const conn = this.#lastConn;
-    const link = createOn({
+    const link = openLink({
       message: (data) => this.#take(conn, data),
       closed: () => {
         if (!this.#byNumber.delete(conn)) return;

@@ -1,27 +1,15 @@
 /** The `host` role: wires up the connections and each VM's disk, machine and core. */
 
-import { statfsSync, statSync } from "node:fs";
-import { totalmem } from "node:os";
-import { dirname } from "node:path";
-import { MIB, Reservations } from "../core/admission/reservations.ts";
+import { Reservations } from "../core/admission/reservations.ts";
 import type { HostFile } from "../ports/process-file.ts";
-import { monotonicMs } from "./clock.ts";
+import { measureCapacity } from "./host-capacity.ts";
 import { HostHardware } from "./host-hardware.ts";
 import { HostLinks } from "./host-links.ts";
+import { quiesce } from "./host-quiesce.ts";
 import { type Hosted, hostVm } from "./hosted-vm.ts";
 import type { Fields } from "./reporter.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
 import { startTicker } from "./ticker.ts";
-
-/**
- * A host is quiescent once no work has started for the longer of these two periods. That is at
- * least twice the preset's longest round trip, which is two heartbeat intervals.
- */
-const QUIET_MS_MIN = 50;
-const QUIET_HEARTBEATS = 4;
-/** How long to wait for the peer's write acknowledgements, since a dead peer never sends them. */
-const PEER_MS_MAX = 2_000;
-const QUIESCE_POLL_MS = 5;
 
 /**
  * Returns once the addresses are bound, the disks open, the cores started and the guests compiled.
@@ -58,7 +46,7 @@ export async function runHost(options: RoleOptions<HostFile>): Promise<RunningRo
   await links.listen();
   for (const { driver } of hosted) driver.start();
   links.dial();
-  const takeLag = startTicker(file.timing.tick, () => {
+  const readLag = startTicker(file.timing.tick, () => {
     for (const { driver } of hosted) driver.dispatch({ kind: "tick" });
   });
   await loaded;
@@ -75,10 +63,10 @@ export async function runHost(options: RoleOptions<HostFile>): Promise<RunningRo
     },
     machine: (name) => find(name)?.machine,
     hardware,
-    farewell() {
-      for (const vm of hosted) vm.farewell();
+    beforeExit() {
+      for (const vm of hosted) vm.beforeExit();
     },
-    status: (name) => ({ ...statusOf(find(name)), lag: takeLag(), marks: reporter.marks() }),
+    status: (name) => ({ ...statusOf(find(name)), lag: readLag(), marks: reporter.marks() }),
   };
 }
 
@@ -101,60 +89,4 @@ function statusOf(hosted: Hosted | undefined): Fields {
     positions: { durable, completed },
     memory: { rss: memory.rss, heapUsed: memory.heapUsed, external: memory.external },
   };
-}
-
-/** Holds client data at the switches and lets accepted input finish on both hosts. */
-function quiesce(
-  hosted: readonly Hosted[],
-  links: HostLinks,
-  beatMs: number,
-  done: (fields: Fields) => void,
-): void {
-  links.setSwitches("paused");
-  for (const { machine } of hosted) machine.native?.setHeld(true);
-  const quietMs = Math.max(QUIET_MS_MIN, QUIET_HEARTBEATS * beatMs);
-  const askedAt = monotonicMs();
-  const poll = setInterval(() => {
-    const since = Math.max(askedAt, ...hosted.map(({ driver }) => driver.workedAt));
-    const isPatient = monotonicMs() - askedAt < PEER_MS_MAX;
-    const isIdle = hosted.every(
-      ({ core, device, disk, machine }) =>
-        device.isIdle &&
-        disk.isIdle &&
-        machine.isIdle &&
-        !(isPatient && core.peek().hasPendingWrites),
-    );
-    if (!isIdle || monotonicMs() - since < quietMs) return;
-    clearInterval(poll);
-    done({ quietMs });
-  }, QUIESCE_POLL_MS);
-}
-
-const STAT_BLOCK = 512;
-
-/**
- * Sets what this host can offer its VMs: the configured hardware, but no more than the machine has.
- * Call it before admitting `vm`.
- */
-function measureCapacity(file: HostFile, reservations: Reservations, vm: string): void {
-  const { memoryMiB = Infinity, diskMiB = Infinity } = file.hardware ?? {};
-  const memory = Math.min(totalmem(), process.constrainedMemory() || Infinity);
-  const files = file.vms
-    .filter((it) => it.vm === vm || reservations.holds(it.vm))
-    .map(({ diskFile = file.diskFile }) => diskFile);
-  reservations.capacity = {
-    memoryMiB: Math.min(memoryMiB, Math.floor(memory / MIB)),
-    diskMiB: Math.min(diskMiB, Math.floor(spaceFor(files, dirname(file.diskFile)) / MIB)),
-  };
-}
-
-/** Disk files are sparse, so their room is what they occupy plus the free space. In bytes. */
-function spaceFor(files: readonly string[], folder: string): number {
-  try {
-    const { bavail, bsize } = statfsSync(folder);
-    return files.reduce((sum, path) => sum + statSync(path).blocks * STAT_BLOCK, bavail * bsize);
-  } catch {
-    // A file system that cannot be examined offers no space.
-    return 0;
-  }
 }

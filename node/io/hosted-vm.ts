@@ -1,17 +1,15 @@
-/** One VM on a real host: its disk file, machine thread, core and driver. */
+/**
+ * Assembles one VM on a real host: its disk file, machine, core and driver. host-process.ts calls
+ * `hostVm` once for each VM, and starts the drivers when its addresses are bound.
+ */
 
-import { createHash } from "node:crypto";
-import { readFileSync, writeFileSync } from "node:fs";
 import type { Reservations } from "../core/admission/reservations.ts";
-import type { Page } from "../core/disk/page.ts";
 import { withDisasterRecovery } from "../core/dr/host/dr-host.ts";
-import { type MachineBuild, NATIVE_ENGINE } from "../core/machine/entry.ts";
-import type { HostConfig } from "../core/pair/contract/contract.ts";
 import { createHost, type HostCore } from "../core/pair/host/host.ts";
-import { ABI_VERSION } from "../machine/abi.ts";
 import type { HostFile, NativeFile, VmFile } from "../ports/process-file.ts";
-import { codeOf, EndProcess } from "./end-process.ts";
+import { recordCleanStop, wasStoppedCleanly } from "./clean-stop.ts";
 import type { FileDevice } from "./file-device.ts";
+import { configOf, readGuest } from "./host-config.ts";
 import { type HostDisk, openHostDisk } from "./host-disk.ts";
 import { createHostDriver, type HostDriver, type SteppedCore } from "./host-driver.ts";
 import type { HostHardware } from "./host-hardware.ts";
@@ -27,8 +25,6 @@ import type { RoleOptions } from "./running-process.ts";
 import { createSaver } from "./saved-blocks.ts";
 import { WanLinks } from "./wan-links.ts";
 
-const STOPPED = ".stopped";
-
 export interface Hosted {
   readonly vm: string;
   readonly peer: string;
@@ -38,7 +34,7 @@ export interface Hosted {
   readonly machine: MachineClient;
   readonly driver: HostDriver;
   /** Call this just before a requested exit. */
-  farewell(): void;
+  beforeExit(): void;
 }
 
 interface HostingOptions extends RoleOptions<HostFile> {
@@ -76,13 +72,13 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
   const ports = { wan, clock: options.hardware.clock, disk, links, machine, reporter, save };
   const driver: HostDriver = createHostDriver({ core: observed(core, machine), vm, ...ports });
   if (file.dr !== undefined) await wan.open(file.dr, options.self);
-  const farewell = (): void => {
+  const beforeExit = (): void => {
     const { torn, isClean = false } = disk.contents;
     // Blocks that an earlier crash tore may still await repair.
     if (device.isIdle && (isClean || torn.length === 0))
       recordCleanStop(diskFile, core.peek().page);
   };
-  return { vm, peer, core, device, disk, machine, driver, farewell };
+  return { vm, peer, core, device, disk, machine, driver, beforeExit };
 }
 
 interface NativeWiring {
@@ -110,27 +106,6 @@ function nativeClientOf(
   });
 }
 
-/**
- * Records a stop with no write in flight, in a file beside the disk. No block can be torn then, so
- * the next start treats a checksum mismatch as corruption. The file names the start that it ended,
- * and so expires with the next one.
- */
-function recordCleanStop(diskFile: string, { startId }: Page): void {
-  try {
-    writeFileSync(diskFile + STOPPED, `${startId}\n`, { flush: true });
-  } catch {
-    // Without the record, the stop counts as a crash.
-  }
-}
-
-function wasStoppedCleanly(diskFile: string, page: Page | null): boolean {
-  try {
-    return page !== null && readFileSync(diskFile + STOPPED, "utf8") === `${page.startId}\n`;
-  } catch {
-    return false;
-  }
-}
-
 function observed(core: HostCore, { native }: MachineClient): SteppedCore {
   if (native === undefined) return core;
   return {
@@ -139,57 +114,5 @@ function observed(core: HostCore, { native }: MachineClient): SteppedCore {
       native.observe(core.peek(), event.now);
       return effects;
     },
-  };
-}
-
-function readGuest(path: string): Uint8Array {
-  try {
-    return new Uint8Array(readFileSync(path));
-  } catch (error: unknown) {
-    throw new EndProcess("badFile", `guest ${path}: ${codeOf(error)}`, error);
-  }
-}
-
-function buildOf(vm: VmFile, { hardware }: HostFile): MachineBuild {
-  const { guest, guestName, native, memoryPages } = vm;
-  return {
-    guest: createHash("sha256")
-      .update(native?.name ?? readGuest(guest))
-      .digest("hex"),
-    ...(guestName === undefined ? {} : { guestName }),
-    abi: ABI_VERSION,
-    memoryPages,
-    engine: native === undefined ? `V8 ${process.versions.v8}` : NATIVE_ENGINE,
-    processor: hardware?.processor ?? process.arch,
-  };
-}
-
-function configOf(vm: VmFile, file: HostFile): HostConfig {
-  const peer = vm.hosts.find((name) => name !== file.host);
-  if (peer === undefined)
-    throw new EndProcess("badFile", "vms.0.hosts: must name another host too");
-  return {
-    cluster: file.cluster,
-    vm: vm.vm,
-    host: file.host,
-    peer,
-    volumes: vm.volumes,
-    paths: file.paths
-      .filter((path) => path.peer === peer)
-      .map(({ id, role, dial }) => ({ id, role, dials: dial !== null })),
-    services: file.services.map(({ id }) => id),
-    switches: file.switches.map(({ id }) => id),
-    preferred: vm.preferred,
-    protect: vm.protect === file.host,
-    startsUnprotected: vm.startsUnprotected,
-    peerLoss: vm.peerLoss,
-    policy: vm.policy,
-    release: vm.release,
-    mismatch: vm.mismatch,
-    level: vm.level,
-    machine: buildOf(vm, file),
-    bootDelay: vm.bootDelayMs,
-    timing: file.timing,
-    dr: file.dr,
   };
 }

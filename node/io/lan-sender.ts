@@ -1,4 +1,7 @@
-/** Collects the frames that one event loop turn sends on a LAN link, to encode them together. */
+/**
+ * Collects the frames that one event loop turn sends between a host and a switch, to encode them as
+ * one message. Both ends wrap their `Link` in a sender.
+ */
 import type { LanCodec } from "../wire/series.ts";
 import type { Link } from "./link.ts";
 

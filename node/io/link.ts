@@ -71,7 +71,7 @@ export function createLink(
   let corkedBytes = 0;
   /** Total bytes sent, and the peer's last observed progress in reading them. */
   let sentBytes = 0;
-  let taken: { readonly bytes: number; readonly at: number } | null = null;
+  let lastProgress: { readonly bytes: number; readonly at: number } | null = null;
   carrier.setKeepAlive(true, KEEP_ALIVE_MS);
   const flush = (): void => {
     if (!isCorked) return;
@@ -79,16 +79,16 @@ export function createLink(
     corkedBytes = 0;
     carrier.uncork();
   };
-  const isStandingStill = (): boolean => {
+  const isPeerStalled = (): boolean => {
     const waiting = socket.bufferedAmount;
     if (waiting <= WAITING_BYTES_MAX) {
-      taken = null;
+      lastProgress = null;
       return false;
     }
     const bytes = sentBytes - waiting;
     const now = performance.now();
-    if (taken === null || bytes > taken.bytes) taken = { bytes, at: now };
-    return now - taken.at > STALLED_AFTER_MS;
+    if (lastProgress === null || bytes > lastProgress.bytes) lastProgress = { bytes, at: now };
+    return now - lastProgress.at > STALLED_AFTER_MS;
   };
   const close = (): void => {
     isOpen = false;
@@ -118,7 +118,7 @@ export function createLink(
       sentBytes += data.length;
       corkedBytes += data.length;
       if (corkedBytes > CORKED_BYTES_MAX) flush();
-      if (isStandingStill()) close();
+      if (isPeerStalled()) close();
     },
     flush,
     close,

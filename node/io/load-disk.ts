@@ -1,4 +1,7 @@
-/** Opens a host's disk, and makes what it holds durable before the host trusts it. */
+/**
+ * Opens a host's disk, and makes what it holds durable before the host trusts it. host-disk.ts
+ * calls `loadDisk` at the start and after a disk failure.
+ */
 import { filledBlocks } from "../core/disk/format.ts";
 import { type DiskIdentity, layoutOf, type VmLayout } from "../core/disk/layout.ts";
 import type { DiskContents } from "../core/disk/ops.ts";
@@ -11,7 +14,7 @@ import type { FileDevice } from "./file-device.ts";
 export type Loaded = { readonly contents: DiskContents } | { readonly error: string };
 
 /** Rewritten blocks stay in memory until a flush: 16 MiB. */
-const BLOCKS_A_FLUSH = 4_096;
+const BLOCKS_PER_FLUSH = 4_096;
 
 export async function loadDisk(
   device: FileDevice,
@@ -27,7 +30,9 @@ export async function loadDisk(
   const { contents, finishFormat } = opened;
   const flush = (): Promise<string | null> => new Promise((resolve) => device.flush(resolve));
   const turns =
-    finishFormat === null ? writeAgain(device, store, layoutOf(owner), contents) : [].values();
+    finishFormat === null
+      ? rewriteLastFlush(device, store, layoutOf(owner), contents)
+      : [].values();
   let error: string | null = null;
   for (let isDone = false; !isDone && error === null; error = await flush()) {
     const turn = attempt(() => turns.next());
@@ -49,18 +54,19 @@ export async function loadDisk(
  * This covers all metadata and the warm extents. It covers all data if the copy accepts blocks
  * without intent bits. It yields whenever a flush is due.
  */
-function* writeAgain(
+function* rewriteLastFlush(
   device: FileDevice,
   store: DiskStore,
   layout: VmLayout,
   { page, intents }: DiskContents,
 ): Generator<void> {
   const isAll = page === null || page.copy === "inconsistent";
-  let [end, written] = [0, 0];
+  let end = 0;
+  let written = 0;
   for (const { volume, blocks, data } of layout.volumes) {
     for (const { offset, bytes } of filledBlocks(device, end, data)) {
       device.write(offset, bytes);
-      if (++written % BLOCKS_A_FLUSH === 0) yield;
+      if (++written % BLOCKS_PER_FLUSH === 0) yield;
     }
     end = data + BLOCK_SIZE * blocks;
     const warm = Array.from(intents.get(volume) ?? [], (extent) => extent * BLOCKS_PER_EXTENT).map(
@@ -71,7 +77,7 @@ function* writeAgain(
       const run = device.read(from, BLOCK_SIZE * count);
       for (let at = 0; at < run.length; at += BLOCK_SIZE) {
         device.write(from + at, run.subarray(at, at + BLOCK_SIZE));
-        if (++written % BLOCKS_A_FLUSH === 0) yield;
+        if (++written % BLOCKS_PER_FLUSH === 0) yield;
       }
     }
   }

@@ -35,19 +35,19 @@ export function packEntries(entries: readonly Entry[]): Packed {
 }
 
 export function unpackEntries({ buffer, rare }: Packed): readonly Entry[] {
-  const from = new Reader(buffer);
-  return from.list((): Entry => {
-    const code = from.number();
-    if (code === ENTRY.rare) return rare[from.number()] as Entry;
-    const i = from.number();
-    const t = from.number();
+  const reader = new Reader(buffer);
+  return reader.list((): Entry => {
+    const code = reader.number();
+    if (code === ENTRY.rare) return rare[reader.number()] as Entry;
+    const i = reader.number();
+    const t = reader.number();
     if (code === ENTRY.sentThrough) {
-      return { kind: "sent-through", i, t, session: from.number(), position: from.number() };
+      return { kind: "sent-through", i, t, session: reader.number(), position: reader.number() };
     }
-    const segments = from.list(() => ({
-      session: from.number(),
-      position: from.number(),
-      bytes: from.bytes(),
+    const segments = reader.list(() => ({
+      session: reader.number(),
+      position: reader.number(),
+      bytes: reader.bytes(),
     }));
     return { kind: "input", i, t, segments };
   });
@@ -74,27 +74,27 @@ export function packResult(result: MachineResult): Packed {
 }
 
 export function unpackResult({ buffer, rare }: Packed): MachineResult {
-  const from = new Reader(buffer);
+  const reader = new Reader(buffer);
   const result = rare[0] as { -readonly [Key in keyof MachineResult]: MachineResult[Key] };
-  result.writes = from.list(() => ({
-    number: from.number(),
-    epoch: from.number(),
-    cause: from.number(),
-    volume: from.number(),
-    lba: from.number(),
-    data: from.bytes(),
-    sum: from.number(),
+  result.writes = reader.list(() => ({
+    number: reader.number(),
+    epoch: reader.number(),
+    cause: reader.number(),
+    volume: reader.number(),
+    lba: reader.number(),
+    data: reader.bytes(),
+    sum: reader.number(),
   }));
-  result.outputs = from.list(() => ({
-    session: from.number(),
-    position: from.number(),
-    what: OUTPUTS[from.number()] ?? "reset",
-    bytes: from.bytes(),
-    cause: from.number(),
-    barrier: from.number(),
+  result.outputs = reader.list(() => ({
+    session: reader.number(),
+    position: reader.number(),
+    what: OUTPUTS[reader.number()] ?? "reset",
+    bytes: reader.bytes(),
+    cause: reader.number(),
+    barrier: reader.number(),
   }));
-  result.receives = from.list(() => ({ session: from.number(), position: from.number() }));
-  result.chains = from.list(() => ({ i: from.number(), sum: from.number() }));
+  result.receives = reader.list(() => ({ session: reader.number(), position: reader.number() }));
+  result.chains = reader.list(() => ({ i: reader.number(), sum: reader.number() }));
   return result;
 }
 

@@ -91,9 +91,9 @@ port.on("message", (message: ToWorker) => {
 /** Pause between reservation slices, in which the machine can run. */
 const RESERVE_EVERY_MS = 5;
 
-function reserveLater(of: Machine): void {
+function reserveLater(target: Machine): void {
   setTimeout(() => {
-    if (of.reserve()) reserveLater(of);
+    if (target.reserve()) reserveLater(target);
   }, RESERVE_EVERY_MS);
 }
 

@@ -1,4 +1,9 @@
-/** The machine port of a host whose guest is a native program. It needs no thread. */
+/**
+ * The `MachineClient` of a host whose guest is a native program. The driver starts, runs and stops
+ * it like a WebAssembly machine, but it needs no thread. The program also works between runs, so
+ * `observe` follows the host's state: it freezes the program and closes its route while the host
+ * may not serve.
+ */
 import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import type { BootBlock, Entry } from "../core/machine/entry.ts";

@@ -41,8 +41,8 @@ export class PoolLinks {
           role === "host" && incoming.some(({ peer, channel }) => peer === name && channel === path)
             ? { ok: true, value: null }
             : refuse("unknown peer"),
-        greeted: ({ name }, createOn) => {
-          for (const end of incoming) if (end.peer === name) this.#attach(end, createOn);
+        connected: ({ name }, openLink) => {
+          for (const end of incoming) if (end.peer === name) this.#attach(end, openLink);
         },
         refused: (why) => reporter.mark(`refused: ${why}`),
       });
@@ -61,8 +61,8 @@ export class PoolLinks {
           : { role: "host", name: end.peer, path: end.channel },
         frameBytesMax: PEER_FRAME_BYTES_MAX,
         redialMs: poolTiming(file.pool.timeout).heartbeat,
-        greeted: (createOn) => this.#attach(end, createOn),
-        foreign: (why) => reporter.mark(`answer from ${end.peer}: ${why}`),
+        connected: (openLink) => this.#attach(end, openLink),
+        wrongPeer: (why) => reporter.mark(`answer from ${end.peer}: ${why}`),
       });
     }
   }
@@ -73,11 +73,11 @@ export class PoolLinks {
   }
 
   /** A new connection replaces the old one, whose remaining messages are dropped. */
-  #attach(end: PoolLink, createOn: (handlers: LinkHandlers) => Link): void {
+  #attach(end: PoolLink, openLink: (handlers: LinkHandlers) => Link): void {
     const { dispatch, reporter } = this.#options;
     this.to(end.peer)?.close();
     this.#connections += 1;
-    const link = createOn({
+    const link = openLink({
       message: (bytes) => {
         const parsed = this.#parse(end, bytes);
         if (parsed.ok) return dispatch(parsed.value);

@@ -1,4 +1,7 @@
-/** A pool host or the pool's storage as a real process. */
+/**
+ * The `pool` role: a pool host or the pool's storage as a real process. `PoolDriver` feeds events
+ * to the core, and performs its effects on links, disks and machines.
+ */
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";
 import type { VmId } from "../core/identity.ts";

@@ -47,11 +47,11 @@ function checkHostFile(
     }
   }
   const lists = {
-    vms: vms.map((it) => it.vm),
-    "vms.diskFile": vms.map((it) => it.diskFile ?? diskFile),
-    paths: paths.map((it) => `${it.peer} ${it.id}`),
-    services: services.map((it) => it.id),
-    switches: switches.map((it) => it.id),
+    vms: vms.map(({ vm }) => vm),
+    "vms.diskFile": vms.map((vm) => vm.diskFile ?? diskFile),
+    paths: paths.map(({ peer, id }) => `${peer} ${id}`),
+    services: services.map(({ id }) => id),
+    switches: switches.map(({ id }) => id),
   };
   for (const [field, names] of Object.entries(lists)) {
     if (new Set(names).size < names.length) throw badFile(file, `${field}: a name stands twice`);

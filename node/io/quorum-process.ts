@@ -12,6 +12,7 @@ import { openQuorumStore } from "./quorum-store.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
 import { startTicker } from "./ticker.ts";
 
+/** The service has no timers. This one only measures the event loop's lag. */
 const LAG_PERIOD_MS = 20;
 
 /** Returns once the store is open and the address bound. */
@@ -55,8 +56,8 @@ export async function runQuorum(options: RoleOptions<QuorumFile>): Promise<Runni
     down: (conn) => dispatch({ kind: "closed", conn }),
     frame: (conn, frame) => dispatch({ kind: "frame", conn, frame }),
   });
-  const takeLag = startTicker(LAG_PERIOD_MS);
+  const readLag = startTicker(LAG_PERIOD_MS);
   return {
-    status: () => ({ service, instance, records, lag: takeLag(), marks: reporter.marks() }),
+    status: () => ({ service, instance, records, lag: readLag(), marks: reporter.marks() }),
   };
 }

@@ -62,7 +62,7 @@ export interface StoreOwner {
 export function openQuorumStore(file: string, owner: StoreOwner) {
   const found = readStore(file, owner);
   const instance = found?.instance ?? randomBytes(16).toString("hex");
-  const orEnd = (act: () => void): void => {
+  const exitOnError = (act: () => void): void => {
     try {
       act();
     } catch (error: unknown) {
@@ -76,12 +76,12 @@ export function openQuorumStore(file: string, owner: StoreOwner) {
    * @throws EndProcess diskFailed
    */
   const persist = (records: readonly QuorumRecord[]): void =>
-    orEnd(() => replaceFile(file, textOf({ format: FORMAT, ...owner, instance, records })));
+    exitOnError(() => replaceFile(file, textOf({ format: FORMAT, ...owner, instance, records })));
   // The instance is durable before the first answer carries it.
   if (found === null) persist([]);
   // The previous incarnation may have died between the rename and the folder's fsync. Sync now, so
   // that what was just read survives a power failure.
-  else orEnd(() => syncFolder(dirname(file)));
+  else exitOnError(() => syncFolder(dirname(file)));
   return { instance, records: found?.records ?? [], persist };
 }
 

@@ -43,26 +43,26 @@ export function createReporter(logFile: string) {
     seq += 1;
     const reported: ControlEvent = { kind: "event", seq, atUs: monotonicUs(), what, fields };
     // A switch repeats this count for as long as clients send requests.
-    const isMovingElection = what === "outputs" && listeners.size > 0;
-    if (!isMovingElection || [...listeners.values()].some((told) => told !== seq - 1))
+    const isSuperseded = what === "outputs" && listeners.size > 0;
+    if (!isSuperseded || [...listeners.values()].some((deliveredSeq) => deliveredSeq !== seq - 1))
       events.push(reported);
     if (events.length > EVENTS_MAX) events.splice(0, EVENTS_MAX / 10);
     log.info({ seq, ...fields }, what);
-    for (const [listener, told] of listeners) {
-      if (told !== seq - 1) continue;
+    for (const [listener, deliveredSeq] of listeners) {
+      if (deliveredSeq !== seq - 1) continue;
       listeners.set(listener, seq);
       listener(reported);
     }
   }
 
-  function replayKept(listener: Listener): void {
-    const told = listeners.get(listener);
-    if (told === undefined) return;
-    const from = events.findLastIndex((kept) => kept.seq <= told) + 1;
+  function replayRetained(listener: Listener): void {
+    const deliveredSeq = listeners.get(listener);
+    if (deliveredSeq === undefined) return;
+    const from = events.findLastIndex((kept) => kept.seq <= deliveredSeq) + 1;
     const due = events.slice(from, from + REPLAYED_AT_ONCE);
     listeners.set(listener, due[REPLAYED_AT_ONCE - 1]?.seq ?? seq);
     for (const kept of due) listener(kept);
-    if (listeners.get(listener) !== seq) setImmediate(replayKept, listener);
+    if (listeners.get(listener) !== seq) setImmediate(replayRetained, listener);
   }
 
   return {
@@ -79,7 +79,7 @@ export function createReporter(logFile: string) {
     /** Calls `listener` for the kept events, over several turns, then for each new one. */
     follow(listener: Listener): void {
       listeners.set(listener, 0);
-      replayKept(listener);
+      replayRetained(listener);
     },
     unfollow(listener: Listener): void {
       listeners.delete(listener);

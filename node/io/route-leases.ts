@@ -38,15 +38,15 @@ export class RouteLeases {
         peer: { role: "switch", name: id, path: null },
         frameBytesMax: FRAME_BYTES_MAX,
         redialMs: file.timing.redial,
-        greeted: (createOn) => {
-          const link = createOn({
+        connected: (openLink) => {
+          const link = openLink({
             message: () => undefined,
             closed: () => this.#links.delete(link),
           });
           this.#links.add(link);
           link.send(encodeRouteLease(this.#lease));
         },
-        foreign: (why) => reporter.mark(`answer to the route lease: ${why}`),
+        wrongPeer: (why) => reporter.mark(`answer to the route lease: ${why}`),
       });
     }
   }

@@ -1,3 +1,8 @@
+/**
+ * The interface between node/main.ts and the role that a process plays: host, quorum service,
+ * switch or pool member. A role starts from `RoleOptions` and returns a `RunningRole`, which serves
+ * the harness's requests on the control channel.
+ */
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 import type { ProcessFile } from "../ports/process-file.ts";
 import type { Self } from "./handshake-server.ts";
@@ -32,5 +37,5 @@ export interface RunningRole {
   machine?(vm?: string): Pick<MachineClient, "flip" | "crash" | "pause" | "resume"> | undefined;
   readonly hardware?: HostHardware;
   /** Emits any unreported events just before the process exits. */
-  farewell?(): void;
+  beforeExit?(): void;
 }

@@ -55,7 +55,7 @@ async function save(
       const lbas = blocksOfRuns(runs, size);
       for (let at = 0; at < lbas.length; at += READ_AT_ONCE) {
         const read = await readSome(disk, runs.volume, lbas.slice(at, at + READ_AT_ONCE));
-        await file.appendFile(read.map(forkOf).join(""));
+        await file.appendFile(read.map(jsonLineOf).join(""));
       }
     }
     await file.sync();
@@ -83,7 +83,7 @@ function readSome(
   });
 }
 
-function forkOf({ volume, lba, sum, isBad, data }: VerifiedBlock): string {
+function jsonLineOf({ volume, lba, sum, isBad, data }: VerifiedBlock): string {
   const bytes = Buffer.from(data).toString("base64");
   return `${JSON.stringify({ volume, lba, sum, isBad, data: bytes })}\n`;
 }

@@ -8,6 +8,7 @@ import type { HostDisk } from "./host-disk.ts";
 
 /** How long a read waits for the peer's copy of a block, or for the VM to leave a failed disk. */
 const WAIT_MS = 5_000;
+/** A read is retried every few milliseconds, but a repair is requested only this often. */
 const ASK_EVERY_MS = 250;
 
 export interface StoredVolumeHooks {

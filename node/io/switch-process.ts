@@ -10,7 +10,8 @@ import { SwitchState } from "../core/switch/state.ts";
 import { stepSwitch } from "../core/switch/switch.ts";
 import type { SwitchFile } from "../ports/process-file.ts";
 import { FROM_SWITCH, TO_SWITCH } from "../wire/series.ts";
-import { createClientSockets, type SwitchInput } from "./client-sockets.ts";
+import type { SwitchInput } from "./client-events.ts";
+import { createClientSockets } from "./client-sockets.ts";
 import { monotonicUs } from "./clock.ts";
 import { GuestRoute } from "./guest-route.ts";
 import { acceptHosts } from "./host-acceptor.ts";
@@ -29,7 +30,7 @@ export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<Runni
   const driver = new SwitchDriver(options);
   const { clients, route } = driver;
   await driver.listen();
-  const takeLag = startTicker(TICK_MS, () => driver.dispatch({ kind: "tick" }));
+  const readLag = startTicker(TICK_MS, () => driver.dispatch({ kind: "tick" }));
   return {
     quiesce(done) {
       clients.stopIntake();
@@ -42,11 +43,11 @@ export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<Runni
       route?.setIntakeStopped(false);
     },
     setClearLinks: (links) => route?.setClearLinks(links),
-    farewell: () => driver.dispatch({ kind: "report" }),
+    beforeExit: () => driver.dispatch({ kind: "report" }),
     status: () => ({
       switch: file.switch,
       vms: driver.statusOfVms(),
-      lag: takeLag(),
+      lag: readLag(),
       marks: reporter.marks(),
     }),
   };

@@ -1,3 +1,4 @@
+/** The periodic timer of a node's process, which also shows whether the process was starved. */
 import { monotonicMs } from "./clock.ts";
 
 /**

@@ -4,7 +4,7 @@ import type { TrunkFile } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX } from "../wire/envelope.ts";
 import { refuse } from "../wire/parsed.ts";
 import { encodeTrunk, parseTrunk } from "../wire/trunk.ts";
-import type { SwitchInput } from "./client-sockets.ts";
+import type { SwitchInput } from "./client-events.ts";
 import { startDialler } from "./dialler.ts";
 import { listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link, LinkHandlers } from "./link.ts";
@@ -32,11 +32,11 @@ export async function openTrunk(options: TrunkOptions): Promise<TrunkEnd> {
   let current: { readonly conn: number; readonly link: Link } | null = null;
   let lastConn = 0;
 
-  function attach(createOn: (handlers: LinkHandlers) => Link): void {
+  function attach(openLink: (handlers: LinkHandlers) => Link): void {
     lastConn += 1;
     const conn = lastConn;
     const older = current;
-    const link = createOn({
+    const link = openLink({
       message(data) {
         const parsed = parseTrunk(data);
         if (parsed.ok) return dispatch({ kind: "trunk-frame", conn, frame: parsed.value });
@@ -61,7 +61,7 @@ export async function openTrunk(options: TrunkOptions): Promise<TrunkEnd> {
       frameBytesMax: FRAME_BYTES_MAX,
       admit: ({ role, name }) =>
         role === "switch" && name === peer ? { ok: true, value: null } : refuse("not the trunk's"),
-      greeted: (_hello, createOn) => attach(createOn),
+      connected: (_hello, openLink) => attach(openLink),
       refused: (why) => reporter.mark(`refused: ${why}`),
     });
   }
@@ -72,8 +72,8 @@ export async function openTrunk(options: TrunkOptions): Promise<TrunkEnd> {
       peer: { role: "switch", name: peer, path: null },
       frameBytesMax: FRAME_BYTES_MAX,
       redialMs: REDIAL_MS,
-      greeted: attach,
-      foreign: (why) => reporter.mark(`answer on the trunk: ${why}`),
+      connected: attach,
+      wrongPeer: (why) => reporter.mark(`answer on the trunk: ${why}`),
     });
   }
   return {

@@ -9,6 +9,7 @@ import { listenWithHandshake, type Self } from "./handshake-server.ts";
 import type { Link, LinkHandlers } from "./link.ts";
 import type { Reporter } from "./reporter.ts";
 
+/** Replication over the WAN is asynchronous, so no failover waits for this redial. */
 const REDIAL_MS = 100;
 const PATH = "wan";
 
@@ -33,7 +34,7 @@ export class WanLinks {
         kind: "binary",
         admit: ({ role, path }) =>
           role === "host" && path === PATH ? { ok: true, value: null } : refuse("wrong role"),
-        greeted: (_, createOn) => this.#attach(createOn),
+        connected: (_, openLink) => this.#attach(openLink),
         refused: mark,
       });
       return;
@@ -42,8 +43,8 @@ export class WanLinks {
       ...common,
       peer: { role: "host", name: recoveryHost, path: PATH },
       redialMs: REDIAL_MS,
-      greeted: (createOn) => this.#attach(createOn),
-      foreign: mark,
+      connected: (openLink) => this.#attach(openLink),
+      wrongPeer: mark,
     });
   }
 
@@ -52,10 +53,10 @@ export class WanLinks {
     else this.#links.get(conn)?.send(encodeDr(frame));
   }
 
-  #attach(createOn: (handlers: LinkHandlers) => Link): void {
+  #attach(openLink: (handlers: LinkHandlers) => Link): void {
     this.#lastConn += 1;
     const conn = this.#lastConn;
-    const link = createOn({
+    const link = openLink({
       message: (data) => {
         const parsed = parseWanFrame(data);
         if (parsed.ok) this.#dispatch({ kind: "wan", conn, what: "frame", frame: parsed.value });

@@ -1,6 +1,8 @@
 /**
- * Sectors not yet written to the file, stored as a buffer and a mask of eight sectors per block. As
- * in a disk's cache, a sector written twice between flushes is kept once.
+ * The volatile write cache of a disk file: sectors not yet written to the file, stored as a buffer
+ * and a mask of eight sectors per block. file-device.ts puts writes here, overlays them on reads,
+ * and writes out `runs` at a flush. As in a disk's cache, a sector written twice between flushes is
+ * kept once.
  */
 import { BLOCK_SIZE, SECTOR_SIZE } from "../core/units.ts";
 

@@ -1,6 +1,7 @@
 /** A program's output: appended to a file, and searched for the reason of a failure. */
 import { appendFileSync, renameSync, statSync } from "node:fs";
 
+/** The tail must fit into a one-line error message. */
 const LINES_KEPT = 3;
 const LINE_MAX = 200;
 /** Above this size the file becomes `<file>.1`, in place of an older one. */
@@ -12,7 +13,8 @@ export class ProgramLog {
   isVolumeFull = false;
   readonly #file: string;
   readonly #last: string[] = [];
-  #unchecked = FILE_BYTES_MAX;
+  /** Bytes appended since the file's size was last checked. The first line causes a check. */
+  #uncheckedBytes = FILE_BYTES_MAX;
 
   constructor(file: string) {
     this.#file = file;
@@ -29,9 +31,9 @@ export class ProgramLog {
       this.#last.shift();
     try {
       appendFileSync(this.#file, `${line}\n`, { mode: 0o600 });
-      this.#unchecked += line.length;
-      if (this.#unchecked < FILE_BYTES_MAX / 8) return;
-      this.#unchecked = 0;
+      this.#uncheckedBytes += line.length;
+      if (this.#uncheckedBytes < FILE_BYTES_MAX / 8) return;
+      this.#uncheckedBytes = 0;
       if (statSync(this.#file).size > FILE_BYTES_MAX) renameSync(this.#file, `${this.#file}.1`);
     } catch {
       // A log that cannot be written must not stop the VM.

@@ -1,19 +1,27 @@
-/** Waits until a program serves. Many accept connections while they still recover. */
+/**
+ * Readiness probes, with which a native machine waits until its program serves. An open port is not
+ * enough, since many programs accept connections while they still recover.
+ */
 import { connect, createServer, type Socket } from "node:net";
 import { setTimeout } from "node:timers/promises";
 import type { Endpoint, NativeFile } from "../ports/process-file.ts";
 
 /** The pause between attempts adds to the measured downtime, and each attempt slows the program. */
 const PAUSE_MS = 10;
+/** A program that stays silent for this long is probed again on a new connection. */
 const ATTEMPT_MS = 1_000;
+/** An operating system boots for seconds, so it is probed less often. */
 const BOOT_PAUSE_MS = 200;
+/** Together with the pause, gives each of a boot's probes four seconds. */
 const BOOT_ATTEMPTS_OPEN = 20;
 /** An emulated VM may need seconds for its first reply. */
 const IMAGE_ATTEMPT_MS = 5_000;
+/** How long the program of a killed host may keep its port. */
 const RELEASE_MS = 3_000;
+/** A reply that has not matched within this many characters is wrong. */
 const REPLY_MAX = 65_536;
 
-type Test = Pick<NativeFile, "listen" | "ping" | "ready" | "imageBytes">;
+type ReadinessProbe = Pick<NativeFile, "listen" | "ping" | "ready" | "imageBytes">;
 
 /**
  * False if something else keeps listening there. It would pass for the program, and receive the
@@ -33,9 +41,9 @@ export async function isPortFree({ address: host, port }: Endpoint): Promise<boo
 }
 
 /** Resolves when the program is ready, or once `signal` has aborted. */
-export async function untilReady(test: Test, signal: AbortSignal): Promise<void> {
-  const pauseMs = test.imageBytes === undefined ? PAUSE_MS : BOOT_PAUSE_MS / 2;
-  while (!signal.aborted && !(await isReady(test))) await setTimeout(pauseMs);
+export async function untilReady(probe: ReadinessProbe, signal: AbortSignal): Promise<void> {
+  const pauseMs = probe.imageBytes === undefined ? PAUSE_MS : BOOT_PAUSE_MS / 2;
+  while (!signal.aborted && !(await isReady(probe))) await setTimeout(pauseMs);
 }
 
 /**
@@ -44,7 +52,10 @@ export async function untilReady(test: Test, signal: AbortSignal): Promise<void>
  * Attempts overlap, since a slow reply cannot be told from none. An emulator that exits resets
  * them too, so a reset counts only if the emulator still listens afterwards.
  */
-export async function untilReachable({ listen, ping }: Test, signal: AbortSignal): Promise<void> {
+export async function untilReachable(
+  { listen, ping }: ReadinessProbe,
+  signal: AbortSignal,
+): Promise<void> {
   const open: Socket[] = [];
   const answers = new Set<string>();
   const isAnswered = (): boolean => answers.size > 0;
@@ -62,7 +73,7 @@ export async function untilReachable({ listen, ping }: Test, signal: AbortSignal
   for (const socket of open) socket.destroy();
 }
 
-function isReady({ listen, ping, ready, imageBytes }: Test): Promise<boolean> {
+function isReady({ listen, ping, ready, imageBytes }: ReadinessProbe): Promise<boolean> {
   const wanted = ready === null ? /^/ : new RegExp(ready.source, ready.flags);
   return new Promise((resolve) => {
     const socket = connect({

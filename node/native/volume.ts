@@ -115,7 +115,8 @@ export class MirroredVolume implements NbdDevice {
   /** Empties the cache if it is full or a flush waits. Concurrent flushes share one epoch. */
   take(cause: number): readonly GuestWrite[] {
     if (this.#newFlushes.length === 0 && this.#fullWrites.length === 0) return [];
-    const [volume, epoch] = [this.#id, this.flushes + 1];
+    const volume = this.#id;
+    const epoch = this.flushes + 1;
     const writes = Array.from(this.#cached, ([lba, data]): GuestWrite => {
       this.written += 1;
       return { number: this.written, epoch, cause, volume, lba, data, sum: sumOfBlock(data) };

@@ -1,3 +1,7 @@
+/**
+ * The interface of a deterministic virtual machine. node/machine implements it with WebAssembly. A
+ * real host calls it from a worker thread, and the simulator calls it directly.
+ */
 import type { BootBlock, Entry, MachineResult, RestoredMachine } from "../core/machine/entry.ts";
 
 /**

@@ -26,7 +26,7 @@ interface Listening {
   readonly endpoint: Endpoint;
   readonly refused: string[];
   readonly messages: number[];
-  readonly greeted: string[];
+  readonly connected: string[];
   readonly server: HandshakeServer;
 }
 
@@ -34,27 +34,27 @@ async function listening(t: Test, self = SERVER): Promise<Listening> {
   const endpoint = await freeEndpoint();
   const refused: string[] = [];
   const messages: number[] = [];
-  const greeted: string[] = [];
+  const connected: string[] = [];
   const server = await listenWithHandshake({
     endpoint,
     self,
     kind: "binary",
     frameBytesMax: FRAME_BYTES_MAX,
     admit: ({ role }) => (role === "host" ? { ok: true, value: null } : refuse("wrong role")),
-    greeted({ name }, createOn) {
-      greeted.push(name);
-      const link = createOn({
+    connected({ name }, openLink) {
+      connected.push(name);
+      const link = openLink({
         message(data) {
           messages.push(data.length);
           link.send(data);
         },
-        closed: () => greeted.push(`${name} left`),
+        closed: () => connected.push(`${name} left`),
       });
     },
     refused: (why) => refused.push(why),
   });
   t.teardown(() => server.close());
-  return { endpoint, refused, messages, greeted, server };
+  return { endpoint, refused, messages, connected, server };
 }
 
 interface Dialled {
@@ -62,7 +62,7 @@ interface Dialled {
   readonly link: Promise<Link>;
   readonly echoed: Promise<number>;
   readonly refusals: () => number;
-  readonly foreign: Promise<string>;
+  readonly wrongPeer: Promise<string>;
   readonly connections: () => number;
 }
 
@@ -71,15 +71,15 @@ function dialled(t: Test, endpoint: Endpoint): Dialled {
   let connections = 0;
   let onLink: (link: Link) => void = () => undefined;
   let onEcho: (length: number) => void = () => undefined;
-  let onForeign: (why: string) => void = () => undefined;
+  let onWrongPeer: (why: string) => void = () => undefined;
   const link = new Promise<Link>((resolve) => {
     onLink = resolve;
   });
   const echoed = new Promise<number>((resolve) => {
     onEcho = resolve;
   });
-  const foreign = new Promise<string>((resolve) => {
-    onForeign = resolve;
+  const wrongPeer = new Promise<string>((resolve) => {
+    onWrongPeer = resolve;
   });
   const dialler = startDialler({
     endpoint,
@@ -88,14 +88,14 @@ function dialled(t: Test, endpoint: Endpoint): Dialled {
     peer: { role: "switch", name: "s1", path: null },
     frameBytesMax: FRAME_BYTES_MAX,
     redialMs: 20,
-    greeted(createOn) {
+    connected(openLink) {
       connections += 1;
-      onLink(createOn({ message: (data) => onEcho(data.length), closed: () => undefined }));
+      onLink(openLink({ message: (data) => onEcho(data.length), closed: () => undefined }));
     },
     refused() {
       refusals += 1;
     },
-    foreign: (why) => onForeign(why),
+    wrongPeer: (why) => onWrongPeer(why),
   });
   t.teardown(() => dialler.close());
   return {
@@ -103,7 +103,7 @@ function dialled(t: Test, endpoint: Endpoint): Dialled {
     link,
     echoed,
     refusals: () => refusals,
-    foreign,
+    wrongPeer,
     connections: () => connections,
   };
 }
@@ -143,11 +143,11 @@ function rawHears(endpoint: Endpoint, text: string): Promise<string> {
 await t.test(
   "a peer with the secret completes the handshake, and its frames are echoed",
   async (t) => {
-    const { endpoint, greeted, messages } = await listening(t);
+    const { endpoint, connected, messages } = await listening(t);
     const { link, echoed } = dialled(t, endpoint);
     (await within(link, "a link")).send(new Uint8Array(7));
     t.equal(await within(echoed, "an echo"), 7);
-    t.strictSame(greeted, ["a"]);
+    t.strictSame(connected, ["a"]);
     t.strictSame(messages, [7]);
   },
 );
@@ -170,10 +170,10 @@ const STRANGERS: Readonly<Record<string, readonly [string | Uint8Array, string]>
 
 for (const [name, [first, why]] of Object.entries(STRANGERS)) {
   await t.test(`${name} is dropped without a reply`, async (t) => {
-    const { endpoint, refused, greeted } = await listening(t);
+    const { endpoint, refused, connected } = await listening(t);
     t.equal(await strangerHears(endpoint, first), "");
     t.strictSame(refused, [why]);
-    t.strictSame(greeted, []);
+    t.strictSame(connected, []);
     t.notMatch(refused.join(), SECRET);
   });
 }
@@ -194,7 +194,7 @@ await t.test("more than 4 KiB before the hello end the connection", async (t) =>
 });
 
 await t.test("an upgrade that comes from a web page, and no upgrade, are refused", async (t) => {
-  const { endpoint, greeted } = await listening(t);
+  const { endpoint, connected } = await listening(t);
   const upgrade = [
     "GET / HTTP/1.1",
     "Host: x",
@@ -206,27 +206,27 @@ await t.test("an upgrade that comes from a web page, and no upgrade, are refused
   const page = [...upgrade, "Origin: http://page.invalid", "", ""].join("\r\n");
   t.match(await rawHears(endpoint, page), /^HTTP\/1\.1 403 /);
   t.match(await rawHears(endpoint, "GET / HTTP/1.1\r\nHost: x\r\n\r\n"), /^HTTP\/1\.1 426 /);
-  t.strictSame(greeted, []);
+  t.strictSame(connected, []);
 });
 
 await t.test(
   "a frame above the limit ends its connection, and the dialler comes back",
   async (t) => {
-    const { endpoint, greeted } = await listening(t);
+    const { endpoint, connected } = await listening(t);
     const { link, connections } = dialled(t, endpoint);
     (await within(link, "a link")).send(new Uint8Array(FRAME_BYTES_MAX + 1));
     while (connections() < 2) await new Promise((resolve) => setTimeout(resolve, 5));
-    t.strictSame(greeted, ["a", "a left", "a"]);
+    t.strictSame(connected, ["a", "a left", "a"]);
   },
 );
 
 await t.test("a text message among frames ends the connection", async (t) => {
-  const { endpoint, messages, greeted } = await listening(t);
+  const { endpoint, messages, connected } = await listening(t);
   const { link, connections } = dialled(t, endpoint);
   (await within(link, "a link")).send("text");
   while (connections() < 2) await new Promise((resolve) => setTimeout(resolve, 5));
   t.strictSame(messages, []);
-  t.ok(greeted.includes("a left"));
+  t.ok(connected.includes("a left"));
 });
 
 await t.test("a thousand silent connections do not keep out who belongs here", async (t) => {
@@ -245,7 +245,7 @@ await t.test("a thousand silent connections do not keep out who belongs here", a
   const startedAt = performance.now();
   const late = dialled(t, endpoint);
   await within(late.link, "a link amid the crowd");
-  t.comment(`greeted ${Math.round(performance.now() - startedAt)} ms after the crowd came`);
+  t.comment(`connected ${Math.round(performance.now() - startedAt)} ms after the crowd came`);
   link.send(new Uint8Array(3));
   t.equal(await within(early.echoed, "an echo amid the crowd"), 3);
   t.strictSame(messages, [3]);
@@ -258,7 +258,7 @@ await t.test("a server that does not know the secret is left", async (t) => {
   // It turns the dialler away first: to the dialler that is a refusal.
   while (refusals() < 2) await new Promise((resolve) => setTimeout(resolve, 5));
   const imposter = await listening(t, { ...SERVER, name: "s2" });
-  t.equal(await within(dialled(t, imposter.endpoint).foreign, "a judgement"), "somebody else");
+  t.equal(await within(dialled(t, imposter.endpoint).wrongPeer, "a refusal"), "somebody else");
 });
 
 await t.test("a dial to a closed port is refused at once, and again on every redial", async (t) => {
@@ -274,8 +274,8 @@ await t.test("a dial to a closed port is refused at once, and again on every red
     kind: "binary",
     frameBytesMax: FRAME_BYTES_MAX,
     admit: () => ({ ok: true, value: null }),
-    greeted(_hello, createOn) {
-      createOn({ message: () => undefined, closed: () => undefined });
+    connected(_hello, openLink) {
+      openLink({ message: () => undefined, closed: () => undefined });
     },
     refused: () => undefined,
   });
@@ -292,7 +292,7 @@ await t.test("an address that is taken has a name", async (t) => {
       kind: "binary",
       frameBytesMax: FRAME_BYTES_MAX,
       admit: () => refuse("nobody"),
-      greeted: () => undefined,
+      connected: () => undefined,
       refused: () => undefined,
     }),
     { message: /^cannot bind .*EADDRINUSE/ },

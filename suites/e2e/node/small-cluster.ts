@@ -203,7 +203,7 @@ async function attach(t: Test, { control, cluster }: ProcessFile): Promise<Contr
     events.push(message);
     for (const watcher of watchers) watcher();
   };
-  const greeted = new Promise<void>((resolve) => {
+  const connected = new Promise<void>((resolve) => {
     let isGreeted = false;
     socket.on("message", (data: Buffer) => {
       const value: unknown = JSON.parse(data.toString());
@@ -217,7 +217,7 @@ async function attach(t: Test, { control, cluster }: ProcessFile): Promise<Contr
       encodeHello({ cluster, role: "harness", name: "harness", path: null, secret: SECRET }),
     );
   });
-  await within(greeted, "the control hello");
+  await within(connected, "the control hello");
   let id = 0;
   return {
     events,

@@ -40,8 +40,8 @@ await t.test("what a host says again to a switch in one turn arrives, however mu
     kind: "binary",
     frameBytesMax: FRAME_BYTES_MAX,
     admit: () => ({ ok: true, value: null }),
-    greeted(_hello, createOn) {
-      createOn({
+    connected(_hello, openLink) {
+      openLink({
         message() {
           arrived += 1;
           if (arrived === FRAMES) end();
@@ -59,14 +59,14 @@ await t.test("what a host says again to a switch in one turn arrives, however mu
     peer: { role: "switch", name: "s1", path: null },
     frameBytesMax: FRAME_BYTES_MAX,
     redialMs: 20,
-    greeted(createOn) {
+    connected(openLink) {
       greetings += 1;
-      const link = createOn({ message: () => undefined, closed: () => undefined });
+      const link = openLink({ message: () => undefined, closed: () => undefined });
       if (greetings > 1) return;
       for (let frame = 0; frame < FRAMES; frame += 1) link.send(new Uint8Array(65_536));
     },
     refused: () => undefined,
-    foreign: () => undefined,
+    wrongPeer: () => undefined,
   });
   t.teardown(() => dialler.close());
   await within(whole, "end of the stream");

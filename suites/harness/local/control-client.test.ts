@@ -23,8 +23,8 @@ async function control(t: Test): Promise<Endpoint> {
     kind: "text",
     frameBytesMax: 4_096,
     admit: () => ({ ok: true, value: null }),
-    greeted: (_hello, createOn) =>
-      void createOn({ message: () => undefined, closed: () => undefined }),
+    connected: (_hello, openLink) =>
+      void openLink({ message: () => undefined, closed: () => undefined }),
     refused: () => undefined,
   });
   t.teardown(() => server.close());
