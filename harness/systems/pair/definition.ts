@@ -3,7 +3,7 @@
 import { topologyOf } from "../../bed/local/address-plan.ts";
 import type { SystemDefinition } from "../../rig/definition.ts";
 import { timingOf } from "../../rig/sites.ts";
-import { nativeFindings } from "../vm/guests/native/definition.ts";
+import { nativeFindings } from "../vm/guests/native/findings.ts";
 import { checkPair } from "./checks/registry.ts";
 import { pairMembersOf } from "./members.ts";
 import { randomPlan } from "./random/plan.ts";

@@ -25,8 +25,9 @@ import { logNote } from "../../bed/sim/run-log.ts";
 import { drawsOf, millis, reportStart, type SimProcess, type World } from "../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 import { type CommitQueue, createCommitQueue } from "../vm/sim/commit-queue.ts";
+import { builtFactory } from "../vm/sim/guest.ts";
 import type { Outlet } from "../vm/sim/links.ts";
-import { builtFactory, MachineRoom } from "../vm/sim/machine-room.ts";
+import { SimMachine } from "../vm/sim/sim-machine.ts";
 
 interface Options {
   readonly name: string;
@@ -52,7 +53,7 @@ export class SimPoolProcess implements SimProcess {
   readonly #switches = new Map<string, Outlet<ToSwitch>>();
   readonly #disks = new Map<string, SimDisk>();
   readonly #queues = new Map<string, CommitQueue>();
-  readonly #machines = new Map<string, MachineRoom>();
+  readonly #machines = new Map<string, SimMachine>();
   #core: PoolCore | null = null;
   #isAlive = true;
   /** Timers and disk operations of an earlier incarnation are ignored. */
@@ -137,14 +138,14 @@ export class SimPoolProcess implements SimProcess {
 
   #addMachine(vm: string, memoryPages: number, draws: Draws): void {
     const spec = { ...this.#options.spec, memoryPages };
-    const machine = new MachineRoom(this.#world, {
+    const machine = new SimMachine(this.#world, {
       ...spec,
       draws,
       stalls: draws,
       factory: builtFactory(spec),
-      tell: (news) => {
-        if (news.kind === "machine-ready" || news.kind === "machine-result")
-          this.#dispatch({ vm, ...news });
+      dispatch: (event) => {
+        if (event.kind === "machine-ready" || event.kind === "machine-result")
+          this.#dispatch({ vm, ...event });
       },
     });
     this.#machines.set(vm, machine);
@@ -168,7 +169,7 @@ export class SimPoolProcess implements SimProcess {
       store,
       draws: this.#draws,
       isAlive: () => incarnation === this.#incarnation,
-      tell: (result) => {
+      dispatch: (result) => {
         const { kind } = result;
         if (kind === "disk-done" || kind === "disk-failed" || kind === "volumes-read")
           this.#dispatch({ vm, ...result });

@@ -1,10 +1,10 @@
+/**
+ * The harness's view of each host: its state, and whether it runs the VM. A system passes every
+ * event to `take`, and faults and waits read `views` and `active`.
+ */
 import { concerns } from "../../record/by-vm.ts";
 import type { RunEvent } from "../../record/types.ts";
-import type { Bed } from "../../rig/bed.ts";
 import type { HostView } from "../../rig/rig.ts";
-import type { System, Topology } from "../../rig/system.ts";
-import { resolveTarget } from "../../rig/targets.ts";
-import type { Random } from "../../workload/forked-random.ts";
 
 interface LastReport {
   derived: string | null;
@@ -43,11 +43,11 @@ export function createHostViews(hosts: readonly string[], vms: readonly string[]
 }
 
 function createViewsOfVm(hosts: readonly string[]): HostViews {
-  const reports = new Map(hosts.map((host) => [`host ${host}`, blank()]));
+  const reports = new Map(hosts.map((host) => [`host ${host}`, emptyReport()]));
   let announcements = 0;
   /** A cache, emptied by each host event. The simulator reads it after every step. */
   let views: readonly HostView[] = [];
-  const of = (host: string): LastReport => reports.get(`host ${host}`) ?? blank();
+  const reportOf = (host: string): LastReport => reports.get(`host ${host}`) ?? emptyReport();
   return {
     take(event) {
       const state = reports.get(event.source);
@@ -67,18 +67,18 @@ function createViewsOfVm(hosts: readonly string[]): HostViews {
       if (["booting", "stopped", "trapped"].includes(event.state ?? "")) state.runs = false;
     },
     begin(host) {
-      if (reports.has(`host ${host}`)) reports.set(`host ${host}`, blank());
+      if (reports.has(`host ${host}`)) reports.set(`host ${host}`, emptyReport());
       views = [];
     },
     views(isAlive) {
       if (views.length === 0 || views.some(({ host, alive }) => alive !== isAlive(host))) {
-        views = hosts.map((host) => viewOf(host, of(host), isAlive(host)));
+        views = hosts.map((host) => viewOf(host, reportOf(host), isAlive(host)));
       }
       return views;
     },
     active(isAlive) {
-      const running = hosts.filter((host) => isAlive(host) && of(host).runs);
-      running.sort((left, right) => of(right).announced - of(left).announced);
+      const running = hosts.filter((host) => isAlive(host) && reportOf(host).runs);
+      running.sort((left, right) => reportOf(right).announced - reportOf(left).announced);
       return running[0] ?? null;
     },
   };
@@ -94,24 +94,6 @@ function viewOf(
     : { host, alive, derived: null, right: null, runs: false, suspended: false };
 }
 
-function blank(): LastReport {
+function emptyReport(): LastReport {
   return { derived: null, right: null, runs: false, suspended: false, announced: 0 };
-}
-
-/**
- * Where the VMs run, according to the hosts' own events. `random` picks the target `random`.
- */
-export function placementOf(
-  bed: Pick<Bed, "alive">,
-  topology: Topology,
-  views: HostViews,
-  random: Random,
-): Pick<System, "topology" | "hosts" | "resolve"> {
-  const isAlive = (host: string): boolean => bed.alive(host);
-  return {
-    topology,
-    hosts: (vm) => views.views(isAlive, vm),
-    resolve: (target, vm) =>
-      resolveTarget(target, { topology, active: views.active(isAlive, vm), random }),
-  };
 }

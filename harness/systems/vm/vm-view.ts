@@ -68,7 +68,7 @@ function createView(rig: Rig, vm: string): Rig {
   } satisfies Partial<PairRig>;
   const view = {
     ...rig,
-    ...Object.fromEntries(Object.entries(narrowed).filter(([it]) => it in rig)),
+    ...Object.fromEntries(Object.entries(narrowed).filter(([member]) => member in rig)),
   };
   origins.set(view, { rig, vm });
   return view;

@@ -22,7 +22,7 @@ const SAVE_US = 5_000;
 const CHECK_US = 100;
 
 export function createHostDisk(world: World, options: Options) {
-  const { store, disk, tell: deliver, isAlive } = options;
+  const { store, disk, dispatch: deliver, isAlive } = options;
   const queue = createCommitQueue(world, options);
   const later = (span: number, action: () => void): void => {
     world.clock.after(span, () => {

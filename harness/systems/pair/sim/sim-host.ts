@@ -35,7 +35,7 @@ import {
 import { RECOVERY_SOURCE } from "../../../record/dr.ts";
 import type { ClusterSpec, DiskSource } from "../../../rig/rig.ts";
 import type { Outlet } from "../../vm/sim/links.ts";
-import { MachineRoom } from "../../vm/sim/machine-room.ts";
+import { SimMachine } from "../../vm/sim/sim-machine.ts";
 import type { Watch } from "../invariants/watch.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
@@ -73,7 +73,7 @@ export class SimHost implements SimProcess {
   #core: Core | null = null;
   #driver: HostDisk | null = null;
   readonly #standstill: Standstill;
-  #room: MachineRoom;
+  #machine: SimMachine;
   #isAlive = true;
   /** The incarnation, from 0. Timers of older ones are ignored. */
   #incarnation = 0;
@@ -98,7 +98,7 @@ export class SimHost implements SimProcess {
       replaced: (ranges) => watch.replaced(this.name, ranges),
       damaged: (damage) => watch.damaged(this.name, damage),
     });
-    this.#room = this.#openRoom();
+    this.#machine = this.#createMachine();
   }
 
   /** Null while the process is down or still starting. */
@@ -127,7 +127,7 @@ export class SimHost implements SimProcess {
     this.#driver = null;
     this.#areIdsWanted = false;
     this.#standstill.reset();
-    this.#room.stop();
+    this.#machine.stop();
     this.#disk.powerOff();
     this.#options.watch.died(this.name);
   }
@@ -157,7 +157,7 @@ export class SimHost implements SimProcess {
   isQuiet(): boolean {
     if (!this.#isAlive || this.#standstill.all.isClosed()) return true;
     const hasPendingWrites = this.core()?.peek().hasPendingWrites === true;
-    return !hasPendingWrites && (this.#driver?.isIdle() ?? true) && !this.#room.isBusy();
+    return !hasPendingWrites && (this.#driver?.isIdle() ?? true) && !this.#machine.isBusy();
   }
 
   operate(command: OperatorCommand): void {
@@ -165,8 +165,8 @@ export class SimHost implements SimProcess {
   }
 
   /** For machine faults. */
-  machine(): MachineRoom {
-    return this.#room;
+  machine(): SimMachine {
+    return this.#machine;
   }
 
   disk(): DiskSource {
@@ -228,7 +228,7 @@ export class SimHost implements SimProcess {
       store,
       draws: this.#draws,
       isAlive: () => this.#isIncarnation(incarnation),
-      tell: (told) => this.#deliver(told),
+      dispatch: (event) => this.#deliver(event),
     });
     this.#driver.load(
       (contents) => this.#begin(makeCore(config), contents, incarnation),
@@ -336,7 +336,7 @@ export class SimHost implements SimProcess {
       case "machine-read":
       case "machine-restore":
       case "machine-stop":
-        this.#room.perform(effect);
+        this.#machine.perform(effect);
         return;
       case "need-ids":
         this.#areIdsWanted = true;
@@ -352,16 +352,16 @@ export class SimHost implements SimProcess {
     }
   }
 
-  #openRoom(): MachineRoom {
+  #createMachine(): SimMachine {
     const { factory, machines, watch } = this.#options;
-    return new MachineRoom(this.#world, {
+    return new SimMachine(this.#world, {
       draws: this.#draws,
       stalls: drawsOf(this.#world, `${this.source}/machine`),
       factory,
       ...machines,
-      tell: (news) => {
-        if (news.kind === "machine-result") watch.result(this.name, news.vmBoot, news.result);
-        this.#deliver(news);
+      dispatch: (event) => {
+        if (event.kind === "machine-result") watch.result(this.name, event.vmBoot, event.result);
+        this.#deliver(event);
       },
     });
   }

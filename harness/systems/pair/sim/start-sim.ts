@@ -2,7 +2,7 @@ import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import { SimBed, type SimBedOptions } from "../../../bed/sim/sim-bed.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
-import { builtFactory } from "../../vm/sim/machine-room.ts";
+import { builtFactory } from "../../vm/sim/guest.ts";
 import { RuleWatch } from "../invariants/rule-watch.ts";
 import { buildCluster, type Cluster, type ClusterOptions } from "./cluster.ts";
 import { type MakeCore, makeCore } from "./core.ts";

@@ -1,4 +1,8 @@
-/** A guest is the application that a protected VM runs. */
+/**
+ * The contract of a guest, the application that a protected VM runs. registry.ts finds a guest's
+ * definition by name, and the systems read it to start the guest, connect clients and check the
+ * run.
+ */
 
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
 import type { BedName } from "../../../record/beds.ts";

@@ -1,4 +1,7 @@
-/** The guests that a VM can run. */
+/**
+ * The guests that a VM can run: the built-in ones, and those loaded from users' files. A command
+ * calls `loadGuest` once with what the user typed, and all other code then calls `guestOf`.
+ */
 
 import { parse, resolve } from "node:path";
 import { type BedName, usesServices } from "../../../record/beds.ts";
@@ -7,10 +10,13 @@ import { HarnessError } from "../../../support/errors.ts";
 import { isModulePath } from "../../../support/user-module.ts";
 import type { GuestDefinition } from "./guest.ts";
 import { isImageFile, loadImageGuest, recordedImage } from "./image/definition.ts";
-import { isNativeFile, loadNativeGuest, recordedNative } from "./native/definition.ts";
+import { kv } from "./kv.ts";
+import { recordedNative } from "./native/definition.ts";
+import { isNativeFile, loadNativeGuest } from "./native/module-file.ts";
 import { postgres } from "./native/postgres.ts";
 import { redis } from "./native/redis.ts";
-import { kv, loadWasmGuest, recordedGuest, sqlite } from "./wasm.ts";
+import { sqlite } from "./sqlite.ts";
+import { loadWasmGuest, recordedGuest } from "./wasm.ts";
 
 export const GUESTS: readonly GuestDefinition[] = [kv, sqlite, postgres, redis];
 

@@ -1,40 +1,11 @@
-/** The WebAssembly guests: the built-in ones, and a user's module. */
+/** Makes a guest definition of a user's WebAssembly module (`--guest ./my.wasm`). */
 import { readFileSync, statSync } from "node:fs";
 import { basename } from "node:path";
 import { compileGuest } from "../../../../node/machine/abi.ts";
 import { GuestRefused } from "../../../../node/machine/guest-refused.ts";
 import { createMachineFactory } from "../../../../node/machine/machine.ts";
-import { checkIntegrity } from "../../../check/integrity.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
-import { builtFile } from "../../../support/package-paths.ts";
 import type { GuestDefinition } from "./guest.ts";
-
-export const kv: GuestDefinition = {
-  name: "kv",
-  summary: "a key-value store that speaks the Redis protocol (the default)",
-  beds: ["local", "sim", "compose"],
-  wasm: () => builtFile("node/guests/kv.wasm"),
-};
-
-const MINIMUM = { memoryPages: 32, volumeBlocks: 64 } as const;
-
-/** SQLite in WebAssembly: node/guests/sqlite. */
-export const sqlite: GuestDefinition = {
-  name: "sqlite",
-  summary: 'SQLite 3.50 in WebAssembly; reach it with redis-cli SQL "..."',
-  beds: ["local", "sim", "compose"],
-  wasm: () => builtFile("node/guests/sqlite.wasm"),
-  client: { dialect: "sqlite" },
-  probePeriodMs: 10,
-  validate(spec) {
-    for (const field of ["memoryPages", "volumeBlocks"] as const) {
-      if (spec[field] >= MINIMUM[field]) continue;
-      const message = `sqlite needs ${field} of at least ${MINIMUM[field]}, got ${spec[field]}`;
-      throw new HarnessError("BAD_SCENARIO", message, { hint: `Raise topology.${field}.` });
-    }
-  },
-  check: ({ events }) => [checkIntegrity(events)],
-};
 
 const MODULE_BYTES_MAX = 256 * 1024 * 1024;
 

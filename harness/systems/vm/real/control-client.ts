@@ -1,16 +1,16 @@
+/**
+ * The harness's end of a process's control channel (node/wire/control.ts). `attachControl`
+ * connects, delivers the process's events to a callback, and returns a client for requests.
+ */
+
 import { setTimeout } from "node:timers/promises";
-import * as v from "valibot";
 import { WebSocket } from "ws";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
-import type {
-  ControlEvent,
-  ControlMessage,
-  ControlRequest,
-} from "../../../../node/wire/control.ts";
+import type { ControlEvent, ControlRequest } from "../../../../node/wire/control.ts";
 import { encodeHello, isSameSecret, parseHello } from "../../../../node/wire/hello.ts";
 import { within } from "../../../bed/process/deadline.ts";
-import type { Parsed } from "../../../record/parse.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
+import { parseControlMessage } from "./control-messages.ts";
 
 /** Generous, because several clusters that start together can starve a process for seconds. */
 const ATTACH_DEADLINE_MS = 10_000;
@@ -175,34 +175,4 @@ function lost(process: string, why: string, cause?: unknown): HarnessError {
     hint: `Read ${process}.log and ${process}.stderr in the run folder.`,
     cause,
   });
-}
-
-const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
-const fields = v.record(v.string(), v.unknown());
-
-const MessageSchema = v.variant("kind", [
-  v.object({ kind: v.literal("event"), seq: count, atUs: count, what: v.string(), fields }),
-  v.object({ kind: v.literal("done"), id: count, fields }),
-]);
-
-function parseControlMessage(text: string): Parsed<ControlMessage> {
-  return parseWith(MessageSchema, text);
-}
-
-/** Parses one JSON text, with a readable reason on failure. */
-export function parseWith<Value>(
-  schema: v.GenericSchema<unknown, Value>,
-  text: string,
-): Parsed<Value> {
-  let content: unknown;
-  try {
-    content = JSON.parse(text);
-  } catch {
-    // The text is more useful than the parser's error.
-    return { ok: false, why: `not JSON: ${text.slice(0, 100)}` };
-  }
-  const parsed = v.safeParse(schema, content);
-  if (parsed.success) return { ok: true, value: parsed.output };
-  const [issue] = parsed.issues;
-  return { ok: false, why: `${v.getDotPath(issue) ?? "message"}: ${issue.message}` };
 }

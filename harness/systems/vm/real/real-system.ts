@@ -12,7 +12,7 @@ import { switchesOf } from "../../../workload/places.ts";
 import { realClock } from "../../../workload/real-clock.ts";
 import { workloadOf } from "../../../workload/registry.ts";
 import { configuredGuestOf } from "../guests/registry.ts";
-import { placementOf } from "../host-views.ts";
+import { placementOf } from "../placement.ts";
 import type { Nodes } from "./nodes.ts";
 import type { RealOptions } from "./start-nodes.ts";
 import { startWorkloadProcess } from "./workload-process.ts";
@@ -40,7 +40,9 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
     clients,
     hasRepliedSince: (at) =>
       vms.every((vm) => {
-        const last = bed.events().findLast((it) => it.what === "outputs" && concerns(it, vm));
+        const last = bed
+          .events()
+          .findLast((event) => event.what === "outputs" && concerns(event, vm));
         return isEvent(last, "outputs") && last.lastAtUs > at;
       }),
     async quiesce() {

@@ -1,3 +1,7 @@
+/**
+ * Writes the files that a cluster's processes start from: the run's secret, and one configuration
+ * file each (node/ports/process-file.ts). A system supplies those of its hosts and services.
+ */
 import { createHash, randomBytes } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -10,13 +14,8 @@ import { makeFolder } from "../../../record/make-folder.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
 import { guestRouteOf } from "./guest-route.ts";
-import {
-  claimForGuest,
-  refuseOtherDr,
-  refuseOtherLevel,
-  requireAccess,
-  storedClusterId,
-} from "./stored-data.ts";
+import { refuseOtherDr, refuseOtherLevel, requireAccess, storedClusterId } from "./stored-data.ts";
+import { claimForGuest } from "./stored-guest.ts";
 
 const SECRET_BYTES = 16;
 const OWNER_ONLY = 0o600;
@@ -141,12 +140,16 @@ function trunkOf(name: string, plan: AddressPlan): SwitchFile["trunk"] {
   const trunks = plan.links.filter(({ channel }) => channel === "trunk");
   const dialled = trunks.find(({ dialler }) => dialler === name);
   if (dialled !== undefined) return { peer: dialled.listener, listen: null, dial: dialled.listen };
-  const heard = trunks.find(({ listener }) => listener === name);
-  return heard === undefined ? null : { peer: heard.dialler, listen: heard.upstream, dial: null };
+  const accepted = trunks.find(({ listener }) => listener === name);
+  return accepted === undefined
+    ? null
+    : { peer: accepted.dialler, listen: accepted.upstream, dial: null };
 }
 
 export function listenOf(name: string, channel: string, plan: AddressPlan): LinkPlan["upstream"] {
-  const link = plan.links.find((it) => it.listener === name && it.channel === channel);
+  const link = plan.links.find(
+    (planned) => planned.listener === name && planned.channel === channel,
+  );
   invariant(link !== undefined, "somebody dials every listener");
   return link.upstream;
 }

@@ -1,15 +1,10 @@
-/** Disks that outlive their cluster: the folder of `up --data`, and the compose volumes. */
+/**
+ * Inspects disks that outlive their cluster: the folder of `up --data`, and the compose volumes. A
+ * cluster calls these functions before it starts, to adopt the stored identity and to refuse data
+ * that it would damage.
+ */
 
-import {
-  accessSync,
-  constants,
-  existsSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  statSync,
-  writeFileSync,
-} from "node:fs";
+import { accessSync, constants, existsSync, readdirSync, statSync } from "node:fs";
 import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { STORAGE } from "../../../../node/core/pool/contract.ts";
@@ -143,50 +138,4 @@ export function lockDataFolder(folder: string): Promise<() => void> {
     });
     lock.listen(`\0faultline-data-${dev}-${ino}`, () => resolve(() => lock.close()));
   });
-}
-
-const GUEST_FILE = "guest";
-
-/**
- * A data folder names its guest in the file `guest`, because one guest would overwrite another's
- * volume. Disks without that file belong to the default guest. Marks the folders as this guest's.
- * It changes none of them unless all are new or its own.
- * @throws HarnessError BAD_DISK
- */
-export function claimForGuest(folders: readonly string[], choice: GuestChoice): void {
-  const { name } = guestOf(choice);
-  const owners = new Map(folders.map((folder) => [folder, inFolder(folder, ownerOf)]));
-  for (const [folder, owner] of owners) {
-    if (owner === null || owner === name) continue;
-    const message = `${folder} holds the data of the guest ${owner}, not ${name}`;
-    throw new HarnessError("BAD_DISK", message, {
-      hint: `Nothing was changed. Start with --guest ${owner}, or use another data folder.`,
-    });
-  }
-  for (const [folder, owner] of owners) {
-    if (owner === null) inFolder(folder, () => markAs(name, join(folder, GUEST_FILE)));
-  }
-}
-
-/** Null if the folder has no disk. */
-function ownerOf(folder: string): string | null {
-  if (!existsSync(folder) || !readdirSync(folder).some((it) => it.endsWith(".disk"))) return null;
-  const file = join(folder, GUEST_FILE);
-  return existsSync(file) ? readFileSync(file, "utf8").trim() : guestOf({}).name;
-}
-
-function markAs(name: string, file: string): void {
-  if (name === guestOf({}).name) rmSync(file, { force: true });
-  else writeFileSync(file, `${name}\n`, { flush: true });
-}
-
-function inFolder<Value>(folder: string, use: (folder: string) => Value): Value {
-  try {
-    return use(folder);
-  } catch (cause: unknown) {
-    throw new HarnessError("BAD_DISK", `cannot use ${folder}: ${messageOf(cause)}`, {
-      hint: "Name a folder that this user can read and write.",
-      cause,
-    });
-  }
 }

@@ -1,3 +1,8 @@
+/**
+ * Runs a workload's clients in a process of their own, so that the harness's work cannot delay
+ * them. `startWorkloadProcess` returns a `Workload` that sends commands to its stdin, and reads its
+ * progress as JSON lines from its stdout.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
@@ -15,7 +20,7 @@ import type { GuestClient } from "../../../workload/contract.ts";
 import type { SiteTarget } from "../../../workload/places.ts";
 import { traitsOf } from "../../../workload/traits.ts";
 import { readyMsOf } from "../../../workload/workload.ts";
-import { parseWith } from "./control-client.ts";
+import { parseWith } from "./control-messages.ts";
 
 /** Of the clients' own deadline for a first reply, so that they give up first, with a reason. */
 const READY_FACTOR = 2.5;

@@ -1,6 +1,8 @@
 /**
- * Group commit for a host's disk. Commits that arrive during a flush share the next one. Only their
- * newest page is written, so both page slots are never at risk together.
+ * Group commit for a simulated host's disk, like node/io/host-disk.ts on a real one. The host
+ * passes in its core's disk effects, and gets the completions through `dispatch`. Commits that
+ * arrive during a flush share the next one. Only their newest metadata page is written, so the two
+ * page slots are never at risk together.
  */
 
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
@@ -21,23 +23,24 @@ export interface CommitQueueOptions {
   readonly draws: Draws;
   /** Whether the owning process is alive. */
   readonly isAlive: () => boolean;
-  readonly tell: (event: HostInput) => void;
+  readonly dispatch: (event: HostInput) => void;
 }
 
+/** The duration of reading all volumes for a boot, and of reading single blocks. */
 const READ_US = { min: 800, max: 3_000 } as const;
 const READ_BLOCKS_US = { min: 20, max: 200 } as const;
 /** The share of block reads that are slow. */
 const SLOW_READ = { perMille: 300, maxUs: 5_000 } as const;
 
 export function createCommitQueue({ clock }: World, options: CommitQueueOptions) {
-  const { disk, store, draws, isAlive, tell } = options;
+  const { disk, store, draws, isAlive, dispatch } = options;
   let waiting: { readonly token: number; readonly ops: readonly DiskOp[] }[] = [];
   const reads: (() => void)[] = [];
-  /** Wait until what was given before them is in the cache. */
+  /** Block reads that wait until the commits before them are in the cache. */
   const blockReads: (() => void)[] = [];
   let isFlushing = false;
 
-  function goOn(): void {
+  function continueQueues(): void {
     if (isFlushing || !isAlive()) return;
     if (waiting.length > 0) flushNext();
     else for (const action of reads.splice(0)) action();
@@ -53,7 +56,7 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
     );
     disk.flush((error) => {
       for (const { token } of batch) {
-        tell(
+        dispatch(
           error === null
             ? { kind: "disk-done", token }
             : { kind: "disk-failed", token, code: error },
@@ -61,21 +64,22 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
       }
       isFlushing = false;
       for (const due of blockReads.splice(0)) due();
-      goOn();
+      continueQueues();
     });
   }
 
   /** The result is delayed after the read, so later writes can make it stale. */
   function readBlocks(token: number, volume: VolumeId, lbas: readonly Lba[]): void {
-    const isSlow = draws.chance(SLOW_READ.perMille);
-    const span = draws.between(READ_BLOCKS_US.min, isSlow ? SLOW_READ.maxUs : READ_BLOCKS_US.max);
-    const gone = draws.below(span);
-    clock.after(gone, () => {
+    const durationUs = drawBlockReadUs(draws);
+    const readAfterUs = draws.below(durationUs);
+    clock.after(readAfterUs, () => {
       if (!isAlive()) return;
       const blocks = attempt(() => store.readBlocks(volume, lbas));
-      clock.after(span - gone, () => {
+      clock.after(durationUs - readAfterUs, () => {
         if (!isAlive()) return;
-        tell("error" in blocks ? failedAt(token, blocks) : { kind: "blocks-read", token, blocks });
+        dispatch(
+          "error" in blocks ? failureOf(token, blocks) : { kind: "blocks-read", token, blocks },
+        );
       });
     });
   }
@@ -84,33 +88,38 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
     clock.after(draws.between(READ_US.min, READ_US.max), () => {
       if (!isAlive()) return;
       const all = attempt(() => store.readAll());
-      tell("error" in all ? failedAt(token, all) : { kind: "volumes-read", token, ...all });
+      dispatch("error" in all ? failureOf(token, all) : { kind: "volumes-read", token, ...all });
     });
   }
 
   return {
     commit(token: number, ops: readonly DiskOp[]): void {
       waiting.push({ token, ops });
-      goOn();
+      continueQueues();
     },
-    /** As they are with every commit given before. */
+    /** Reflects every earlier commit, whether durable or not. */
     readBlocks(token: number, volume: VolumeId, lbas: readonly Lba[]): void {
       if (waiting.length > 0) blockReads.push(() => readBlocks(token, volume, lbas));
       else readBlocks(token, volume, lbas);
     },
-    /** Once every commit given before is durable. */
+    /** Reads once every earlier commit is durable. */
     readAll(token: number): void {
       reads.push(() => read(token));
-      goOn();
+      continueQueues();
     },
     whenIdle(action: () => void): void {
       reads.push(action);
-      goOn();
+      continueQueues();
     },
     isIdle: (): boolean => !isFlushing && waiting.length === 0 && reads.length === 0,
   };
 }
 
-function failedAt(token: number, { error }: { readonly error: string }): HostInput {
+function drawBlockReadUs(draws: Draws): number {
+  const isSlow = draws.chance(SLOW_READ.perMille);
+  return draws.between(READ_BLOCKS_US.min, isSlow ? SLOW_READ.maxUs : READ_BLOCKS_US.max);
+}
+
+function failureOf(token: number, { error }: { readonly error: string }): HostInput {
   return { kind: "disk-failed", token, code: error };
 }

@@ -19,14 +19,15 @@ import { createReplyDecoder, encodeCommand, type ReplyDecoder } from "../../../w
 import type { ClientSocket, SimSwitch } from "./sim-switch.ts";
 
 const RECONNECT_US = millis(5);
-const WATCH_EVERY_US = millis(50);
+const TIMEOUT_CHECK_US = millis(50);
 
-interface Line {
+/** One TCP connection to the switch. A reconnect replaces it. */
+interface Stream {
   readonly socket: ClientSocket;
   readonly decoder: ReplyDecoder;
   waiting: Waiting[];
   isOpen: boolean;
-  heardAt: Micros;
+  lastReceivedAt: Micros;
 }
 
 /** A client's view of a switch. */
@@ -36,9 +37,9 @@ export class SimConnection implements Connection {
   readonly #world: World;
   readonly #target: Dialled;
   readonly #events: ConnectionEvents;
-  #line: Line | null = null;
+  #stream: Stream | null = null;
   #isClosed = false;
-  /** Why the line before was dropped, where no command could end with it: the next one does. */
+  /** An error that closed the last stream while no command waited. The next command gets it. */
   #unreported: string | null = null;
 
   constructor(world: World, target: Dialled, events: ConnectionEvents = {}) {
@@ -46,17 +47,17 @@ export class SimConnection implements Connection {
     this.#target = target;
     this.#events = events;
     this.#dial();
-    this.#watch();
+    this.#checkTimeouts();
   }
 
   isOpen(): boolean {
-    return this.#line?.isOpen ?? false;
+    return this.#stream?.isOpen ?? false;
   }
 
   send(words: readonly string[], done: (answer: Answer) => void): void {
     const { clock } = this.#world;
-    const line = this.#line;
-    if (line === null || !line.isOpen) {
+    const stream = this.#stream;
+    if (stream === null || !stream.isOpen) {
       clock.after(0, () => done({ kind: "lost", error: "NOT_CONNECTED" }));
       return;
     }
@@ -66,79 +67,88 @@ export class SimConnection implements Connection {
       clock.after(0, () => done({ kind: "lost", error }));
       return;
     }
-    line.waiting.push({ done, sentAt: clock.now() });
-    line.socket.write(Buffer.from(encodeCommand(words), "latin1"));
+    stream.waiting.push({ done, sentAt: clock.now() });
+    stream.socket.write(Buffer.from(encodeCommand(words), "latin1"));
   }
 
   close(): void {
     this.#isClosed = true;
-    if (this.#line !== null) this.#drop(this.#line, "CLOSED");
+    if (this.#stream !== null) this.#drop(this.#stream, "CLOSED");
   }
 
   #dial(): void {
     if (this.#isClosed) return;
     const { clock, vm } = this.#world;
-    const isCurrent = (): boolean => this.#line === line;
+    const isCurrent = (): boolean => this.#stream === stream;
     const socket = this.#target.connect(vm, {
       opened: () => {
         if (!isCurrent()) return;
-        line.isOpen = true;
-        line.heardAt = clock.now();
+        stream.isOpen = true;
+        stream.lastReceivedAt = clock.now();
         this.#events.opened?.();
       },
       data: (bytes) => {
-        if (isCurrent()) this.#take(line, bytes);
+        if (isCurrent()) this.#receive(stream, bytes);
       },
       closed: (error) => {
-        if (isCurrent()) this.#drop(line, error);
+        if (isCurrent()) this.#drop(stream, error);
       },
     });
     const decoder = createReplyDecoder();
-    const line: Line = { socket, decoder, waiting: [], isOpen: false, heardAt: clock.now() };
-    this.#line = line;
+    const stream: Stream = {
+      socket,
+      decoder,
+      waiting: [],
+      isOpen: false,
+      lastReceivedAt: clock.now(),
+    };
+    this.#stream = stream;
   }
 
-  #drop(line: Line, error: string): void {
-    this.#line = null;
-    line.isOpen = false;
-    line.socket.destroy();
-    const lost = line.waiting.filter(({ done }) => done !== null);
-    line.waiting = [];
+  #drop(stream: Stream, error: string): void {
+    this.#stream = null;
+    stream.isOpen = false;
+    stream.socket.destroy();
+    const lost = stream.waiting.filter(({ done }) => done !== null);
+    stream.waiting = [];
     if (lost.length === 0 && error.startsWith(BAD_REPLY)) this.#unreported = error;
     if (!this.#isClosed) this.#world.clock.after(RECONNECT_US, () => this.#dial());
     for (const waiting of lost) lose(waiting, error);
   }
 
-  #take(line: Line, bytes: Uint8Array): void {
-    line.heardAt = this.#world.clock.now();
-    const replies = line.decoder.push(bytes);
+  #receive(stream: Stream, bytes: Uint8Array): void {
+    stream.lastReceivedAt = this.#world.clock.now();
+    const replies = stream.decoder.push(bytes);
     if (!replies.ok) {
-      this.#drop(line, `${BAD_REPLY}: ${replies.why}`);
+      this.#drop(stream, `${BAD_REPLY}: ${replies.why}`);
       return;
     }
     for (const reply of replies.value) {
-      const waiting = line.waiting.shift();
+      const waiting = stream.waiting.shift();
       if (waiting === undefined) {
-        this.#drop(line, `${BAD_REPLY}: an answer to no command`);
+        this.#drop(stream, `${BAD_REPLY}: an answer to no command`);
         return;
       }
       waiting.done?.({ kind: "reply", reply });
     }
   }
 
-  readonly #watch = (): void => {
+  readonly #checkTimeouts = (): void => {
     if (this.#isClosed) return;
     const { clock } = this.#world;
-    clock.after(WATCH_EVERY_US, this.#watch);
-    const line = this.#line;
-    const first = line?.waiting[0];
-    if (line === null || first === undefined) return;
+    clock.after(TIMEOUT_CHECK_US, this.#checkTimeouts);
+    const stream = this.#stream;
+    const first = stream?.waiting[0];
+    if (stream === null || first === undefined) return;
     const { timeoutMs = TIMEOUT_MS } = this.#events;
-    if (clock.now() - Math.max(first.sentAt, line.heardAt) > millis(silenceMaxMs(timeoutMs))) {
-      this.#drop(line, "SILENT");
+    if (
+      clock.now() - Math.max(first.sentAt, stream.lastReceivedAt) >
+      millis(silenceMaxMs(timeoutMs))
+    ) {
+      this.#drop(stream, "SILENT");
       return;
     }
-    for (const waiting of line.waiting) {
+    for (const waiting of stream.waiting) {
       if (clock.now() - waiting.sentAt < millis(timeoutMs)) break;
       lose(waiting, "TIMEOUT");
     }

@@ -1,4 +1,7 @@
-/** A site's switch: the core's state machine between simulated links and simulated clients. */
+/**
+ * A simulated switch process: drives the switch core between simulated links and clients. A cluster
+ * attaches its hosts' links with `attach` and `attachTrunk`, and clients call `connect`.
+ */
 
 import type { VmId } from "../../../../node/core/identity.ts";
 import { unreachable } from "../../../../node/core/invariant.ts";
@@ -38,9 +41,11 @@ export interface ClientSocket {
 
 export type TrunkLink = SimLink<TrunkFrame, TrunkFrame>;
 
-/** Everything arrived in so short a time counts as one turn of the switch's loop. */
+/** Events within this time count as one turn of the switch's event loop. */
 const TURN_US = 20;
+/** The same as in a real switch. */
 const TICK_US = 20_000;
+/** The one-way delay between a client and its switch. */
 const CLIENT_US = { min: 15, max: 80 } as const;
 const CODEC = { encode: encodeFromSwitch, parse: parseFromSwitch };
 
@@ -49,9 +54,9 @@ interface Client {
   readonly session: SessionId;
   readonly toClient: Lane<Uint8Array>;
   readonly events: ClientSocketEvents;
-  /** The client listens no more. */
-  isDeaf: boolean;
-  /** Bytes that the switch does not read now; null: read as they come. */
+  /** The client's socket is closed, and gets no more callbacks. */
+  isClosed: boolean;
+  /** Bytes that wait while the switch has paused this client; null if it is reading. */
   paused: Uint8Array[] | null;
 }
 
@@ -112,7 +117,7 @@ export class SimSwitch implements SimProcess {
   }
 
   quiesce(): void {
-    this.#take({ kind: "report" });
+    this.#dispatch({ kind: "report" });
   }
 
   attach(host: string, link: SimLink<ToSwitch, FromSwitch>): LinkEnd<ToSwitch> {
@@ -120,13 +125,13 @@ export class SimSwitch implements SimProcess {
       isAlive: () => this.#isAlive,
       up: (conn) => {
         this.#links.set(conn, link);
-        this.#take({ kind: "host-up", conn, host });
+        this.#dispatch({ kind: "host-up", conn, host });
       },
       down: (conn) => {
         this.#links.delete(conn);
-        this.#take({ kind: "host-down", conn });
+        this.#dispatch({ kind: "host-down", conn });
       },
-      frame: (conn, frame) => this.#take({ kind: "host-frame", conn, frame }),
+      frame: (conn, frame) => this.#dispatch({ kind: "host-frame", conn, frame }),
     };
   }
 
@@ -140,9 +145,9 @@ export class SimSwitch implements SimProcess {
     };
     return {
       isAlive: () => this.#isAlive,
-      up: (conn) => this.#take({ kind: "trunk-up", conn }),
-      down: (conn) => this.#take({ kind: "trunk-down", conn }),
-      frame: (conn, frame) => this.#take({ kind: "trunk-frame", conn, frame }),
+      up: (conn) => this.#dispatch({ kind: "trunk-up", conn }),
+      down: (conn) => this.#dispatch({ kind: "trunk-down", conn }),
+      frame: (conn, frame) => this.#dispatch({ kind: "trunk-frame", conn, frame }),
     };
   }
 
@@ -161,7 +166,7 @@ export class SimSwitch implements SimProcess {
       vm,
       session: sessionOf(this.#options.site, this.#sessions),
       events,
-      isDeaf: false,
+      isClosed: false,
       paused: null,
       toClient: lane((item) => deliverToClient(client, item)),
     };
@@ -171,14 +176,14 @@ export class SimSwitch implements SimProcess {
     return {
       write: (bytes) => toSwitch.send({ kind: "frame", parcel: parcelOfClient(bytes) }),
       destroy() {
-        if (client.isDeaf) return;
-        client.isDeaf = true;
+        if (client.isClosed) return;
+        client.isClosed = true;
         toSwitch.send({ kind: "close" });
       },
     };
   }
 
-  #take(event: WithoutNow<SwitchEvent>): void {
+  #dispatch(event: WithoutNow<SwitchEvent>): void {
     if (!this.#isAlive) return;
     // Stamped in place, because copying the event would cost more than many steps do.
     const timed = event as SwitchEvent & { nowUs: Micros };
@@ -204,7 +209,7 @@ export class SimSwitch implements SimProcess {
       case "write-client": {
         const { session, bytes, upTo } = effect;
         this.#clients.get(session)?.toClient.send({ kind: "frame", parcel: parcelOfClient(bytes) });
-        this.#after(0, () => this.#take({ kind: "client-drained", session, upTo }));
+        this.#after(0, () => this.#dispatch({ kind: "client-drained", session, upTo }));
         return;
       }
       case "end-client":
@@ -220,7 +225,7 @@ export class SimSwitch implements SimProcess {
         this.#resume(effect.session);
         return;
       case "want-turn":
-        this.#after(TURN_US, () => this.#take({ kind: "turn" }));
+        this.#after(TURN_US, () => this.#dispatch({ kind: "turn" }));
         return;
       case "note":
         logNote(log, this.source, effect.note);
@@ -240,9 +245,9 @@ export class SimSwitch implements SimProcess {
 
   #resume(session: SessionId): void {
     const client = this.#clients.get(session);
-    const kept = client?.paused ?? [];
+    const unread = client?.paused ?? [];
     if (client !== undefined) client.paused = null;
-    for (const bytes of kept) this.#take({ kind: "client-data", session, bytes });
+    for (const bytes of unread) this.#dispatch({ kind: "client-data", session, bytes });
   }
 
   #arrive(client: Client, item: Item<Uint8Array>): void {
@@ -250,30 +255,30 @@ export class SimSwitch implements SimProcess {
     if (!this.#isAlive) return;
     if (item.kind === "greeting") {
       this.#clients.set(session, client);
-      this.#take({ kind: "client-accepted", vm: client.vm, session });
+      this.#dispatch({ kind: "client-accepted", vm: client.vm, session });
       if (this.#clients.has(session)) client.toClient.send({ kind: "greeting" });
       return;
     }
     if (!this.#clients.has(session)) return;
     if (item.kind === "close") {
       this.#clients.delete(session);
-      this.#take({ kind: "client-gone", session });
+      this.#dispatch({ kind: "client-gone", session });
       return;
     }
-    const bytes = item.parcel.open() ?? NOTHING;
+    const bytes = item.parcel.open() ?? NO_BYTES;
     if (client.paused !== null) client.paused.push(bytes);
-    else this.#take({ kind: "client-data", session, bytes });
+    else this.#dispatch({ kind: "client-data", session, bytes });
   }
 
   #tick(): void {
-    this.#take({ kind: "tick" });
+    this.#dispatch({ kind: "tick" });
     this.#after(TICK_US, () => this.#tick());
   }
 
-  /** Unless it was killed meanwhile. */
-  #after(span: Micros, act: () => void): void {
+  /** Sets a timer that dies with this incarnation of the switch. */
+  #after(delayUs: Micros, act: () => void): void {
     const incarnation = this.#incarnation;
-    this.#world.clock.after(span, () => {
+    this.#world.clock.after(delayUs, () => {
       if (incarnation === this.#incarnation) act();
     });
   }
@@ -286,16 +291,16 @@ export class SimSwitch implements SimProcess {
 }
 
 function deliverToClient(client: Client, item: Item<Uint8Array>): void {
-  if (client.isDeaf) return;
+  if (client.isClosed) return;
   if (item.kind === "greeting") client.events.opened();
-  else if (item.kind === "frame") client.events.data(item.parcel.open() ?? NOTHING);
+  else if (item.kind === "frame") client.events.data(item.parcel.open() ?? NO_BYTES);
   else {
-    client.isDeaf = true;
+    client.isClosed = true;
     client.events.closed("ECONNRESET");
   }
 }
 
-const NOTHING = new Uint8Array(0);
+const NO_BYTES = new Uint8Array(0);
 
 function parcelOfClient(bytes: Uint8Array): Parcel<Uint8Array> {
   return { open: () => bytes, size: () => bytes.length };

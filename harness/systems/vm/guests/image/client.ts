@@ -1,4 +1,7 @@
-/** The driver of an image's clients, which run in another process. It reads logins there. */
+/**
+ * The client driver for an application in a VM image. The workload's process imports it, and it
+ * reads the login from that process's environment, so that no password is stored in the plan.
+ */
 import type { ClientDriver } from "../../../../workload/contract.ts";
 import type { Protocol } from "../../../external/protocols/contract.ts";
 import { PROTOCOLS } from "../../../external/protocols/registry.ts";

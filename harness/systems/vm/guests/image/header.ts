@@ -14,7 +14,9 @@ export interface Image {
 }
 
 const SECTOR = 512;
+/** The magic, and the byte offsets of the header's fields. */
 const QCOW2 = { magic: "QFI\xfb", version: 4, backing: 8, size: 24, crypt: 32, features: 72 };
+/** The feature bit of an image whose data is in another file. */
 const EXTERNAL_DATA = 4n;
 const BOOT_SIGNATURE = 0xaa55;
 

@@ -1,19 +1,13 @@
 /** Makes a guest definition of a native program, built in or from a user's file. */
-import * as v from "valibot";
 import { VOLUME_BLOCKS_MAX } from "../../../../../node/core/units.ts";
-import { commitCost } from "../../../../check/native/commit-cost.ts";
 import { checkFileSystem } from "../../../../check/native/file-system.ts";
-import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
-import { allOperationsOf } from "../../../../check/operations.ts";
-import { eventsNamed } from "../../../../record/events.ts";
-import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../../rig/rig.ts";
 import { HarnessError } from "../../../../support/errors.ts";
-import { brokenModule, importUserModule, wordSchema } from "../../../../support/user-module.ts";
 import type { GuestDefinition } from "../guest.ts";
-import type { NativeGuest, NativeProgram } from "./contract.ts";
+import type { NativeProgram } from "./contract.ts";
 
 const NOT_DETERMINISTIC = "a native program is not deterministic, so it cannot run in lockstep";
+/** 16 MiB, which leaves ext4 room for its journal. */
 const VOLUME_BLOCKS_MIN = 4_096;
 
 /** Enough to check the record of a native guest's run without executing its file. */
@@ -68,69 +62,4 @@ function refuseUnfit(name: string, spec: ClusterSpec): void {
     refuse("at Level 1", "only a pair's hosts mount volumes", hint);
   if (dr !== undefined) refuse("with a recovery site", "that needs a WebAssembly machine", hint);
   if (vms.length > 1) refuse("in several VMs", "a host runs one native program", hint);
-}
-
-const EMULATED =
-  "The VM ran under software emulation, without KVM. Its boot time and latencies are not those of a real server.";
-const FUSE2FS_NOTE =
-  "The volume was mounted with fuse2fs, which is slower and writes no journal. Run as root for the kernel's ext4.";
-
-/**
- * What a verdict says about a native guest. Undefined for any other guest.
- */
-export function nativeFindings({ events, lines }: SystemRecord): SystemFindings | undefined {
-  const guest = eventsNamed(events, "guest").at(0);
-  if (guest === undefined) return undefined;
-  const operations = allOperationsOf(lines);
-  const { checks, warnings } = checkGuestExits(events, operations);
-  return {
-    checks,
-    warnings: [...warnings, ...(guest.mount === "tcg" ? [EMULATED] : [])],
-    version: [guest.name, guest.version].filter((it) => typeof it === "string").join(" "),
-    figures: { ...commitCost(events, operations) },
-    notes: guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : [],
-  };
-}
-
-const words = v.pipe(v.array(v.string()), v.nonEmpty());
-const whole = (min: number, max: number): v.GenericSchema<number> =>
-  v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max));
-
-const schema = v.strictObject({
-  name: wordSchema,
-  summary: v.optional(v.string()),
-  port: whole(1_024, 65_535),
-  options: v.optional(v.record(v.string(), v.union([v.string(), v.number(), words]))),
-  requires: v.optional(
-    v.strictObject({ programs: words, folders: v.optional(v.function()), install: v.string() }),
-  ),
-  unprivileged: v.optional(v.boolean()),
-  install: v.optional(v.function()),
-  command: v.function(),
-  ping: v.optional(v.union([v.string(), v.instance(Uint8Array)])),
-  ready: v.optional(v.instance(RegExp)),
-  startTimeoutMs: v.optional(whole(1, 3_600_000)),
-  connect: v.function(),
-  operations: v.optional(v.array(v.string())),
-  isRefusal: v.optional(v.function()),
-} satisfies Record<keyof NativeGuest, v.GenericSchema>);
-
-export function isNativeFile(path: string): boolean {
-  return /\.[cm]?[jt]s$/.test(path);
-}
-
-/**
- * @param taken the built-in guests' names. A name decides whose data a volume holds.
- * @throws HarnessError BAD_SCENARIO naming the file and each missing or wrong member
- */
-export async function loadNativeGuest(
-  path: string,
-  taken: readonly string[],
-): Promise<GuestDefinition> {
-  const kind = { noun: "guest", schema, guide: "docs/guides/guests.md" };
-  const guest = await importUserModule<NativeGuest>(path, kind);
-  if (taken.includes(guest.name))
-    throw brokenModule(path, kind, `the name ${guest.name} belongs to a built-in guest`);
-  const client = { module: path, operations: guest.operations ?? [] };
-  return { ...defineNative(guest), client, clientCommand: () => null };
 }

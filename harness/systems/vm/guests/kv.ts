@@ -1,0 +1,10 @@
+/** The default guest: a key-value store in WebAssembly (node/guests/kv). */
+import { builtFile } from "../../../support/package-paths.ts";
+import type { GuestDefinition } from "./guest.ts";
+
+export const kv: GuestDefinition = {
+  name: "kv",
+  summary: "a key-value store that speaks the Redis protocol (the default)",
+  beds: ["local", "sim", "compose"],
+  wasm: () => builtFile("node/guests/kv.wasm"),
+};

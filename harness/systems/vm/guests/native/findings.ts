@@ -1,0 +1,28 @@
+/** The checks, figures and notes that a verdict adds for a native guest. */
+import { commitCost } from "../../../../check/native/commit-cost.ts";
+import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
+import { allOperationsOf } from "../../../../check/operations.ts";
+import { eventsNamed } from "../../../../record/events.ts";
+import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
+
+const EMULATED =
+  "The VM ran under software emulation, without KVM. Its boot time and latencies are not those of a real server.";
+const FUSE2FS_NOTE =
+  "The volume was mounted with fuse2fs, which is slower and writes no journal. Run as root for the kernel's ext4.";
+
+/**
+ * What a verdict says about a native guest. Undefined for any other guest.
+ */
+export function nativeFindings({ events, lines }: SystemRecord): SystemFindings | undefined {
+  const guest = eventsNamed(events, "guest").at(0);
+  if (guest === undefined) return undefined;
+  const operations = allOperationsOf(lines);
+  const { checks, warnings } = checkGuestExits(events, operations);
+  return {
+    checks,
+    warnings: [...warnings, ...(guest.mount === "tcg" ? [EMULATED] : [])],
+    version: [guest.name, guest.version].filter((part) => typeof part === "string").join(" "),
+    figures: { ...commitCost(events, operations) },
+    notes: guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : [],
+  };
+}

@@ -1,0 +1,27 @@
+/**
+ * Compiles the guest of simulated hosts, once per process. A system passes the factory to each
+ * `SimMachine`.
+ */
+import { readFileSync } from "node:fs";
+import { compileGuest } from "../../../../node/machine/abi.ts";
+import { factoryOf } from "../../../../node/machine/machine.ts";
+import type { MachineFactory } from "../../../../node/ports/machine.ts";
+import type { ClusterSpec } from "../../../rig/rig.ts";
+import { wasmOf } from "../guests/registry.ts";
+import { volumesOf } from "../vms.ts";
+
+/** By path. A module keeps its optimised code, so all runs of a process share it. */
+const compiled = new Map<string, WebAssembly.Module>();
+
+/** The guest of simulated hosts. */
+export function builtFactory(spec: ClusterSpec): MachineFactory {
+  const guest = wasmOf(spec);
+  const module = compiled.get(guest) ?? compileGuest(readFileSync(guest));
+  compiled.set(guest, module);
+  return factoryOf(module, {
+    guest,
+    memoryPages: spec.memoryPages,
+    volumes: volumesOf(spec),
+    isEachSummed: spec.release === "compared",
+  });
+}
