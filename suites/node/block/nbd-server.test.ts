@@ -10,7 +10,12 @@ import {
 import { waitFor } from "../../support/command.ts";
 
 const SIZE = 4_096;
-const [READ, WRITE, DISCONNECT, FLUSH, TRIM] = [0, 1, 2, 3, 4];
+/** The protocol's command numbers. */
+const READ = 0;
+const WRITE = 1;
+const DISCONNECT = 2;
+const FLUSH = 3;
+const TRIM = 4;
 const FUA = 1;
 /** The client's flags, and the option GO without data. */
 const HANDSHAKE = Buffer.from("\0\0\0\x01IHAVEOPT\0\0\0\x07\0\0\0\0", "latin1");

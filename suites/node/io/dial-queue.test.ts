@@ -1,3 +1,4 @@
+/** The VMs of a host share one dial attempt while their peer's address is down. */
 import t from "tap";
 import { createDialQueue, type DialResult } from "../../../node/io/dial-queue.ts";
 

@@ -113,7 +113,9 @@ await t.test(
         const reopened = openFileDevice(path, null);
         const isSame = Buffer.from(seen).equals(reopened.read(0, SIZE));
         reopened.close();
-        return isSame && [...given].every(([bytes, byte]) => bytes.every((it) => it === byte));
+        return (
+          isSame && [...given].every(([bytes, byte]) => bytes.every((found) => found === byte))
+        );
       }),
       { numRuns: 100 },
     );

@@ -112,7 +112,7 @@ await t.test(
     t.notOk(client.isIdle);
     const { exec, outputs, trap } = await result();
     t.strictSame({ exec, trap }, { exec: 3, trap: null });
-    t.equal(Buffer.concat(outputs.map((it) => it.bytes)).toString(), "+PONG\r\n");
+    t.equal(Buffer.concat(outputs.map(({ bytes }) => bytes)).toString(), "+PONG\r\n");
     t.equal(larger.length, 22, "the sender's buffer is still the sender's");
   },
 );
@@ -193,7 +193,8 @@ await t.test("a thread that dies looks like a guest that trapped", async (t) => 
 });
 
 await t.test("a copy leaves its thread in parts, and is the same machine in another", async (t) => {
-  const [one, other] = [drive(t, KV), drive(t, KV)];
+  const one = drive(t, KV);
+  const other = drive(t, KV);
   one.client.start(BOOT, [], 0);
   await one.ready();
   const input = (i: number, position: number, text: string) =>

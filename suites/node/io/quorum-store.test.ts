@@ -22,7 +22,7 @@ interface Stored {
 }
 
 /** A store that holds the registration of one VM. */
-function stored(t: Test): Stored {
+function createStore(t: Test): Stored {
   const file = join(t.testdir(), "q1.store");
   const store = openQuorumStore(file, OWNER);
   const { instance } = store;
@@ -65,27 +65,27 @@ function rewrite({ file }: Stored, change: (content: Record<string, unknown>) =>
 }
 
 await t.test("durable records survive a restart, under the same instance id", async (t) => {
-  const { file, instance, record } = stored(t);
+  const { file, instance, record } = createStore(t);
   const again = openQuorumStore(file, OWNER);
   t.equal(again.instance, instance);
   t.same(again.records, [record]);
 });
 
 await t.test("a missing store is created empty", async (t) => {
-  const { instance } = stored(t);
+  const { instance } = createStore(t);
   const fresh = openQuorumStore(join(t.testdir(), "other.store"), OWNER);
   t.not(fresh.instance, instance);
   t.same(fresh.records, []);
 });
 
 await t.test("a power failure during a change leaves the previous store", async (t) => {
-  const { file, record } = stored(t);
+  const { file, record } = createStore(t);
   writeFileSync(`${file}.new`, readFileSync(file, "utf8").slice(0, 40));
   t.same(openQuorumStore(file, OWNER).records, [record]);
 });
 
 await t.test("a store truncated at any length is refused, and left unchanged", async (t) => {
-  const { file } = stored(t);
+  const { file } = createStore(t);
   const whole = readFileSync(file);
   for (let length = 0; length < whole.length; length += 1) {
     writeFileSync(file, whole.subarray(0, length));
@@ -97,7 +97,7 @@ await t.test("a store truncated at any length is refused, and left unchanged", a
 });
 
 await t.test("a store with any byte changed is refused", async (t) => {
-  const { file } = stored(t);
+  const { file } = createStore(t);
   const whole = readFileSync(file);
   for (let at = 0; at < whole.length; at += 1) {
     const damaged = Buffer.from(whole);
@@ -110,35 +110,40 @@ await t.test("a store with any byte changed is refused", async (t) => {
   t.ok(whole.length > 200, `${whole.length} bytes`);
 });
 
-const OTHERS: readonly (readonly [string, (it: Stored) => void, RegExp])[] = [
+const OTHERS: readonly (readonly [string, (stored: Stored) => void, RegExp])[] = [
   [
     "of another cluster",
-    (it) => rewrite(it, (content) => ({ ...content, cluster: "c-2" })),
+    (stored) => rewrite(stored, (content) => ({ ...content, cluster: "c-2" })),
     /^badFile: .*FOREIGN_STORE: it belongs to cluster c-2, expected c-1\. Name this service's own/,
   ],
   [
     "of another service",
-    (it) => rewrite(it, (content) => ({ ...content, service: "q2" })),
+    (stored) => rewrite(stored, (content) => ({ ...content, service: "q2" })),
     /^badFile: .*FOREIGN_STORE: it belongs to service q2, expected q1\. /,
   ],
   [
     "of a later format",
-    (it) => rewrite(it, (content) => ({ ...content, format: 2, records: {} })),
+    (stored) => rewrite(stored, (content) => ({ ...content, format: 2, records: {} })),
     /^badFile: .*STORE_FORMAT: expected format 1, found 2\. Start the version that wrote it/,
   ],
   [
     "with a record of another cluster",
-    (it) => rewrite(it, (content) => ({ ...content, records: [{ ...it.record, cluster: "c-2" }] })),
+    (stored) =>
+      rewrite(stored, (content) => ({
+        ...content,
+        records: [{ ...stored.record, cluster: "c-2" }],
+      })),
     /^badFile: .*DAMAGED_STORE: the record of VM vm1 is of cluster c-2, expected c-1\. /,
   ],
   [
     "with a record of another instance",
-    (it) => rewrite(it, (content) => ({ ...content, instance: GEN.id })),
+    (stored) => rewrite(stored, (content) => ({ ...content, instance: GEN.id })),
     /^badFile: .*DAMAGED_STORE: the record of VM vm1 is of instance .*, expected 0123.*\. /,
   ],
   [
     "with two records of one VM",
-    (it) => rewrite(it, (content) => ({ ...content, records: [it.record, it.record] })),
+    (stored) =>
+      rewrite(stored, (content) => ({ ...content, records: [stored.record, stored.record] })),
     /^badFile: .*DAMAGED_STORE: two records of VM vm1\. /,
   ],
   [
@@ -150,9 +155,9 @@ const OTHERS: readonly (readonly [string, (it: Stored) => void, RegExp])[] = [
 
 for (const [what, change, refusal] of OTHERS) {
   await t.test(`a store ${what} is refused with its reason and what to do`, async (t) => {
-    const it = stored(t);
-    change(it);
-    t.match(refusalOf(it.file), refusal);
+    const stored = createStore(t);
+    change(stored);
+    t.match(refusalOf(stored.file), refusal);
   });
 }
 

@@ -1,3 +1,7 @@
+/**
+ * An observer that attaches late gets a process's earlier events, in order. The exception is
+ * `outputs`, a switch's running count of replies, which is not retained once an observer has it.
+ */
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import t from "tap";
@@ -7,7 +11,8 @@ await t.test(
   "a late observer gets every event, except counts that another has consumed",
   async (t) => {
     const reporter = createReporter(join(t.testdir(), "log"));
-    const [first, late]: [string[], string[]] = [[], []];
+    const first: string[] = [];
+    const late: string[] = [];
     reporter.event("outputs", {});
     reporter.follow(({ what }) => first.push(what));
     for (let count = 0; count < 700; count += 1) {

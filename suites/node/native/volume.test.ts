@@ -58,7 +58,8 @@ await t.test("a flush returns only when every earlier write is complete", async 
 });
 
 await t.test("a write to a full cache waits for the host", async (t) => {
-  let [wakes, isDone] = [0, false];
+  let wakes = 0;
+  let isDone = false;
   const volume = new MirroredVolume(SHAPE, storedOf([]), () => {
     wakes += 1;
   });

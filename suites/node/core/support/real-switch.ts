@@ -23,8 +23,8 @@ export interface RealSwitch {
   dial(name: Host): void;
 }
 
-/** @param isHeard whether the hosts are notified when it ignores an announcement */
-export function addSwitch(world: World, isHeard = true): RealSwitch {
+/** @param reportsIgnored whether the hosts are notified when it ignores an announcement */
+export function addSwitch(world: World, reportsIgnored = true): RealSwitch {
   const state = new SwitchState({ site: 1, vms: ["vm1"], startedAtUs: 1 });
   const resets: SessionId[] = [];
   const known = new Set<number>();
@@ -37,7 +37,8 @@ export function addSwitch(world: World, isHeard = true): RealSwitch {
     known.add(conn);
     for (const effect of stepSwitch(state, { kind: "host-frame", nowUs, conn, frame })) {
       if (effect.kind === "reset-client") resets.push(effect.session);
-      if (!isHeard || effect.kind !== "send-host" || effect.frame.kind !== "ignored") continue;
+      if (!reportsIgnored || effect.kind !== "send-host" || effect.frame.kind !== "ignored")
+        continue;
       const { frame: answer } = effect;
       after(world, LAN_MS, () =>
         tell(world, host, { kind: "switch-frame", switch: "s1", conn, frame: answer }),

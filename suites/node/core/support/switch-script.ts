@@ -1,6 +1,22 @@
 /**
- * Plays lines of text as events to one switch, or to two with a trunk. The hosts are `a` and `b`,
- * clients are numbers, and ids are one letter. Frames on the trunk wait until a line delivers them.
+ * Runs a script against one switch core, or two with a trunk. Each line is an event, and the lines
+ * with `-` after it are the effects that it must have.
+ *
+ * Hosts are `a` and `b`, and clients are numbers. A generation or a boot is its number and a letter
+ * for its id, as in `2a`. Frames on the trunk wait until a line delivers them.
+ *
+ *     a up, a down              the host's link connects or closes
+ *     a announces 2a 1c         generation 2a, boot 1c
+ *     a replies                 to a heartbeat
+ *     a data 1c 7 1 world       output of boot 1c for client 7, at position 1
+ *     a acks 1c 7 6             the machine has client 7's bytes below position 6
+ *     7 connects, 7 sends hello, 7 ends, 7 dies
+ *     7 reads-to 6              the client's socket accepted the output below position 6
+ *     - a < data 7 1 hello      a frame to host a
+ *     - a < positions 7:0/0/6   client 7's delivered, freed and received positions
+ *     - 7 < world to 6          bytes to client 7, up to position 6
+ *     - > heard a 2a 1c         a frame on the trunk
+ *     - note a accepted         an event for the log
  */
 
 import type { Generation, VmBoot } from "../../../../node/core/identity.ts";
@@ -35,21 +51,21 @@ const gen = (word: string): Generation => ({
 const boot = (word: string): VmBoot => ({ n: Number(word[0]), id: String(word[1]).repeat(32) });
 const letter = (id: unknown): string => String(id).slice(0, 1);
 
-interface Side {
+interface ScriptedSwitch {
   readonly name: string;
   readonly site: number;
   readonly state: SwitchState;
   /** Undelivered trunk frames, with their connection. */
-  readonly said: { readonly conn: number; readonly frame: TrunkFrame }[];
+  readonly trunkQueue: { readonly conn: number; readonly frame: TrunkFrame }[];
 }
 
-interface Scene {
-  readonly sides: readonly Side[];
+interface Network {
+  readonly sides: readonly ScriptedSwitch[];
   nowUs: number;
   trunks: number;
 }
 
-type Content = SwitchEvent extends infer Event
+type UntimedEvent = SwitchEvent extends infer Event
   ? Event extends SwitchEvent
     ? Omit<Event, "nowUs">
     : never
@@ -62,75 +78,90 @@ const PAST = ["a", "b", "c", "g", "x", "y"].map((word) => word.repeat(32));
 
 const TICK_MS = 20;
 
-function happen(scene: Scene, line: string): readonly string[] {
+function playLine(network: Network, line: string): readonly string[] {
   const words = line.split(" ");
-  const [who = "", verb = ""] = words;
-  if (who === "wait") {
-    scene.nowUs += Number(verb) * 1_000;
+  const [subject = "", verb = ""] = words;
+  if (subject === "wait") {
+    network.nowUs += Number(verb) * 1_000;
     return [];
   }
-  if (who === "ticks") return tickFor(scene, Number(verb));
-  if (who === "trunk") {
-    if (verb === "up") scene.trunks += 1;
-    const event: Content = { kind: verb === "up" ? "trunk-up" : "trunk-down", conn: scene.trunks };
-    return scene.sides.flatMap((side) => step(scene, side, event));
+  if (subject === "ticks") return tickFor(network, Number(verb));
+  if (subject === "trunk") {
+    if (verb === "up") network.trunks += 1;
+    const event: UntimedEvent = {
+      kind: verb === "up" ? "trunk-up" : "trunk-down",
+      conn: network.trunks,
+    };
+    return network.sides.flatMap((side) => step(network, side, event));
   }
-  const named = scene.sides.find(({ name }) => name === who);
-  const [first] = scene.sides;
+  const named = network.sides.find(({ name }) => name === subject);
+  const [first] = network.sides;
   const side = named ?? first;
-  if (side === undefined) throw new Error("a scene has a switch");
-  if (named !== undefined && verb === "passes") return pass(scene, named);
+  if (side === undefined) throw new Error("a network has a switch");
+  if (named !== undefined && verb === "delivers") return pass(network, named);
   const rest = named === undefined ? words : words.slice(1);
-  return step(scene, side, contentOf(side, rest[0] ?? "", rest[1] ?? "", rest.slice(2)));
+  return step(network, side, parseEvent(side, rest[0] ?? "", rest[1] ?? "", rest.slice(2)));
 }
 
 /** Hosts never reply by themselves, so a tick without a line from a host counts as silence. */
-function tickFor(scene: Scene, ms: number): readonly string[] {
+function tickFor(network: Network, ms: number): readonly string[] {
   const lines: string[] = [];
   for (let left = ms; left > 0; left -= TICK_MS) {
-    scene.nowUs += TICK_MS * 1_000;
-    for (const side of scene.sides) lines.push(...step(scene, side, { kind: "tick" }));
+    network.nowUs += TICK_MS * 1_000;
+    for (const side of network.sides) lines.push(...step(network, side, { kind: "tick" }));
   }
   return lines;
 }
 
-function step(scene: Scene, side: Side, content: Content): readonly string[] {
-  const effects = stepSwitch(side.state, { nowUs: scene.nowUs, ...content } as SwitchEvent);
-  const prefix = scene.sides.length > 1 ? `${side.name} ` : "";
+function step(network: Network, side: ScriptedSwitch, event: UntimedEvent): readonly string[] {
+  const effects = stepSwitch(side.state, { nowUs: network.nowUs, ...event } as SwitchEvent);
+  const prefix = network.sides.length > 1 ? `${side.name} ` : "";
   return effects.flatMap((effect) => {
-    if (effect.kind === "send-trunk") side.said.push(effect);
-    const line = forkOf(effect, prefix !== "");
+    if (effect.kind === "send-trunk") side.trunkQueue.push(effect);
+    const line = effectLine(effect, prefix !== "");
     return line === "" ? [] : [prefix + line];
   });
 }
 
 /** Delivers the pending trunk frames to the other switch. */
-function pass(scene: Scene, from: Side): readonly string[] {
-  const to = scene.sides.find((side) => side !== from);
+function pass(network: Network, from: ScriptedSwitch): readonly string[] {
+  const to = network.sides.find((side) => side !== from);
   if (to === undefined) throw new Error("a trunk has two ends");
-  const said = from.said.splice(0);
-  return said.flatMap(({ conn, frame }) => step(scene, to, { kind: "trunk-frame", conn, frame }));
+  const trunkQueue = from.trunkQueue.splice(0);
+  return trunkQueue.flatMap(({ conn, frame }) =>
+    step(network, to, { kind: "trunk-frame", conn, frame }),
+  );
 }
 
-function contentOf(side: Side, who: string, verb: string, rest: readonly string[]): Content {
-  if (who === "turn" || who === "tick" || who === "report") return { kind: who };
-  const conn = HOSTS[who];
-  if (conn === undefined) return clientEvent(side, Number(who), verb, rest[0] ?? "");
-  if (verb === "up") return { kind: "host-up", host: who, conn };
+function parseEvent(
+  side: ScriptedSwitch,
+  subject: string,
+  verb: string,
+  rest: readonly string[],
+): UntimedEvent {
+  if (subject === "turn" || subject === "tick" || subject === "report") return { kind: subject };
+  const conn = HOSTS[subject];
+  if (conn === undefined) return clientEvent(side, Number(subject), verb, rest[0] ?? "");
+  if (verb === "up") return { kind: "host-up", host: subject, conn };
   if (verb === "down") return { kind: "host-down", conn };
-  return { kind: "host-frame", conn, frame: hostFrame(side, who, verb, rest) };
+  return { kind: "host-frame", conn, frame: hostFrame(side, subject, verb, rest) };
 }
 
-function clientEvent({ site }: Side, client: number, verb: string, word: string): Content {
+function clientEvent(
+  { site }: ScriptedSwitch,
+  client: number,
+  verb: string,
+  word: string,
+): UntimedEvent {
   const session = sessionOf(site, client);
   switch (verb) {
     case "connects":
       return { kind: "client-accepted", vm: VM, session };
-    case "says":
+    case "sends":
       return { kind: "client-data", session, bytes: Buffer.from(word) };
     case "floods":
       return { kind: "client-data", session, bytes: new Uint8Array(Number(word)) };
-    case "took":
+    case "reads-to":
       return { kind: "client-drained", session, upTo: Number(word) };
     case "ends":
       return { kind: "client-fin", session };
@@ -142,12 +173,17 @@ function clientEvent({ site }: Side, client: number, verb: string, word: string)
 }
 
 /** A client of the other site is `7'`. */
-function hostFrame({ site }: Side, host: string, verb: string, words: readonly string[]): ToSwitch {
+function hostFrame(
+  { site }: ScriptedSwitch,
+  host: string,
+  verb: string,
+  words: readonly string[],
+): ToSwitch {
   const [first = "", second = "", third = "", fourth = ""] = words;
   const home = second.endsWith("'") ? 3 - site : site;
   const session = sessionOf(home, Number(second.replace("'", "")));
   switch (verb) {
-    case "lives":
+    case "replies":
       return { kind: "beat-ok", vm: VM };
     case "announces": {
       const announcement = {
@@ -162,7 +198,7 @@ function hostFrame({ site }: Side, host: string, verb: string, words: readonly s
     }
     case "withdraws":
       return { kind: "withdraw", vm: VM, vmBoot: boot(first), isLost: second === "lost" };
-    case "racks":
+    case "acks":
       return {
         kind: "rack",
         vm: VM,
@@ -195,7 +231,7 @@ function hostFrame({ site }: Side, host: string, verb: string, words: readonly s
 const client = (session: number): number => Math.floor(session / 16);
 
 /** @param isFull also prints the paths of announcements and the routes of positions */
-function forkOf(effect: SwitchEffect, isFull: boolean): string {
+function effectLine(effect: SwitchEffect, isFull: boolean): string {
   switch (effect.kind) {
     case "send-host":
       return `${effect.conn === 1 ? "a" : "b"} < ${frameLine(effect.frame, isFull)}`;
@@ -223,7 +259,8 @@ function frameLine(frame: FromSwitch, isFull: boolean): string {
   switch (frame.kind) {
     case "positions": {
       const list = frame.sessions.map(
-        (it) => ` ${client(it.session)}:${it.delivered}/${it.freed}/${it.received}`,
+        ({ session, delivered, freed, received }) =>
+          ` ${client(session)}:${delivered}/${freed}/${received}`,
       );
       return `positions${isFull ? ` r${frame.route}` : ""}${list.join("")}`;
     }
@@ -233,8 +270,8 @@ function frameLine(frame: FromSwitch, isFull: boolean): string {
     case "taken":
       return `taken ${client(frame.session)} ${frame.position}`;
     case "client": {
-      const said = frame.what === "data" ? ` ${text(frame.bytes)}` : "";
-      return `${frame.what} ${client(frame.session)} ${frame.position}${said}`;
+      const payload = frame.what === "data" ? ` ${text(frame.bytes)}` : "";
+      return `${frame.what} ${client(frame.session)} ${frame.position}${payload}`;
     }
     default:
       return unreachable(frame);
@@ -301,26 +338,29 @@ export function play(script: string): Played {
 
 /**
  * Events name their switch first, as in `s1 a up`. `trunk up`, `trunk down` and `ticks 400` apply
- * to both. `s1 passes` delivers s1's trunk frames to s2.
+ * to both. `s1 delivers` delivers s1's trunk frames to s2.
  */
 export function playTwo(script: string): Played {
   return playOn(["s1", "s2"], script);
 }
 
 function playOn(names: readonly string[], script: string): Played {
-  const sides = names.map((name, index): Side => {
+  const sides = names.map((name, index): ScriptedSwitch => {
     const config = { site: index + 1, vms: [VM], startedAtUs: 1 };
-    return { name, site: index + 1, state: new SwitchState(config), said: [] };
+    return { name, site: index + 1, state: new SwitchState(config), trunkQueue: [] };
   });
-  const scene: Scene = { sides, nowUs: 0, trunks: 0 };
+  const network: Network = { sides, nowUs: 0, trunks: 0 };
   const lines = script
     .split("\n")
     .map((line) => line.trim())
     .filter((line) => line !== "");
   const start = lines.indexOf("---");
-  for (const line of lines.slice(0, Math.max(start, 0))) happen(scene, line);
+  for (const line of lines.slice(0, Math.max(start, 0))) playLine(network, line);
   const wanted = lines.slice(start + 1);
   const events = wanted.filter((line) => !line.startsWith("- "));
-  const found = events.flatMap((line) => [line, ...happen(scene, line).map((it) => `- ${it}`)]);
+  const found = events.flatMap((line) => [
+    line,
+    ...playLine(network, line).map((effect) => `- ${effect}`),
+  ]);
   return { found, wanted };
 }

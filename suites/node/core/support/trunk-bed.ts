@@ -16,9 +16,9 @@ import { boot, openAll } from "./world.ts";
 import { tell } from "./world-effects.ts";
 import { after, at, createWorld, HOSTS, runTo, type World } from "./world-state.ts";
 
-type Event = SwitchEvent extends infer It
-  ? It extends SwitchEvent
-    ? Omit<It, "nowUs">
+type Event = SwitchEvent extends infer Timed
+  ? Timed extends SwitchEvent
+    ? Omit<Timed, "nowUs">
     : never
   : never;
 const SITES = ["s2", "s1"] as const;
@@ -35,13 +35,13 @@ const POSITION_BYTES = 80;
 export interface TwoSites {
   readonly world: World;
   /** Bytes that each client has received. */
-  readonly got: ReadonlyMap<SessionId, number>;
+  readonly received: ReadonlyMap<SessionId, number>;
   readonly reset: readonly SessionId[];
   /** Bytes that the trunk has carried, both ways. */
   readonly sent: { readonly trunk: number };
   accept(session: SessionId): void;
   /** Requests a reply of the given size. */
-  ask(session: SessionId, bytes: number): void;
+  request(session: SessionId, bytes: number): void;
   cutTrunk(): void;
   healTrunk(): void;
 }
@@ -60,14 +60,14 @@ export function twoSites(trunkRate: number, lanRate = trunkRate): TwoSites {
   host.core = withGuest(host.core, (frame) => {
     for (const piece of piecesOf(frame)) {
       wires.carry("lan", "from a", piece, () =>
-        pair.happen("s2", { kind: "host-frame", conn: LAN, frame: piece }),
+        pair.step("s2", { kind: "host-frame", conn: LAN, frame: piece }),
       );
     }
   });
-  pair.happen("s2", { kind: "host-up", conn: LAN, host: "a" });
+  pair.step("s2", { kind: "host-up", conn: LAN, host: "a" });
   tell(world, host, { kind: "switch-up", switch: "s2", conn: LAN });
   const tick = (): void => {
-    for (const site of SITES) pair.happen(site, { kind: "tick" });
+    for (const site of SITES) pair.step(site, { kind: "tick" });
     after(world, 20, tick);
   };
   tick();
@@ -76,36 +76,37 @@ export function twoSites(trunkRate: number, lanRate = trunkRate): TwoSites {
   return {
     ...pair,
     world,
-    accept: (session) => pair.happen("s1", { kind: "client-accepted", vm: "vm1", session }),
-    ask: (session, bytes) =>
-      pair.happen("s1", { kind: "client-data", session, bytes: Buffer.from(String(bytes)) }),
+    accept: (session) => pair.step("s1", { kind: "client-accepted", vm: "vm1", session }),
+    request: (session, bytes) =>
+      pair.step("s1", { kind: "client-data", session, bytes: Buffer.from(String(bytes)) }),
   };
 }
 
 interface Wires {
   readonly world: World;
   /** Sends frames one at a time, separately for each direction. */
-  carry(link: "trunk" | "lan", way: string, frame: AnyFrame, arrive: () => void): void;
+  carry(link: "trunk" | "lan", direction: string, frame: AnyFrame, arrive: () => void): void;
   /** Drops the queued frames. */
-  clear(way: string): void;
+  clear(direction: string): void;
 }
 
 function createWires(world: World, rates: Readonly<Record<"trunk" | "lan", number>>): Wires {
   const busyUntil = new Map<string, number>();
   return {
     world,
-    carry(link, way, frame, arrive) {
-      const from = Math.max(busyUntil.get(way) ?? 0, world.now);
+    carry(link, direction, frame, arrive) {
+      const from = Math.max(busyUntil.get(direction) ?? 0, world.now);
       const until = from + sizeOf(frame) / rates[link];
-      busyUntil.set(way, until);
+      busyUntil.set(direction, until);
       at(world, until + LATENCY, arrive);
     },
-    clear: (way) => busyUntil.delete(way),
+    clear: (direction) => busyUntil.delete(direction),
   };
 }
 
-interface SwitchPair extends Pick<TwoSites, "got" | "reset" | "sent" | "cutTrunk" | "healTrunk"> {
-  happen(site: Site, event: Event): void;
+interface SwitchPair
+  extends Pick<TwoSites, "received" | "reset" | "sent" | "cutTrunk" | "healTrunk"> {
+  step(site: Site, event: Event): void;
 }
 
 function switchPair(wires: Wires, toHost: (frame: FromSwitch) => void): SwitchPair {
@@ -115,13 +116,13 @@ function switchPair(wires: Wires, toHost: (frame: FromSwitch) => void): SwitchPa
     s1: new SwitchState({ ...started, site: 1 }),
     s2: new SwitchState({ ...started, site: 2 }),
   };
-  const got = new Map<SessionId, number>();
+  const received = new Map<SessionId, number>();
   const reset: SessionId[] = [];
   const sent = { trunk: 0 };
   let trunk = 0;
   let isCut = true;
 
-  const happen = (site: Site, event: Event): void => {
+  const step = (site: Site, event: Event): void => {
     const timed = { nowUs: world.now * 1_000, ...event } as SwitchEvent;
     for (const effect of stepSwitch(switches[site], timed)) perform(site, effect);
   };
@@ -131,30 +132,30 @@ function switchPair(wires: Wires, toHost: (frame: FromSwitch) => void): SwitchPa
       sent.trunk += sizeOf(frame);
       wires.carry("trunk", site, frame, () => {
         if (conn !== trunk || isCut) return;
-        happen(site === "s1" ? "s2" : "s1", { kind: "trunk-frame", conn, frame });
+        step(site === "s1" ? "s2" : "s1", { kind: "trunk-frame", conn, frame });
       });
     } else if (effect.kind === "send-host") {
       wires.carry("lan", "to a", effect.frame, () => toHost(effect.frame));
     } else if (effect.kind === "want-turn") {
-      after(world, 0, () => happen(site, { kind: "turn" }));
+      after(world, 0, () => step(site, { kind: "turn" }));
     } else if (effect.kind === "reset-client") reset.push(effect.session);
     else if (effect.kind === "write-client") {
       const { session, upTo, bytes } = effect;
-      got.set(session, (got.get(session) ?? 0) + bytes.length);
-      after(world, 0, () => happen(site, { kind: "client-drained", session, upTo }));
+      received.set(session, (received.get(session) ?? 0) + bytes.length);
+      after(world, 0, () => step(site, { kind: "client-drained", session, upTo }));
     }
   }
   return {
-    ...{ got, reset, sent, happen },
+    ...{ received, reset, sent, step },
     cutTrunk() {
       isCut = true;
-      for (const site of SITES) happen(site, { kind: "trunk-down", conn: trunk });
+      for (const site of SITES) step(site, { kind: "trunk-down", conn: trunk });
     },
     healTrunk() {
       trunk += 1;
       isCut = false;
       for (const site of SITES) wires.clear(site);
-      for (const site of SITES) happen(site, { kind: "trunk-up", conn: trunk });
+      for (const site of SITES) step(site, { kind: "trunk-up", conn: trunk });
     },
   };
 }

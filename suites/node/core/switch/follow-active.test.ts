@@ -25,7 +25,7 @@ import { boot, cutService, healService, inputEvery, openAll, stand } from "../su
 import { allowViolations } from "../support/world-invariants.ts";
 import { at, blankDisk, createWorld, HOSTS, type Host, runTo } from "../support/world-state.ts";
 
-const SEVEN = sessionOf(1, 7);
+const CLIENT_7 = sessionOf(1, 7);
 
 /**
  * At 4,000 the pair is in lockstep, either host may go standalone by itself, and client 7 is
@@ -39,7 +39,7 @@ function withClient(t: Test, inputUntil: number) {
   runTo(world, 4_000);
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
   const nowUs = world.now * 1_000;
-  stepSwitch(lan.state, { kind: "client-accepted", nowUs, vm: "vm1", session: SEVEN });
+  stepSwitch(lan.state, { kind: "client-accepted", nowUs, vm: "vm1", session: CLIENT_7 });
   return { world, lan };
 }
 
@@ -210,7 +210,10 @@ await t.test("the side that an operator keeps inherits no session from the other
   const other: Host = lan.followed() === "a" ? "b" : "a";
   keep(world, other, other);
   runTo(world, 8_000);
-  t.ok(lan.followed() !== other || lan.resets.includes(SEVEN), "it is not moved without a reset");
+  t.ok(
+    lan.followed() !== other || lan.resets.includes(CLIENT_7),
+    "it is not moved without a reset",
+  );
   t.end();
 });
 
@@ -230,7 +233,7 @@ await t.test(
     const other: Host = followed === "a" ? "b" : "a";
     lan.lose(other);
     lan.lose(followed === "a" ? "a" : "b");
-    t.ok(lan.state.sessions.has(SEVEN), "client 7 waits");
+    t.ok(lan.state.sessions.has(CLIENT_7), "client 7 waits");
     openAll(world);
     runTo(world, 8_000);
     keep(world, other, other);
@@ -240,7 +243,7 @@ await t.test(
     lan.dial(other);
     runTo(world, 14_100);
     t.equal(lan.followed(), other);
-    t.same(lan.resets, [SEVEN], "client 7 is not moved without a reset");
+    t.same(lan.resets, [CLIENT_7], "client 7 is not moved without a reset");
     t.end();
   },
 );

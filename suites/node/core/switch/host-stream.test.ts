@@ -15,58 +15,58 @@ import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 const SWITCHES = { s1: 901, s2: 902 } as const;
 type Switch = keyof typeof SWITCHES;
-const SEVEN = sessionOf(1, 7);
+const CLIENT_7 = sessionOf(1, 7);
 
 interface Lan {
   readonly vmBoot: VmBoot;
   /** Delivers frames to the host, lets it finish, and returns what it did since the last call. */
-  say(from: Switch, frame: Told): readonly string[];
+  deliver(from: Switch, frame: PartialFrame): readonly string[];
   reconnect(to: Switch): readonly string[];
 }
 
-type Told = FromSwitch extends infer Frame
+type PartialFrame = FromSwitch extends infer Frame
   ? Frame extends FromSwitch
     ? Omit<Frame, "vm" | "vmBoot">
     : never
   : never;
 
 /** Host a runs the VM and both switches are connected. */
-function running(): Lan {
+function activeHost(): Lan {
   const world = createWorld();
   for (const host of HOSTS) boot(world, host);
   at(world, 5, () => openAll(world));
   runTo(world, 400);
   const host = world.hosts.a;
   const lines: string[] = [];
-  host.core = watched(host.core, lines);
+  host.core = withRecording(host.core, lines);
   const up = (id: Switch): void => {
     tell(world, host, { kind: "switch-up", switch: id, conn: SWITCHES[id] });
   };
   for (const id of ["s1", "s2"] as const) up(id);
   const { vmBoot } = host.core.peek();
   if (vmBoot === null) throw new Error("host a runs the VM");
-  const since = (): readonly string[] => {
+  const settle = (): readonly string[] => {
     runTo(world, world.now + 100);
     return lines.splice(0);
   };
-  since();
+  settle();
   return {
     vmBoot,
-    say(from, told) {
-      const frame = { vm: "vm1", vmBoot, ...told } as FromSwitch;
+    deliver(from, partial) {
+      const frame = { vm: "vm1", vmBoot, ...partial } as FromSwitch;
       tell(world, host, { kind: "switch-frame", switch: from, conn: SWITCHES[from], frame });
-      return since();
+      return settle();
     },
     reconnect(to) {
       tell(world, host, { kind: "switch-down", switch: to, conn: SWITCHES[to] });
       up(to);
-      return since();
+      return settle();
     },
   };
 }
 
 /** The scripted guest acknowledges nothing, so this adds a real machine's receive marks. */
-function watched(core: HostCore, lines: string[]): HostCore {
+function withRecording(core: HostCore, lines: string[]): HostCore {
   let run: readonly Entry[] = [];
   return {
     ...core,
@@ -109,7 +109,10 @@ function frameLine(frame: ToSwitch): string {
   return "session" in frame ? `${frame.kind} ${frame.session} ${frame.position}` : frame.kind;
 }
 
-const positions = (route: number, ...sessions: readonly (readonly [number, number])[]): Told => ({
+const positions = (
+  route: number,
+  ...sessions: readonly (readonly [number, number])[]
+): PartialFrame => ({
   kind: "positions",
   term: 1,
   home: 1,
@@ -119,7 +122,7 @@ const positions = (route: number, ...sessions: readonly (readonly [number, numbe
   }),
 });
 
-const open = (route: number, session = SEVEN): Told => ({
+const open = (route: number, session = CLIENT_7): PartialFrame => ({
   kind: "client",
   route,
   session,
@@ -128,10 +131,10 @@ const open = (route: number, session = SEVEN): Told => ({
   bytes: new Uint8Array(0),
 });
 
-const data = (route: number, position: number, text: string): Told => ({
+const data = (route: number, position: number, text: string): PartialFrame => ({
   kind: "client",
   route,
-  session: SEVEN,
+  session: CLIENT_7,
   position,
   what: "data",
   bytes: Buffer.from(text),
@@ -144,66 +147,73 @@ await t.test(
       for (const index of [0, 7, 2 ** 28 - 1]) t.equal(homeOf(sessionOf(site, index)), site);
     }
     t.equal(sessionOf(15, 2 ** 28 - 1), 2 ** 32 - 1, "32 bits are enough");
-    t.equal(SEVEN, 113);
+    t.equal(CLIENT_7, 113);
   },
 );
 
 await t.test("a host announces to every switch, and replies to a heartbeat at once", async (t) => {
-  const lan = running();
+  const lan = activeHost();
   t.strictSame(lan.reconnect("s2"), ["s2 < announce"]);
-  t.strictSame(lan.say("s1", { kind: "beat", isHeard: true }), ["s1 < beat-ok"]);
-  t.strictSame(lan.say("s2", { kind: "beat", isHeard: true }), ["s2 < beat-ok"]);
+  t.strictSame(lan.deliver("s1", { kind: "beat", isHeard: true }), ["s1 < beat-ok"]);
+  t.strictSame(lan.deliver("s2", { kind: "beat", isHeard: true }), ["s2 < beat-ok"]);
 });
 
 await t.test(
   "client bytes before any positions, or on an old route, are dropped as late",
   async (t) => {
-    const lan = running();
-    t.strictSame(lan.say("s1", open(5)), []);
-    lan.say("s1", positions(5));
-    t.strictSame(lan.say("s1", open(5)), ["machine: open 113", "s1 < rack 113 1"]);
-    t.strictSame(lan.say("s2", positions(6, [SEVEN, 1])), []);
-    t.strictSame(lan.say("s1", data(5, 1, "late")), []);
+    const lan = activeHost();
+    t.strictSame(lan.deliver("s1", open(5)), []);
+    lan.deliver("s1", positions(5));
+    t.strictSame(lan.deliver("s1", open(5)), ["machine: open 113", "s1 < rack 113 1"]);
+    t.strictSame(lan.deliver("s2", positions(6, [CLIENT_7, 1])), []);
+    t.strictSame(lan.deliver("s1", data(5, 1, "late")), []);
     // Their sender may be a switch whose clock was set back, so it is told the higher route.
-    const told = ["s1 < announce", "s2 < announce"];
-    t.strictSame(lan.say("s1", positions(5, [SEVEN, 1])), told, "late positions as well");
-    t.strictSame(lan.say("s1", data(5, 1, "late")), []);
-    t.match(lan.say("s2", data(6, 1, "new")), ["machine: 113 1 new", "s2 < rack 113 4"]);
+    const announcements = ["s1 < announce", "s2 < announce"];
+    t.strictSame(
+      lan.deliver("s1", positions(5, [CLIENT_7, 1])),
+      announcements,
+      "late positions as well",
+    );
+    t.strictSame(lan.deliver("s1", data(5, 1, "late")), []);
+    t.match(lan.deliver("s2", data(6, 1, "new")), ["machine: 113 1 new", "s2 < rack 113 4"]);
   },
 );
 
 await t.test("a jammed link cannot revive a closed session", async (t) => {
-  const lan = running();
-  lan.say("s1", positions(1));
-  lan.say("s2", positions(2));
-  lan.say("s2", open(2));
-  lan.say("s2", data(2, 1, "SET"));
+  const lan = activeHost();
+  lan.deliver("s1", positions(1));
+  lan.deliver("s2", positions(2));
+  lan.deliver("s2", open(2));
+  lan.deliver("s2", data(2, 1, "SET"));
   // The client has left. Its switch has forgotten it, and returns to its direct link.
-  t.strictSame(lan.say("s1", positions(3)), ["machine: reset 113"]);
-  t.strictSame(lan.say("s2", open(2)), []);
-  t.strictSame(lan.say("s2", data(2, 1, "SET")), []);
+  t.strictSame(lan.deliver("s1", positions(3)), ["machine: reset 113"]);
+  t.strictSame(lan.deliver("s2", open(2)), []);
+  t.strictSame(lan.deliver("s2", data(2, 1, "SET")), []);
 });
 
 await t.test("each home switch has its own route numbers", async (t) => {
-  const lan = running();
-  lan.say("s1", positions(9));
-  t.strictSame(lan.say("s2", { kind: "positions", term: 1, home: 2, route: 1, sessions: [] }), []);
-  t.match(lan.say("s2", open(1, sessionOf(2, 7))), ["machine: open 114", "s2 < rack 114 1"]);
-  t.match(lan.say("s1", open(9)), ["machine: open 113", "s1 < rack 113 1"]);
+  const lan = activeHost();
+  lan.deliver("s1", positions(9));
+  t.strictSame(
+    lan.deliver("s2", { kind: "positions", term: 1, home: 2, route: 1, sessions: [] }),
+    [],
+  );
+  t.match(lan.deliver("s2", open(1, sessionOf(2, 7))), ["machine: open 114", "s2 < rack 114 1"]);
+  t.match(lan.deliver("s1", open(9)), ["machine: open 113", "s1 < rack 113 1"]);
 });
 
 await t.test("lost acknowledgements are resent over the new path", async (t) => {
-  const lan = running();
-  lan.say("s1", positions(1));
-  lan.say("s1", open(1));
-  t.match(lan.say("s1", data(1, 1, "hello")), ["machine: 113 1 hello", "s1 < rack 113 6"]);
-  t.strictSame(lan.say("s2", positions(2, [SEVEN, 1])), ["s2 < rack 113 6"]);
-  t.strictSame(lan.say("s2", positions(3, [SEVEN, 6])), []);
+  const lan = activeHost();
+  lan.deliver("s1", positions(1));
+  lan.deliver("s1", open(1));
+  t.match(lan.deliver("s1", data(1, 1, "hello")), ["machine: 113 1 hello", "s1 < rack 113 6"]);
+  t.strictSame(lan.deliver("s2", positions(2, [CLIENT_7, 1])), ["s2 < rack 113 6"]);
+  t.strictSame(lan.deliver("s2", positions(3, [CLIENT_7, 6])), []);
 });
 
 await t.test("positions for another active host of the same boot are ignored", async (t) => {
-  const lan = running();
+  const lan = activeHost();
   const other = { kind: "positions", term: 2, home: 1, route: 4, sessions: [] } as const;
-  lan.say("s1", other);
-  t.strictSame(lan.say("s1", open(4)), []);
+  lan.deliver("s1", other);
+  t.strictSame(lan.deliver("s1", open(4)), []);
 });

@@ -17,8 +17,8 @@ await t.test("acknowledgements from the other side of a split brain free nothing
     a announces 2a 1c
     b announces 2b 1c
     7 connects
-    7 says hello
-    b racks 1c 7 6
+    7 sends hello
+    b acks 1c 7 6
     ---
     a announces 2a 1c
     - note a accepted
@@ -48,7 +48,9 @@ await t.test("a request is executed although the other side has acknowledged it"
   lan.say(SIX, "SET j 1");
   lan.say(SEVEN, "SET k 1");
   const isAcknowledged = (): boolean =>
-    lan.said.some((it) => it.kind === "rack" && it.session === SEVEN && it.position > 1);
+    lan.said.some(
+      (frame) => frame.kind === "rack" && frame.session === SEVEN && frame.position > 1,
+    );
   while (!isAcknowledged() && world.now < 2_500) runTo(world, world.now + 1);
   runTo(world, world.now + 1);
   lan.breakLink("b");
@@ -84,15 +86,15 @@ await t.test("a host that goes standalone announces that before any other frame"
   // has a reply from this one.
   const world = locked();
   runTo(world, 2_000);
-  const said: string[] = [];
+  const sent: string[] = [];
   world.onSwitchFrame = ({ kind }, from) => {
-    if (from === "a" && kind !== "beat-ok") said.push(kind);
+    if (from === "a" && kind !== "beat-ok") sent.push(kind);
   };
   cut(world);
   input(world);
   runTo(world, 3_000);
   t.match(stand(world, "a"), { right: "sole", intake: true });
-  t.equal(said[0], "announce");
-  t.ok(said.includes("data"), "the reply was held");
+  t.equal(sent[0], "announce");
+  t.ok(sent.includes("data"), "the reply was held");
   t.end();
 });

@@ -20,26 +20,26 @@ import { boot, openAll } from "../support/world.ts";
 import { tell } from "../support/world-effects.ts";
 import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
-const SEVEN = sessionOf(1, 7);
-type Name = "s1" | "s2";
-type Event = SwitchEvent extends infer It
-  ? It extends SwitchEvent
-    ? Omit<It, "nowUs">
+const CLIENT_7 = sessionOf(1, 7);
+type SwitchName = "s1" | "s2";
+type Event = SwitchEvent extends infer Timed
+  ? Timed extends SwitchEvent
+    ? Omit<Timed, "nowUs">
     : never
   : never;
 
 interface Sites {
   /** The bytes that the VM has read from the client, with `|` for its close. */
   readonly read: string[];
-  happen(name: Name, event: Event): void;
+  step(name: SwitchName, event: Event): void;
   /** Delivers this switch's trunk frames to the other. */
-  pass(from: Name): void;
+  deliverTrunk(from: SwitchName): void;
   /** Breaks and redials host a's link to s2. The frames in flight are lost. */
   breakLink(): void;
   dial(): void;
   /** @param startedAtUs on a clock that restarts when the switch's machine reboots */
-  restart(name: Name, startedAtUs: number, firstRoute: number): void;
-  rest(): void;
+  restart(name: SwitchName, startedAtUs: number, firstRoute: number): void;
+  settle(): void;
 }
 
 function sites(): Sites {
@@ -48,8 +48,8 @@ function sites(): Sites {
   at(world, 5, () => openAll(world));
   runTo(world, 400);
   const host = world.hosts.a;
-  const switches = new Map<Name, SwitchState>();
-  const trunk: Record<Name, TrunkFrame[]> = { s1: [], s2: [] };
+  const switches = new Map<SwitchName, SwitchState>();
+  const trunk: Record<SwitchName, TrunkFrame[]> = { s1: [], s2: [] };
   const read: string[] = [];
   let conn = 900;
   let isUp = false;
@@ -57,9 +57,9 @@ function sites(): Sites {
     if (isUp && to === conn) tell(world, host, { kind: "switch-frame", switch: "s2", conn, frame });
   };
   const toSwitch = (frame: ToSwitch): void => {
-    if (isUp) happen("s2", { kind: "host-frame", conn, frame });
+    if (isUp) step("s2", { kind: "host-frame", conn, frame });
   };
-  const happen = (name: Name, event: Event): void => {
+  const step = (name: SwitchName, event: Event): void => {
     const state = switches.get(name);
     if (state === undefined) throw new Error("no such switch");
     const effects = stepSwitch(state, { nowUs: world.now * 1_000, ...event } as SwitchEvent);
@@ -68,21 +68,21 @@ function sites(): Sites {
       if (effect.kind === "send-host") toHost(effect.conn, effect.frame);
     }
   };
-  const restart = (name: Name, startedAtUs: number, firstRoute: number): void => {
+  const restart = (name: SwitchName, startedAtUs: number, firstRoute: number): void => {
     const site = name === "s1" ? 1 : 2;
     switches.set(name, new SwitchState({ site, vms: ["vm1"], startedAtUs, firstRoute }));
   };
   host.core = withNic(host.core, read, toSwitch);
   for (const name of ["s1", "s2"] as const) restart(name, 1_000_000, 1_000_000);
-  for (const name of ["s1", "s2"] as const) happen(name, { kind: "trunk-up", conn: 1 });
+  for (const name of ["s1", "s2"] as const) step(name, { kind: "trunk-up", conn: 1 });
   return {
     read,
-    happen,
+    step,
     restart,
-    pass(from) {
+    deliverTrunk(from) {
       const frames = trunk[from].splice(0);
       for (const frame of frames)
-        happen(from === "s1" ? "s2" : "s1", { kind: "trunk-frame", conn: 1, frame });
+        step(from === "s1" ? "s2" : "s1", { kind: "trunk-frame", conn: 1, frame });
     },
     breakLink() {
       isUp = false;
@@ -92,16 +92,16 @@ function sites(): Sites {
       const older = conn;
       conn += 1;
       isUp = true;
-      happen("s2", { kind: "host-down", conn: older });
-      happen("s2", { kind: "host-up", conn, host: "a" });
+      step("s2", { kind: "host-down", conn: older });
+      step("s2", { kind: "host-up", conn, host: "a" });
       tell(world, host, { kind: "switch-up", switch: "s2", conn });
     },
-    rest: () => runTo(world, world.now + 100),
+    settle: () => runTo(world, world.now + 100),
   };
 }
 
 /** Feeds the host's log entries to a real virtual NIC. */
-function withNic(core: HostCore, read: string[], say: (frame: ToSwitch) => void): HostCore {
+function withNic(core: HostCore, read: string[], toSwitch: (frame: ToSwitch) => void): HostCore {
   const outbox = createOutbox();
   const nic = createNic(outbox, { sessions: [], dropped: [] });
   const take = (entry: Entry): void => {
@@ -120,7 +120,7 @@ function withNic(core: HostCore, read: string[], say: (frame: ToSwitch) => void)
       const effects = core.step(own);
       for (const effect of effects) {
         if (effect.kind === "machine-run") for (const entry of effect.entries) take(entry);
-        if (effect.kind === "send-switch" && effect.switch === "s2") say(effect.frame);
+        if (effect.kind === "send-switch" && effect.switch === "s2") toSwitch(effect.frame);
       }
       return effects;
     },
@@ -129,8 +129,8 @@ function withNic(core: HostCore, read: string[], say: (frame: ToSwitch) => void)
 
 function exchange(world: Sites): void {
   for (let turn = 0; turn < 3; turn += 1) {
-    for (const name of ["s2", "s1"] as const) world.pass(name);
-    world.rest();
+    for (const name of ["s2", "s1"] as const) world.deliverTrunk(name);
+    world.settle();
   }
 }
 
@@ -144,17 +144,17 @@ await t.test("a client's close does not skip bytes that the other site's link lo
   const world = sites();
   world.dial();
   exchange(world);
-  world.happen("s1", { kind: "client-accepted", vm: "vm1", session: SEVEN });
-  world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("one ") });
+  world.step("s1", { kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+  world.step("s1", { kind: "client-data", session: CLIENT_7, bytes: bytes("one ") });
   exchange(world);
   t.equal(world.read.join(""), "one ");
   world.breakLink();
-  world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("two ") });
-  world.pass("s1");
+  world.step("s1", { kind: "client-data", session: CLIENT_7, bytes: bytes("two ") });
+  world.deliverTrunk("s1");
   world.dial();
-  world.happen("s1", { kind: "client-fin", session: SEVEN });
-  world.pass("s1");
-  world.rest();
+  world.step("s1", { kind: "client-fin", session: CLIENT_7 });
+  world.deliverTrunk("s1");
+  world.settle();
   exchange(world);
   t.equal(world.read.join(""), "one two |");
 });
@@ -166,10 +166,10 @@ await t.test("a site's clients are served after its switch's machine reboots", a
   world.dial();
   exchange(world);
   world.restart("s1", 5_000, 2_000_000);
-  for (const name of ["s1", "s2"] as const) world.happen(name, { kind: "trunk-up", conn: 1 });
+  for (const name of ["s1", "s2"] as const) world.step(name, { kind: "trunk-up", conn: 1 });
   exchange(world);
-  world.happen("s1", { kind: "client-accepted", vm: "vm1", session: SEVEN });
-  world.happen("s1", { kind: "client-data", session: SEVEN, bytes: bytes("one") });
+  world.step("s1", { kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+  world.step("s1", { kind: "client-data", session: CLIENT_7, bytes: bytes("one") });
   exchange(world);
   t.equal(world.read.join(""), "one");
 });
@@ -203,12 +203,12 @@ await t.test("a host behind a one-way trunk is not followed", (t) => {
     trunk up
     s1 b up
     ticks 200
-    s1 b lives
+    s1 b replies
     ticks 200
-    s1 b lives
+    s1 b replies
     s2 a up
     s2 a announces 2a 1c
-    s2 passes
+    s2 delivers
     ---
     s1 b announces 2b 1d
     - s1 > heard b 2b 1d

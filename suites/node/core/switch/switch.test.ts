@@ -1,12 +1,14 @@
 /**
  * A switch follows the right host over the right path, delivers every byte once and in order, and
  * frees nothing that a machine has not received. Each script lists events and their expected
- * effects (support/switch-script.ts).
+ * effects, which start with `-`. For example, `a announces 2a 1c` is host a announcing generation 2a
+ * and boot 1c, and `- a < open 7 0` is a frame to host a that opens client 7's stream at position 0.
+ * support/switch-script.ts has the whole notation.
  */
 import t from "tap";
 import { play } from "../support/switch-script.ts";
 
-/** Host a runs boot `1x`. Its output was produced in a generation before the announced one. */
+/** Host a runs boot `1c`. Its output was produced in a generation before the announced one. */
 const RUNNING = `
   a up
   b up
@@ -27,17 +29,17 @@ const SCENARIOS: Readonly<Record<string, string>> = {
   `,
   "bytes go in by position and out once": `${RUNNING}
     ---
-    7 says hello
+    7 sends hello
     - a < data 7 1 hello
-    7 says !
+    7 sends !
     - a < data 7 6 !
     a accept 1c 7 0
     a data 1c 7 1 world
     - 7 < world to 6
     a data 1c 7 1 world?
     - 7 < ? to 7
-    7 took 6
-    7 took 7
+    7 reads-to 6
+    7 reads-to 7
     turn
     - a < taken 7 7
     turn
@@ -47,10 +49,10 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     7 ends
     - a < fin 7 1
     a accept 1c 7 0
-    a racks 1c 7 2
+    a acks 1c 7 2
     a fin 1c 7 1
     - 7 end to 2
-    7 took 2
+    7 reads-to 2
     turn
     - a < taken 7 2
     a announces 2a 1c
@@ -69,11 +71,11 @@ const SCENARIOS: Readonly<Record<string, string>> = {
   `,
   "a client's death is reported to the host": `${RUNNING}
     ---
-    7 says hello
+    7 sends hello
     - a < data 7 1 hello
     7 dies
     - a < reset 7 6
-    7 says late
+    7 sends late
     a data 1c 7 1 late
     - a < reset 7 0
     b data 1c 7 1 late
@@ -86,7 +88,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - 7 reset
     - note 1 sessions reset
     - b < positions
-    7 says late
+    7 sends late
     a announces 2a 1c
     - note a ignored
     - a < ignored
@@ -96,10 +98,10 @@ const SCENARIOS: Readonly<Record<string, string>> = {
   `,
   "a higher generation of the same boot keeps the sessions and sends again what is not freed": `${RUNNING}
     a accept 1c 7 0
-    7 took 1
-    7 says hello
+    7 reads-to 1
+    7 sends hello
     7 ends
-    a racks 1c 7 3
+    a acks 1c 7 3
     turn
     ---
     b announces 3b 1c
@@ -107,7 +109,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - b < positions 7:1/3/7
     - b < data 7 3 llo
     - b < fin 7 6
-    b racks 1c 7 7
+    b acks 1c 7 7
     a data 1c 7 1 late
     - 7 < late to 5
     b data 1c 7 1 late
@@ -165,7 +167,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     ticks 20
     - a < beat
     - b < beat
-    b lives
+    b replies
     ticks 220
     - a < beat
     - b < beat
@@ -179,8 +181,8 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - b < beat
     8 connects
     - 8 reset
-    7 says hello
-    a lives
+    7 sends hello
+    a replies
     - note a accepted
     - a < positions 7:0/0/6
     - a < open 7 0
@@ -210,7 +212,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     - note a withdrawn
     8 connects
     - 8 reset
-    7 says hello
+    7 sends hello
     a announces 2a 1c
     - note a accepted
     - a < positions 7:0/0/6
@@ -219,7 +221,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
   `,
   "a client that died during a failover is reported to the next host of its boot": `${RUNNING}
     a down
-    7 says hello
+    7 sends hello
     7 dies
     ---
     a up
@@ -233,7 +235,7 @@ const SCENARIOS: Readonly<Record<string, string>> = {
   `,
   "a gap is dropped and answered once with positions": `${RUNNING}
     a accept 1c 7 0
-    7 took 1
+    7 reads-to 1
     turn
     ---
     a data 1c 7 3 llo
@@ -255,10 +257,10 @@ const SCENARIOS: Readonly<Record<string, string>> = {
   `,
   "data and acknowledgements of another boot are dropped": `${RUNNING}
     a accept 1c 7 0
-    7 says hello
+    7 sends hello
     ---
     a data 1d 7 1 hello
-    a racks 1d 7 6
+    a acks 1d 7 6
     a announces 2a 1c
     - note a accepted
     - a < positions 7:1/0/6
@@ -296,9 +298,9 @@ const SCENARIOS: Readonly<Record<string, string>> = {
     7 floods 1
     - a < data 7 262145 \\0
     - 7 pause
-    a racks 1c 7 65537
-    a racks 1c 7 900000
-    a racks 1c 7 131074
+    a acks 1c 7 65537
+    a acks 1c 7 900000
+    a acks 1c 7 131074
     - 7 resume
   `,
   "outputs are counted by boot, generation and host, and reported at their pace": `${RUNNING}

@@ -9,8 +9,8 @@ import { twoSites } from "../support/trunk-bed.ts";
 import { runTo } from "../support/world-state.ts";
 
 const MIB = 1024 * 1024;
-const SEVEN = sessionOf(1, 7);
-const EIGHT = sessionOf(1, 8);
+const CLIENT_7 = sessionOf(1, 7);
+const CLIENT_8 = sessionOf(1, 8);
 /** Bytes per millisecond. */
 const SLOW = 12_500;
 const FAST = 125_000;
@@ -21,20 +21,20 @@ await t.test("a large reply is sent at most twice when the trunk flaps", (t) => 
   // Bug: the switch requested a retransmission for each, and the host resent everything each time:
   // 180 MiB, and a wait of 14 s for another client.
   const bed = twoSites(SLOW);
-  const { world, sent, got } = bed;
-  for (const session of [SEVEN, EIGHT]) bed.accept(session);
+  const { world, sent, received } = bed;
+  for (const session of [CLIENT_7, CLIENT_8]) bed.accept(session);
   runTo(world, 600);
-  bed.ask(SEVEN, 4 * MIB);
+  bed.request(CLIENT_7, 4 * MIB);
   runTo(world, 700);
   bed.cutTrunk();
   runTo(world, 720);
   bed.healTrunk();
   runTo(world, 1_500);
-  bed.ask(EIGHT, 3);
+  bed.request(CLIENT_8, 3);
   runTo(world, 1_600);
-  t.equal(got.get(EIGHT), 3, "another client gets its reply at once");
+  t.equal(received.get(CLIENT_8), 3, "another client gets its reply at once");
   runTo(world, 3_000);
-  t.equal(got.get(SEVEN), 4 * MIB);
+  t.equal(received.get(CLIENT_7), 4 * MIB);
   t.ok(sent.trunk < 3 * 4 * MIB, `${(sent.trunk / MIB).toFixed(1)} MiB`);
   t.end();
 });
@@ -44,7 +44,7 @@ await t.test("a busy trunk with late heartbeat replies is not considered dead", 
   // failure timeout.
   // Bug: the switch dropped the path, and reset each new client.
   const bed = twoSites(SLOW, FAST);
-  const { world, got } = bed;
+  const { world, received } = bed;
   const readers = Array.from({ length: 10 }, (_, index) => ({
     session: sessionOf(1, index + 1),
     asked: 0,
@@ -53,9 +53,9 @@ await t.test("a busy trunk with late heartbeat replies is not considered dead", 
   for (let time = 600; time < 4_000; time += 2) {
     runTo(world, time);
     for (const reader of readers) {
-      if ((got.get(reader.session) ?? 0) < reader.asked * MIB) continue;
+      if ((received.get(reader.session) ?? 0) < reader.asked * MIB) continue;
       reader.asked += 1;
-      bed.ask(reader.session, MIB);
+      bed.request(reader.session, MIB);
     }
     if (time % 50 === 0) bed.accept(sessionOf(1, 1_000 + time));
   }

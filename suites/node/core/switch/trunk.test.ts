@@ -1,6 +1,8 @@
 /**
  * Two switches with a trunk serve both sites' clients like one switch, whichever links and sites
- * are lost. Each script lists events and their expected effects (support/switch-script.ts).
+ * are lost. Each script lists events and their expected effects (support/switch-script.ts
+ * has the notation). `s1 > ...` is a frame that switch s1 sends on the trunk, and `s1 delivers`
+ * hands those frames to s2.
  */
 import t from "tap";
 import { playTwo } from "../support/switch-script.ts";
@@ -12,8 +14,8 @@ const BOTH = `
   s2 a up
   s1 a announces 2a 1c
   s2 a announces 2a 1c
-  s1 passes
-  s2 passes
+  s1 delivers
+  s2 delivers
 `;
 
 /** Over the trunk; the clients of the other site are `7'`. */
@@ -25,60 +27,60 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s1 > heard a 2a 1c
     - s1 note a accepted 2a by lan
     - s1 a < positions r1
-    s1 passes
+    s1 delivers
     - s2 note a accepted 2a by trunk
     - s2 > to a positions r1
     trunk up
     - s1 > heard a 2a 1c
     - s2 note a closed
-    s1 passes
+    s1 delivers
     - s2 note a accepted 2a by trunk
     - s2 > to a positions r2
-    s2 passes
+    s2 delivers
     - s1 a < positions r2
   `,
   "a client is served over the trunk, byte by byte as at home": `
     trunk up
     s2 a up
     s2 a announces 2a 1c
-    s2 passes
-    s1 passes
+    s2 delivers
+    s1 delivers
     ---
     s1 7 connects
     - s1 > to a open 7 0
-    s1 7 says hello
+    s1 7 sends hello
     - s1 > to a data 7 1 hello
-    s1 passes
+    s1 delivers
     - s2 a < open 7 0
     - s2 a < data 7 1 hello
     s2 a accept 1c 7' 0
     - s2 > from a accept 7 0
-    s2 a racks 1c 7' 6
+    s2 a acks 1c 7' 6
     - s2 > from a rack 7 6
     s2 a data 1c 7' 1 world
     - s2 > from a data 7 1
-    s2 passes
+    s2 delivers
     - s1 7 < world to 6
-    s1 7 took 6
+    s1 7 reads-to 6
     s1 turn
     - s1 > to a taken 7 6
-    s1 passes
+    s1 delivers
     - s2 a < taken 7 6
   `,
   "the direct link is preferred; without it, all unfreed bytes go over the trunk": `${BOTH}
     s1 7 connects
     s1 a accept 1c 7 0
-    s1 7 took 1
+    s1 7 reads-to 1
     s1 turn
-    s1 7 says hello
-    s1 a racks 1c 7 3
+    s1 7 sends hello
+    s1 a acks 1c 7 3
     ---
     s1 a down
     - s1 > unheard a
     - s1 note a by trunk
     - s1 > to a positions r2 7:1/3/6
     - s1 > to a data 7 3 llo
-    s1 passes
+    s1 delivers
     - s2 a < positions r2 7:1/3/6
     - s2 a < data 7 3 llo
     s1 a up
@@ -92,23 +94,23 @@ const TWO_SITES: Readonly<Record<string, string>> = {
   "bytes that arrive over both the old and the new path are written once": `${BOTH}
     s1 7 connects
     s1 a accept 1c 7 0
-    s1 7 took 1
+    s1 7 reads-to 1
     s1 turn
     s2 a data 1c 7' 1 hello
     s1 a data 1c 7 1 hel
     ---
-    s2 passes
+    s2 delivers
     - s1 7 < lo to 6
     s1 a data 1c 7 4 lo!
     - s1 7 < ! to 7
     s2 a data 1c 7' 9 gap
     - s2 > from a data 7 9
-    s2 passes
+    s2 delivers
     s1 turn
   `,
   "a switch answers nothing about a session of the other one": `${BOTH}
     s1 7 connects
-    s1 passes
+    s1 delivers
     ---
     s2 a data 1c 7' 1 hello
     - s2 > from a data 7 1
@@ -140,9 +142,9 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s2 > unheard a
     - s2 note a by trunk
     - s2 > to a positions r2
-    s1 passes
+    s1 delivers
     - s2 note a closed
-    s2 passes
+    s2 delivers
     - s1 note a closed
     s1 7 connects
     - s1 7 reset
@@ -152,7 +154,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     s1 a withdraws 1c
     - s1 > unheard a
     - s1 note a withdrawn
-    s1 passes
+    s1 delivers
     s2 7 connects
     - s2 a < open 7 0
     s2 a withdraws 1c
@@ -163,10 +165,10 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     trunk up
     s2 a up
     s2 a announces 2a 1c
-    s2 passes
+    s2 delivers
     s1 b up
     s1 b announces 2b 2d
-    s1 passes
+    s1 delivers
     ---
     s1 7 connects
     - s1 > to a open 7 0
@@ -186,28 +188,28 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     ---
     trunk up
     - s2 > heard a 2a 1c
-    s2 passes
+    s2 delivers
     - s1 note a accepted 2a by trunk
     - s1 > to a positions r1
   `,
   "a lan link that is connected and silent is left for the trunk, and taken again": `${BOTH}
     s1 7 connects
     ticks 100
-    s1 passes
-    s2 passes
-    s1 passes
-    s2 passes
-    s2 a lives
+    s1 delivers
+    s2 delivers
+    s1 delivers
+    s2 delivers
+    s2 a replies
     ticks 240
     ---
-    s2 passes
+    s2 delivers
     - s1 > beat-ok
     - s1 > beat-ok
-    s1 passes
+    s1 delivers
     - s2 > beat-ok
     - s2 > beat-ok
-    s2 passes
-    s2 a lives
+    s2 delivers
+    s2 a replies
     ticks 20
     - s1 > unheard a
     - s1 note a by trunk
@@ -215,10 +217,10 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s1 > to a open 7 0
     - s1 a < beat
     - s2 a < beat
-    s1 passes
+    s1 delivers
     - s2 a < positions r2 7:0/0/1
     - s2 a < open 7 0
-    s1 a lives
+    s1 a replies
     - s1 > heard a 2a 1c
     - s1 note a accepted 2a by lan
     - s1 note a by lan
@@ -228,17 +230,17 @@ const TWO_SITES: Readonly<Record<string, string>> = {
   "a host's withdrawal arrives after it has the VM again": `${BOTH}
     s1 b up
     s1 b announces 2a 1c 2
-    s1 passes
+    s1 delivers
     s2 a withdraws 1c
-    s2 passes
+    s2 delivers
     s1 b down
-    s1 passes
+    s1 delivers
     ---
     s2 a announces 3x 1c
     - s2 > heard a 3x 1c
     - s2 note a accepted 3x by lan
     - s2 a < positions r3
-    s2 passes
+    s2 delivers
     - s1 note a accepted 3x by trunk
     - s1 a < positions r3
     s1 a withdraws 1c
@@ -246,7 +248,7 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s1 note a by trunk
     - s1 > to a positions r4
     s1 a down
-    s1 passes
+    s1 delivers
     - s2 a < positions r4
     s1 7 connects
     - s1 > to a open 7 0
@@ -255,17 +257,17 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     trunk up
     s2 a up
     s2 a announces 2a 1c
-    s2 passes
-    s1 passes
+    s2 delivers
+    s1 delivers
     ticks 340
-    s2 a lives
-    s2 passes
+    s2 a replies
+    s2 delivers
     ---
     s2 a announces 2a 1c
     - s2 > heard a 2a 1c
     - s2 note a accepted 2a by lan
     - s2 a < positions r2
-    s2 passes
+    s2 delivers
     - s1 note a accepted 2a by trunk
     - s1 > to a positions r2
     ticks 20
@@ -273,12 +275,12 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     - s2 a < beat
     s1 7 connects
     - s1 7 reset
-    s1 passes
+    s1 delivers
     - s2 > beat-ok
     - s2 > beat-ok
     - s2 > beat-ok
     - s2 a < positions r2
-    s2 passes
+    s2 delivers
     - s1 note a accepted 2a by trunk
     - s1 > to a positions r3
   `,
@@ -303,10 +305,10 @@ const TWO_SITES: Readonly<Record<string, string>> = {
     trunk up
     - s1 > heard a 3a 1c
     - s2 > heard b 3b 2d
-    s1 passes
+    s1 delivers
     - s2 note a ignored 3a by trunk
     - s2 > to a ignored
-    s2 passes
+    s2 delivers
     - s1 note b ignored 3b by trunk
     - s1 > to b ignored
     - s1 a < ignored
