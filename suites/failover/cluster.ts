@@ -43,7 +43,8 @@ export async function failover(
  * Ends the run, prints its figures, and requires every check to pass: a linearizable history, no
  * lost write, equal disks, and proof that each fault took effect.
  *
- * @param gates apply only in the simulator, because real times depend on the machine
+ * @param gates apply only in the simulator, because one stall of a real machine would fail them.
+ * Faultline's CI bounds the median of real failovers, in suites/e2e/failover/recovery-time.test.ts
  */
 export async function finish(
   t: Test,

@@ -4,7 +4,7 @@
  * plans of each of ten scenarios run in both beds.
  */
 import { mkdtempSync, rmSync } from "node:fs";
-import { availableParallelism, loadavg, tmpdir } from "node:os";
+import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
@@ -12,6 +12,7 @@ import * as v from "valibot";
 import { loadScenario } from "../../chaos/plan/catalogue.ts";
 import type { BedName } from "../../chaos/plan/choices.ts";
 import { planRun } from "../../chaos/plan/plan.ts";
+import { wasStarved, watchMachine } from "../../harness/support/starvation.ts";
 import { untimedCopy } from "../support/untimed.ts";
 
 const SCENARIOS = [
@@ -22,11 +23,6 @@ const SCENARIOS = [
 const SEEDS = [1, 2];
 /** The downtime in `local` minus that in `sim`, in milliseconds (docs/internals/simulator.md). */
 const MODEL_ERROR = { median: 60, each: 300 } as const;
-/**
- * Above this load nothing is timed: a host that waits for a CPU stalls, which the simulator models
- * only as a fault.
- */
-const LOAD_MAX = 1.5;
 const FIGURES_MIN = 10;
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
@@ -62,8 +58,7 @@ const stepsOf = (name: string, seed: number, bed: BedName) =>
 
 /** The differences in milliseconds, for the plans that were timed in both beds. */
 const errors: number[] = [];
-/** The machine's load per core. */
-let busiest = 0;
+const watch = watchMachine();
 
 await t.test("twenty plans come to the same verdict in both beds", async (t) => {
   for (const name of SCENARIOS) {
@@ -71,7 +66,6 @@ await t.test("twenty plans come to the same verdict in both beds", async (t) => 
       t.same(stepsOf(name, seed, "local"), stepsOf(name, seed, "sim"), `${name} ${seed}: one plan`);
       const sim = await run(name, seed, "sim");
       const local = await run(name, seed, "local");
-      busiest = Math.max(busiest, (loadavg()[0] ?? 0) / availableParallelism());
       const said = `local: ${local.said}; sim: ${sim.said}`;
       t.equal(local.verdict, sim.verdict, `${name} ${seed}: one verdict (${said})`);
       t.comment(`${name} ${seed}: sim ${sim.interruption} ms, local ${local.interruption} ms`);
@@ -81,8 +75,10 @@ await t.test("twenty plans come to the same verdict in both beds", async (t) => 
   }
 });
 
-const isBusy = busiest > LOAD_MAX && `the load average was ${busiest.toFixed(1)} for each core`;
-await t.test("and are interrupted for as long, within the model's error", { skip: isBusy }, (t) => {
+// A host that waits for a CPU stalls, which the simulator models only as a fault. The skip fails the
+// nightly run, and names the machine as the cause.
+const skip = (await wasStarved(watch.stop())) ?? false;
+await t.test("and are interrupted for as long, within the model's error", { skip }, (t) => {
   errors.sort((left, right) => left - right);
   const median = errors[Math.floor(errors.length / 2)] ?? Number.NaN;
   const worst = Math.max(...errors.map(Math.abs));

@@ -3,8 +3,10 @@ import { basename, join } from "node:path";
 import { parseDocument } from "yaml";
 
 /**
- * Copies a built-in scenario without its downtime limit, and returns the copy's path. In real time
- * that limit would test the machine's load; the simulator and the benchmarks enforce it instead.
+ * Copies a built-in scenario without its downtime limit, and returns the copy's path. That limit
+ * needs an idle machine: one stall during the fault fails it, and other test files run beside this
+ * one. The simulator enforces it. Two files bound real downtime instead, alone and over many faults:
+ * e2e/failover/recovery-time.test.ts in CI, and long/same-plans.test.ts nightly.
  */
 export function untimedCopy(scenario: string, folder: string): string {
   const document = parseDocument(readFileSync(`chaos/scenarios/${scenario}.yaml`, "utf8"));
