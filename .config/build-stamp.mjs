@@ -13,9 +13,9 @@ const STAMP = join(ROOT, "dist/.stamp");
 const INPUTS = [
   ...["node", "harness", "chaos", "reports", "suites"],
   ...[".config", "tsconfig.json", "package.json"],
-  // npm rewrites this file whenever it changes the installed packages.
-  "node_modules/.package-lock.json",
 ];
+/** Lists the installed packages. Only its content counts, since npm may rewrite it unchanged. */
+const PACKAGES = join(ROOT, "node_modules/.package-lock.json");
 /** Written after the build. */
 const NOT_BUILT = [STAMP, join(ROOT, "dist/COMMIT")];
 
@@ -28,10 +28,10 @@ function describeFiles(path) {
 }
 
 /** Includes Node's version and architecture, because the cached bytecode depends on both. */
-function fingerprint(paths) {
+function fingerprint(paths, content = "") {
   const files = paths.flatMap((path) => describeFiles(join(ROOT, path)));
   const text = [process.version, process.arch, ...files.sort()].join("\n");
-  return createHash("sha256").update(text).digest("hex");
+  return createHash("sha256").update(text).update(content).digest("hex");
 }
 
 function readStamp() {
@@ -47,7 +47,7 @@ function readStamp() {
  */
 export function inspectBuild(flags) {
   const stamp = readStamp();
-  const inputs = fingerprint(INPUTS);
+  const inputs = fingerprint(INPUTS, existsSync(PACKAGES) ? readFileSync(PACKAGES) : "");
   const isIntact = stamp?.outputs === fingerprint(["dist"]);
   const hasFlags = flags.every((flag) => stamp?.flags.includes(flag));
   return {

@@ -65,5 +65,6 @@ await t.test("the build of `npm ci` serves `npm start`, but not the reverse", as
   t.notOk(inspect("--declaration").isCurrent);
   inspect("--declaration").writeStamp();
   writeFileSync(join(root, "dist/COMMIT"), "unknown\n");
+  writeFileSync(join(root, "node_modules/.package-lock.json"), "{}");
   t.ok(inspect().isCurrent);
 });
