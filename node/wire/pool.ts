@@ -3,9 +3,9 @@ import type { ReadBlock } from "../core/disk/ops.ts";
 import {
   BLOCKS_PER_MESSAGE,
   type Claim,
+  type LiveHost,
   type Ownership,
   type PoolMessage,
-  type Slot,
   type Token,
 } from "../core/pool/messages.ts";
 import { POOL_HOSTS_MAX, POOL_VMS_MAX } from "../core/pool/planner.ts";
@@ -49,7 +49,7 @@ const poolMessage: Check<PoolMessage> = variants<PoolMessage>({
   },
   state: {
     sentAt: finite,
-    slots: listOf(shape<Slot>({ host: name, peers }), POOL_HOSTS_MAX),
+    slots: listOf(shape<LiveHost>({ host: name, peers }), POOL_HOSTS_MAX),
     vms: listOf(ownership, POOL_VMS_MAX),
   },
   read: { ...access, from: count },

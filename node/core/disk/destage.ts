@@ -1,8 +1,11 @@
 /**
- * Selects the sectors of a write that reach the medium before a flush. A disk cache writes back at
- * any time and in any order, so a power failure leaves unflushed writes torn and reordered. A
- * killed process runs no code, so the surviving sectors are written in advance. The selection
- * depends only on a seed and the write's number, and is the same for simulated and real disks.
+ * Decides which sectors of a write reach the medium before the next flush, which storage calls
+ * destaging. A real cache writes back at any time and in any order, so a power failure leaves
+ * unflushed writes torn and reordered.
+ *
+ * The simulated disk and the file device call `destaged` for each write and persist those sectors
+ * at once, because a killed process cannot do so later. The result depends only on a seed and the
+ * write's number.
  */
 
 /** Neighbouring sectors of one write. */
@@ -16,8 +19,11 @@ export interface SectorRun {
  * This many consecutive writes share a write-back mode. Otherwise a power failure would almost
  * never keep, or lose, several writes in a row.
  */
-const SPELL = 16;
-const NOTHING: readonly SectorRun[] = [];
+const WRITES_PER_GROUP = 16;
+/** The sectors of one write that may be destaged. */
+const PATTERNS = ["none", "all", "one side", "random"] as const;
+const NO_SECTORS: readonly SectorRun[] = [];
+/** One hash decides for this many sectors. */
 const MASK_BITS = 32;
 
 /**
@@ -29,27 +35,27 @@ const MASK_BITS = 32;
  * @returns the runs in write-back order
  */
 export function destaged(seed: number, write: number, sectors: number): readonly SectorRun[] {
-  const mood = mix(seed, Math.floor(write / SPELL)) & 3;
-  if (mood < 2 || sectors === 0) return NOTHING;
-  const draw = mix(seed + 1, write);
-  const what = mood === 2 ? 1 : (draw >>> 1) & 3;
-  if (what === 0) return NOTHING;
-  if (what === 1) return [{ from: 0, count: sectors }];
-  if (what === 2 && sectors > 1) {
+  const groupMode = hash(seed, Math.floor(write / WRITES_PER_GROUP)) & 3;
+  if (groupMode < 2 || sectors === 0) return NO_SECTORS;
+  const draw = hash(seed + 1, write);
+  const pattern = groupMode === 2 ? "all" : PATTERNS[(draw >>> 1) & 3];
+  if (pattern === "none") return NO_SECTORS;
+  if (pattern === "all") return [{ from: 0, count: sectors }];
+  if (pattern === "one side" && sectors > 1) {
     const cut = 1 + ((draw >>> 3) % (sectors - 1));
     return (draw & 1) === 0 ? [{ from: 0, count: cut }] : [{ from: cut, count: sectors - cut }];
   }
-  const runs = someOf(seed, write, sectors);
+  const runs = randomSubset(seed, write, sectors);
   return (draw & 1) === 0 ? runs : runs.reverse();
 }
 
 /** Selects each sector with probability 1/2. */
-function someOf(seed: number, write: number, sectors: number): SectorRun[] {
+function randomSubset(seed: number, write: number, sectors: number): SectorRun[] {
   const runs: SectorRun[] = [];
   let from = -1;
   let mask = 0;
   for (let sector = 0; sector <= sectors; sector += 1) {
-    if (sector % MASK_BITS === 0) mask = mix(seed + 2 + sector, write);
+    if (sector % MASK_BITS === 0) mask = hash(seed + 2 + sector, write);
     const isChosen = sector < sectors && ((mask >>> (sector % MASK_BITS)) & 1) === 1;
     if (isChosen && from < 0) from = sector;
     if (isChosen || from < 0) continue;
@@ -60,7 +66,7 @@ function someOf(seed: number, write: number, sectors: number): SectorRun[] {
 }
 
 /** 32 bits that depend on every bit of both numbers (the MurmurHash3 finalizer). */
-function mix(seed: number, number: number): number {
+function hash(seed: number, number: number): number {
   let bits = (seed ^ Math.imul(number + 1, 0x9e3779b1)) | 0;
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);

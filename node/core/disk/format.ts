@@ -1,8 +1,11 @@
-/** Recognises a formatted disk, or formats a blank one. */
+/**
+ * Recognises a formatted disk, or formats a blank one. The store calls `findLayout` when it opens a
+ * disk. Formatting takes two flushes: first everything but the superblock, then the superblock. An
+ * interrupted format therefore leaves a disk that still counts as blank.
+ */
 
 import type { VolumeShape } from "../machine/entry.ts";
 import { BLOCK_SIZE, SECTOR_SIZE } from "../units.ts";
-import type { TouchedSector } from "./bitmap.ts";
 import {
   type DiskIdentity,
   layoutOf,
@@ -12,8 +15,10 @@ import {
   type VmLayout,
 } from "./layout.ts";
 import { blankPage } from "./page.ts";
+import type { ChangedSector } from "./sectors.ts";
 import { type Crc32, decodeSlot, encodeSlot, isBlank, PAGE_MAGIC, SUPER_MAGIC } from "./slots.ts";
 
+/** The disk belongs to another host or VM, or its superblock is corrupt. */
 export interface Unusable {
   readonly ok: false;
   readonly code: "FOREIGN_DISK" | "BAD_SUPERBLOCK";
@@ -30,20 +35,23 @@ export interface DiskBytes {
   /**
    * Writes to the cache. `bytes` must be whole, aligned sectors.
    *
-   * @param isGiven true if `bytes` will not change again, so the disk may keep it without a copy
+   * @param isImmutable true if `bytes` will not change again, so the disk may keep it without a copy
    */
-  write(offset: number, bytes: Uint8Array, isGiven?: boolean): void;
+  write(offset: number, bytes: Uint8Array, isImmutable?: boolean): void;
 }
 
+/** A disk, with the CRC function of the platform. The core imports no library itself. */
 export interface Medium {
   readonly raw: DiskBytes;
   readonly crc32: Crc32;
 }
 
+/** `isFresh`: the disk was formatted just now, and still lacks its superblock. */
 type FoundLayout =
-  /** `isFresh`: formatted just now. */
-  { readonly ok: true; readonly layout: VmLayout; readonly isFresh: boolean } | Unusable;
+  | { readonly ok: true; readonly layout: VmLayout; readonly isFresh: boolean }
+  | Unusable;
 
+/** Bytes per read when scanning a mostly empty range. */
 const SCAN_SIZE = 16 * BLOCK_SIZE;
 const REPLACE_HINT =
   "Move this disk file away and start the host again: it then copies the disk of its peer.";
@@ -53,7 +61,7 @@ export function findLayout(medium: Medium, identity: DiskIdentity): FoundLayout 
   if (isBlank(first)) return { ok: true, layout: format(medium, identity), isFresh: true };
   const slot = decodeSlot(medium.crc32, SUPER_MAGIC, first);
   if (slot === null) {
-    if (isUntouched(medium, identity)) {
+    if (isInterruptedFormat(medium, identity)) {
       return { ok: true, layout: format(medium, identity), isFresh: true };
     }
     const why = `its magic, length or checksum is wrong. ${REPLACE_HINT}`;
@@ -106,7 +114,7 @@ export function encodeSuperblock(
  * message, so nothing depends on such a disk, and its unreadable superblock was torn by a power
  * failure.
  */
-function isUntouched({ raw, crc32 }: Medium, identity: DiskIdentity): boolean {
+function isInterruptedFormat({ raw, crc32 }: Medium, identity: DiskIdentity): boolean {
   const { page, pageSize, applied, volumes } = layoutOf(identity);
   const slot = decodeSlot(crc32, PAGE_MAGIC, raw.read(page[1], pageSize));
   if (slot?.sequence !== 1 || slot.json !== firstPage(identity)) return false;
@@ -126,7 +134,7 @@ export function* filledBlocks(
   raw: DiskBytes,
   start: number,
   end: number,
-): Generator<TouchedSector> {
+): Generator<ChangedSector> {
   for (let at = start; at < end; at += SCAN_SIZE) {
     const chunk = raw.read(at, Math.min(SCAN_SIZE, end - at));
     for (let from = 0; from < chunk.length; from += BLOCK_SIZE) {

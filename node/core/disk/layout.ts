@@ -1,23 +1,24 @@
 /**
- * The on-disk layout (docs/internals/protocol/disk-format.md, "Superblock"). It is computed once,
- * when a disk is formatted. After that the superblock is authoritative.
+ * Where each structure lies on a disk (docs/internals/protocol/disk-format.md, "Superblock").
+ * `layoutOf` computes the layout once, when a disk is formatted, and the superblock stores it.
+ * Every later start reads it back with `parseSuperblock`.
  */
 import type { HostId, VmId, VolumeId } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, SECTOR_SIZE } from "../units.ts";
 import { bitmapSectors } from "./bitmap.ts";
+import { ENTRY_SIZE } from "./checksum-table.ts";
 import {
+  arrayField,
+  asInteger,
+  asObject,
   type Fields,
-  type Fit,
-  fit,
-  integer,
-  integerOf,
-  list,
-  object,
-  text,
-  unfit,
-} from "./fields.ts";
-import { SUM_SIZE } from "./sums.ts";
+  integerField,
+  type Parsed,
+  parseJson,
+  reject,
+  stringField,
+} from "./json-fields.ts";
 
 /** A disk's owner. */
 export interface DiskIdentity {
@@ -31,18 +32,21 @@ export interface DiskIdentity {
 export interface VolumeLayout {
   readonly volume: VolumeId;
   readonly blocks: number;
+  /** The write-intent log: a bitmap of the extents in which the two copies may differ. */
   readonly intents: number;
+  /** The dirty map: a bitmap of the blocks that the peer lacks. */
   readonly dirty: number;
+  /** The checksum table. */
   readonly sums: number;
   readonly data: number;
 }
 
 export interface VmLayout {
   readonly vm: VmId;
-  /** Two slots of `pageSize` bytes each. */
+  /** The metadata page, in two slots of `pageSize` bytes that are written in turn. */
   readonly page: readonly [number, number];
   readonly pageSize: number;
-  /** Two sectors. */
+  /** The record of the last durable guest write, in two sectors that are written in turn. */
   readonly applied: readonly [number, number];
   readonly volumes: readonly VolumeLayout[];
 }
@@ -68,14 +72,14 @@ export function layoutOf(identity: DiskIdentity): VmLayout {
     const intents = end;
     const dirty = intents + SECTOR_SIZE * bitmapSectors(extentsOf(blocks));
     const sums = alignToBlock(dirty + SECTOR_SIZE * bitmapSectors(blocks));
-    const data = alignToBlock(sums + SUM_SIZE * blocks);
+    const data = alignToBlock(sums + ENTRY_SIZE * blocks);
     end = data + BLOCK_SIZE * blocks;
     return { volume: id, blocks, intents, dirty, sums, data };
   });
   return { vm: identity.vm, page, pageSize: PAGE_SIZE, applied, volumes };
 }
 
-/** Extents of a volume: the bits of its intent log. */
+/** The number of extents, or groups of 64 blocks. The intent log has one bit for each. */
 export function extentsOf(blocks: number): number {
   return Math.ceil(blocks / BLOCKS_PER_EXTENT);
 }
@@ -86,35 +90,35 @@ export function superblockJson(identity: DiskIdentity, layout: VmLayout): string
   return JSON.stringify({ format: FORMAT, cluster, host, ...sizes, vms: [layout] });
 }
 
-export function parseSuperblock(json: string): Fit<Superblock> {
-  return fit(json, (fields) => {
+export function parseSuperblock(json: string): Parsed<Superblock> {
+  return parseJson(json, (fields) => {
     requireNumber(fields, "format", FORMAT);
     requireNumber(fields, "blockSize", BLOCK_SIZE);
     requireNumber(fields, "blocksPerExtent", BLOCKS_PER_EXTENT);
     return {
-      cluster: text(fields, "cluster"),
-      host: text(fields, "host"),
-      vms: list(fields, "vms").map(parseVm),
+      cluster: stringField(fields, "cluster"),
+      host: stringField(fields, "host"),
+      vms: arrayField(fields, "vms").map(parseVm),
     };
   });
 }
 
 function parseVm(value: unknown): VmLayout {
-  const fields = object(value, "an element of vms");
+  const fields = asObject(value, "an element of vms");
   return {
-    vm: text(fields, "vm"),
+    vm: stringField(fields, "vm"),
     page: offsetPair(fields, "page"),
     pageSize: offset(fields["pageSize"], "pageSize"),
     applied: offsetPair(fields, "applied"),
-    volumes: list(fields, "volumes").map(parseVolume),
+    volumes: arrayField(fields, "volumes").map(parseVolume),
   };
 }
 
 function parseVolume(value: unknown): VolumeLayout {
-  const fields = object(value, "an element of volumes");
+  const fields = asObject(value, "an element of volumes");
   return {
-    volume: integer(fields, "volume", 0),
-    blocks: integer(fields, "blocks", 1),
+    volume: integerField(fields, "volume", 0),
+    blocks: integerField(fields, "blocks", 1),
     intents: offset(fields["intents"], "intents"),
     dirty: offset(fields["dirty"], "dirty"),
     sums: offset(fields["sums"], "sums"),
@@ -123,20 +127,20 @@ function parseVolume(value: unknown): VolumeLayout {
 }
 
 function offsetPair(fields: Fields, name: string): readonly [number, number] {
-  const offsets = list(fields, name);
-  if (offsets.length !== 2) unfit(`"${name}" has ${offsets.length} slots instead of 2`);
+  const offsets = arrayField(fields, name);
+  if (offsets.length !== 2) reject(`"${name}" has ${offsets.length} slots instead of 2`);
   return [offset(offsets[0], name), offset(offsets[1], name)];
 }
 
 /** The superblock is at offset 0, so every other area must start after it. */
 function offset(value: unknown, name: string): number {
-  const bytes = integerOf(value, name, SUPERBLOCK_SIZE);
-  if (bytes % SECTOR_SIZE !== 0) unfit(`"${name}" is not at a sector border`);
+  const bytes = asInteger(value, name, SUPERBLOCK_SIZE);
+  if (bytes % SECTOR_SIZE !== 0) reject(`"${name}" is not at a sector border`);
   return bytes;
 }
 
 function requireNumber(fields: Fields, name: string, wanted: number): void {
-  if (fields[name] !== wanted) unfit(`"${name}" is not ${wanted}`);
+  if (fields[name] !== wanted) reject(`"${name}" is not ${wanted}`);
 }
 
 function alignToBlock(bytes: number): number {

@@ -1,6 +1,7 @@
 /**
- * The host core's disk operations, independent of the format. store.ts turns them into sector
- * writes.
+ * What a host writes to its disk and finds there at start, independent of the byte format. The host
+ * submits a list of `DiskOp`s as one commit. store.ts turns them into sector writes, and loads
+ * `DiskContents`.
  */
 import type { RandomId, VolumeId } from "../identity.ts";
 import type { Lba } from "../units.ts";
@@ -11,8 +12,11 @@ import type { Page } from "./page.ts";
  * the commit's flush completes. A block's `data` must not be modified afterwards.
  */
 export type DiskOp =
+  /** Replaces the metadata page. */
   | { readonly op: "page"; readonly page: Page }
+  /** Records that the guest writes of this boot are durable here up to `number`. */
   | { readonly op: "applied"; readonly boot: RandomId; readonly number: number }
+  /** Changes bits of the write-intent log or the dirty map. */
   | {
       readonly op: "intents" | "dirty";
       readonly volume: VolumeId;
@@ -24,14 +28,14 @@ export type DiskOp =
 
 /** What a host finds on its disk at start. */
 export interface DiskContents {
-  /** Null: both page slots are unreadable; the host quarantines itself (T7). */
+  /** Null if both page slots are unreadable. The host then needs a full resync. */
   readonly page: Page | null;
   readonly applied: { readonly boot: RandomId; readonly number: number } | null;
   /** Set bits per volume; an unreadable bitmap sector counts as all set. */
   readonly intents: ReadonlyMap<VolumeId, ReadonlySet<number>>;
   readonly dirty: ReadonlyMap<VolumeId, ReadonlySet<Lba>>;
   /**
-   * CRC-32 of each block's actual bytes, by address, so a corrupt block shows as differing from the
+   * The checksum of each block's actual bytes, by address, so that a corrupt block differs from the
    * peer's. The caller may keep and modify the arrays.
    */
   readonly sums: ReadonlyMap<VolumeId, Uint32Array>;
@@ -65,6 +69,6 @@ export interface ReadBlock {
   readonly volume: VolumeId;
   readonly lba: Lba;
   readonly data: Uint8Array;
-  /** CRC-32 of `data`. */
+  /** The checksum of `data`. */
   readonly sum: number;
 }

@@ -1,17 +1,39 @@
+/**
+ * The metadata page: everything that a host persists about a VM besides its blocks. Above all it
+ * records whether this host may serve without its peer. A page is immutable. The host derives a new
+ * one, commits it, and acts on it only once it is durable.
+ *
+ * A generation identifies a period in which the copies had one history, like a data generation UUID
+ * in DRBD. Field names and string values are part of the disk format
+ * (docs/internals/protocol/disk-format.md), so the comments give the usual terms.
+ */
 import type { Generation, HostId, RandomId, ServiceId, VmBoot, VmId } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";
 
-/** What a host may do without its peer; see docs/internals/protocol/authority.md. */
+/**
+ * What a host may do without its peer (docs/internals/protocol/authority.md).
+ *
+ * - `open`: it may continue if the quorum service grants it the VM.
+ * - `elected`: it may continue without asking, because its peer has agreed not to.
+ * - `ceded`: it has agreed not to continue.
+ * - `sole`: it is standalone, and has the only current copy.
+ * - `none`: its disk is blank or quarantined.
+ */
 export type Right = "open" | "elected" | "ceded" | "sole" | "none";
-/** State of a host's copy of the volumes. `ahead` goes with right `sole` and nothing else. */
+/**
+ * How a host's copy of the volumes relates to its peer's. A copy is `ahead` exactly while its host
+ * is standalone, and `inconsistent` while a resync overwrites it.
+ */
 export type CopyState = "in-sync" | "ahead" | "behind" | "inconsistent" | "blank";
+/** A VM runs without a mirror, with mirrored disks (Level 2), or also in lockstep (Level 3). */
 export const UNPROTECTED = 0;
 export const PROTECTIONS = [UNPROTECTED, 2, 3] as const;
 export const LEVELS = [2, 3] as const;
 type Protection = (typeof PROTECTIONS)[number];
+/** An operator's decision that is awaited or being carried out. It survives a restart. */
 export type Hold = "force" | "split-brain" | "discard" | "keep" | "mismatch" | "down";
 
-/** The quorum service registered for a generation, and the highest counter seen from it. */
+/** The quorum service that decides for a generation, and the highest counter seen from it. */
 export interface Arbiter {
   readonly service: ServiceId;
   readonly instance: RandomId;
@@ -27,16 +49,13 @@ export interface PeerMemory {
   readonly startId: RandomId | null;
 }
 
-/** A generation and its parent: a copy's ancestry through joint writes. */
+/** A generation and its parent. */
 export interface Lineage {
   readonly gen: Generation;
   readonly parent: Generation | null;
 }
 
-/**
- * A host's metadata page for one VM, as stored (docs/internals/protocol/disk-format.md). Immutable:
- * each change creates a new page.
- */
+/** One host's page for one VM. */
 export interface Page {
   readonly cluster: string;
   readonly vm: VmId;
@@ -45,7 +64,7 @@ export interface Page {
   readonly parent: Generation | null;
   readonly right: Right;
   readonly copy: CopyState;
-  /** While `sole`: the joint lineage that the dirty map is relative to. Otherwise null. */
+  /** While standalone: the last generation of both hosts, from which the dirty map counts. */
   readonly base: Lineage | null;
   /** Past generations, newest first; at most 32. */
   readonly history: readonly Generation[];
@@ -55,6 +74,7 @@ export interface Page {
   readonly vmBoot: VmBoot | null;
   /** How often the host process has started on this disk. 0 only if it never has. */
   readonly starts: number;
+  /** Random ids of this start and the previous one, by which the peer detects a stale snapshot. */
   readonly startId: RandomId | null;
   readonly lastStartId: RandomId | null;
   readonly peer: PeerMemory | null;
@@ -63,7 +83,7 @@ export interface Page {
    */
   readonly resyncFrom: Generation | null;
   /**
-   * While `sole`: `UNPROTECTED`, or the level of a `protect` whose copy is unfinished. Pairing
+   * While standalone: `UNPROTECTED`, or the level of a `protect` whose copy is unfinished. Pairing
    * removes it.
    */
   readonly protection?: Protection;
@@ -71,8 +91,9 @@ export interface Page {
   readonly commandedLevel?: (typeof LEVELS)[number];
   readonly hold: {
     readonly kind: Hold;
+    /** When the decision was made, in milliseconds since 1970. */
     readonly wallMs: number | null;
-    /** For `mismatch`: the host whose copy may be corrupt (`Mismatch.worn`). */
+    /** For `mismatch`: the host whose copy may be corrupt. */
     readonly worn?: HostId;
   } | null;
 }

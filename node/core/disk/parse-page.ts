@@ -1,19 +1,22 @@
-/** The metadata page's JSON, checked field by field. */
+/**
+ * Parses and validates the JSON of a metadata page (page.ts). The store calls `parsePage` when it
+ * opens a disk, and treats a page that fails as lost.
+ */
 
 import type { Generation, GenerationKind, VmBoot } from "../identity.ts";
 import type { VolumeShape } from "../machine/entry.ts";
 import {
+  arrayField,
+  asObject,
+  enumField,
   type Fields,
-  type Fit,
-  fit,
-  integer,
-  list,
-  object,
-  oneOf,
-  orNull,
-  text,
-  unfit,
-} from "./fields.ts";
+  integerField,
+  nullableField,
+  type Parsed,
+  parseJson,
+  reject,
+  stringField,
+} from "./json-fields.ts";
 import {
   type Arbiter,
   type CopyState,
@@ -27,104 +30,108 @@ import {
 } from "./page.ts";
 
 const RIGHTS: readonly Right[] = ["open", "elected", "ceded", "sole", "none"];
-const COPIES: readonly CopyState[] = ["in-sync", "ahead", "behind", "inconsistent", "blank"];
+const COPY_STATES: readonly CopyState[] = ["in-sync", "ahead", "behind", "inconsistent", "blank"];
 const GENERATION_KINDS: readonly GenerationKind[] = ["joint", "alone", "forced", "damaged"];
 const HOLDS: readonly Hold[] = ["force", "split-brain", "discard", "keep", "mismatch", "down"];
 
-export function parsePage(json: string): Fit<Page> {
-  return fit(json, (fields) => ({
-    cluster: text(fields, "cluster"),
-    vm: text(fields, "vm"),
-    volumes: list(fields, "volumes").map(volumeOf),
-    gen: orNull(fields, "gen", generationOf),
-    parent: orNull(fields, "parent", generationOf),
-    right: oneOf(fields, "right", RIGHTS),
-    copy: oneOf(fields, "copy", COPIES),
-    base: orNull(fields, "base", lineageOf),
-    history: list(fields, "history").map(generationOf),
-    arbiter: orNull(fields, "arbiter", arbiterOf),
-    vmBoot: orNull(fields, "vmBoot", bootOf),
-    starts: integer(fields, "starts", 0),
-    startId: orNullText(fields, "startId"),
-    lastStartId: orNullText(fields, "lastStartId"),
-    peer: orNull(fields, "peer", peerMemoryOf),
-    resyncFrom: orNull(fields, "resyncFrom", generationOf),
-    hold: orNull(fields, "hold", holdOf),
-    ...protectionIn(fields),
-    ...commandedLevelIn(fields),
+export function parsePage(json: string): Parsed<Page> {
+  return parseJson(json, (fields) => ({
+    cluster: stringField(fields, "cluster"),
+    vm: stringField(fields, "vm"),
+    volumes: arrayField(fields, "volumes").map(parseVolume),
+    gen: nullableField(fields, "gen", parseGeneration),
+    parent: nullableField(fields, "parent", parseGeneration),
+    right: enumField(fields, "right", RIGHTS),
+    copy: enumField(fields, "copy", COPY_STATES),
+    base: nullableField(fields, "base", parseLineage),
+    history: arrayField(fields, "history").map(parseGeneration),
+    arbiter: nullableField(fields, "arbiter", parseQuorumService),
+    vmBoot: nullableField(fields, "vmBoot", parseBoot),
+    starts: integerField(fields, "starts", 0),
+    startId: nullableString(fields, "startId"),
+    lastStartId: nullableString(fields, "lastStartId"),
+    peer: nullableField(fields, "peer", parsePeerState),
+    resyncFrom: nullableField(fields, "resyncFrom", parseGeneration),
+    hold: nullableField(fields, "hold", parseHold),
+    ...parseProtection(fields),
+    ...parseCommandedLevel(fields),
   }));
 }
 
-function protectionIn({ protection: stored }: Fields): Pick<Page, "protection"> {
+function parseProtection({ protection: stored }: Fields): Pick<Page, "protection"> {
   if (stored === undefined) return {};
   const protection = PROTECTIONS.find((known) => known === stored);
-  return protection === undefined ? unfit(`"protection" is not 0, 2 or 3`) : { protection };
+  return protection === undefined ? reject(`"protection" is not 0, 2 or 3`) : { protection };
 }
 
-function commandedLevelIn({ commandedLevel: stored }: Fields): Pick<Page, "commandedLevel"> {
+function parseCommandedLevel({ commandedLevel: stored }: Fields): Pick<Page, "commandedLevel"> {
   if (stored === undefined) return {};
   const commandedLevel = LEVELS.find((known) => known === stored);
   return commandedLevel === undefined
-    ? unfit(`"commandedLevel" is not 2 or 3`)
+    ? reject(`"commandedLevel" is not 2 or 3`)
     : { commandedLevel };
 }
 
-function volumeOf(value: unknown): VolumeShape {
-  const fields = object(value, "an element of volumes");
-  return { id: integer(fields, "id", 0), blocks: integer(fields, "blocks", 1) };
+function parseVolume(value: unknown): VolumeShape {
+  const fields = asObject(value, "an element of volumes");
+  return { id: integerField(fields, "id", 0), blocks: integerField(fields, "blocks", 1) };
 }
 
-function generationOf(value: unknown): Generation {
-  const fields = object(value, "a generation");
+function parseGeneration(value: unknown): Generation {
+  const fields = asObject(value, "a generation");
   return {
-    n: integer(fields, "n", 0),
-    id: text(fields, "id"),
-    kind: oneOf(fields, "kind", GENERATION_KINDS),
-    by: text(fields, "by"),
+    n: integerField(fields, "n", 0),
+    id: stringField(fields, "id"),
+    kind: enumField(fields, "kind", GENERATION_KINDS),
+    by: stringField(fields, "by"),
   };
 }
 
-function lineageOf(value: unknown): Lineage {
-  const fields = object(value, "base");
-  return { gen: generationOf(fields["gen"]), parent: orNull(fields, "parent", generationOf) };
-}
-
-function arbiterOf(value: unknown): Arbiter {
-  const fields = object(value, "arbiter");
+function parseLineage(value: unknown): Lineage {
+  const fields = asObject(value, "base");
   return {
-    service: text(fields, "service"),
-    instance: text(fields, "instance"),
-    counter: integer(fields, "counter", 0),
+    gen: parseGeneration(fields["gen"]),
+    parent: nullableField(fields, "parent", parseGeneration),
   };
 }
 
-function bootOf(value: unknown): VmBoot {
-  const fields = object(value, "vmBoot");
-  return { id: text(fields, "id"), n: integer(fields, "n", 0) };
-}
-
-function peerMemoryOf(value: unknown): PeerMemory {
-  const fields = object(value, "peer");
+function parseQuorumService(value: unknown): Arbiter {
+  const fields = asObject(value, "arbiter");
   return {
-    gen: orNull(fields, "gen", generationOf),
-    right: oneOf(fields, "right", RIGHTS),
-    copy: oneOf(fields, "copy", COPIES),
-    starts: integer(fields, "starts", 0),
-    startId: orNullText(fields, "startId"),
+    service: stringField(fields, "service"),
+    instance: stringField(fields, "instance"),
+    counter: integerField(fields, "counter", 0),
   };
 }
 
-function holdOf(value: unknown): NonNullable<Page["hold"]> {
-  const fields = object(value, "hold");
-  const wallMs = orNull(fields, "wallMs", (wall) =>
-    typeof wall === "number" ? wall : unfit(`"wallMs" is not a number`),
+function parseBoot(value: unknown): VmBoot {
+  const fields = asObject(value, "vmBoot");
+  return { id: stringField(fields, "id"), n: integerField(fields, "n", 0) };
+}
+
+function parsePeerState(value: unknown): PeerMemory {
+  const fields = asObject(value, "peer");
+  return {
+    gen: nullableField(fields, "gen", parseGeneration),
+    right: enumField(fields, "right", RIGHTS),
+    copy: enumField(fields, "copy", COPY_STATES),
+    starts: integerField(fields, "starts", 0),
+    startId: nullableString(fields, "startId"),
+  };
+}
+
+function parseHold(value: unknown): NonNullable<Page["hold"]> {
+  const fields = asObject(value, "hold");
+  const wallMs = nullableField(fields, "wallMs", (wall) =>
+    typeof wall === "number" ? wall : reject(`"wallMs" is not a number`),
   );
-  const kind = oneOf(fields, "kind", HOLDS);
+  const kind = enumField(fields, "kind", HOLDS);
+  // `worn` is the stored name for the host whose copy may be corrupt.
   return fields["worn"] === undefined
     ? { kind, wallMs }
-    : { kind, wallMs, worn: text(fields, "worn") };
+    : { kind, wallMs, worn: stringField(fields, "worn") };
 }
 
-function orNullText(fields: Fields, name: string): string | null {
-  return orNull(fields, name, () => text(fields, name));
+function nullableString(fields: Fields, name: string): string | null {
+  return nullableField(fields, name, () => stringField(fields, name));
 }

@@ -1,4 +1,8 @@
-/** Reads every block that was ever written, to boot a VM. */
+/**
+ * Reads and verifies every written block of a disk, for a VM that boots with its volumes in memory.
+ * `readVolumes` is a generator that yields every few milliseconds, so that the host can keep
+ * replying to its peer.
+ */
 import { sumOfBlock } from "../block-sum.ts";
 import type { BootBlock } from "../machine/entry.ts";
 import { BLOCK_SIZE, type Lba } from "../units.ts";
@@ -8,15 +12,15 @@ import type { OpenVolume } from "./volume.ts";
 
 export interface AllBlocks {
   readonly blocks: readonly BootBlock[];
+  /** Those of `blocks` that fail their checksum. */
   readonly bad: readonly ReadBlock[];
 }
 
 /** Blocks read per turn, which takes a few milliseconds. */
-const BLOCKS_A_TURN = 64;
+const BLOCKS_PER_TURN = 64;
 /** Checksum table entries scanned per turn, which also takes a few milliseconds. */
-const ENTRIES_A_TURN = 4_096;
+const ENTRIES_PER_TURN = 4_096;
 
-/** Reads a disk's volumes incrementally, yielding between turns. */
 export function* readVolumes(
   { read }: DiskReader,
   volumes: Iterable<OpenVolume>,
@@ -28,19 +32,19 @@ export function* readVolumes(
     // Two arrays of numbers: an object for each block would add 12 MB to the boot of a full volume.
     const written: Lba[] = [];
     const expected: number[] = [];
-    for (let first = 0; first < layout.blocks; first += ENTRIES_A_TURN) {
+    for (let first = 0; first < layout.blocks; first += ENTRIES_PER_TURN) {
       if (first > 0) yield;
-      for (const lba of sums.written(first, Math.min(layout.blocks, first + ENTRIES_A_TURN))) {
+      for (const lba of sums.written(first, Math.min(layout.blocks, first + ENTRIES_PER_TURN))) {
         const entry = sums.entryOf(lba);
         written.push(lba);
         expected.push(entry?.kind === "written" ? entry.sum : Number.NaN);
       }
     }
-    for (let at = 0; at < written.length; ) {
+    for (let position = 0; position < written.length; ) {
       yield;
-      const first = written[at] ?? 0;
+      const first = written[position] ?? 0;
       let count = 1;
-      while (count < BLOCKS_A_TURN && written[at + count] === first + count) count += 1;
+      while (count < BLOCKS_PER_TURN && written[position + count] === first + count) count += 1;
       // Consecutive blocks share a buffer: transferring thousands of small buffers to another
       // thread takes half a second.
       const run = read(layout.data + BLOCK_SIZE * first, BLOCK_SIZE * count);
@@ -49,9 +53,9 @@ export function* readVolumes(
         const data = run.subarray(BLOCK_SIZE * index, BLOCK_SIZE * (index + 1));
         const sum = sumOfBlock(data);
         blocks.push({ volume, lba, data });
-        if (expected[at + index] !== sum) bad.push({ volume, lba, data, sum });
+        if (expected[position + index] !== sum) bad.push({ volume, lba, data, sum });
       }
-      at += count;
+      position += count;
     }
   }
   return { blocks, bad };

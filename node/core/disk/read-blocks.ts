@@ -1,4 +1,7 @@
-/** Reads single blocks with their checksums. */
+/**
+ * Reads and verifies single blocks, through `DiskStore.readBlocks`. A host does so to send them to
+ * its peer, in a resync or for a repair.
+ */
 import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import type { ReadBlock } from "./ops.ts";
@@ -20,14 +23,14 @@ export function readBlocks(
   return runsOf(lbas).flatMap(({ first, count }) => {
     // One read per run, whatever its length: reads dominate a resync source's work.
     const run = read(layout.data + BLOCK_SIZE * first, BLOCK_SIZE * count);
-    return Array.from({ length: count }, (_, at): VerifiedBlock => {
-      const lba = first + at;
+    return Array.from({ length: count }, (_, index): VerifiedBlock => {
+      const lba = first + index;
       const entry = sums.entryOf(lba);
       if (entry === null) {
         const data = new Uint8Array(BLOCK_SIZE);
         return { volume, lba, data, sum: ZERO_BLOCK_SUM, isBad: false };
       }
-      const data = run.subarray(BLOCK_SIZE * at, BLOCK_SIZE * (at + 1));
+      const data = run.subarray(BLOCK_SIZE * index, BLOCK_SIZE * (index + 1));
       const sum = sumOfBlock(data);
       return { volume, lba, data, sum, isBad: entry.kind === "bad" || entry.sum !== sum };
     });

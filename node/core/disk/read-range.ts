@@ -1,9 +1,12 @@
-/** Reads ranges of a volume, for a guest that runs from the disk and for scans of the whole copy. */
+/**
+ * Reads and verifies consecutive blocks. A guest that runs from the disk reads through `readRange`.
+ * Scans of a whole copy iterate over `writtenRuns`.
+ */
 import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba } from "../units.ts";
+import type { ChecksumTable } from "./checksum-table.ts";
 import type { VolumeLayout } from "./layout.ts";
 import type { DiskReader } from "./slots.ts";
-import type { SumTable } from "./sums.ts";
 
 export interface BlockRun {
   readonly first: Lba;
@@ -26,7 +29,7 @@ const RUN_MAX = 64;
  */
 export function readRange(
   { read }: DiskReader,
-  { layout, sums }: { readonly layout: VolumeLayout; readonly sums: SumTable },
+  { layout, sums }: { readonly layout: VolumeLayout; readonly sums: ChecksumTable },
   { first, count }: BlockRun,
 ): VerifiedRange {
   const bytes = read(layout.data + BLOCK_SIZE * first, BLOCK_SIZE * count);
@@ -40,9 +43,10 @@ export function readRange(
   return { bytes, corrupt };
 }
 
-/** The blocks that were ever written, ascending, in short runs of neighbours. */
-export function* writtenRuns(sums: SumTable): Generator<BlockRun> {
-  let [first, count] = [0, 0];
+/** The blocks that were ever written, ascending, in runs of at most `RUN_MAX`. */
+export function* writtenRuns(sums: ChecksumTable): Generator<BlockRun> {
+  let first = 0;
+  let count = 0;
   for (const lba of sums.written()) {
     if (count > 0 && (lba !== first + count || count === RUN_MAX)) {
       yield { first, count };

@@ -4,6 +4,13 @@
  */
 import { SECTOR_SIZE } from "../units.ts";
 
+export interface ChangedSector {
+  /** Byte offset within the bitmap or table. */
+  readonly offset: number;
+  /** A view, which must be written before the next change. */
+  readonly bytes: Uint8Array;
+}
+
 const WORD_SIZE = 4;
 
 /** Byte offsets of the sectors of `left` that differ in `right`, which is at least as long. */
@@ -24,4 +31,14 @@ export function differingSectors(left: Uint8Array, right: Uint8Array): readonly 
 function wordsOf(bytes: Uint8Array): Int32Array {
   const aligned = bytes.byteOffset % WORD_SIZE === 0 ? bytes : new Uint8Array(bytes);
   return new Int32Array(aligned.buffer, aligned.byteOffset, aligned.length / WORD_SIZE);
+}
+
+const NO_SECTORS: readonly number[] = [];
+
+/** Empties a set of sector indices, and returns them in ascending order. */
+export function takeAscending(changed: Set<number>): readonly number[] {
+  if (changed.size === 0) return NO_SECTORS;
+  const sectors = [...changed].sort((left, right) => left - right);
+  changed.clear();
+  return sectors;
 }

@@ -1,4 +1,13 @@
-/** The record slots and the applied record as bytes (docs/internals/protocol/disk-format.md). */
+/**
+ * Encodes and decodes a disk's headers (docs/internals/protocol/disk-format.md).
+ *
+ * - A slot is a JSON text behind a magic string, a sequence number and a CRC. The superblock and
+ *   the metadata page are slots.
+ * - The applied record is one sector that names the last durable guest write.
+ *
+ * The page and the applied record are each stored twice and written in turn, so that a torn write
+ * leaves the previous version. Readers decode both and take the `newest`.
+ */
 import type { RandomId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
 import { SECTOR_SIZE } from "../units.ts";
@@ -17,10 +26,16 @@ const APPLIED_MAGIC = "FLAPPLY1";
 
 const ID_SIZE = 16;
 const WORD_SIZE = 4;
-const WORD = 2 ** 32;
-const HEAD_SIZE = 32;
-const SUMMED_HEAD_SIZE = 20;
-const APPLIED_SUM_OFFSET = 40;
+const WORD_RANGE = 2 ** 32;
+
+// Offsets of the fields, in bytes. Each CRC covers the fields before it, and a slot's also the JSON.
+const SEQUENCE_OFFSET = 8;
+const SLOT_LENGTH_OFFSET = 16;
+const SLOT_CRC_OFFSET = 20;
+const HEADER_SIZE = 32;
+const APPLIED_BOOT_OFFSET = 16;
+const APPLIED_NUMBER_OFFSET = 32;
+const APPLIED_CRC_OFFSET = 40;
 
 const ENCODER = new TextEncoder();
 const DECODER = new TextDecoder();
@@ -39,15 +54,15 @@ export interface AppliedSlot {
 /** @returns only the sectors that the record needs. The rest of the slot is ignored on reading. */
 export function encodeSlot(crc32: Crc32, magic: string, slot: Slot, size: number): Uint8Array {
   const body = ENCODER.encode(slot.json);
-  const length = HEAD_SIZE + body.length;
+  const length = HEADER_SIZE + body.length;
   invariant(length <= size, "a record fits its slot");
   const bytes = new Uint8Array(Math.ceil(length / SECTOR_SIZE) * SECTOR_SIZE);
   const view = new DataView(bytes.buffer);
-  putText(bytes, magic);
-  putCount(view, 8, slot.sequence);
-  view.setUint32(16, body.length, true);
-  view.setUint32(20, crc32(body, crc32(bytes.subarray(0, SUMMED_HEAD_SIZE))), true);
-  bytes.set(body, HEAD_SIZE);
+  putAscii(bytes, magic);
+  putUint64(view, SEQUENCE_OFFSET, slot.sequence);
+  view.setUint32(SLOT_LENGTH_OFFSET, body.length, true);
+  view.setUint32(SLOT_CRC_OFFSET, crc32(body, crc32(bytes.subarray(0, SLOT_CRC_OFFSET))), true);
+  bytes.set(body, HEADER_SIZE);
   return bytes;
 }
 
@@ -55,12 +70,12 @@ export function encodeSlot(crc32: Crc32, magic: string, slot: Slot, size: number
 export function decodeSlot(crc32: Crc32, magic: string, bytes: Uint8Array): Slot | null {
   if (!startsWith(bytes, magic)) return null;
   const view = viewOf(bytes);
-  const length = view.getUint32(16, true);
-  if (HEAD_SIZE + length > bytes.length) return null;
-  const body = bytes.subarray(HEAD_SIZE, HEAD_SIZE + length);
-  const sum = crc32(body, crc32(bytes.subarray(0, SUMMED_HEAD_SIZE)));
-  if (sum !== view.getUint32(20, true)) return null;
-  return { sequence: countAt(view, 8), json: DECODER.decode(body) };
+  const length = view.getUint32(SLOT_LENGTH_OFFSET, true);
+  if (HEADER_SIZE + length > bytes.length) return null;
+  const body = bytes.subarray(HEADER_SIZE, HEADER_SIZE + length);
+  const crc = crc32(body, crc32(bytes.subarray(0, SLOT_CRC_OFFSET)));
+  if (crc !== view.getUint32(SLOT_CRC_OFFSET, true)) return null;
+  return { sequence: uint64At(view, SEQUENCE_OFFSET), json: DECODER.decode(body) };
 }
 
 /** @param bytes the sector to fill and return. It must have held only applied records. */
@@ -70,11 +85,11 @@ export function encodeApplied(
   bytes: Uint8Array = new Uint8Array(SECTOR_SIZE),
 ): Uint8Array {
   const view = viewOf(bytes);
-  putText(bytes, APPLIED_MAGIC);
-  putCount(view, 8, applied.sequence);
-  putId(bytes, 16, applied.boot);
-  putCount(view, 32, applied.number);
-  view.setUint32(APPLIED_SUM_OFFSET, crc32(bytes.subarray(0, APPLIED_SUM_OFFSET)), true);
+  putAscii(bytes, APPLIED_MAGIC);
+  putUint64(view, SEQUENCE_OFFSET, applied.sequence);
+  putId(bytes, APPLIED_BOOT_OFFSET, applied.boot);
+  putUint64(view, APPLIED_NUMBER_OFFSET, applied.number);
+  view.setUint32(APPLIED_CRC_OFFSET, crc32(bytes.subarray(0, APPLIED_CRC_OFFSET)), true);
   return bytes;
 }
 
@@ -82,12 +97,12 @@ export function encodeApplied(
 export function decodeApplied(crc32: Crc32, bytes: Uint8Array): AppliedSlot | null {
   if (!startsWith(bytes, APPLIED_MAGIC)) return null;
   const view = viewOf(bytes);
-  const sum = crc32(bytes.subarray(0, APPLIED_SUM_OFFSET));
-  if (sum !== view.getUint32(APPLIED_SUM_OFFSET, true)) return null;
+  const crc = crc32(bytes.subarray(0, APPLIED_CRC_OFFSET));
+  if (crc !== view.getUint32(APPLIED_CRC_OFFSET, true)) return null;
   return {
-    sequence: countAt(view, 8),
-    boot: idAt(bytes, 16),
-    number: countAt(view, 32),
+    sequence: uint64At(view, SEQUENCE_OFFSET),
+    boot: idAt(bytes, APPLIED_BOOT_OFFSET),
+    number: uint64At(view, APPLIED_NUMBER_OFFSET),
   };
 }
 
@@ -111,7 +126,8 @@ export function isBlank(bytes: Uint8Array): boolean {
   const words = byteOffset % WORD_SIZE === 0 ? Math.floor(length / WORD_SIZE) : 0;
   const view = new Uint32Array(buffer, words === 0 ? 0 : byteOffset, words);
   for (let index = 0; index < words; index += 1) if (view[index] !== 0) return false;
-  for (let at = WORD_SIZE * words; at < length; at += 1) if (bytes[at] !== 0) return false;
+  for (let offset = WORD_SIZE * words; offset < length; offset += 1)
+    if (bytes[offset] !== 0) return false;
   return true;
 }
 
@@ -127,24 +143,23 @@ function startsWith(bytes: Uint8Array, magic: string): boolean {
 }
 
 /** Unsigned 64-bit integer below 2^53. */
-function putCount(view: DataView, at: number, value: number): void {
-  view.setUint32(at, value % WORD, true);
-  view.setUint32(at + 4, Math.floor(value / WORD), true);
+function putUint64(view: DataView, offset: number, value: number): void {
+  view.setUint32(offset, value % WORD_RANGE, true);
+  view.setUint32(offset + 4, Math.floor(value / WORD_RANGE), true);
 }
 
-function countAt(view: DataView, at: number): number {
-  return view.getUint32(at, true) + view.getUint32(at + 4, true) * WORD;
+function uint64At(view: DataView, offset: number): number {
+  return view.getUint32(offset, true) + view.getUint32(offset + 4, true) * WORD_RANGE;
 }
 
-/** ASCII. */
-function putText(bytes: Uint8Array, text: string): void {
+function putAscii(bytes: Uint8Array, text: string): void {
   for (let index = 0; index < text.length; index += 1) bytes[index] = text.charCodeAt(index);
 }
 
-function putId(bytes: Uint8Array, at: number, id: RandomId): void {
+function putId(bytes: Uint8Array, offset: number, id: RandomId): void {
   invariant(id.length === 2 * ID_SIZE, "a random id has 32 hexadecimal digits");
   for (let index = 0; index < ID_SIZE; index += 1) {
-    bytes[at + index] = 16 * digitAt(id, 2 * index) + digitAt(id, 2 * index + 1);
+    bytes[offset + index] = 16 * digitAt(id, 2 * index) + digitAt(id, 2 * index + 1);
   }
 }
 
@@ -157,8 +172,8 @@ function digitAt(id: RandomId, index: number): number {
 
 const HEX = Array.from({ length: 256 }, (_, byte) => byte.toString(16).padStart(2, "0"));
 
-function idAt(bytes: Uint8Array, at: number): RandomId {
+function idAt(bytes: Uint8Array, offset: number): RandomId {
   let id = "";
-  for (let index = at; index < at + ID_SIZE; index += 1) id += HEX[bytes[index] ?? 0];
+  for (let index = offset; index < offset + ID_SIZE; index += 1) id += HEX[bytes[index] ?? 0];
   return id;
 }

@@ -1,17 +1,19 @@
 /**
- * Translates between the host core's `DiskOp`s and sectors
- * (docs/internals/protocol/disk-format.md).
+ * A host's access to its formatted disk (docs/internals/protocol/disk-format.md). A driver creates
+ * one store for each disk and calls `open`. It then passes each commit of the host core to `apply`,
+ * and flushes the disk.
  *
  * The store neither orders nor flushes writes. Until the caller's flush completes, the writes of
  * one `apply` may reach the disk in any order, in part, or torn at sector boundaries. The caller
- * must therefore finish flushing one page before it applies the next: two pages in flight could
- * tear both slots. Any other op may be applied during a flush.
+ * must therefore finish flushing one metadata page before it applies the next: two pages in flight
+ * could tear both slots. Any other op may be applied during a flush.
  */
 
 import type { VolumeId } from "../identity.ts";
 import { invariant, unreachable } from "../invariant.ts";
 import { BLOCK_SIZE, extentOf, type Lba, SECTOR_SIZE } from "../units.ts";
 import type { Bitmap } from "./bitmap.ts";
+import type { ChecksumTable } from "./checksum-table.ts";
 import {
   type DiskBytes,
   encodeSuperblock,
@@ -38,7 +40,6 @@ import {
   newest,
   PAGE_MAGIC,
 } from "./slots.ts";
-import type { SumTable } from "./sums.ts";
 import { type VerifiedVolume, verifyVolume } from "./verify.ts";
 import { type OpenVolume, openVolume } from "./volume.ts";
 import { readCount, WrittenCount } from "./written-count.ts";
@@ -107,7 +108,7 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
     readRange: (volume: VolumeId, run: BlockRun): VerifiedRange =>
       readRange(reader, volumeOf(opened(), volume), run),
     /** Reflects every op that was applied. */
-    sumsOf: (volume: VolumeId): SumTable => volumeOf(opened(), volume).sums,
+    sumsOf: (volume: VolumeId): ChecksumTable => volumeOf(opened(), volume).sums,
     /** Verifies the headers and scrubs a slice. The next `apply` restores damaged metadata. */
     check: (slice: ScrubSlice): DiskCheck => {
       const damagedHeaders = opened().headers.verify();
@@ -142,12 +143,12 @@ function load(
 ): { readonly disk: OpenDisk; readonly contents: DiskContents } {
   const { raw, crc32 } = medium;
   const slot = newest(
-    layout.page.map((at) => decodeSlot(crc32, PAGE_MAGIC, raw.read(at, layout.pageSize))),
+    layout.page.map((offset) => decodeSlot(crc32, PAGE_MAGIC, raw.read(offset, layout.pageSize))),
   );
   const applied = newest(
-    layout.applied.map((at) => decodeApplied(crc32, raw.read(at, SECTOR_SIZE))),
+    layout.applied.map((offset) => decodeApplied(crc32, raw.read(offset, SECTOR_SIZE))),
   );
-  const page = slot === null ? null : pageOf(slot.json, identity);
+  const page = slot === null ? null : parseOwnPage(slot.json, identity);
   const reader = { read: raw.read.bind(raw), crc32 };
   const volumes = new Map(
     layout.volumes.map((volume) => [volume.volume, openVolume(reader, volume)]),
@@ -166,10 +167,10 @@ function load(
     Array.from(volumes, ([id, volume]) => [id, verify(medium, volume, page)] as const),
   );
   // An applied record from a different boot than the page's does not describe this copy.
-  const isCounted = applied !== null && applied.boot === page?.vmBoot?.id;
+  const isOfThisBoot = applied !== null && applied.boot === page?.vmBoot?.id;
   const contents: DiskContents = {
     page,
-    applied: isCounted ? { boot: applied.boot, number: applied.number } : null,
+    applied: isOfThisBoot ? { boot: applied.boot, number: applied.number } : null,
     intents: new Map(Array.from(volumes, ([id, volume]) => [id, volume.intents.indices()])),
     dirty: new Map(Array.from(volumes, ([id, volume]) => [id, volume.dirty.indices()])),
     sums: new Map(Array.from(verified, ([id, { sums }]) => [id, sums])),
@@ -180,19 +181,25 @@ function load(
   return { disk, contents };
 }
 
-/** The applied record counts too, so that even an early page exposes a truncation behind it. */
+/**
+ * The number that written-count.ts guards: the checksum entries, plus one for the applied record.
+ * Counting that record exposes a truncation even before the first block is written.
+ */
 function countWritten(disk: Pick<OpenDisk, "volumes" | "appliedSequence">): number {
   let count = Math.min(disk.appliedSequence, 1);
   for (const { sums } of disk.volumes.values()) count += sums.countWritten();
   return count;
 }
 
-/** Older releases recorded no count. There, an applied write implies an entry and a record. */
+/**
+ * The highest count in the headers. Older releases stored none. On their disks, an applied write
+ * implies one entry and the applied record.
+ */
 function recordedCount({ raw, crc32 }: Medium, layout: VmLayout, applied: number): number {
   return Math.max(
     applied > 0 ? 2 : 0,
-    ...layout.page.map((at) => readCount(crc32, "page", raw.read(at, SECTOR_SIZE))),
-    ...layout.applied.map((at) => readCount(crc32, "applied", raw.read(at, SECTOR_SIZE))),
+    ...layout.page.map((offset) => readCount(crc32, "page", raw.read(offset, SECTOR_SIZE))),
+    ...layout.applied.map((offset) => readCount(crc32, "applied", raw.read(offset, SECTOR_SIZE))),
   );
 }
 
@@ -202,19 +209,19 @@ function recordedCount({ raw, crc32 }: Medium, layout: VmLayout, applied: number
  */
 function verify({ raw, crc32 }: Medium, volume: OpenVolume, page: Page | null): VerifiedVolume {
   const intents = volume.intents.indices();
-  const isAll = page === null || page.copy === "inconsistent";
+  const mayBeTornAnywhere = page === null || page.copy === "inconsistent";
   return verifyVolume(
     { read: raw.read.bind(raw), crc32 },
     volume,
-    (lba) => isAll || intents.has(extentOf(lba)),
+    (lba) => mayBeTornAnywhere || intents.has(extentOf(lba)),
   );
 }
 
 /**
  * Returns null for a page with a valid checksum but invalid or foreign content. The older slot is
- * not a fallback: this page was written completely, and may have given up the older one's right.
+ * not a fallback: this page was written completely, and may have given up a right to serve.
  */
-function pageOf(json: string, identity: DiskIdentity): Page | null {
+function parseOwnPage(json: string, identity: DiskIdentity): Page | null {
   const parsed = parsePage(json);
   if (!parsed.ok) return null;
   const { cluster, vm, volumes } = parsed.value;
@@ -252,7 +259,7 @@ function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void 
         unreachable(op);
     }
   }
-  for (const volume of disk.volumes.values()) writeTouched(medium.raw, volume);
+  for (const volume of disk.volumes.values()) writeChangedSectors(medium.raw, volume);
   disk.headers.restoreDamaged();
   const isFirstStart = disk.appliedSequence === 0 && page?.page.startId != null;
   if (applied !== null || isFirstStart) writeApplied(medium, disk, applied ?? NOTHING_APPLIED);
@@ -270,10 +277,10 @@ function writeBlock(raw: DiskBytes, volume: OpenVolume, block: OpOf<"block">): v
   raw.write(volume.layout.data + BLOCK_SIZE * block.lba, block.data, true);
 }
 
-function writeTouched(raw: DiskBytes, { layout, intents, dirty, sums }: OpenVolume): void {
-  for (const { offset, bytes } of intents.takeTouched()) raw.write(layout.intents + offset, bytes);
-  for (const { offset, bytes } of dirty.takeTouched()) raw.write(layout.dirty + offset, bytes);
-  for (const { offset, bytes } of sums.takeTouched()) raw.write(layout.sums + offset, bytes);
+function writeChangedSectors(raw: DiskBytes, { layout, intents, dirty, sums }: OpenVolume): void {
+  for (const { offset, bytes } of intents.takeChanged()) raw.write(layout.intents + offset, bytes);
+  for (const { offset, bytes } of dirty.takeChanged()) raw.write(layout.dirty + offset, bytes);
+  for (const { offset, bytes } of sums.takeChanged()) raw.write(layout.sums + offset, bytes);
 }
 
 function writeApplied({ crc32 }: Medium, disk: OpenDisk, op: OpOf<"applied">): void {
@@ -282,7 +289,7 @@ function writeApplied({ crc32 }: Medium, disk: OpenDisk, op: OpOf<"applied">): v
   const { appliedSequence: sequence, appliedSector } = disk;
   const bytes = encodeApplied(crc32, { sequence, boot, number }, appliedSector);
   disk.count.stamp("applied", bytes, countWritten(disk));
-  disk.headers.write(turnOf(disk.layout.applied, disk.appliedSequence), bytes);
+  disk.headers.write(slotOffset(disk.layout.applied, disk.appliedSequence), bytes);
 }
 
 /** Writes to the inactive slot, so that a torn write leaves the current page intact. */
@@ -291,7 +298,7 @@ function writePage({ crc32 }: Medium, disk: OpenDisk, page: Page): void {
   const slot = { sequence: disk.pageSequence, json: JSON.stringify(page) };
   const bytes = encodeSlot(crc32, PAGE_MAGIC, slot, disk.layout.pageSize);
   disk.count.stamp("page", bytes, countWritten(disk));
-  disk.headers.write(turnOf(disk.layout.page, disk.pageSequence), bytes);
+  disk.headers.write(slotOffset(disk.layout.page, disk.pageSequence), bytes);
 }
 
 function volumeOf(disk: OpenDisk, id: VolumeId): OpenVolume {
@@ -300,6 +307,7 @@ function volumeOf(disk: OpenDisk, id: VolumeId): OpenVolume {
   return volume;
 }
 
-function turnOf(slots: readonly [number, number], sequence: number): number {
+/** Even sequence numbers go to the first slot, and odd ones to the second. */
+function slotOffset(slots: readonly [number, number], sequence: number): number {
   return sequence % 2 === 0 ? slots[0] : slots[1];
 }

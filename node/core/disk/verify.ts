@@ -1,19 +1,20 @@
 /**
- * Checksums a volume's actual bytes. Copies are compared by their contents, not by their checksum
- * tables.
+ * Computes the checksum of every written block of a volume, when the store opens a disk. The hosts
+ * compare their copies by these checksums of the actual bytes, since a stored checksum may describe
+ * a write that was torn or lost.
  */
 import { sumOfBlock } from "../block-sum.ts";
 import { BLOCK_SIZE, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
+import type { ChecksumTable, WrittenEntry } from "./checksum-table.ts";
 import type { VolumeLayout } from "./layout.ts";
 import type { CorruptBlock } from "./ops.ts";
 import { writtenRuns } from "./read-range.ts";
 import type { DiskReader } from "./slots.ts";
-import type { SumTable, WrittenEntry } from "./sums.ts";
 
 export interface VerifiedVolume {
-  /** By address. */
+  /** The checksum of each block, by address. */
   readonly sums: Uint32Array;
-  /** Suspect blocks whose entry does not match their bytes. */
+  /** Blocks that do not match their entry, where a power failure may have torn a write. */
   readonly torn: readonly CorruptBlock[];
   /** All other blocks whose entry does not match. */
   readonly corrupt: readonly CorruptBlock[];
@@ -22,8 +23,8 @@ export interface VerifiedVolume {
 /** A block with an empty entry was never written, whatever its bytes are. */
 export function verifyVolume(
   { read }: DiskReader,
-  { layout, sums: table }: { readonly layout: VolumeLayout; readonly sums: SumTable },
-  isSuspect: (lba: Lba) => boolean,
+  { layout, sums: table }: { readonly layout: VolumeLayout; readonly sums: ChecksumTable },
+  mayBeTorn: (lba: Lba) => boolean,
 ): VerifiedVolume {
   const { volume, blocks } = layout;
   const sums = new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
@@ -32,10 +33,10 @@ export function verifyVolume(
   const verify = (lba: Lba, bytes: Uint8Array, entry: WrittenEntry): void => {
     const sum = sumOfBlock(bytes);
     sums[lba] = sum;
-    const isWhole = entry.kind === "written" && entry.sum === sum;
-    if (isWhole) return;
+    const isIntact = entry.kind === "written" && entry.sum === sum;
+    if (isIntact) return;
     const stored = entry.kind === "written" ? entry.sum : null;
-    (isSuspect(lba) ? torn : corrupt).push({
+    (mayBeTorn(lba) ? torn : corrupt).push({
       volume,
       lba,
       sum: stored,

@@ -4,15 +4,15 @@
  */
 import { SECTOR_SIZE } from "../units.ts";
 import { type Bitmap, bitmapSectors, openBitmap } from "./bitmap.ts";
+import { ChecksumTable } from "./checksum-table.ts";
 import { extentsOf, type VolumeLayout } from "./layout.ts";
 import type { DiskReader } from "./slots.ts";
-import { SumTable } from "./sums.ts";
 
 export interface OpenVolume {
   readonly layout: VolumeLayout;
   readonly intents: Bitmap;
   readonly dirty: Bitmap;
-  readonly sums: SumTable;
+  readonly sums: ChecksumTable;
 }
 
 export function openVolume(reader: DiskReader, layout: VolumeLayout): OpenVolume {
@@ -22,6 +22,6 @@ export function openVolume(reader: DiskReader, layout: VolumeLayout): OpenVolume
     layout,
     intents: bitmapAt(layout.intents, extentsOf(layout.blocks)),
     dirty: bitmapAt(layout.dirty, layout.blocks),
-    sums: new SumTable(reader, layout),
+    sums: new ChecksumTable(reader, layout),
   };
 }

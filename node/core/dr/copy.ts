@@ -1,8 +1,12 @@
 /**
- * A site's copy of the guest's volume, with its site record and journal. This code runs inside the
- * machine, so a pair mirrors its writes and replays it in lockstep like the guest itself.
+ * A site's copy of the guest's volume. A replica first stages incoming blocks in a journal and then
+ * applies the whole batch, so a crash never leaves a state that the source did not have.
  *
- * Volume 1 holds the site record, the journal's header, its index and one slot per guest block.
+ * This code runs inside the machine, so a pair mirrors its writes like the guest's own. The machine
+ * calls `recoverCopy` at boot, and `serveCopy` for each request of its host.
+ *
+ * Volume 0 is the guest's. Volume 1 holds the site record, the journal's header, its index of
+ * addresses, and one journal slot for each guest block.
  */
 import { sumOfBlock, sumOfWords } from "../block-sum.ts";
 import { invariant } from "../invariant.ts";
@@ -19,14 +23,15 @@ import type {
 export const GUEST_VOLUME = 0;
 export const DR_VOLUME = 1;
 
-const RECORD = 0;
-const HEADER = 1;
-const INDEX = 2;
+// Addresses on volume 1.
+const RECORD_LBA = 0;
+const HEADER_LBA = 1;
+const INDEX_LBA = 2;
 const INDEX_ENTRY_SIZE = 4;
 const ENTRIES_PER_BLOCK = BLOCK_SIZE / INDEX_ENTRY_SIZE;
 const ZEROS = new Uint8Array(BLOCK_SIZE);
 
-const BLANK: SiteRecord = {
+const BLANK_RECORD: SiteRecord = {
   role: "replica",
   epoch: 0,
   isForced: false,
@@ -45,7 +50,7 @@ export interface CopyDevice {
   flush(): void;
 }
 
-interface Header extends Origin {
+interface JournalHeader extends Origin {
   readonly count: number;
   /** Covers the address and contents of each slot, so a half-written journal is ignored. */
   readonly sum: number;
@@ -53,23 +58,24 @@ interface Header extends Origin {
 
 type Request<Kind> = Extract<CopyRequest, { readonly kind: Kind }>;
 
-const firstSlot = (guestBlocks: number): Lba => INDEX + Math.ceil(guestBlocks / ENTRIES_PER_BLOCK);
-const indexBlock = (slot: number): Lba => INDEX + Math.floor(slot / ENTRIES_PER_BLOCK);
+const firstSlot = (guestBlocks: number): Lba =>
+  INDEX_LBA + Math.ceil(guestBlocks / ENTRIES_PER_BLOCK);
+const indexBlock = (slot: number): Lba => INDEX_LBA + Math.floor(slot / ENTRIES_PER_BLOCK);
 const indexOffset = (slot: number): number => (slot % ENTRIES_PER_BLOCK) * INDEX_ENTRY_SIZE;
 const viewOf = (block: Uint8Array): DataView => new DataView(block.buffer, block.byteOffset);
 
 export const drVolumeBlocks = (guestBlocks: number): number => firstSlot(guestBlocks) + guestBlocks;
 
 export function readRecord(device: CopyDevice): SiteRecord {
-  return readJson<SiteRecord>(device, RECORD) ?? BLANK;
+  return readJson<SiteRecord>(device, RECORD_LBA) ?? BLANK_RECORD;
 }
 
-/** DR2: completes a batch that a crash interrupted. Call it at boot. */
+/** Finishes applying a committed batch that a crash interrupted (rule DR2). Call it at boot. */
 export function recoverCopy(device: CopyDevice): void {
-  const header = readJson<Header>(device, HEADER);
+  const header = readJson<JournalHeader>(device, HEADER_LBA);
   if (header === null) return;
   const blocks = readJournal(device, header.count);
-  if (sumOfJournal(blocks) === header.sum) apply(device, blocks, header);
+  if (journalChecksum(blocks) === header.sum) apply(device, blocks, header);
 }
 
 export function serveCopy(
@@ -80,7 +86,7 @@ export function serveCopy(
     case "inspect":
       return {};
     case "sums":
-      return { sums: sumsOf(device, request) };
+      return { sums: checksumsOf(device, request) };
     case "read": {
       const read = (lba: Lba): Uint8Array => (device.peek(GUEST_VOLUME, lba) ?? ZEROS).slice();
       return { blocks: request.lbas.map((lba) => ({ lba, data: read(lba) })) };
@@ -94,7 +100,7 @@ export function serveCopy(
   }
 }
 
-function sumsOf(device: CopyDevice, { first, count }: Request<"sums">): Sums {
+function checksumsOf(device: CopyDevice, { first, count }: Request<"sums">): Sums {
   const sums: [Lba, number][] = [];
   for (let lba = first; lba < Math.min(first + count, device.guestBlocks); lba += 1) {
     const data = device.peek(GUEST_VOLUME, lba);
@@ -110,37 +116,40 @@ function stage(device: CopyDevice, { blocks, slots, commit }: Request<"stage">):
     const slot = slots[position];
     invariant(slot !== undefined, "every staged block has a slot");
     device.write(DR_VOLUME, firstSlot(device.guestBlocks) + slot, data);
-    const at = indexBlock(slot);
-    const entries = index.get(at) ?? (device.peek(DR_VOLUME, at) ?? ZEROS).slice();
+    const indexLba = indexBlock(slot);
+    const entries = index.get(indexLba) ?? (device.peek(DR_VOLUME, indexLba) ?? ZEROS).slice();
     viewOf(entries).setUint32(indexOffset(slot), lba, true);
-    index.set(at, entries);
+    index.set(indexLba, entries);
   }
-  for (const [at, entries] of index) device.write(DR_VOLUME, at, entries);
+  for (const [indexLba, entries] of index) device.write(DR_VOLUME, indexLba, entries);
   if (commit === null) return;
   const journal = readJournal(device, commit.count);
-  writeJson(device, HEADER, { ...commit, sum: sumOfJournal(journal) });
+  writeJson(device, HEADER_LBA, { ...commit, sum: journalChecksum(journal) });
   device.flush();
   apply(device, journal, commit);
 }
 
+/** Copies a committed batch from the journal to the guest's volume. Repeating it is harmless. */
 function apply(device: CopyDevice, blocks: readonly Block[], { dataEpoch, lineage }: Origin): void {
   for (const { lba, data } of blocks) device.write(GUEST_VOLUME, lba, data);
   const record = readRecord(device);
-  if (record.dataEpoch !== dataEpoch) writeJson(device, RECORD, { ...record, dataEpoch, lineage });
+  if (record.dataEpoch !== dataEpoch)
+    writeJson(device, RECORD_LBA, { ...record, dataEpoch, lineage });
   device.flush();
 }
 
+/** Persists a new role for this site. */
 function assign(device: CopyDevice, { to, lineage }: Request<"assign">): void {
   const record = readRecord(device);
   // Once the guest has written, replaying the last batch would undo its writes.
-  writeJson(device, HEADER, null);
+  writeJson(device, HEADER_LBA, null);
   device.flush();
   const promoted = {
     parentEpoch: record.dataEpoch,
     dataEpoch: to.epoch,
     lineage: record.lineage || lineage,
   };
-  writeJson(device, RECORD, { ...record, ...to, ...(to.role === "active" ? promoted : {}) });
+  writeJson(device, RECORD_LBA, { ...record, ...to, ...(to.role === "active" ? promoted : {}) });
   device.flush();
 }
 
@@ -152,7 +161,7 @@ function readJournal(device: CopyDevice, count: number): readonly Block[] {
   }));
 }
 
-function sumOfJournal(blocks: readonly Block[]): number {
+function journalChecksum(blocks: readonly Block[]): number {
   const words = Uint32Array.from(blocks.flatMap(({ lba, data }) => [lba, sumOfBlock(data)]));
   return sumOfWords(words, 0, words.length);
 }
@@ -167,7 +176,7 @@ function readJson<Value>(device: CopyDevice, lba: Lba): Value | null {
   }
 }
 
-function writeJson(device: CopyDevice, lba: Lba, value: SiteRecord | Header | null): void {
+function writeJson(device: CopyDevice, lba: Lba, value: SiteRecord | JournalHeader | null): void {
   const block = new Uint8Array(BLOCK_SIZE);
   const { written } = new TextEncoder().encodeInto(JSON.stringify(value), block);
   invariant(written < SECTOR_SIZE, "a record fits one sector, so it is written atomically");

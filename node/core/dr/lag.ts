@@ -1,40 +1,48 @@
+/**
+ * Measures the replication lag: the age of the oldest guest write that the replica has not
+ * confirmed. A disaster would lose that much. The site calls `onWrite` for each write. The shipper
+ * takes a `checkpoint` when it sends a commit, and passes it to `confirm` when the replica
+ * acknowledges that commit.
+ */
 import type { Instant } from "../units.ts";
 import type { LagReport } from "./contract/messages.ts";
 
 /** A point in the guest's writes that was sent as a commit. */
-export interface Cut {
+export interface Checkpoint {
   firstWriteAfter: Instant | null;
 }
 
-/** Tracks the oldest write that the replica has not confirmed, across sessions. */
+/** One meter outlasts the sessions, so the lag keeps growing while the WAN is down. */
 export class LagMeter {
-  #oldest: Instant | null;
-  #lastCut: Cut | null = null;
+  #oldestUnconfirmed: Instant | null;
+  #lastCheckpoint: Checkpoint | null = null;
   #worst = 0;
   #isKnown = false;
 
   constructor(now: Instant) {
-    this.#oldest = now;
+    this.#oldestUnconfirmed = now;
   }
 
-  wrote(now: Instant): void {
-    this.#oldest ??= now;
-    if (this.#lastCut !== null) this.#lastCut.firstWriteAfter ??= now;
+  onWrite(now: Instant): void {
+    this.#oldestUnconfirmed ??= now;
+    if (this.#lastCheckpoint !== null) this.#lastCheckpoint.firstWriteAfter ??= now;
   }
 
-  cut(): Cut {
-    if (this.#lastCut?.firstWriteAfter !== null) this.#lastCut = { firstWriteAfter: null };
-    return this.#lastCut;
+  /** Reuses the last checkpoint if the guest has not written since. */
+  checkpoint(): Checkpoint {
+    if (this.#lastCheckpoint?.firstWriteAfter !== null)
+      this.#lastCheckpoint = { firstWriteAfter: null };
+    return this.#lastCheckpoint;
   }
 
-  confirm(cut: Cut, now: Instant): void {
-    this.#worst = Math.max(this.#worst, now - (this.#oldest ?? now));
-    this.#oldest = cut.firstWriteAfter;
+  confirm(checkpoint: Checkpoint, now: Instant): void {
+    this.#worst = Math.max(this.#worst, now - (this.#oldestUnconfirmed ?? now));
+    this.#oldestUnconfirmed = checkpoint.firstWriteAfter;
     this.#isKnown = true;
   }
 
   report(now: Instant): LagReport {
-    const lagMs = Math.ceil(now - (this.#oldest ?? now));
+    const lagMs = Math.ceil(now - (this.#oldestUnconfirmed ?? now));
     const worstMs = Math.max(lagMs, Math.ceil(this.#worst));
     this.#worst = 0;
     return { lagMs, worstMs, isKnown: this.#isKnown, clockMs: Math.floor(now) };

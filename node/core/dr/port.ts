@@ -1,3 +1,7 @@
+/**
+ * The interface through which a site (site.ts), its shipper and its receiver reach their host.
+ * host/dr-host.ts implements it, and tests supply their own.
+ */
 import type { Instant, Lba } from "../units.ts";
 import type { CopyReply, CopyRequest, DrCommand, DrConfig, DrNote } from "./contract/messages.ts";
 
@@ -12,8 +16,8 @@ type SiteNote =
     };
 
 /**
- * What replication needs from the host that runs the site's machine. Callbacks run in order, in a
- * step of the core, and are dropped when the machine stops or moves.
+ * Callbacks run in order, within a step of the host. They are dropped when the machine stops or
+ * moves to the peer.
  */
 export interface SitePort {
   readonly config: DrConfig;

@@ -1,4 +1,11 @@
-/** The receiving side of one session: it stages blocks in the journal and commits whole batches. */
+/**
+ * The replica's side of one replication session. `Site` creates a receiver when it finds the active
+ * site on a connection, and passes it each frame of blocks.
+ *
+ * The receiver first sends the checksums of its copy, so that the source ships only the blocks that
+ * differ. It writes incoming blocks to the journal (copy.ts), and applies the journal to the volume
+ * only when the source marks a consistent state. It acknowledges each batch once that is durable.
+ */
 import type { Lba } from "../units.ts";
 import {
   type BatchEnd,
@@ -10,58 +17,66 @@ import {
 import type { SitePort } from "./port.ts";
 
 export class Receiver {
-  /** The site record after the latest durable commit of this session. Null before the first. */
+  /** This site's record after the latest durable commit of the session. Null before the first. */
   committed: SiteRecord | null = null;
   /** The source has stopped its guest, and all its writes are durable here. */
-  isFinal = false;
+  hasAllWrites = false;
   readonly #port: SitePort;
+  /** The record of the site that sends. */
   readonly #source: SiteRecord;
   readonly #send: (message: WanMessage) => void;
-  /** A block that is sent again before the commit reuses its slot, so the journal cannot fill. */
-  readonly #slots = new Map<Lba, number>();
-  #hasAskedRelease = false;
+  /** The journal slot of each block that has arrived since the last commit. */
+  readonly #journalSlots = new Map<Lba, number>();
+  #hasRequestedRelease = false;
 
   constructor(port: SitePort, source: SiteRecord, send: (message: WanMessage) => void) {
     this.#port = port;
     this.#source = source;
     this.#send = send;
-    this.#sendSums(0);
+    this.#sendChecksums(0);
   }
 
+  /** @param end whether the batch continues, ends, or ends in a consistent state to commit */
   onBlocks(blocks: readonly Block[], end: BatchEnd): void {
-    const slots = blocks.map(({ lba }) => this.#slotOf(lba));
+    const slots = blocks.map(({ lba }) => this.#journalSlotFor(lba));
     const { dataEpoch, lineage } = this.#source;
     const isCommit = end === "commit" || end === "final";
-    const commit = isCommit ? { dataEpoch, lineage, count: this.#slots.size } : null;
-    if (isCommit) this.#slots.clear();
+    const commit = isCommit ? { dataEpoch, lineage, count: this.#journalSlots.size } : null;
+    if (isCommit) this.#journalSlots.clear();
     this.#port.request({ kind: "stage", blocks, slots, commit }, ({ record }) => {
+      // Only the last frame of a batch is acknowledged.
       if (end === "more") return;
       this.#port.whenDurable(() => {
         if (isCommit) this.committed = record;
-        this.isFinal ||= end === "final";
+        this.hasAllWrites ||= end === "final";
         this.#send({ kind: "ack" });
       });
     });
   }
 
-  /** Asks only after catching up, so that the guest is stopped for about one round trip. */
-  askRelease(): void {
-    if (this.committed === null || this.#hasAskedRelease) return;
-    this.#hasAskedRelease = true;
+  /**
+   * For a planned failover: asks the source to stop its guest and send its last writes. The request
+   * waits until this copy has caught up, so that the guest is stopped for about one round trip.
+   */
+  requestRelease(): void {
+    if (this.committed === null || this.#hasRequestedRelease) return;
+    this.#hasRequestedRelease = true;
     this.#send({ kind: "release" });
   }
 
-  #slotOf(lba: Lba): number {
-    const slot = this.#slots.get(lba) ?? this.#slots.size;
-    this.#slots.set(lba, slot);
+  /** A block that is sent again before the commit reuses its slot, so the journal cannot fill. */
+  #journalSlotFor(lba: Lba): number {
+    const slot = this.#journalSlots.get(lba) ?? this.#journalSlots.size;
+    this.#journalSlots.set(lba, slot);
     return slot;
   }
 
-  #sendSums(first: Lba): void {
+  /** Sends the checksums from block `first` to the end of the volume, one range at a time. */
+  #sendChecksums(first: Lba): void {
     if (first >= this.#port.guestBlocks) return;
     this.#port.request({ kind: "sums", first, count: RANGE_BLOCKS }, ({ sums = [] }) => {
       this.#send({ kind: "sums", epoch: this.#source.epoch, first, sums });
-      this.#sendSums(first + RANGE_BLOCKS);
+      this.#sendChecksums(first + RANGE_BLOCKS);
     });
   }
 }

@@ -1,6 +1,10 @@
 /**
- * The sending side of one session. It finds the blocks that differ from the replica's, then sends
- * the guest's writes in batches. The guest never waits for it.
+ * The active site's side of one replication session. It compares its volume with the replica's
+ * checksums, ships the blocks that differ, and then ships the guest's writes in batches. The guest
+ * never waits for it.
+ *
+ * `Site` passes it each guest write and each message of the replica, and calls `advance` at every
+ * step.
  */
 import { type Instant, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import {
@@ -10,17 +14,18 @@ import {
   type Sums,
   type WanMessage,
 } from "./contract/messages.ts";
-import type { Cut, LagMeter } from "./lag.ts";
+import type { Checkpoint, LagMeter } from "./lag.ts";
 import type { SitePort } from "./port.ts";
 
 /** Writes to one block within this period are sent once. */
 const BATCH_EVERY_MS = 20;
-/** DR4: 2 MiB are buffered. Beyond that only addresses are kept, and the data is read again. */
+/** At most 2 MiB are buffered. Beyond that only addresses are kept, and the data is read again. */
 export const BUFFER_BLOCKS = 512;
 /**
  * Batches in flight beyond those that fill the round trip. On a thin link, batches grow instead.
  */
 const SPARE_BATCHES = 4;
+/** Blocks per read from the volume. The guest pauses for each read. */
 const READ_BLOCKS = 64;
 /** Small frames keep arriving on a thin link, so it is not mistaken for a dead one. */
 const FRAME_BLOCKS = 8;
@@ -35,9 +40,11 @@ export class Shipper {
   readonly #buffered = new Map<Lba, Uint8Array>();
   /** Blocks to send whose data must be read first. */
   readonly #dirty = new Set<Lba>();
-  readonly #replicaSums = new Map<Lba, Sums>();
-  readonly #inFlight: { readonly blocks: number; readonly cut: Cut | null }[] = [];
-  readonly #delta = { differing: 0, written: 0 };
+  /** Ranges that await comparison, by their first block. */
+  readonly #replicaChecksums = new Map<Lba, Sums>();
+  /** Unacknowledged batches, oldest first. Only a commit has a checkpoint. */
+  readonly #inFlight: { readonly blocks: number; readonly checkpoint: Checkpoint | null }[] = [];
+  readonly #comparison = { differing: 0, written: 0 };
   #comparedTo: Lba = 0;
   #isReading = false;
   #lastEnd: BatchEnd = "partial";
@@ -50,7 +57,7 @@ export class Shipper {
   }
 
   onSums(first: Lba, sums: Sums): void {
-    this.#replicaSums.set(first, sums);
+    this.#replicaChecksums.set(first, sums);
   }
 
   onWrite({ lba, data }: Block): void {
@@ -61,10 +68,10 @@ export class Shipper {
   }
 
   onAck(): void {
-    const cut = this.#inFlight.shift()?.cut ?? null;
-    if (cut === null) return;
-    this.#lag.confirm(cut, this.#port.now());
-    if (!this.isSynced) this.#port.note({ what: "dr-synced", ...this.#delta });
+    const checkpoint = this.#inFlight.shift()?.checkpoint ?? null;
+    if (checkpoint === null) return;
+    this.#lag.confirm(checkpoint, this.#port.now());
+    if (!this.isSynced) this.#port.note({ what: "dr-synced", ...this.#comparison });
     this.isSynced = true;
   }
 
@@ -73,7 +80,7 @@ export class Shipper {
     if (!this.#isReading) this.#compareNext();
     if (!this.#isReading) this.#readNext();
     if (this.#port.now() - this.#sentAt < BATCH_EVERY_MS || this.#isWindowFull()) return;
-    // DR1: with nothing left to compare or read, the staged blocks are the volume as it is now.
+    // With nothing left to compare or read, the replica can reach the current state (rule DR1).
     const isComplete = this.#comparedTo >= this.#port.guestBlocks && this.#dirty.size === 0;
     const commit = isReleased ? "final" : "commit";
     const end = isComplete ? commit : "partial";
@@ -88,15 +95,15 @@ export class Shipper {
 
   #compareNext(): void {
     const first = this.#comparedTo;
-    const replica = this.#replicaSums.get(first);
+    const replica = this.#replicaChecksums.get(first);
     if (replica === undefined) return;
-    this.#replicaSums.delete(first);
+    this.#replicaChecksums.delete(first);
     this.#isReading = true;
     this.#port.request({ kind: "sums", first, count: RANGE_BLOCKS }, ({ sums = [] }) => {
       const differing = differingBlocks(new Map(sums), new Map(replica));
       for (const lba of differing) this.#dirty.add(lba);
-      this.#delta.differing += differing.length;
-      this.#delta.written += sums.length;
+      this.#comparison.differing += differing.length;
+      this.#comparison.written += sums.length;
       this.#comparedTo += RANGE_BLOCKS;
       this.#isReading = false;
     });
@@ -105,7 +112,10 @@ export class Shipper {
   #readNext(): void {
     if (this.#dirty.size === 0 || this.#buffered.size >= BUFFER_BLOCKS) return;
     const lbas: Lba[] = [];
-    for (const lba of this.#dirty) if (lbas.push(lba) === READ_BLOCKS) break;
+    for (const lba of this.#dirty) {
+      lbas.push(lba);
+      if (lbas.length === READ_BLOCKS) break;
+    }
     this.#isReading = true;
     this.#port.request({ kind: "read", lbas }, ({ blocks = [] }) => {
       for (const block of blocks) this.onWrite(block);
@@ -116,10 +126,13 @@ export class Shipper {
   #sendBatch(end: BatchEnd): void {
     const blocks = Array.from(this.#buffered, ([lba, data]) => ({ lba, data }));
     this.#buffered.clear();
-    this.#inFlight.push({ blocks: blocks.length, cut: end === "partial" ? null : this.#lag.cut() });
+    this.#inFlight.push({
+      blocks: blocks.length,
+      checkpoint: end === "partial" ? null : this.#lag.checkpoint(),
+    });
     this.#lastEnd = end;
     this.#sentAt = this.#port.now();
-    // DR3: the replica must not hold a write that a failover inside the pair could undo.
+    // The replica must not hold a write that a failover inside the pair could undo (rule DR3).
     this.#port.whenDurable(() => {
       while (blocks.length > FRAME_BLOCKS) {
         this.#send({ kind: "blocks", blocks: blocks.splice(0, FRAME_BLOCKS), end: "more" });

@@ -1,6 +1,11 @@
 /**
- * A site's role and its transitions. Both sites run this code, so failback is failover in the other
- * direction. One instance lives for as long as the site's machine runs on one host.
+ * The state machine of one site in disaster recovery. Both sites run this code, so failback is
+ * failover in the other direction. The active site runs the guest and ships its writes. The replica
+ * receives them until an operator promotes it. Each promotion starts a higher epoch, and a site
+ * that learns of one steps down.
+ *
+ * host/dr-host.ts keeps one instance for as long as the site's machine runs on that host. It
+ * reports events through the `on...` methods, and then calls `advance`.
  */
 import { REFUSALS } from "../pair/contract/refusals.ts";
 import type { Instant } from "../units.ts";
@@ -18,11 +23,14 @@ import { Receiver } from "./receiver.ts";
 import { Shipper } from "./shipper.ts";
 import { WAN_TIMEOUT_MS, type Wan, type WanLink } from "./wan.ts";
 
+/** How often the lag is reported. */
 const REPORT_EVERY_MS = 250;
+/** A save usually fails for lack of space, which an operator has to free. */
 const SAVE_RETRY_MS = 5_000;
 /** A lag above this raises an alert. It is longer than a reconnection or a failover in the pair. */
 export const STALE_LAG_MS = 5_000;
 
+/** Replication over one connection. It has either a shipper or a receiver. */
 interface Session {
   readonly link: WanLink;
   readonly shipper?: Shipper;
@@ -34,18 +42,21 @@ export class Site {
   record: SiteRecord | null = null;
   readonly #port: SitePort;
   readonly #wan: Wan;
+  /** The id of the VM's history, if this site starts it on blank disks. */
   readonly #newLineage: string;
   #lag: LagMeter;
   #session: Session | null = null;
   /** The record is being read or written. No other transition starts meanwhile. */
-  #isChanging = false;
+  #isTransitioning = false;
+  /** The operator's promotion command that awaits its reply. */
   #command: DrCommand | null = null;
   /** The highest epoch reported by the other site or a switch. */
-  #newest = { epoch: 0, isForced: true };
+  #latestPromotion = { epoch: 0, isForced: true };
   #sourceSeenAt: Instant;
-  #saveAt: Instant;
-  #reportAt: Instant;
+  #nextSaveAt: Instant;
+  #nextReportAt: Instant;
   #lastReport = "";
+  /** The unrelated VM history that the last alert was about. */
   #refusedLineage = "";
   #isStale = false;
 
@@ -55,18 +66,18 @@ export class Site {
     this.#newLineage = newLineage;
     this.#lag = new LagMeter(port.now());
     this.#sourceSeenAt = port.now();
-    this.#saveAt = port.now();
-    this.#reportAt = port.now();
-    this.#change({ kind: "inspect" });
+    this.#nextSaveAt = port.now();
+    this.#nextReportAt = port.now();
+    this.#transition({ kind: "inspect" });
   }
 
   stop(): void {
     this.#endSession();
-    this.#answer("refused", "the VM left this host: check the status and try again");
+    this.#replyToCommand("refused", "the VM left this host: check the status and try again");
   }
 
   onWrite(block: Block): void {
-    this.#lag.wrote(this.#port.now());
+    this.#lag.onWrite(this.#port.now());
     this.#session?.shipper?.onWrite(block);
   }
 
@@ -76,7 +87,7 @@ export class Site {
   }
 
   #learnEpoch(epoch: number, isForced: boolean): void {
-    if (epoch > this.#newest.epoch) this.#newest = { epoch, isForced };
+    if (epoch > this.#latestPromotion.epoch) this.#latestPromotion = { epoch, isForced };
   }
 
   /** Returns false for a message that does not fit this site's state. */
@@ -99,7 +110,7 @@ export class Site {
         shipper?.onAck();
         break;
       case "release":
-        if (shipper !== undefined && this.record?.role === "active" && !this.#isChanging)
+        if (shipper !== undefined && this.record?.role === "active" && !this.#isTransitioning)
           this.#assign({ ...this.record, role: "released" });
     }
     return shipper !== undefined;
@@ -116,17 +127,18 @@ export class Site {
     return null;
   }
 
+  /** Takes the next step that the site's role calls for. Stepping down comes first. */
   advance(): void {
     if (this.#session !== null && !this.#wan.links.has(this.#session.link.conn)) this.#endSession();
-    if (this.record === null || this.#isChanging) return;
+    if (this.record === null || this.#isTransitioning) return;
     this.record = this.#session?.receiver?.committed ?? this.record;
     const { record } = this;
     for (const { peer } of this.#wan.links.values()) {
       if (peer !== null) this.#learnEpoch(peer.epoch, peer.isForced);
     }
-    if (this.#newest.epoch > record.epoch) this.#demote(record);
+    if (this.#latestPromotion.epoch > record.epoch) this.#demote(record);
     else if (record.epoch === 0 && this.#port.config.site === "primary") this.#promote(0, false);
-    else if (this.#session?.receiver?.isFinal === true) this.#promote(record.epoch, false);
+    else if (this.#session?.receiver?.hasAllWrites === true) this.#promote(record.epoch, false);
     else if (this.#command?.force === true) this.#promote(record.epoch, true);
     else if (record.role !== "replica") this.#ship(record);
     else if (record.hasUnshipped) this.#saveUnshipped(record);
@@ -134,14 +146,22 @@ export class Site {
     this.#expireCommand();
   }
 
+  /**
+   * Becomes active in the next epoch of this site: odd for the primary, even for the recovery site.
+   */
   #promote(after: number, isForced: boolean): void {
-    const isOwn = after % 2 === (this.#port.config.site === "primary" ? 1 : 0);
-    this.#assign({ role: "active", epoch: after + (isOwn ? 2 : 1), isForced, hasUnshipped: false });
+    const isOwnEpoch = after % 2 === (this.#port.config.site === "primary" ? 1 : 0);
+    this.#assign({
+      role: "active",
+      epoch: after + (isOwnEpoch ? 2 : 1),
+      isForced,
+      hasUnshipped: false,
+    });
   }
 
-  /** DR6: a site that learns of a later promotion stops its guest and ships nothing more. */
+  /** A site that learns of a later promotion stops its guest and ships nothing more (rule DR6). */
   #demote({ role, hasUnshipped }: SiteRecord): void {
-    const { epoch, isForced } = this.#newest;
+    const { epoch, isForced } = this.#latestPromotion;
     const mayBeAhead = role === "active" || (role === "released" && isForced);
     this.#assign({ role: "replica", epoch, isForced, hasUnshipped: hasUnshipped || mayBeAhead });
   }
@@ -149,27 +169,30 @@ export class Site {
   #assign({ role, epoch, isForced, hasUnshipped }: Assignment): void {
     if (role !== "released") this.#endSession();
     const to = { role, epoch, isForced, hasUnshipped };
-    this.#change({ kind: "assign", to, lineage: this.#newLineage });
+    this.#transition({ kind: "assign", to, lineage: this.#newLineage });
   }
 
-  #change(request: CopyRequest): void {
-    this.#isChanging = true;
-    this.#port.request(request, ({ record }) => this.#port.whenDurable(() => this.#adopt(record)));
+  #transition(request: CopyRequest): void {
+    this.#isTransitioning = true;
+    this.#port.request(request, ({ record }) =>
+      this.#port.whenDurable(() => this.#onRecordDurable(record)),
+    );
   }
 
-  #adopt(record: SiteRecord): void {
+  #onRecordDurable(record: SiteRecord): void {
     const { lineage: _, ...fields } = record;
     this.record = record;
-    this.#isChanging = false;
+    this.#isTransitioning = false;
     this.#sourceSeenAt = this.#port.now();
     this.#port.note({ what: "dr-role", site: this.#port.config.site, ...fields });
     if (record.role !== "active") return;
     this.#lag = new LagMeter(this.#port.now());
-    this.#answer("done", `the ${this.#port.config.site} site is active`);
+    this.#replyToCommand("done", `the ${this.#port.config.site} site is active`);
   }
 
   #startShipping(link: WanLink, epoch: number): void {
-    if (this.#isChanging || this.record?.epoch !== epoch || this.record.role === "replica") return;
+    if (this.#isTransitioning || this.record?.epoch !== epoch || this.record.role === "replica")
+      return;
     this.#endSession();
     const send = (message: WanMessage): void => this.#wan.send(link, message);
     this.#session = { link, shipper: new Shipper(this.#port, this.#lag, send) };
@@ -179,8 +202,8 @@ export class Site {
     const now = this.#port.now();
     const shipper = this.#session?.shipper;
     shipper?.advance(role === "released");
-    if (now < this.#reportAt) return;
-    this.#reportAt = now + REPORT_EVERY_MS;
+    if (now < this.#nextReportAt) return;
+    this.#nextReportAt = now + REPORT_EVERY_MS;
     const isLive = this.#session !== null && this.#wan.isLive(this.#session.link, now);
     const connected = shipper?.isSynced === true ? "streaming" : "catching-up";
     const link = isLive ? connected : "disconnected";
@@ -207,7 +230,7 @@ export class Site {
     const now = this.#port.now();
     if (this.#session !== null && this.#wan.isLive(this.#session.link, now)) {
       this.#sourceSeenAt = now;
-      if (this.#command !== null) this.#session.receiver?.askRelease();
+      if (this.#command !== null) this.#session.receiver?.requestRelease();
       return;
     }
     for (const link of this.#wan.links.values()) {
@@ -224,7 +247,7 @@ export class Site {
   #isSource(peer: SiteRecord, record: SiteRecord): boolean {
     if (peer.role === "replica" || peer.epoch !== record.epoch) return false;
     if (record.dataEpoch !== peer.epoch || record.lineage === peer.lineage) return true;
-    // DR8: the other site lost its disks and started an empty VM.
+    // The other site lost its disks and started an empty VM, which must not replace this copy.
     const detail = "the other site restarted on blank disks: promote this copy with --force";
     if (this.#refusedLineage !== peer.lineage)
       this.#port.note({ what: "alert", code: "dr-unrelated-source", detail });
@@ -232,11 +255,15 @@ export class Site {
     return false;
   }
 
-  /** DR7: the whole volume is saved, because single blocks are useless without the rest. */
+  /**
+   * After a forced promotion of the other site, this copy may hold writes that it never shipped.
+   * They are saved to a file before replication overwrites them (rule DR7). The whole volume is
+   * saved, because single blocks are useless without the rest.
+   */
   #saveUnshipped(record: SiteRecord): void {
     const port = this.#port;
-    if (port.now() < this.#saveAt) return;
-    this.#isChanging = true;
+    if (port.now() < this.#nextSaveAt) return;
+    this.#isTransitioning = true;
     const saved = (error: string | null): void => {
       if (error === null) {
         this.#assign({ ...record, hasUnshipped: false });
@@ -244,8 +271,8 @@ export class Site {
       }
       const detail = `cannot save the unshipped writes (${error}): replication waits`;
       port.note({ what: "alert", code: "dr-save-failed", detail });
-      this.#saveAt = port.now() + SAVE_RETRY_MS;
-      this.#isChanging = false;
+      this.#nextSaveAt = port.now() + SAVE_RETRY_MS;
+      this.#isTransitioning = false;
     };
     port.request({ kind: "sums", first: 0, count: port.guestBlocks }, ({ sums = [] }) => {
       const lbas = sums.map(([lba]) => lba);
@@ -253,14 +280,15 @@ export class Site {
     });
   }
 
+  /** A planned promotion needs the other site, so a long silence refuses it. */
   #expireCommand(): void {
-    if (this.#isChanging) return;
-    const patience = WAN_TIMEOUT_MS + 8 * this.#port.config.rttMs;
-    if (this.#command === null || this.#port.now() - this.#sourceSeenAt < patience) return;
-    this.#answer("refused", REFUSALS.notReplicating);
+    if (this.#isTransitioning) return;
+    const timeout = WAN_TIMEOUT_MS + 8 * this.#port.config.rttMs;
+    if (this.#command === null || this.#port.now() - this.#sourceSeenAt < timeout) return;
+    this.#replyToCommand("refused", REFUSALS.notReplicating);
   }
 
-  #answer(state: "done" | "refused", why: string): void {
+  #replyToCommand(state: "done" | "refused", why: string): void {
     if (this.#command === null) return;
     this.#port.note({ what: "operator", op: this.#command.op, state, why });
     this.#command = null;

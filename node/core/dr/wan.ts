@@ -1,19 +1,25 @@
 /**
- * A host's connections to the other site. A connection carries at most one session, and closing it
- * is the only way to end that session, so no frame of an old session reaches a new one.
+ * A host's connections to the other site. It numbers frames, exchanges heartbeats that carry each
+ * site's record, and closes connections that are silent or out of order. host/dr-host.ts passes
+ * connection events to `onEvent` and calls `advance` at every step.
+ *
+ * A connection carries at most one session, and closing it is the only way to end that session. No
+ * frame of an old session can therefore reach a new one.
  */
 import type { Instant, Milliseconds } from "../units.ts";
 import type { SiteRecord, WanEffect, WanEvent, WanMessage } from "./contract/messages.ts";
 
+/** A connection counts as live for three of these periods after its last frame. */
 const HEARTBEAT_MS = 200;
 /** A connection that is silent for this long is closed, which frees whatever is queued on it. */
 export const WAN_TIMEOUT_MS: Milliseconds = 2_000;
 
 export interface WanLink {
   readonly conn: number;
-  /** From the latest heartbeat. */
+  /** The other site's record, from its latest heartbeat. */
   peer: SiteRecord | null;
-  heardAt: Instant;
+  lastFrameAt: Instant;
+  /** Frames sent and received so far. */
   sent: number;
   received: number;
 }
@@ -29,11 +35,11 @@ export class Wan {
   }
 
   /** Returns the link if the event is a frame that arrived in order. */
-  take(event: WanEvent, now: Instant): WanLink | null {
+  onEvent(event: WanEvent, now: Instant): WanLink | null {
     const { conn } = event;
     if (event.what === "down") this.links.delete(conn);
     if (event.what === "up") {
-      const link = { conn, peer: null, heardAt: now, sent: 0, received: 0 };
+      const link = { conn, peer: null, lastFrameAt: now, sent: 0, received: 0 };
       this.links.set(conn, link);
       this.send(link, { kind: "heartbeat", record: this.#advertised });
     }
@@ -44,7 +50,7 @@ export class Wan {
       this.close(link);
       return null;
     }
-    link.heardAt = now;
+    link.lastFrameAt = now;
     if (event.frame.kind === "heartbeat") link.peer = event.frame.record;
     return link;
   }
@@ -57,14 +63,14 @@ export class Wan {
     this.#advertised = record;
     this.#heartbeatAt = now;
     for (const link of this.links.values()) {
-      if (now - link.heardAt > WAN_TIMEOUT_MS) this.close(link);
+      if (now - link.lastFrameAt > WAN_TIMEOUT_MS) this.close(link);
       else this.send(link, { kind: "heartbeat", record });
     }
   }
 
   /** The peer can act for its site and has missed at most two heartbeats. */
   isLive(link: WanLink, now: Instant): boolean {
-    return link.peer !== null && now - link.heardAt < 3 * HEARTBEAT_MS;
+    return link.peer !== null && now - link.lastFrameAt < 3 * HEARTBEAT_MS;
   }
 
   send(link: WanLink, message: WanMessage): void {

@@ -1,4 +1,8 @@
-/** Hardware faults that a test bed injects below a host. The protocol never sees these types. */
+/**
+ * The disk and clock faults that a test injects below a host. The harness sends `HardwareFaults` to
+ * a host process, or sets them on a simulated host. The drivers apply them, and the protocol code
+ * never sees these types.
+ */
 
 export type DiskCall = "read" | "write" | "flush";
 

@@ -1,3 +1,7 @@
+/**
+ * A clock that runs at the wrong rate or jumps. A host's driver passes every true reading through
+ * `monotonic` and `wall`, and a clock fault calls `set`. Without a fault, readings are unchanged.
+ */
 import { type ClockError, type ClockFault, HEALTHY } from "./hardware.ts";
 
 /** A period with one rate. Times are milliseconds. */
@@ -11,16 +15,13 @@ interface Period {
 
 const CORRECT: Period = { from: 0, drift: 0, rate: 1 };
 
-/**
- * Turns true clock readings into those of a faulty clock. The monotonic clock stays continuous: it
- * keeps its accumulated drift when the rate changes. Without a fault, readings are unchanged.
- */
+/** The monotonic clock stays continuous: it keeps its accumulated drift when the rate changes. */
 export class SkewedClock {
   readonly #periods: Period[] = [];
   #current = CORRECT;
   #jumpMs = HEALTHY.clock.jumpMs;
-  #seenDriftMs = 0;
-  #seenJumpMs = 0;
+  #lastDriftMs = 0;
+  #lastJumpMs = 0;
 
   set({ jumpMs, rate }: ClockFault, now: number): void {
     this.#jumpMs = jumpMs;
@@ -35,10 +36,10 @@ export class SkewedClock {
 
   /** The time of day in whole milliseconds, never before 1970. Updates `lastError`. */
   wall(now: number, wallMs: number): number {
-    this.#seenDriftMs = this.#driftAt(now);
-    const drifted = wallMs + Math.round(this.#seenDriftMs);
+    this.#lastDriftMs = this.#driftAt(now);
+    const drifted = wallMs + Math.round(this.#lastDriftMs);
     const reading = Math.max(0, drifted + this.#jumpMs);
-    this.#seenJumpMs = reading - drifted;
+    this.#lastJumpMs = reading - drifted;
     return reading;
   }
 
@@ -51,7 +52,7 @@ export class SkewedClock {
   }
 
   get lastError(): ClockError {
-    return { driftMs: this.#seenDriftMs, jumpMs: this.#seenJumpMs };
+    return { driftMs: this.#lastDriftMs, jumpMs: this.#lastJumpMs };
   }
 
   #driftAt(now: number): number {

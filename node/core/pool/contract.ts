@@ -1,6 +1,11 @@
 /**
- * The interface between the pool's two cores, host and storage, and their drivers. A driver
- * performs the effects of a step in order and awaits none; completions come back as events.
+ * The interface between a pool's state machines and the processes that drive them. A pool (Level 1)
+ * is a group of hosts on shared storage that restart each other's VMs after a failure
+ * (docs/internals/protocol/pool.md).
+ *
+ * Both `PoolHost` and `Storage` implement `PoolCore` and do no I/O. A driver passes each event to
+ * `step`, and performs the returned effects in order without waiting. Completions come back as
+ * events.
  */
 import type { DiskContents, DiskOp, ReadBlock } from "../disk/ops.ts";
 import type { HostId, SwitchId, VmBoot, VmId } from "../identity.ts";
@@ -20,6 +25,7 @@ export interface PoolConfig {
   readonly vms: readonly PlannedVm[];
   /** The volumes of each VM. */
   readonly volumes: readonly VolumeShape[];
+  /** The failure timeout, from which timing.ts derives all others. */
   readonly timeout: Milliseconds;
   readonly bootDelay: Milliseconds;
 }
@@ -70,6 +76,10 @@ export type PoolEffect =
   | DiskRequest
   | MachineRequest;
 
+/**
+ * `member`: the host may run VMs. `suspended`: no host reaches the storage, and its VMs wait.
+ * `fenced`: it has stopped its VMs, because other hosts may restart them.
+ */
 export type MemberState = "starting" | "member" | "suspended" | "fenced";
 
 /** Events for the run's record (docs/internals/events.md). */

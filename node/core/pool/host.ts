@@ -1,4 +1,10 @@
-/** A pool host. It sends heartbeats, runs the VMs that it is granted, and fences itself. */
+/**
+ * The state machine of a pool host. It sends heartbeats to its peers and the shared storage, claims
+ * stopped VMs, and runs those that the storage grants it. If it loses its storage lease or the
+ * largest partition, it fences itself: it stops its VMs before other hosts restart them.
+ *
+ * A driver calls `step` for each event and performs the returned effects (contract.ts).
+ */
 import type { HostId, RandomId, SwitchId, VmId } from "../identity.ts";
 import type { FromSwitch } from "../switch/frames.ts";
 import type { Instant, Milliseconds } from "../units.ts";
@@ -70,9 +76,9 @@ export class PoolHost implements PoolCore {
 
   #handle(event: PoolEvent): void {
     if (event.kind === "message") {
-      this.#receive(event.peer, event.message);
+      this.#onMessage(event.peer, event.message);
     } else if (event.kind === "switch-frame") {
-      this.#switchFrame(event.switch, event.frame);
+      this.#onSwitchFrame(event.switch, event.frame);
     } else if (event.kind === "machine-ready" || event.kind === "machine-result") {
       this.#instances.get(event.vm)?.machineReplied(event);
     } else if (event.kind === "switch-up") {
@@ -84,7 +90,7 @@ export class PoolHost implements PoolCore {
     }
   }
 
-  #receive(peer: string, message: PoolMessage): void {
+  #onMessage(peer: string, message: PoolMessage): void {
     if (message.kind === "heartbeat")
       this.#membership.heartbeatFrom(peer, message.isStorageReachable, this.#context.now);
     else if (peer !== STORAGE) return;
@@ -92,7 +98,7 @@ export class PoolHost implements PoolCore {
     else if (message.kind === "state") this.#onState(message);
   }
 
-  #switchFrame(id: SwitchId, frame: FromSwitch): void {
+  #onSwitchFrame(id: SwitchId, frame: FromSwitch): void {
     const { lan, effects } = this.#context;
     const conn = lan.switches.get(id);
     if (frame.kind !== "beat") this.#instances.get(frame.vm)?.switchFrame(id, frame);
@@ -106,6 +112,7 @@ export class PoolHost implements PoolCore {
     }
   }
 
+  /** Handles the storage's reply to a heartbeat, which lists the live hosts and each VM's owner. */
   #onState(state: PoolState): void {
     const { now, drawId } = this.#context;
     this.#membership.update(state, now);
@@ -115,15 +122,16 @@ export class PoolHost implements PoolCore {
     }
     if (this.#membership.fenceReason(now) !== null) return;
     if (this.#state !== "member") this.#join();
-    this.#settleClaim(state);
-    const vm = this.#restarts.due(state.vms, this.#membership.members, now);
+    this.#resolveClaim(state);
+    const vm = this.#restarts.nextClaim(state.vms, this.#membership.members, now);
     if (vm === null || this.#claim !== null) return;
     this.#claim = { vm, id: drawId(), isGranted: false };
     this.#note({ what: "claim", state: "sent", vm, gen: this.#claim.id });
     this.#sendHeartbeats();
   }
 
-  #settleClaim({ vms }: PoolState): void {
+  /** Ends the pending claim once the VM has an owner, and boots the VM if this claim won. */
+  #resolveClaim({ vms }: PoolState): void {
     const claim = this.#claim;
     const listed = vms.find(({ vm }) => vm === claim?.vm);
     if (claim === null || listed?.owner === null) return;
@@ -138,23 +146,24 @@ export class PoolHost implements PoolCore {
     if (why === null) return;
     this.#claim = null;
     this.#restarts.reset();
-    if (this.#waitsForStorage()) return;
+    if (this.#suspendIfStorageIsDown()) return;
     for (const vm of this.#instances.keys()) this.#stop(vm, `fenced: ${why}`);
     this.#outage = null;
-    this.#become("fenced", why);
+    this.#setState("fenced", why);
   }
 
   /**
-   * HA8: suspends the VMs while no member reaches the storage. Stopping them would gain nothing.
+   * Suspends the VMs while no member reaches the storage, since no host could restart them (rule
+   * HA8). Returns whether the host keeps waiting instead of fencing itself.
    */
-  #waitsForStorage(): boolean {
+  #suspendIfStorageIsDown(): boolean {
     const { now } = this.#context;
     const members = this.#outage?.members ?? this.#membership.members;
     if (!this.#membership.isStorageLostBy(members, now)) return now < (this.#outage?.until ?? now);
     if (this.#outage === null) {
       const why = "no host reaches the storage";
       for (const instance of this.#instances.values()) instance.suspend(why, this.#stalledMs());
-      this.#become("suspended", why);
+      this.#setState("suspended", why);
     }
     // Hosts regain the storage a few heartbeats apart.
     this.#outage = { members, until: now + this.#timing.timeout };
@@ -165,7 +174,7 @@ export class PoolHost implements PoolCore {
   #join(): void {
     for (const instance of this.#instances.values()) instance.resume();
     this.#outage = null;
-    this.#become("member", "in the largest partition");
+    this.#setState("member", "in the largest partition");
   }
 
   #stalledMs(): Milliseconds {
@@ -197,7 +206,7 @@ export class PoolHost implements PoolCore {
       effects.push({ kind: "send", peer, message: { kind: "heartbeat", isStorageReachable } });
   }
 
-  #become(derived: MemberState, why: string): void {
+  #setState(derived: MemberState, why: string): void {
     this.#state = derived;
     this.#note({ what: "state", derived, why });
   }

@@ -1,4 +1,9 @@
-/** One boot of a VM on a pool host, from the grant of its fencing token until it stops. */
+/**
+ * One boot of a VM on a pool host, from the grant of its fencing token until it stops. The instance
+ * reads the VM's disk from the shared storage, starts the machine, feeds it client input, and
+ * releases each output once the writes before it are durable. `PoolHost` forwards the VM's events
+ * to it and calls `advance` after each step.
+ */
 import { type HostId, type RandomId, type SwitchId, sameBoot, type VmId } from "../identity.ts";
 import type { MachineResult } from "../machine/entry.ts";
 import type { FromSwitch } from "../switch/frames.ts";
@@ -26,7 +31,7 @@ export interface HostContext {
 }
 
 export class Instance {
-  /** It is also the boot and the generation, so the switch follows the highest token. */
+  /** It also identifies the boot to the switch, which follows the highest token. */
   readonly token: Token;
   readonly disk: RemoteDisk;
   hasTrapped = false;
@@ -73,7 +78,8 @@ export class Instance {
 
   /** Releases output whose writes are durable, and runs the next batch of input. */
   advance(): void {
-    const [host, vm] = [this.#host, this.#vm];
+    const host = this.#host;
+    const vm = this.#vm;
     if (vm === null) return;
     announceIfDue(host, vm);
     releaseOutputs(host, vm, this.disk.flushed(), vm.exec);
@@ -119,6 +125,7 @@ export class Instance {
   }
 }
 
+/** Adapts a pool host to the code for client sessions, which it shares with the pair (../vm). */
 function vmHostOf(vm: VmId, token: Token, context: HostContext): VmHost {
   const { host, lan, wall, effects, drawId } = context;
   return {

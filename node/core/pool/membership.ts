@@ -1,7 +1,11 @@
-/** Whether a host may run VMs. It needs a storage lease and a place in the largest partition. */
+/**
+ * Decides whether a pool host may run VMs. It needs a lease from the shared storage, and a place in
+ * the largest network partition. `PoolHost` reports its peers' heartbeats and the storage's
+ * replies, and asks `fenceReason` before it handles any event.
+ */
 import type { HostId } from "../identity.ts";
 import type { Instant } from "../units.ts";
-import type { PoolState, Slot } from "./messages.ts";
+import type { LiveHost, PoolState } from "./messages.ts";
 import type { PoolTiming } from "./timing.ts";
 
 export class Membership {
@@ -9,12 +13,13 @@ export class Membership {
   members: readonly HostId[] = [];
   readonly #host: HostId;
   readonly #timing: PoolTiming;
-  readonly #heard = new Map<
+  readonly #lastHeartbeats = new Map<
     HostId,
     { readonly at: Instant; readonly isStorageReachable: boolean }
   >();
-  #stateAt: Instant = Number.NEGATIVE_INFINITY;
+  #lastStorageReplyAt: Instant = Number.NEGATIVE_INFINITY;
   #leasedUntil: Instant = Number.NEGATIVE_INFINITY;
+  /** Since when the host has been outside the largest partition. Null while it is inside. */
   #outsideSince: Instant | null = Number.NEGATIVE_INFINITY;
 
   constructor(host: HostId, timing: PoolTiming) {
@@ -23,12 +28,12 @@ export class Membership {
   }
 
   heartbeatFrom(peer: HostId, isStorageReachable: boolean, now: Instant): void {
-    this.#heard.set(peer, { at: now, isStorageReachable });
+    this.#lastHeartbeats.set(peer, { at: now, isStorageReachable });
   }
 
   /** The hosts whose network heartbeats arrive. */
   peers(now: Instant): readonly HostId[] {
-    return [...this.#heard]
+    return [...this.#lastHeartbeats]
       .filter(([, { at }]) => now - at < this.#timing.timeout)
       .map(([peer]) => peer);
   }
@@ -38,7 +43,7 @@ export class Membership {
     if (!this.hasLease(now)) this.#outsideSince = Number.NEGATIVE_INFINITY;
     // The lease counts from the request. A reply that was delayed must not extend it.
     this.#leasedUntil = state.sentAt + this.#timing.timeout;
-    this.#stateAt = now;
+    this.#lastStorageReplyAt = now;
     this.members = survivors(state);
     this.#outsideSince = this.members.includes(this.#host) ? null : (this.#outsideSince ?? now);
   }
@@ -49,16 +54,16 @@ export class Membership {
 
   /** This turns false well before the lease expires, so that the peers learn of it in time. */
   isStorageReachable(now: Instant): boolean {
-    return now - this.#stateAt < this.#timing.timeout / 2;
+    return now - this.#lastStorageReplyAt < this.#timing.timeout / 2;
   }
 
-  /** HA8: all of `hosts` are reachable and have lost the storage, so none can restart a VM. */
+  /** Whether all of `hosts` are reachable and have lost the storage, so none can restart a VM. */
   isStorageLostBy(hosts: readonly HostId[], now: Instant): boolean {
     const peers = this.peers(now);
     return hosts.every((host) =>
       host === this.#host
         ? !this.isStorageReachable(now)
-        : peers.includes(host) && this.#heard.get(host)?.isStorageReachable === false,
+        : peers.includes(host) && this.#lastHeartbeats.get(host)?.isStorageReachable === false,
     );
   }
 
@@ -72,7 +77,7 @@ export class Membership {
 }
 
 /**
- * The survival rule, which every host evaluates on the same heartbeat slots, so that all agree.
+ * The survival rule, which every host evaluates on the same reply of the storage, so that all agree.
  * Returns the hosts that survive, in order of name. A partition is a group of hosts that reach the
  * storage and are connected by links that work in both directions. The largest one survives; a tie
  * goes to the one that runs more VMs, then to the one with the lowest host name.
@@ -86,7 +91,8 @@ export function survivors({ slots, vms }: Pick<PoolState, "slots" | "vms">): rea
   return ranked[0] ?? [];
 }
 
-function partitionsOf(slots: readonly Slot[]): HostId[][] {
+/** The connected components of the hosts, by breadth-first search. */
+function partitionsOf(slots: readonly LiveHost[]): HostId[][] {
   const unvisited = new Set(slots.toSorted((left, right) => (left.host < right.host ? -1 : 1)));
   const partitions: HostId[][] = [];
   for (const first of unvisited) {

@@ -1,4 +1,9 @@
-/** The messages of a pool: between hosts, and between a host and the shared storage. */
+/**
+ * The messages of a pool. Hosts send each other only heartbeats. Each host also sends the shared
+ * storage a heartbeat with its claims on VMs, and the reply tells it which hosts are live and who
+ * owns each VM. Reads and writes carry a fencing token, so that the storage can reject a former
+ * owner.
+ */
 import type { ReadBlock } from "../disk/ops.ts";
 import type { HostId, RandomId, VmId } from "../identity.ts";
 import type { Instant } from "../units.ts";
@@ -22,7 +27,7 @@ export interface Token {
 }
 
 /** A host with a current storage heartbeat, and the hosts whose network heartbeats it receives. */
-export interface Slot {
+export interface LiveHost {
   readonly host: HostId;
   readonly peers: readonly HostId[];
 }
@@ -38,7 +43,7 @@ export interface Ownership {
 export interface StorageHeartbeat {
   readonly kind: "storage-heartbeat";
   readonly sentAt: Instant;
-  /** Without a lease the host gets no slot: it may be unable to receive from the storage. */
+  /** Without a lease the host is not listed as live: it may be unable to receive from the storage. */
   readonly hasLease: boolean;
   readonly peers: readonly HostId[];
   readonly claims: readonly Claim[];
@@ -48,7 +53,7 @@ export interface StorageHeartbeat {
 export interface PoolState {
   readonly kind: "state";
   readonly sentAt: Instant;
-  readonly slots: readonly Slot[];
+  readonly slots: readonly LiveHost[];
   readonly vms: readonly Ownership[];
 }
 

@@ -1,6 +1,9 @@
 /**
- * Decides where VMs restart, and how many host failures a pool tolerates. Memory is the only
- * resource. A running VM is never moved or stopped to make room.
+ * Decides where a pool's VMs restart, and how many host failures the pool tolerates. Memory is the
+ * only resource, and a running VM is never moved or stopped to make room.
+ *
+ * The functions are pure, so every host reaches the same plan from the same state. Hosts call
+ * `nextStart` and `failuresTolerated`. The harness calls `admit` before it starts a pool.
  */
 import type { HostId, VmId } from "../identity.ts";
 
@@ -34,7 +37,7 @@ export interface Pool {
 }
 
 /** Free memory by host. */
-type Room = Map<HostId, number>;
+type FreeMemory = Map<HostId, number>;
 
 /**
  * The stopped VM to start next and its host, or null if none fits. VMs are considered in order of
@@ -47,7 +50,7 @@ export function nextStart(pool: Pool): { readonly vm: VmId; readonly host: HostI
   const chosen: PlannedVm[] = [];
   let plan: Placement = new Map();
   for (const vm of stopped) {
-    const packed = pack([...chosen, vm], roomOf(pool));
+    const packed = pack([...chosen, vm], freeMemoryOf(pool));
     if (packed === null) continue;
     chosen.push(vm);
     plan = packed;
@@ -72,19 +75,21 @@ export function startAll(pool: Pool): Placement {
  * reserved capacity can run afterwards. -1 if those VMs do not fit even now.
  */
 export function failuresTolerated(pool: Pool): number {
-  const room = roomOf(pool);
+  const freeMemory = freeMemoryOf(pool);
   const reserved = pool.vms.filter(({ priority }) => priority !== "best-effort");
   const busy = new Set(reserved.map(({ vm }) => pool.placement.get(vm)));
-  const hosts = byMostRoom(room);
-  // Hosts without such a VM differ only in their room, so the worst case loses the largest.
+  const hosts = byMostFreeMemory(freeMemory);
+  // Hosts without such a VM differ only in free memory, so the worst case loses the largest.
   const spare = hosts.filter((host) => !busy.has(host));
   let tolerated = hosts.length - 1;
   for (const failed of subsetsOf(hosts.filter((host) => busy.has(host)))) {
     while (failed.length <= tolerated) {
       const lost = [...failed, ...spare.slice(0, tolerated - failed.length)];
-      const left: Room = new Map([...room].filter(([host]) => !lost.includes(host)));
-      const orphans = reserved.filter(({ vm }) => !left.has(pool.placement.get(vm) ?? ""));
-      if (pack(orphans, left) !== null) break;
+      const surviving: FreeMemory = new Map(
+        [...freeMemory].filter(([host]) => !lost.includes(host)),
+      );
+      const displaced = reserved.filter(({ vm }) => !surviving.has(pool.placement.get(vm) ?? ""));
+      if (pack(displaced, surviving) !== null) break;
       tolerated = lost.length - 1;
     }
   }
@@ -110,7 +115,7 @@ export function admit(
   return without.ok ? { ok: false, vm: last.vm, tolerated } : without;
 }
 
-function roomOf({ hosts, vms, placement }: Pool): Room {
+function freeMemoryOf({ hosts, vms, placement }: Pool): FreeMemory {
   return new Map(
     hosts.map(({ host, memoryPages }) => {
       const running = vms.filter(({ vm }) => placement.get(vm) === host);
@@ -119,20 +124,20 @@ function roomOf({ hosts, vms, placement }: Pool): Room {
   );
 }
 
-function byMostRoom(room: Room): readonly HostId[] {
-  return [...room].sort((left, right) => right[1] - left[1]).map(([host]) => host);
+function byMostFreeMemory(freeMemory: FreeMemory): readonly HostId[] {
+  return [...freeMemory].sort((left, right) => right[1] - left[1]).map(([host]) => host);
 }
 
-/** Bin packing with backtracking: the largest VM first, on the host with the most room first. */
-function pack(vms: readonly PlannedVm[], room: Room): Map<VmId, HostId> | null {
+/** Bin packing with backtracking: the largest VM first, on the host with most free memory first. */
+function pack(vms: readonly PlannedVm[], freeMemory: FreeMemory): Map<VmId, HostId> | null {
   const [largest, ...rest] = vms.toSorted((left, right) => right.memoryPages - left.memoryPages);
   if (largest === undefined) return new Map();
   const tried = new Set<number>();
-  for (const host of byMostRoom(room)) {
-    const free = room.get(host) ?? 0;
+  for (const host of byMostFreeMemory(freeMemory)) {
+    const free = freeMemory.get(host) ?? 0;
     if (free < largest.memoryPages || tried.has(free)) continue;
     tried.add(free);
-    const packed = pack(rest, new Map(room).set(host, free - largest.memoryPages));
+    const packed = pack(rest, new Map(freeMemory).set(host, free - largest.memoryPages));
     if (packed !== null) return packed.set(largest.vm, host);
   }
   return null;

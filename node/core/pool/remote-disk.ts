@@ -1,6 +1,9 @@
 /**
- * A VM's disk as its host sees it. One request is outstanding at a time, so a write never reaches
- * the disk before those that precede the guest's last flush are durable, and a retry is harmless.
+ * A VM's disk on the shared storage, as its host sees it. It first reads the whole image for the
+ * boot. The VM's `Instance` then passes it the guest's writes and the storage's replies.
+ *
+ * Only one request is outstanding. A write therefore never overtakes those before the guest's last
+ * flush, and a retry is harmless.
  */
 import type { VmId } from "../identity.ts";
 import type { BootBlock, GuestWrite } from "../machine/entry.ts";
@@ -45,11 +48,11 @@ export class RemoteDisk {
 
   /** @returns the boot image, once it is complete */
   complete({ token, request, blocks }: Done): readonly BootBlock[] | null {
-    const asked = this.#outstanding;
-    if (asked?.request !== request || !sameToken(asked.token, token)) return null;
+    const outstanding = this.#outstanding;
+    if (outstanding?.request !== request || !sameToken(outstanding.token, token)) return null;
     this.#outstanding = null;
-    if (asked.kind === "write") {
-      this.#writes.splice(0, asked.blocks.length);
+    if (outstanding.kind === "write") {
+      this.#writes.splice(0, outstanding.blocks.length);
       this.#writeNext();
       return null;
     }

@@ -1,6 +1,7 @@
 /**
- * Decides which VM a host claims. There is no leader: every member runs the planner on the state
- * that it reads from the storage, and VMs start one at a time, so the members reach the same plan.
+ * Decides which stopped VM a pool host claims. `PoolHost` calls `nextClaim` with each reply of the
+ * storage. There is no leader: every member runs the planner on that same state, and VMs start one
+ * at a time, so the members reach the same plan.
  */
 import type { HostId, VmId } from "../identity.ts";
 import type { Instant } from "../units.ts";
@@ -29,7 +30,7 @@ export class Restarts {
   }
 
   /** The VM that this host should claim now, if any. */
-  due(vms: readonly Ownership[], members: readonly HostId[], now: Instant): VmId | null {
+  nextClaim(vms: readonly Ownership[], members: readonly HostId[], now: Instant): VmId | null {
     for (const { vm, owner, token } of vms) {
       if (owner !== null) this.#stoppedSince.delete(vm);
       else if (!this.#stoppedSince.has(vm)) {
@@ -37,11 +38,11 @@ export class Restarts {
         if (token !== null) this.#report({ what: "suspect", vm, why: `no host holds ${vm}` });
       }
     }
-    const next = this.#next(vms, members);
+    const next = this.#planNextStart(vms, members);
     if (next?.host !== this.#host) return null;
-    const isForming =
+    const isFirstStart =
       members.length < this.#config.hosts.length && vms.every(({ token }) => token === null);
-    const delay = isForming ? this.#timing.joinTimeout : this.#timing.restartDelay;
+    const delay = isFirstStart ? this.#timing.joinTimeout : this.#timing.restartDelay;
     return now - (this.#stoppedSince.get(next.vm) ?? now) >= delay ? next.vm : null;
   }
 
@@ -51,7 +52,10 @@ export class Restarts {
     this.#plan = null;
   }
 
-  #next(vms: readonly Ownership[], members: readonly HostId[]): ReturnType<typeof nextStart> {
+  #planNextStart(
+    vms: readonly Ownership[],
+    members: readonly HostId[],
+  ): ReturnType<typeof nextStart> {
     const input = `${members.join()} ${vms.map(({ owner }) => owner).join()}`;
     if (this.#plan?.input === input) return this.#plan.next;
     const pool: Pool = {
@@ -59,7 +63,7 @@ export class Restarts {
       vms: this.#config.vms.filter(({ vm }) => vms.some((listed) => listed.vm === vm)),
       placement: new Map(vms.flatMap(({ vm, owner }) => (owner === null ? [] : [[vm, owner]]))),
     };
-    // The lowest member reports the plan. It never stops, since its view may have been transient.
+    // The member with the lowest name reports the plan, and keeps doing so if its view changes.
     this.#isReporting ||= members[0] === this.#host;
     if (this.#isReporting) {
       this.#report({ what: "pool", members, tolerates: failuresTolerated(pool) });

@@ -1,4 +1,11 @@
-/** One VM's disk on the shared storage: its lease, its fencing token, and reads and writes. */
+/**
+ * One VM's disk on the shared storage. It leases the VM to one host at a time. Each grant persists
+ * a higher fencing token, and reads and writes with any other token are rejected, so a former owner
+ * cannot damage the disk.
+ *
+ * `Storage` passes it the hosts' claims (`updateLease`), their requests (`access`) and the results
+ * of disk operations (`complete`).
+ */
 import { sumOfBlock } from "../block-sum.ts";
 import type { DiskOp, ReadBlock } from "../disk/ops.ts";
 import type { Page } from "../disk/page.ts";
@@ -17,6 +24,7 @@ import {
 
 interface Options {
   readonly effects: PoolEffect[];
+  /** How long a lease lasts after its last renewal. */
   readonly expiry: Milliseconds;
   readonly now: Instant;
 }
@@ -24,15 +32,15 @@ interface Options {
 export class SharedDisk {
   readonly #vm: VmId;
   readonly #options: Options;
-  /** Its generation is the current fencing token. Null: the disk has failed. */
+  /** The metadata page, which stores the current token and owner in `gen`. Null after a failure. */
   #page: Page | null;
   #leasedUntil: Instant;
   /** Requests that wait for the disk, by the number of the disk operation. */
   readonly #pending = new Map<number, { readonly host: HostId; readonly access: Read | Write }>();
-  #operations = 0;
+  #lastOperation = 0;
   /** The disk's contents, kept while the owner reads them to boot. */
   #image: readonly BootBlock[] | null = null;
-  #lastWriter = 0;
+  #lastWriteToken = 0;
 
   constructor(vm: VmId, page: Page | null, options: Options) {
     this.#vm = vm;
@@ -82,9 +90,13 @@ export class SharedDisk {
     } else {
       // This read waits for all earlier commits. The VM therefore boots only after its token and
       // the previous owner's last writes are durable.
-      this.#operations += 1;
-      this.#pending.set(this.#operations, { host, access });
-      this.#options.effects.push({ kind: "read-volumes", vm: this.#vm, token: this.#operations });
+      this.#lastOperation += 1;
+      this.#pending.set(this.#lastOperation, { host, access });
+      this.#options.effects.push({
+        kind: "read-volumes",
+        vm: this.#vm,
+        token: this.#lastOperation,
+      });
     }
   }
 
@@ -107,11 +119,11 @@ export class SharedDisk {
 
   #write(host: HostId, access: Write): void {
     const token = access.token.n;
-    if (token !== this.#lastWriter) this.#note({ what: "token", state: "wrote", host, token });
-    this.#lastWriter = token;
+    if (token !== this.#lastWriteToken) this.#note({ what: "token", state: "wrote", host, token });
+    this.#lastWriteToken = token;
     this.#image = null;
     this.#commit(access.blocks.map((block) => ({ op: "block", ...block })));
-    this.#pending.set(this.#operations, { host, access });
+    this.#pending.set(this.#lastOperation, { host, access });
   }
 
   #sendImage(host: HostId, read: Read, image: readonly BootBlock[]): void {
@@ -127,8 +139,8 @@ export class SharedDisk {
   }
 
   #commit(ops: readonly DiskOp[]): void {
-    this.#operations += 1;
-    this.#options.effects.push({ kind: "commit", vm: this.#vm, token: this.#operations, ops });
+    this.#lastOperation += 1;
+    this.#options.effects.push({ kind: "commit", vm: this.#vm, token: this.#lastOperation, ops });
   }
 
   #fail(why: string): void {

@@ -1,17 +1,18 @@
 /**
- * The pool's shared storage. It holds the only copy of each VM's disk, collects the hosts' storage
- * heartbeats, and leases each VM to one host at a time.
+ * The state machine of a pool's shared storage. It holds the only copy of each VM's disk, collects
+ * the hosts' heartbeats, and leases each VM to one host at a time. A driver calls `step` for each
+ * event and performs the returned effects (contract.ts).
  */
 import type { HostId, VmId } from "../identity.ts";
 import type { Instant } from "../units.ts";
 import type { Clocks, PoolConfig, PoolCore, PoolEffect, PoolEvent } from "./contract.ts";
-import type { PoolMessage, Slot, StorageHeartbeat } from "./messages.ts";
+import type { LiveHost, PoolMessage, StorageHeartbeat } from "./messages.ts";
 import { SharedDisk } from "./shared-disk.ts";
 import { type PoolTiming, poolTiming } from "./timing.ts";
 
 export class Storage implements PoolCore {
   readonly #timing: PoolTiming;
-  readonly #slots = new Map<HostId, { readonly slot: Slot; readonly at: Instant }>();
+  readonly #liveHosts = new Map<HostId, { readonly slot: LiveHost; readonly at: Instant }>();
   readonly #disks = new Map<VmId, SharedDisk>();
   readonly #effects: PoolEffect[] = [];
 
@@ -26,28 +27,28 @@ export class Storage implements PoolCore {
         this.#disks.set(vm, new SharedDisk(vm, page, options));
       }
     } else if (event.kind === "message") {
-      this.#receive(event.peer, event.message, now);
+      this.#onMessage(event.peer, event.message, now);
     } else if ("token" in event) {
       this.#disks.get(event.vm)?.complete(event);
     }
     return this.#effects.splice(0);
   }
 
-  #receive(host: HostId, message: PoolMessage, now: Instant): void {
-    if (message.kind === "storage-heartbeat") this.#heartbeat(host, message, now);
+  #onMessage(host: HostId, message: PoolMessage, now: Instant): void {
+    if (message.kind === "storage-heartbeat") this.#onHeartbeat(host, message, now);
     if (message.kind === "read" || message.kind === "write") {
       this.#disks.get(message.vm)?.access(host, message);
     }
   }
 
-  #heartbeat(
+  #onHeartbeat(
     host: HostId,
     { sentAt, hasLease, peers, claims }: StorageHeartbeat,
     now: Instant,
   ): void {
-    if (hasLease) this.#slots.set(host, { slot: { host, peers }, at: now });
-    else this.#slots.delete(host);
-    const slots = [...this.#slots.values()]
+    if (hasLease) this.#liveHosts.set(host, { slot: { host, peers }, at: now });
+    else this.#liveHosts.delete(host);
+    const slots = [...this.#liveHosts.values()]
       .filter(({ at }) => now - at < this.#timing.timeout)
       .map(({ slot }) => slot);
     const vms = [...this.#disks].flatMap(([vm, disk]) => {

@@ -1,11 +1,12 @@
 /**
- * The pool's timeouts (docs/internals/protocol/pool.md). All of them follow from the failure
- * timeout.
+ * The timeouts of a pool (docs/internals/protocol/pool.md). Hosts and the storage each call
+ * `poolTiming` with the configured failure timeout, from which all others follow.
  */
 import type { Milliseconds } from "../units.ts";
 
-/** The bound of each clock's rate error. */
+/** Each clock may run up to 1 % fast or slow. */
 export const RATE_BOUND = 0.01;
+/** The period of a process's timer, and so the longest delay before it notices a timeout. */
 export const POOL_TICK: Milliseconds = 25;
 
 export function defaultPoolTimeout(roundTrip: Milliseconds): Milliseconds {
@@ -20,7 +21,7 @@ export function poolTiming(timeout: Milliseconds) {
     /** Silence after which a host counts as failed. It is also the length of the storage lease. */
     timeout,
     heartbeat,
-    /** How long storage honours a lease: until the holder has stopped its VM, on any legal clock. */
+    /** How long storage honours a lease: until the holder has stopped its VM, at any allowed drift. */
     expiry: Math.ceil((timeout * (1 + RATE_BOUND)) / (1 - RATE_BOUND)) + 2 * POOL_TICK,
     /** How long a host stays outside the largest partition before it fences itself. */
     fenceDelay: 3 * heartbeat,

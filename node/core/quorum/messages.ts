@@ -1,6 +1,10 @@
 /**
- * Messages between a host and a quorum service. A request is retried with the same id until it is
- * answered or cancelled.
+ * The messages between a host and a quorum service, the witness that decides which host continues
+ * when the two lose contact.
+ *
+ * An in-sync pair registers its generation, which identifies the state that both copies share. A
+ * host that loses its peer claims that generation, and the service grants it to the first host
+ * only. A request is retried with the same number until it is answered or cancelled.
  */
 
 import type { Right } from "../disk/page.ts";
@@ -11,6 +15,7 @@ export interface QuorumRecord {
   readonly cluster: string;
   readonly vm: VmId;
   readonly gen: Generation | null;
+  /** The host that was granted the VM. Null while the pair is registered. */
   readonly holder: HostId | null;
   /** The generation that the granted claim started from. Null while `holder` is null. */
   readonly from: Generation | null;
@@ -28,8 +33,8 @@ export interface SeenCounter {
 
 export type QuorumRequest =
   /**
-   * Also confirms a restarted service: the host has no claim outstanding on this connection, and
-   * states the right that it may come to hold.
+   * Subscribes to the record. It also confirms the record of a restarted service: the host has no
+   * claim outstanding on this connection, and states what it may do without its peer.
    */
   | {
       readonly kind: "watch";
@@ -37,9 +42,9 @@ export type QuorumRequest =
       readonly right: Right;
       readonly seen: SeenCounter | null;
     }
-  /** Compare-and-set on `counter`. */
+  /** Registers an in-sync pair's generation. Compare-and-set on `counter`. */
   | { readonly kind: "register"; readonly gen: Generation; readonly counter: number }
-  /** Compare-and-set on the generation: `from` must be the registered one, with no holder. */
+  /** Asks to continue standalone as `gen`. `from` must be registered, and have no holder. */
   | {
       readonly kind: "claim";
       readonly from: Generation;
@@ -51,11 +56,13 @@ export type QuorumRequest =
    * Answered by `record`.
    */
   | { readonly kind: "override"; readonly gen: Generation }
+  /** A heartbeat, answered by `beat-ok`. */
   | { readonly kind: "beat" };
 
 export type QuorumAnswer =
   | { readonly kind: "record"; readonly record: QuorumRecord }
   | { readonly kind: "registered"; readonly record: QuorumRecord }
+  /** A registration named an outdated counter. */
   | { readonly kind: "stale"; readonly record: QuorumRecord }
   | { readonly kind: "grant"; readonly record: QuorumRecord }
   | { readonly kind: "refused"; readonly record: QuorumRecord }

@@ -1,6 +1,10 @@
 /**
- * The quorum service: one record per VM, changed only by compare-and-set (P12, P13) or by an
- * operator's override. These rules prevent a double grant:
+ * The state machine of the quorum service, which grants a VM to at most one host when the pair
+ * loses contact (messages.ts). A driver passes each event to `step` and performs the returned
+ * effects.
+ *
+ * The service keeps one record per VM. Only a compare-and-set or an operator's override changes it.
+ * These rules prevent a double grant:
  *
  * - A change is durable before any reply that depends on it. One change is persisted at a time and
  *   later requests queue in order, so no reply shows a record that a crash could undo.
@@ -92,14 +96,15 @@ export interface QuorumService {
  */
 const QUEUE_MAX = 1_024;
 
-interface Asked {
+interface Request {
   readonly conn: number;
   readonly frame: QuorumFrame<QuorumRequest>;
 }
 
+/** A new record that is being persisted, and the reply to send afterwards. */
 interface Change {
   readonly token: number;
-  readonly asked: Asked;
+  readonly request: Request;
   readonly answer: "grant" | "registered" | "record";
   readonly record: QuorumRecord;
 }
@@ -107,16 +112,16 @@ interface Change {
 class State {
   readonly config: QuorumConfig;
   readonly records: Map<VmId, QuorumRecord>;
-  /** VMs whose record a host contradicted, with the highest counter that a host reported. */
-  readonly forgotten = new Map<VmId, number>();
+  /** VMs whose record is known to be rolled back, with the highest counter that a host reported. */
+  readonly rolledBack = new Map<VmId, number>();
   /** By VM: hosts that confirmed since this start. */
   readonly confirmed = new Map<VmId, Set<HostId>>();
   /** VMs that were registered since this start. */
   readonly registered = new Set<VmId>();
   readonly connections = new Map<number, { readonly host: HostId; readonly vms: Set<VmId> }>();
-  queue: readonly Asked[] = [];
+  queue: readonly Request[] = [];
   change: Change | null = null;
-  tokens = 0;
+  lastToken = 0;
 
   constructor(config: QuorumConfig) {
     this.config = config;
@@ -142,63 +147,63 @@ function step(state: State, event: QuorumEvent): readonly QuorumEffect[] {
     }
     case "closed":
       state.connections.delete(event.conn);
-      // A claim is cancelled when its connection closes (P10). The host relies on that once it has
-      // seen the close.
+      // A host that has seen its connection close relies on its queued claim being cancelled.
       state.queue = state.queue.filter(({ conn }) => conn !== event.conn);
       return [];
     case "frame":
-      admit(state, { conn: event.conn, frame: event.frame });
-      return drain(state);
+      enqueue(state, { conn: event.conn, frame: event.frame });
+      return processQueue(state);
     case "persisted":
-      return [...commit(state, event.token), ...drain(state)];
+      return [...onPersisted(state, event.token), ...processQueue(state)];
     default:
       return unreachable(event);
   }
 }
 
-function admit(state: State, asked: Asked): void {
-  const { conn, frame } = asked;
+/** Queues a request, unless it is foreign or a retry of one that is still pending. */
+function enqueue(state: State, request: Request): void {
+  const { conn, frame } = request;
   const connection = state.connections.get(conn);
   if (connection === undefined || frame.host !== connection.host) return;
   if (frame.cluster !== state.config.cluster) return;
   connection.vms.add(frame.vm);
-  const isSame = (other: Asked): boolean =>
+  const isSame = (other: Request): boolean =>
     other.conn === conn && other.frame.vm === frame.vm && other.frame.request === frame.request;
   if (state.queue.some(isSame)) return;
-  if (state.change !== null && isSame(state.change.asked)) return;
+  if (state.change !== null && isSame(state.change.request)) return;
   if (state.queue.length >= QUEUE_MAX) return;
-  state.queue = [...state.queue, asked];
+  state.queue = [...state.queue, request];
 }
 
 /** Answers queued requests until one needs a store write. */
-function drain(state: State): readonly QuorumEffect[] {
+function processQueue(state: State): readonly QuorumEffect[] {
   const effects: QuorumEffect[] = [];
   while (state.change === null) {
-    const [asked, ...rest] = state.queue;
-    if (asked === undefined) break;
+    const [request, ...rest] = state.queue;
+    if (request === undefined) break;
     state.queue = rest;
-    effects.push(...answer(state, asked));
+    effects.push(...handle(state, request));
   }
   return effects;
 }
 
-function answer(state: State, asked: Asked): readonly QuorumEffect[] {
-  const { body, vm } = asked.frame;
+function handle(state: State, request: Request): readonly QuorumEffect[] {
+  const { body, vm } = request.frame;
   switch (body.kind) {
     case "beat":
-      return [send(asked, { kind: "beat-ok" })];
+      return [reply(request, { kind: "beat-ok" })];
     case "watch":
-      noteConfirmation(state, asked, body);
+      recordConfirmation(state, request, body);
       return [
-        ...compareCounters(state, asked, body.seen),
-        send(asked, { kind: "record", record: recordOf(state, vm) }),
+        ...detectRollback(state, request, body.seen),
+        reply(request, { kind: "record", record: recordOf(state, vm) }),
       ];
     case "register":
-      return register(state, asked, body);
+      return register(state, request, body);
     case "claim":
-      return claim(state, asked, body);
+      return claim(state, request, body);
     case "override":
-      return override(state, asked, body.gen);
+      return override(state, request, body.gen);
     default:
       return unreachable(body);
   }
@@ -209,16 +214,16 @@ function answer(state: State, asked: Asked): readonly QuorumEffect[] {
  * record. It contradicts if it has seen another store or a higher counter, or is standalone under a
  * grant that is not recorded here.
  */
-function noteConfirmation(
+function recordConfirmation(
   state: State,
-  { frame: { vm, host } }: Asked,
+  { frame: { vm, host } }: Request,
   { gen, right, seen }: Extract<QuorumRequest, { readonly kind: "watch" }>,
 ): void {
   const record = recordOf(state, vm);
-  const isSeen =
+  const isConsistent =
     seen === null || (seen.instance === record.instance && seen.counter <= record.counter);
   const isHolder = record.holder === host && sameGeneration(record.gen, gen);
-  if (!isSeen || right === "none" || (right === "sole" && !isHolder)) return;
+  if (!isConsistent || right === "none" || (right === "sole" && !isHolder)) return;
   const hosts = state.confirmed.get(vm) ?? new Set();
   state.confirmed.set(vm, hosts.add(host));
 }
@@ -231,11 +236,11 @@ function isConfirmed({ config, registered, confirmed }: State, vm: VmId): boolea
 
 function register(
   state: State,
-  asked: Asked,
+  request: Request,
   { gen, counter }: { readonly gen: Generation; readonly counter: number },
 ): readonly QuorumEffect[] {
-  const record = recordOf(state, asked.frame.vm);
-  const forgotten = state.forgotten.get(asked.frame.vm);
+  const record = recordOf(state, request.frame.vm);
+  const rolledBack = state.rolledBack.get(request.frame.vm);
   if (counter === record.counter) {
     const registered = {
       ...record,
@@ -244,107 +249,107 @@ function register(
       from: null,
       counter: nextCounter(state, record),
     };
-    return [change(state, asked, "registered", registered)];
+    return [persistChange(state, request, "registered", registered)];
   }
   const isRepeated = sameGeneration(record.gen, gen) && record.holder === null;
-  if (isRepeated && forgotten === undefined) return [send(asked, { kind: "registered", record })];
-  return [send(asked, { kind: "stale", record }), note(state, asked, "stale", record)];
+  if (isRepeated && rolledBack === undefined)
+    return [reply(request, { kind: "registered", record })];
+  return [reply(request, { kind: "stale", record }), note(state, request, "stale", record)];
 }
 
 function claim(
   state: State,
-  asked: Asked,
+  request: Request,
   { from, gen, seen }: Extract<QuorumRequest, { readonly kind: "claim" }>,
 ): readonly QuorumEffect[] {
-  const { vm, host } = asked.frame;
+  const { vm, host } = request.frame;
   const record = recordOf(state, vm);
-  const contradicted = compareCounters(state, asked, seen);
+  const rollbackNotes = detectRollback(state, request, seen);
   const isOtherStore = seen !== null && seen.instance !== state.config.instance;
-  const isForgotten = isOtherStore || state.forgotten.has(vm);
-  if (isForgotten || !isConfirmed(state, vm)) {
-    const why = isForgotten ? "forgot" : "unconfirmed";
-    const behind = send(asked, { kind: "behind", record, why });
-    return contradicted.length > 0
-      ? [...contradicted, behind]
-      : [behind, note(state, asked, "behind", record)];
+  const isRolledBack = isOtherStore || state.rolledBack.has(vm);
+  if (isRolledBack || !isConfirmed(state, vm)) {
+    const why = isRolledBack ? "forgot" : "unconfirmed";
+    const behind = reply(request, { kind: "behind", record, why });
+    return rollbackNotes.length > 0
+      ? [...rollbackNotes, behind]
+      : [behind, note(state, request, "behind", record)];
   }
   if (record.holder === host && sameGeneration(record.from, from)) {
-    return [send(asked, { kind: "grant", record })];
+    return [reply(request, { kind: "grant", record })];
   }
   if (record.holder === null && sameGeneration(record.gen, from)) {
     const granted = { ...record, gen, holder: host, from, counter: record.counter + 1 };
-    return [change(state, asked, "grant", granted)];
+    return [persistChange(state, request, "grant", granted)];
   }
-  return [send(asked, { kind: "refused", record }), note(state, asked, "refused", record)];
+  return [reply(request, { kind: "refused", record }), note(state, request, "refused", record)];
 }
 
 /**
  * An operator's override wins over any record. It unregisters every generation that the other host
  * could claim from.
  */
-function override(state: State, asked: Asked, gen: Generation): readonly QuorumEffect[] {
-  const { vm, host } = asked.frame;
+function override(state: State, request: Request, gen: Generation): readonly QuorumEffect[] {
+  const { vm, host } = request.frame;
   const record = recordOf(state, vm);
   if (record.holder === host && sameGeneration(record.gen, gen))
-    return [send(asked, { kind: "record", record })];
+    return [reply(request, { kind: "record", record })];
   const counter = nextCounter(state, record);
-  return [change(state, asked, "record", { ...record, gen, holder: host, from: gen, counter })];
+  return [
+    persistChange(state, request, "record", { ...record, gen, holder: host, from: gen, counter }),
+  ];
 }
 
-/**
- * Must exceed every counter that a host has seen, or its next `watch` would contradict the new
- * record too.
- */
-function nextCounter({ forgotten }: State, { vm, counter }: QuorumRecord): number {
-  return Math.max(counter, forgotten.get(vm) ?? 0) + 1;
+/** Exceeds every counter that a host has seen, or its next `watch` would report a rollback. */
+function nextCounter({ rolledBack }: State, { vm, counter }: QuorumRecord): number {
+  return Math.max(counter, rolledBack.get(vm) ?? 0) + 1;
 }
 
 /**
  * Detects a rollback. Another instance's counters are not comparable and prove nothing, so only the
  * claim that carries them is rejected.
  */
-function compareCounters(
+function detectRollback(
   state: State,
-  asked: Asked,
+  request: Request,
   seen: SeenCounter | null,
 ): readonly QuorumEffect[] {
-  const { vm } = asked.frame;
+  const { vm } = request.frame;
   const record = recordOf(state, vm);
   if (seen === null || seen.instance !== state.config.instance) return [];
   if (seen.counter <= record.counter) return [];
-  const highest = state.forgotten.get(vm);
-  state.forgotten.set(vm, Math.max(highest ?? 0, seen.counter));
-  return highest === undefined ? [note(state, asked, "behind", record)] : [];
+  const highest = state.rolledBack.get(vm);
+  state.rolledBack.set(vm, Math.max(highest ?? 0, seen.counter));
+  return highest === undefined ? [note(state, request, "behind", record)] : [];
 }
 
-function change(
+function persistChange(
   state: State,
-  asked: Asked,
+  request: Request,
   answer: Change["answer"],
   record: QuorumRecord,
 ): QuorumEffect {
   invariant(state.change === null, "one change is on its way at a time");
-  state.tokens += 1;
-  state.change = { token: state.tokens, asked, answer, record };
+  state.lastToken += 1;
+  state.change = { token: state.lastToken, request, answer, record };
   const records = [...new Map([...state.records, [record.vm, record]]).values()];
-  return { kind: "persist", token: state.tokens, records };
+  return { kind: "persist", token: state.lastToken, records };
 }
 
-function commit(state: State, token: number): readonly QuorumEffect[] {
+function onPersisted(state: State, token: number): readonly QuorumEffect[] {
   const { change } = state;
   invariant(change !== null && change.token === token, "the store ends what was given to it");
-  const { asked, record } = change;
+  const { request, record } = change;
   state.change = null;
   state.records.set(record.vm, reshaped(record));
   if (change.answer === "registered") {
-    state.forgotten.delete(record.vm);
+    state.rolledBack.delete(record.vm);
     state.registered.add(record.vm);
   }
-  const isAnswerable = state.connections.has(asked.conn);
+  const isAnswerable = state.connections.has(request.conn);
   return [
-    ...(isAnswerable ? [send(asked, { kind: change.answer, record })] : []),
-    ...pushes(state, asked, record),
-    note(state, asked, NOTE_OF[change.answer], record),
+    ...(isAnswerable ? [reply(request, { kind: change.answer, record })] : []),
+    ...notifyWatchers(state, request, record),
+    note(state, request, NOTE_OF[change.answer], record),
   ];
 }
 
@@ -352,10 +357,14 @@ function commit(state: State, token: number): readonly QuorumEffect[] {
  * Pushes the record to all other connections for the VM. That includes the requester's newer ones,
  * since it may have lost the connection that carries the answer.
  */
-function pushes(state: State, asked: Asked, record: QuorumRecord): readonly QuorumEffect[] {
+function notifyWatchers(
+  state: State,
+  request: Request,
+  record: QuorumRecord,
+): readonly QuorumEffect[] {
   const { cluster } = state.config;
   return [...state.connections].flatMap(([conn, { host, vms }]): readonly QuorumEffect[] => {
-    if (conn === asked.conn || !vms.has(record.vm)) return [];
+    if (conn === request.conn || !vms.has(record.vm)) return [];
     const body: QuorumAnswer = { kind: "record", record };
     return [{ kind: "send", conn, frame: { cluster, vm: record.vm, host, request: 0, body } }];
   });
@@ -369,14 +378,19 @@ function recordOf(state: State, vm: VmId): QuorumRecord {
   return state.records.get(vm) ?? unknown;
 }
 
-function send({ conn, frame }: Asked, body: QuorumAnswer): QuorumEffect {
+function reply({ conn, frame }: Request, body: QuorumAnswer): QuorumEffect {
   const { cluster, vm, host, request } = frame;
   return { kind: "send", conn, frame: { cluster, vm, host, request, body } };
 }
 
-function note(state: State, asked: Asked, what: QuorumNote, record: QuorumRecord): QuorumEffect {
+function note(
+  state: State,
+  request: Request,
+  what: QuorumNote,
+  record: QuorumRecord,
+): QuorumEffect {
   const { service, instance } = state.config;
-  const { vm, host } = asked.frame;
+  const { vm, host } = request.frame;
   const { gen, holder, from, counter } = record;
   const ids = { gen: gen?.id ?? null, n: gen?.n ?? null, from: from?.id ?? null };
   return { kind: "note", what, fields: { service, instance, vm, host, holder, ...ids, counter } };

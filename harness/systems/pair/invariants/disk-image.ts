@@ -4,6 +4,7 @@
  */
 import { crc32 } from "node:zlib";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
+import { ENTRY_SIZE } from "../../../../node/core/disk/checksum-table.ts";
 import {
   parseSuperblock,
   type VmLayout,
@@ -20,7 +21,6 @@ import {
   PAGE_MAGIC,
   SUPER_MAGIC,
 } from "../../../../node/core/disk/slots.ts";
-import { SUM_SIZE } from "../../../../node/core/disk/sums.ts";
 import {
   BLOCK_SIZE,
   BLOCKS_PER_EXTENT,
@@ -128,7 +128,7 @@ export class DiskImage {
     const id = Math.floor(key / VOLUME_FACTOR);
     const layout = this.#layout?.volumes.find(({ volume }) => volume === id);
     if (layout === undefined) return ZERO_BLOCK_SUM;
-    const entry = this.#disk.read(layout.sums + SUM_SIZE * (key % VOLUME_FACTOR), SUM_SIZE);
+    const entry = this.#disk.read(layout.sums + ENTRY_SIZE * (key % VOLUME_FACTOR), ENTRY_SIZE);
     return isBlank(entry) ? ZERO_BLOCK_SUM : (this.sum(key) ?? ZERO_BLOCK_SUM);
   }
 

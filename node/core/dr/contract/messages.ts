@@ -1,4 +1,9 @@
-/** The data types of disaster recovery (docs/internals/protocol/disaster-recovery.md). */
+/**
+ * The types of disaster recovery (docs/internals/protocol/disaster-recovery.md). A primary site
+ * replicates a VM's volume asynchronously over a WAN to a recovery site, and either site can be
+ * promoted to run the VM. This file defines a site's durable record, the messages between the
+ * sites, the requests to a site's copy of the volume, and the events that a site reports.
+ */
 import type { Lba, Milliseconds } from "../../units.ts";
 
 export interface DrConfig {
@@ -13,9 +18,10 @@ export interface DrConfig {
  */
 export type SiteRole = "active" | "released" | "replica";
 
+/** A site's role, and the promotion that gave it that role. */
 export interface Assignment {
   readonly role: SiteRole;
-  /** The latest promotion known here. Odd epochs are the primary site's, so none is used twice. */
+  /** Counts promotions. The primary site takes odd numbers, so that none is used twice. */
   readonly epoch: number;
   /** The promotion did not wait for the other site's last writes. */
   readonly isForced: boolean;
@@ -27,7 +33,7 @@ export interface Assignment {
 export interface Origin {
   /** The epoch that wrote it. 0: the copy is empty. */
   readonly dataEpoch: number;
-  /** Chosen at random when the VM first starts on blank disks. */
+  /** Identifies the VM's history. Chosen at random when it first starts on blank disks. */
   readonly lineage: string;
 }
 
@@ -43,7 +49,7 @@ export interface Block {
   readonly data: Uint8Array;
 }
 
-/** Checksums of the written blocks in one range. */
+/** The address and checksum of each written block in one range. */
 export type Sums = readonly (readonly [Lba, number])[];
 
 /** Checksums are compared in ranges of 16 MiB, so that the guest pauses only briefly for each. */

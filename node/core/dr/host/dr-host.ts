@@ -1,21 +1,26 @@
 /**
- * Adds disaster recovery to a host core by wrapping its events and effects. The recovery site is
- * the same core without a peer.
+ * Adds disaster recovery to a host. `withDisasterRecovery` wraps the pair's host core, and the
+ * driver steps the wrapper as it would step the core. The recovery site runs the same core without
+ * a peer.
+ *
+ * While the machine runs on this host, the wrapper keeps a `Site`, which replicates to or from the
+ * other site. The wrapper passes it WAN frames, promotion commands and the guest's writes. The
+ * site's requests to the copy of the volume go into the machine as input.
  */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";
 import type { EventOf, HostConfig, HostEffect, HostEvent } from "../../pair/contract/contract.ts";
 import type { HostCore } from "../../pair/host/host.ts";
-import type { Announcement } from "../../switch/frames.ts";
 import type { DrCommand, DrConfig, WanEvent } from "../contract/messages.ts";
 import { GUEST_VOLUME } from "../copy.ts";
 import type { SitePort } from "../port.ts";
 import { Site } from "../site.ts";
 import { Wan } from "../wan.ts";
+import { Announcer } from "./announcer.ts";
 import { MachineCalls } from "./machine-calls.ts";
 
 /** The state that ends when the machine stops or moves to the peer. */
-interface Running {
+interface RunningMachine {
   readonly vmBoot: VmBoot;
   readonly site: Site;
   readonly calls: MachineCalls;
@@ -31,14 +36,15 @@ class DrHost implements HostCore {
   readonly #core: HostCore;
   readonly #config: HostConfig;
   readonly #dr: DrConfig;
-  readonly #emit = (effect: HostEffect): void => void this.#out.push(effect);
+  readonly #emit = (effect: HostEffect): void => void this.#effects.push(effect);
   readonly #wan = new Wan(this.#emit);
-  #running: Running | null = null;
-  #out: HostEffect[] = [];
+  #machine: RunningMachine | null = null;
+  #effects: HostEffect[] = [];
   #now = 0;
-  /** Counts down, so that it never equals a token of the wrapped core. */
+  /** Identifies the latest request to save blocks. It is negative, unlike the core's tokens. */
   #saveToken = 0;
-  #save: { readonly blocks: number; readonly done: (error: string | null) => void } | null = null;
+  #pendingSave: { readonly blocks: number; readonly done: (error: string | null) => void } | null =
+    null;
 
   constructor(core: HostCore, config: HostConfig, dr: DrConfig) {
     this.#core = core;
@@ -52,108 +58,124 @@ class DrHost implements HostCore {
 
   step(event: HostEvent): readonly HostEffect[] {
     const { now, wallMs, isMoreDue = false } = event;
-    this.#out = [];
+    this.#effects = [];
     this.#now = now;
-    const isTaken = this.#take(event);
-    if (!isTaken) this.#stepCore(event.kind === "start" ? this.#startOf(event) : event);
-    this.#advance();
-    // The core may have deferred work until this event, so it steps even with nothing to inject.
-    const payloads = this.#running?.calls.outbox.splice(0) ?? [];
-    if (isTaken || payloads.length > 0)
+    const isIntercepted = this.#intercept(event);
+    if (!isIntercepted)
+      this.#stepCore(event.kind === "start" ? this.#withStandalonePage(event) : event);
+    this.#advanceSite();
+    // The site's requests become machine input. The core may have deferred work until this event,
+    // so it steps after an intercepted event even if there is no request.
+    const payloads = this.#machine?.calls.outbox.splice(0) ?? [];
+    if (isIntercepted || payloads.length > 0)
       this.#stepCore({ kind: "inject", payloads, now, wallMs, isMoreDue });
-    return this.#out;
+    return this.#effects;
   }
 
-  /** Returns true for an event that the wrapped core must not see. */
-  #take(event: HostEvent): boolean {
+  /** Handles what the event means for the site. Returns true if the core must not see it. */
+  #intercept(event: HostEvent): boolean {
     if (event.kind === "machine-result") this.#onResult(event);
     if (event.kind === "switch-frame" && event.frame.kind === "beat")
-      this.#running?.site.onSwitchEpoch(event.frame.epoch ?? 0);
-    if (event.kind === "wan") this.#onWanEvent(event);
-    else if (event.kind === "operator" && "force" in event.command) this.#promote(event.command);
-    else if ((event.kind === "blocks-saved" || event.kind === "save-failed") && event.token < 0)
+      this.#machine?.site.onSwitchEpoch(event.frame.epoch ?? 0);
+    if (event.kind === "wan") {
+      this.#onWanEvent(event);
+      return true;
+    }
+    // Only the commands that promote a site have the field `force`.
+    if (event.kind === "operator" && "force" in event.command) {
+      this.#promote(event.command);
+      return true;
+    }
+    const isSaveResult = event.kind === "blocks-saved" || event.kind === "save-failed";
+    if (isSaveResult && event.token < 0) {
       this.#onSaved(event);
-    else return false;
-    return true;
+      return true;
+    }
+    return false;
   }
 
+  /** Steps the core and passes its effects on, except announcements to a switch. */
   #stepCore(event: HostEvent): void {
     const effects = this.#core.step(event);
-    this.#followMachine();
+    this.#trackMachine();
     for (const effect of effects) {
-      if (effect.kind === "machine-run") this.#running?.calls.takeRun(effect.entries);
+      if (effect.kind === "machine-run") this.#machine?.calls.onEntriesSubmitted(effect.entries);
       if (effect.kind === "send-switch" && effect.frame.kind === "announce")
-        this.#running?.announcer.announce(effect, effect.frame.announcement);
+        this.#machine?.announcer.announce(effect, effect.frame.announcement);
       else this.#emit(effect);
     }
   }
 
-  #followMachine(): void {
+  /** Creates a site when a machine starts to run here, and stops it when that machine is gone. */
+  #trackMachine(): void {
     const { running, vmBoot } = this.peek();
-    if (running && sameBoot(vmBoot, this.#running?.vmBoot ?? null)) return;
-    this.#running?.site.stop();
-    this.#running = null;
-    this.#save = null;
+    if (running && sameBoot(vmBoot, this.#machine?.vmBoot ?? null)) return;
+    this.#machine?.site.stop();
+    this.#machine = null;
+    this.#pendingSave = null;
     if (!running || vmBoot === null) return;
     const calls = new MachineCalls();
-    const site = new Site(this.#portOf(calls), this.#wan, vmBoot.id);
-    this.#running = { vmBoot, site, calls, announcer: new Announcer(this.#emit) };
+    const site = new Site(this.#createPort(calls), this.#wan, vmBoot.id);
+    this.#machine = { vmBoot, site, calls, announcer: new Announcer(this.#emit) };
   }
 
-  #advance(): void {
-    if (this.#running === null) {
+  /** Lets the site act on the new state, and tells the switches and the other site its role. */
+  #advanceSite(): void {
+    if (this.#machine === null) {
       this.#wan.advance(null, this.#now);
       return;
     }
-    const { site, calls, announcer } = this.#running;
-    const peek = this.peek();
+    const { site, calls, announcer } = this.#machine;
+    const coreState = this.peek();
     // Without its lease this host may have been replaced by its peer.
-    const mayAct = peek.mayIntake(this.#now);
-    calls.settle(peek.completed);
-    if (mayAct) site.advance();
-    calls.settle(peek.completed);
+    const hasLease = coreState.mayIntake(this.#now);
+    calls.onDurable(coreState.completed);
+    if (hasLease) site.advance();
+    // The site may have asked to wait for writes that are durable already.
+    calls.onDurable(coreState.completed);
     announcer.setEpoch(site.record?.role === "active" ? site.record.epoch : null);
-    this.#wan.advance(mayAct ? site.record : null, this.#now);
+    this.#wan.advance(hasLease ? site.record : null, this.#now);
   }
 
   #onResult({ vmBoot, result }: EventOf<"machine-result">): void {
-    const running = this.#running;
-    if (running === null || !sameBoot(running.vmBoot, vmBoot)) return;
-    running.calls.onResult(result);
+    const machine = this.#machine;
+    if (machine === null || !sameBoot(machine.vmBoot, vmBoot)) return;
+    machine.calls.onResult(result);
     for (const write of result.writes) {
-      if (write.volume === GUEST_VOLUME) running.site.onWrite(write);
+      if (write.volume === GUEST_VOLUME) machine.site.onWrite(write);
     }
   }
 
   #onWanEvent(event: WanEvent): void {
-    const link = this.#wan.take(event, this.#now);
+    const link = this.#wan.onEvent(event, this.#now);
     if (link === null || event.what !== "frame") return;
     const { frame } = event;
-    const fits = this.#running?.site.onMessage(link, frame) ?? frame.kind === "heartbeat";
-    if (!fits) this.#wan.close(link);
+    const isExpected = this.#machine?.site.onMessage(link, frame) ?? frame.kind === "heartbeat";
+    if (!isExpected) this.#wan.close(link);
   }
 
+  /** Passes an operator's failover or failback to the site, and reports whether it was accepted. */
   #promote(command: DrCommand): void {
     const { op } = command;
     const site = op === "dr-failover" ? "recovery" : "primary";
-    let why: string | null = "this host is not ready to run the VM";
-    if (site !== this.#dr.site) why = `send this command to the ${site} site`;
-    else if (this.#running !== null && this.peek().mayIntake(this.#now))
-      why = this.#running.site.onCommand(command);
-    const state = why === null ? "accepted" : "refused";
-    this.#emit({ kind: "note", note: { what: "operator", op, state, why: why ?? "" } });
+    let refusal: string | null = "this host is not ready to run the VM";
+    if (site !== this.#dr.site) refusal = `send this command to the ${site} site`;
+    else if (this.#machine !== null && this.peek().mayIntake(this.#now))
+      refusal = this.#machine.site.onCommand(command);
+    const state = refusal === null ? "accepted" : "refused";
+    this.#emit({ kind: "note", note: { what: "operator", op, state, why: refusal ?? "" } });
   }
 
   #onSaved(event: EventOf<"blocks-saved" | "save-failed">): void {
-    if (event.token !== this.#saveToken || this.#save === null) return;
-    const { blocks, done } = this.#save;
+    if (event.token !== this.#saveToken || this.#pendingSave === null) return;
+    const { blocks, done } = this.#pendingSave;
     if (event.kind === "blocks-saved")
       this.#emit({ kind: "note", note: { what: "dr-saved", file: event.file, blocks } });
     done(event.kind === "blocks-saved" ? null : event.code);
   }
 
-  /** The recovery host has no peer to pair with, so its blank disk starts as standalone. */
-  #startOf(event: EventOf<"start">): HostEvent {
+  /** The recovery host has no peer to pair with, so it starts a blank disk as standalone. */
+  #withStandalonePage(event: EventOf<"start">): HostEvent {
     const { page } = event.disk;
     const [id, ...ids] = event.ids;
     if (this.#dr.site === "primary" || page?.copy !== "blank" || id === undefined) return event;
@@ -162,7 +184,7 @@ class DrHost implements HostCore {
     return { ...event, ids, disk: { ...event.disk, page: standalone } };
   }
 
-  #portOf(calls: MachineCalls): SitePort {
+  #createPort(calls: MachineCalls): SitePort {
     return {
       config: this.#dr,
       guestBlocks: this.#config.volumes.find(({ id }) => id === GUEST_VOLUME)?.blocks ?? 0,
@@ -172,46 +194,12 @@ class DrHost implements HostCore {
       note: (note) => this.#emit({ kind: "note", note }),
       save: (name, lbas, done) => {
         this.#saveToken -= 1;
-        this.#save = { blocks: lbas.length, done };
+        this.#pendingSave = { blocks: lbas.length, done };
+        // Each run is an address and a length.
         const blocks = [{ volume: GUEST_VOLUME, runs: lbas.flatMap((lba) => [lba, 1]) }];
         const { page } = this.peek();
         this.#emit({ kind: "save-blocks", token: this.#saveToken, page, blocks, name });
       },
     };
-  }
-}
-
-type Send = Extract<HostEffect, { readonly kind: "send-switch" }>;
-
-/**
- * A replica's machine runs with its guest powered off, and must attract no clients. This holds the
- * host's announcements back until the site is active, and adds the epoch to them.
- */
-class Announcer {
-  readonly #emit: (effect: HostEffect) => void;
-  /** By switch. */
-  readonly #latest = new Map<string, readonly [Send, Announcement]>();
-  #epoch: number | null = null;
-
-  constructor(emit: (effect: HostEffect) => void) {
-    this.#emit = emit;
-  }
-
-  announce(send: Send, announcement: Announcement): void {
-    this.#latest.set(send.switch, [send, announcement]);
-    const epoch = this.#epoch;
-    if (epoch === null) return;
-    this.#emit({ ...send, frame: { kind: "announce", announcement: { ...announcement, epoch } } });
-  }
-
-  /** @param epoch null while the site is not active */
-  setEpoch(epoch: number | null): void {
-    if (epoch === this.#epoch) return;
-    this.#epoch = epoch;
-    for (const [send, announcement] of this.#latest.values()) {
-      const { vm, vmBoot } = announcement;
-      if (epoch !== null) this.announce(send, announcement);
-      else this.#emit({ ...send, frame: { kind: "withdraw", vm, vmBoot, isLost: false } });
-    }
   }
 }

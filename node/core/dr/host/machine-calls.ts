@@ -1,14 +1,21 @@
+/**
+ * Calls from a host to the copy of the volume inside its machine (../copy.ts). A request travels as
+ * machine input, so that both machines of a lockstep pair execute it:
+ *
+ * - `request` puts it into `outbox`, which dr-host.ts injects into the host core.
+ * - The core numbers it as an entry of the input log, which `onEntriesSubmitted` records.
+ * - The machine's result carries a reply with that number, and `onResult` runs the callback.
+ */
 import type { Entry, EntryPayload, MachineResult } from "../../machine/entry.ts";
 import type { CopyReply, CopyRequest } from "../contract/messages.ts";
 
 type OnReply = (reply: CopyReply) => void;
 
-/** Requests to the copy inside one running machine, and callbacks that wait for its writes. */
 export class MachineCalls {
   /** Requests that the host core has not been given yet. */
   readonly outbox: EntryPayload[] = [];
   readonly #queued = new Map<CopyRequest, OnReply>();
-  /** By log entry. Entries inherited in a Level 3 takeover have no callback here. */
+  /** Callbacks by log entry. Entries that the peer submitted before a takeover have none here. */
   readonly #running = new Map<number, OnReply>();
   readonly #waiting: { readonly write: number; readonly done: () => void }[] = [];
   #lastWrite = 0;
@@ -18,11 +25,12 @@ export class MachineCalls {
     this.outbox.push({ kind: "dr", request });
   }
 
+  /** Calls `done` once all writes that the machine has reported so far are durable. */
   whenDurable(done: () => void): void {
     this.#waiting.push({ write: this.#lastWrite, done });
   }
 
-  takeRun(entries: readonly Entry[]): void {
+  onEntriesSubmitted(entries: readonly Entry[]): void {
     for (const entry of entries) {
       if (entry.kind !== "dr") continue;
       const done = this.#queued.get(entry.request);
@@ -41,7 +49,7 @@ export class MachineCalls {
   }
 
   /** @param completed every write up to this number is durable */
-  settle(completed: number): void {
+  onDurable(completed: number): void {
     while ((this.#waiting[0]?.write ?? Number.POSITIVE_INFINITY) <= completed) {
       this.#waiting.shift()?.done();
     }

@@ -1,4 +1,9 @@
-/** Assesses each component from the traffic that exercises it all the time. */
+/**
+ * Assesses a host's components: its disk, links, client NIC, quorum services, settings and
+ * redundancy. `assess` sends nothing itself. It reads what heartbeats, probes and commits have
+ * already shown. validation.ts calls it in each round of health checks, and `faultline status`
+ * shows the texts.
+ */
 
 import type { Milliseconds } from "../../units.ts";
 import { needsPeerCopy } from "../authority/claims.ts";
@@ -11,10 +16,11 @@ import type { HostState } from "../state/host-state.ts";
 import type { PathState } from "../state/session.ts";
 import { whyResyncStalls } from "./resync-progress.ts";
 
+/** A component's name, and its problem or null. */
 export type Finding = readonly [name: string, problem: Problem | null];
 
 /** Several missed probes of the switches. */
-const NIC_SILENT: Milliseconds = 350;
+const NIC_DOWN_AFTER: Milliseconds = 350;
 
 /** A write that finds only part of the space that it needs ends short, without an error number. */
 const NO_SPACE_ERRORS: readonly string[] = ["ENOSPC", "EDQUOT", "SHORT_WRITE"];
@@ -28,18 +34,21 @@ function degraded(code: Problem["code"], detail: string): Problem {
 }
 
 export function assess(host: HostState): readonly Finding[] {
-  const seen = seenServices(host);
+  const reachable = seenServices(host);
   const differences =
     host.validation.settingsDiffer ??
     (host.protection.level === 3 ? peerIncompatibility(host) : null);
   return [
     ["disk", diskProblem(host)],
     ...host.paths.map((path): Finding => [path.config.id, linkProblem(host, path)]),
-    ["nic", host.lan.silentFor < NIC_SILENT ? null : failed("nic-down", "no switch is reachable")],
+    [
+      "nic",
+      host.lan.silentFor < NIC_DOWN_AFTER ? null : failed("nic-down", "no switch is reachable"),
+    ],
     ...host.services.map(
       ({ id }): Finding => [
         id,
-        seen.includes(id)
+        reachable.includes(id)
           ? null
           : failed("quorum-unreachable", `quorum service ${id} is unreachable`),
       ],
@@ -49,13 +58,16 @@ export function assess(host: HostState): readonly Finding[] {
   ];
 }
 
-/** Heartbeats need a session. Without one, silence is expected if a host has withdrawn. */
+/**
+ * Heartbeats flow only in a session. Without one, a silent link is a problem unless this host has
+ * stopped connecting on purpose.
+ */
 function linkProblem(
   host: HostState,
   { config: { id }, conn, silentFor }: PathState,
 ): Problem | null {
-  const missesBeats = host.session.kind === "open" && silentFor > 2 * host.config.timing.beat;
-  if (conn === null || missesBeats) return failed("link-down", `${id} is down`);
+  const missesHeartbeats = host.session.kind === "open" && silentFor > 2 * host.config.timing.beat;
+  if (conn === null || missesHeartbeats) return failed("link-down", `${id} is down`);
   const isWithdrawn =
     !host.disk.isGood || host.eligibility.barred?.by === "own" || host.suspicion.hasWithdrawn;
   return isWithdrawn || !isPeerSilent(host) ? null : degraded("link-down", `${id} is silent`);
@@ -72,7 +84,11 @@ function diskProblem({ disk, corrupt, policy }: HostState): Problem | null {
   return corrupt.count > 0 ? degraded("corrupt-blocks", "the disk has corrupt blocks") : null;
 }
 
-/** A pair configured without a quorum service is pre-elected by design. */
+/**
+ * Whether the pair has fallen back to electing one host in advance (`pre-elected`), because no
+ * quorum service is reachable from both. A pair that is configured without a service always does
+ * so.
+ */
 function hasLostQuorum(host: HostState): boolean {
   const { derived, services, session } = host;
   if (derived !== "pre-elected" || services.length === 0 || session.kind !== "open") return false;
@@ -96,6 +112,7 @@ function resyncProblem(host: HostState): Problem {
     : failed("resync-stalled", stall);
 }
 
+/** Why the VM would not survive the loss of a host, or cannot run here. Null if it would. */
 function redundancyProblem(host: HostState): Problem | null {
   const peer = `host ${host.config.peer}`;
   const { barred, backOff } = host.eligibility;

@@ -1,6 +1,10 @@
 /**
- * Takes a failed disk back. The host probes it, moves a redirected VM to the peer, and loads the
- * disk as at a start. The handshake then chooses a delta or a full resync.
+ * Returns a failed disk to service. While the disk is out, each round of health checks calls
+ * `retryDisk`, which sends one probe. After enough good probes the host reloads the disk as at a
+ * start, and the next handshake chooses a partial or a full resync.
+ *
+ * A VM may still be running here on the peer's disk, which is called redirected. The reload would
+ * stop it, so it first gets time to migrate to the peer.
  */
 import type { Milliseconds } from "../../units.ts";
 import { peerIncompatibility } from "../lockstep/join.ts";
@@ -11,12 +15,12 @@ import { emit, isRedirected } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 /** A redirected VM that cannot migrate within this time reboots on the peer instead. */
-const MIGRATE_MAX: Milliseconds = 10_000;
+const MIGRATION_TIMEOUT: Milliseconds = 10_000;
 
 export function retryDisk(host: HostState): void {
   const { probation } = host.disk;
   if (probation.busySince !== null) return;
-  if (probation.passedAt === null || mayMigrate(host, host.now - probation.passedAt)) {
+  if (probation.passedAt === null || isMigrationPossible(host, host.now - probation.passedAt)) {
     probation.probing(host.now);
     emit(host, { kind: "probe-disk" });
     return;
@@ -29,13 +33,17 @@ export function retryDisk(host: HostState): void {
   emit(host, { kind: "reload-disk" });
 }
 
-/** Without a session the VM is suspended, so the wait for a redirect is short. */
-function mayMigrate(host: HostState, waited: Milliseconds): boolean {
+/**
+ * Whether to delay the reload for the VM. One that is not redirected yet is suspended, so it gets
+ * only a short wait.
+ */
+function isMigrationPossible(host: HostState, waited: Milliseconds): boolean {
   if (host.vm.kind !== "running" || host.page.right === "sole") return false;
   if (!isRedirected(host)) return waited < host.config.timing.stepTimeout;
-  return peerIncompatibility(host) === null && waited < MIGRATE_MAX;
+  return peerIncompatibility(host) === null && waited < MIGRATION_TIMEOUT;
 }
 
+/** Handles the result of a probe. It passes if it succeeded and was fast enough. */
 export function diskProbed(host: HostState, error: string | null): void {
   const { probation } = host.disk;
   const isFast = host.now - (probation.busySince ?? host.now) < host.policy.slowDiskMs;

@@ -1,5 +1,11 @@
-/** A failed, stalled or slow disk, here or at the peer. */
+/**
+ * Takes a disk out of service when it fails, or stays stalled, slow or unreadable
+ * (docs/internals/protocol/storage.md, "Disk failure"). The host calls `diskFailed` for an I/O
+ * error, `watchDisk` at every tick, and `onPeerDiskDead` when the peer reports its own disk. A disk
+ * that is only slow or stalled is kept if the peer could not take over.
+ */
 
+import type { Milliseconds } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
 import { cancelClaim, mayStayArmed } from "../authority/claims.ts";
 import { closeSession, reopenSession } from "../session/close.ts";
@@ -11,8 +17,8 @@ import { alert, peerFlushMs, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 /**
- * A failed disk's page no longer counts. A running VM stays in memory and may continue on the
- * peer's copy.
+ * Takes the disk out of service, and tells the peer. The rights in its metadata page no longer
+ * count. A running VM stays in memory, and may continue on the peer's copy.
  */
 export function diskFailed(host: HostState, code: string): void {
   if (!host.disk.isGood) return;
@@ -26,64 +32,71 @@ export function diskFailed(host: HostState, code: string): void {
   const { session } = host;
   if (session.kind === "open") {
     sendStream(host, session, { kind: "disk-dead" });
-    // The peer ignores hellos while it claims. A retry must arrive before it boots the VM.
+    // The peer ignores handshakes while it claims the VM. A retry must arrive before it boots.
     host.handshake.capRoundTrip(pathOf(host, session.path)?.roundTrip ?? null);
   }
   reopenSession(host, "the disk failed");
 }
 
-/** Fails a stalled, slow or unreadable disk. Only on-time ticks count against it. */
-export function watchDisk(host: HostState, counted: number): void {
-  host.disk.tick(counted, peerFlushMs(host));
+/**
+ * Fails a disk that has been stalled, slow or unreadable for too long.
+ *
+ * @param elapsed the time since the last tick, or 0 if this process was stalled itself
+ */
+export function watchDisk(host: HostState, elapsed: Milliseconds): void {
+  host.disk.tick(elapsed, peerFlushMs(host));
   if (host.disk.unfitFor === 0) {
     host.disk.keep();
     return;
   }
   const { diskStall, silence } = host.config.timing;
   const { disk, vm } = host;
-  // If both disks are unfit, the standby fails its own first.
-  const lead = vm.kind === "none" ? 0 : silence;
-  const silent = `nothing became durable for ${Math.round(disk.silentFor)} ms`;
-  // P35: giving up a slow disk for one that is no faster costs the redundancy and gains nothing.
+  // If both disks are in trouble, the standby fails its own first.
+  const standbyHeadStart = vm.kind === "none" ? 0 : silence;
+  const stallDetail = `nothing became durable for ${Math.round(disk.silentFor)} ms`;
+  // Giving up a slow disk for one that is no faster would only cost the redundancy (rule P35).
   const isPeerNoFaster = disk.readError === null && disk.outpacedFor < diskStall;
-  if (disk.unfitFor < diskStall || isNeeded(host) || isPeerNoFaster) {
-    // The lead starts when the peer could take over, which may happen for both hosts at once.
+  if (disk.unfitFor < diskStall || isPeerUnableToTakeOver(host) || isPeerNoFaster) {
+    // The head start begins when the peer could take over, which may happen for both hosts at once.
     host.disk.keep();
-    const why = isNeeded(host) ? "the peer cannot take over" : "the peer's is no faster";
-    const detail = `${silent}; waiting for the disk because ${why}`;
-    const limit = diskStall + lead;
-    const isFirst = disk.silentFor >= limit && disk.silentFor - counted < limit;
-    if (isFirst) alert(host, "disk-stands-still", detail);
-    if (isStalledTooLong(host) && isNeeded(host) && host.paths.some(isUpAlink)) {
+    const why = isPeerUnableToTakeOver(host)
+      ? "the peer cannot take over"
+      : "the peer's is no faster";
+    const detail = `${stallDetail}; waiting for the disk because ${why}`;
+    const limit = diskStall + standbyHeadStart;
+    const hasJustReachedLimit = disk.silentFor >= limit && disk.silentFor - elapsed < limit;
+    if (hasJustReachedLimit) alert(host, "disk-stands-still", detail);
+    if (isStalledTooLong(host) && isPeerUnableToTakeOver(host) && host.paths.some(isUpAlink)) {
       stopVm(host, "the disk is stalled");
-      // A required hello prevents a new claim, and a pending claim would prevent the hello.
+      // A required handshake prevents a new claim, and a pending claim would prevent the handshake.
       cancelClaim(host, "the disk is stalled");
       closeSession(host, "the disk is stalled");
       host.handshake.require();
     }
     return;
   }
-  if (!host.disk.spare(counted, lead)) return;
+  if (!host.disk.spare(elapsed, standbyHeadStart)) return;
   mark(host, "disk-stalled");
-  const slow = `flushes take ${host.policy.slowDiskMs} ms or more`;
-  diskFailed(host, disk.readError ?? (disk.silentFor >= diskStall ? silent : slow));
+  const slowDetail = `flushes take ${host.policy.slowDiskMs} ms or more`;
+  diskFailed(host, disk.readError ?? (disk.silentFor >= diskStall ? stallDetail : slowDetail));
 }
 
 /**
- * Whether a stalled disk must be kept because the peer could not take over. The stronger of the two
- * pages counts, as either may be on disk. Without a session the peer takes over by timeout.
+ * The peer cannot take over if this host is standalone or elected, or if it reaches no quorum
+ * service. Both the durable page and the one being written count, as either may be on the disk.
+ * Without a session there is no peer to hand over to: it takes over by timeout, if it can.
  */
-function isNeeded({ page, pageNext, pages, session, config }: HostState): boolean {
+function isPeerUnableToTakeOver({ page, pageNext, pages, session, config }: HostState): boolean {
   if (session.kind !== "open") return true;
   if ([page, pageNext].some(({ right }) => right === "sole" || right === "elected")) return true;
-  // The peer stays ceded until it receives T5.
+  // The peer may not continue until this host has told it that the quorum service decides again.
   if (pages.some(({ after }) => after.kind === "say-armed")) return true;
   const { right, arbiter } = page;
   if (arbiter === null) return right === "open" && !mayStayArmed(config);
   return right === "open" && !session.peerSeen.includes(arbiter.service);
 }
 
-/** P23: the host with the good disk claims. Only a boot has to wait for its promise. */
+/** The host with the working disk tries to become standalone at once (rule P23). */
 export function onPeerDiskDead(host: HostState): void {
   mark(host, "peer-disk-dead");
   alert(host, "peer-disk-dead", "this host will try to continue standalone");
@@ -92,8 +105,8 @@ export function onPeerDiskDead(host: HostState): void {
   host.suspicion.excludeAsGone("its disk is dead", host.now);
 }
 
-/** Unit: milliseconds. */
-const GIVEN_UP_AFTER = 5_000;
+/** After a stall this long, the host stops standing in the way of a forced boot on its peer. */
+const STALL_LIMIT: Milliseconds = 5_000;
 
 /**
  * After a long stall the host stops serving and connecting, so that an operator can force the peer.
@@ -101,5 +114,5 @@ const GIVEN_UP_AFTER = 5_000;
  */
 export function isStalledTooLong(host: HostState): boolean {
   const { page, pageNext, disk } = host;
-  return disk.silentFor >= GIVEN_UP_AFTER && page.right !== "sole" && pageNext.right !== "sole";
+  return disk.silentFor >= STALL_LIMIT && page.right !== "sole" && pageNext.right !== "sole";
 }

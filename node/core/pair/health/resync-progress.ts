@@ -1,6 +1,7 @@
 /**
- * Detects a resync that makes no progress. Each round of health checks calls `watchResync` on the
- * source, and the `redundancy` component reports what `whyResyncStalls` returns.
+ * Detects a resync that makes no progress. On the host that sends the blocks, each round of health
+ * checks calls `watchResync`, and the `redundancy` component reports what `whyResyncStalls`
+ * returns. Progress is measured by the dirty map, which lists the blocks that the peer lacks.
  */
 
 import { BLOCK_SIZE, type Milliseconds } from "../../units.ts";

@@ -1,4 +1,10 @@
-/** Exercises a working disk, and repairs corrupt blocks from the peer while the VM runs. */
+/**
+ * The background scrub of a working disk (docs/internals/protocol/storage.md, "Corrupt blocks").
+ * Each round of health checks calls `checkDisk`, which has the driver verify the next slice.
+ * `diskChecked` handles the result: damaged metadata is rewritten from memory, and corrupt blocks
+ * are requested from the peer. `repairScrubbed` stores the peer's replies. The VM keeps running
+ * throughout.
+ */
 
 import type { Scrubbed } from "../../disk/scrub.ts";
 import type { VolumeId } from "../../identity.ts";
@@ -15,12 +21,13 @@ import { blocksOf } from "../state/keys.ts";
 import { CHECK_EVERY } from "../state/validation.ts";
 
 /** A disk that has completed no write for this long gets a test write. */
-const IDLE_MAX: Milliseconds = 1_000;
+const TEST_WRITE_AFTER: Milliseconds = 1_000;
 
 export function checkDisk(host: HostState): void {
   const { validation, policy, config } = host;
   const volume = config.volumes[validation.cursor.index];
   if (validation.slice !== null || volume === undefined) return;
+  // The rate limit earns blocks to read. A fraction of a block carries over to the next round.
   validation.credit += (policy.scrubKBps * CHECK_EVERY) / BLOCK_SIZE;
   const count = Math.floor(validation.credit);
   validation.credit -= count;
@@ -42,10 +49,12 @@ export function diskChecked(host: HostState, { result }: EventOf<"disk-checked">
   const [damaged] = damagedMetadata;
   disk.readBack(damaged === undefined ? null : `the ${damaged} reads back wrong`);
   if (damaged !== undefined) restoreMetadata(host, damagedMetadata);
-  // A peer with a slow disk needs a current measurement of this one (P35).
-  const isDoubted = disk.lateFor > 0 || peerFlushMs(host) > 0;
-  const isIdle = disk.commits.size === 0 && (isDoubted || host.now - disk.answeredAt >= IDLE_MAX);
-  if (host.pages.length === 0 && isIdle) persistPage(host, host.pageNext, { kind: "nothing" });
+  // While either disk is slow, the hosts compare current flush times (rule P35).
+  const needsMeasurement = disk.lateFor > 0 || peerFlushMs(host) > 0;
+  const isTestWriteDue =
+    disk.commits.size === 0 && (needsMeasurement || host.now - disk.answeredAt >= TEST_WRITE_AFTER);
+  if (host.pages.length === 0 && isTestWriteDue)
+    persistPage(host, host.pageNext, { kind: "nothing" });
   validation.cursor =
     result.next < blocksOf(host.config.volumes, slice.volume)
       ? { index: cursor.index, lba: result.next }
@@ -67,12 +76,12 @@ export function reportRepairs(host: HostState): void {
   alert(host, "blocks-repaired", `${counted(repaired, "corrupt block")} repaired; none is left`);
 }
 
-/** A block that the peer cannot supply now is requested again on the next pass. */
+/** Alerts, and asks an in-sync peer for each block. The next pass repeats a request that failed. */
 export function requestRepairs(
   host: HostState,
   volume: VolumeId,
   corrupt: Scrubbed["corrupt"],
-  finder = "the scrub",
+  foundBy = "the scrub",
 ): void {
   const known = host.corrupt.count;
   const session = syncedSession(host);
@@ -84,12 +93,12 @@ export function requestRepairs(
   }
   if (host.corrupt.count === known) return;
   const found = counted(host.corrupt.count - known, "corrupt block");
-  alert(host, "bad-block", `${finder} found ${found}`);
+  alert(host, "bad-block", `${foundBy} found ${found}`);
 }
 
 /**
- * Writes the peer's block if it is exactly what this one should hold. No intent bit is set: after a
- * crash that would make the corruption pass for a torn write.
+ * Writes the peer's block if it has the expected checksum. The write sets no bit in the
+ * write-intent log: after a crash, that bit would make the corruption pass for a torn write.
  */
 export function repairScrubbed(host: HostState, volume: VolumeId, block: CopiedBlock | null): void {
   if (block === null || !host.corrupt.has(volume, block.lba)) return;

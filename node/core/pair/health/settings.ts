@@ -1,4 +1,8 @@
-/** Compares the settings on which both hosts must agree. */
+/**
+ * Compares the settings on which both hosts must agree. Each host sends `settingsOf` in its
+ * handshake and passes the peer's to `compareSettings`. A difference degrades the `config`
+ * component.
+ */
 
 import type { HelloView } from "../contract/frames.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -19,10 +23,12 @@ export function settingsOf({ config, policy }: HostState): NonNullable<HelloView
 }
 
 export function compareSettings(host: HostState, peer: HelloView): void {
-  const theirs = new Map(peer.settings);
+  const peerSettings = new Map(peer.settings);
   const differences = settingsOf(host)
-    .filter(([name, value]) => (theirs.get(name) ?? value) !== value)
-    .map(([name, value]) => `${name} is ${value} here and ${theirs.get(name)} on ${peer.host}`);
+    .filter(([name, value]) => (peerSettings.get(name) ?? value) !== value)
+    .map(
+      ([name, value]) => `${name} is ${value} here and ${peerSettings.get(name)} on ${peer.host}`,
+    );
   if (peer.machine.guest !== host.config.machine.guest)
     differences.push(`${peer.host} runs another build of the guest`);
   host.validation.settingsDiffer = differences.length > 0 ? differences.join("; ") : null;

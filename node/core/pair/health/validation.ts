@@ -1,4 +1,9 @@
-/** Active validation: checks every component at intervals and reports changes. */
+/**
+ * The periodic health checks of a host (docs/reference/health.md). The host calls `validate` at
+ * every tick. Four times a second that starts a round: it scrubs or probes the disk, assesses every
+ * component, and reports what has changed. A problem must last for several rounds before it raises
+ * an alert.
+ */
 
 import type { Milliseconds } from "../../units.ts";
 import type { ComponentHealth, Problem } from "../contract/health.ts";
@@ -15,10 +20,10 @@ const CONFIRM_ROUNDS = 4;
 /** After a start, the other processes get this many rounds to come up. */
 const START_ROUNDS = 16;
 
-/** @param counted time since the last tick, or 0 after a late one */
-export function validate(host: HostState, counted: Milliseconds): void {
+/** @param elapsed time since the last tick, or 0 if this process was stalled */
+export function validate(host: HostState, elapsed: Milliseconds): void {
   const { validation } = host;
-  validation.waited += counted;
+  validation.waited += elapsed;
   if (validation.waited < CHECK_EVERY) return;
   validation.waited -= CHECK_EVERY;
   validation.rounds += 1;
@@ -26,40 +31,48 @@ export function validate(host: HostState, counted: Milliseconds): void {
   else if (host.isStarted) checkDisk(host);
   reportRepairs(host);
   watchResync(host);
-  report(
+  reportChanges(
     host,
-    assess(host).map((finding) => confirm(host, finding)),
+    assess(host).map((finding) => debounce(host, finding)),
   );
 }
 
-function confirm(host: HostState, [name, problem]: Finding): ComponentHealth {
+/** Reports a problem only once it is certain or has lasted long enough. */
+function debounce(host: HostState, [name, problem]: Finding): ComponentHealth {
   const { failing, rounds } = host.validation;
   const count = problem === null ? 0 : (failing.get(name) ?? 0) + 1;
   failing.set(name, count);
   if (problem === null) return { name, state: "ok" };
-  // A blank pair's first generation is standalone for a moment, and no loss of redundancy.
+  // A new pair starts with one host standalone for a moment, which is no loss of redundancy.
   const isLost = name === "redundancy" && host.page.right === "sole" && host.page.parent !== null;
   const isCertain = isLost || problem.code === "disk-dead";
+  // A problem in every round so far has been there since the start.
   const needed = count === rounds ? START_ROUNDS : CONFIRM_ROUNDS;
-  const isReported = host.validation.reported.some((it) => it.name === name && it.state !== "ok");
+  const isReported = host.validation.reported.some(
+    (last) => last.name === name && last.state !== "ok",
+  );
   return isCertain || isReported || count >= needed ? { name, ...problem } : { name, state: "ok" };
 }
 
-const problemOf = (it: ComponentHealth | undefined): Problem | null =>
-  it === undefined || it.state === "ok" ? null : it;
+const problemOf = (component: ComponentHealth | undefined): Problem | null =>
+  component === undefined || component.state === "ok" ? null : component;
 
-function report(host: HostState, components: readonly ComponentHealth[]): void {
+function reportChanges(host: HostState, components: readonly ComponentHealth[]): void {
   const before = host.validation.reported;
   const isSame = components.every(
-    (it, at) => problemOf(it)?.detail === problemOf(before[at])?.detail,
+    (component, index) => problemOf(component)?.detail === problemOf(before[index])?.detail,
   );
   if (isSame && before.length > 0) return;
   host.validation.reported = components;
   note(host, { what: "health", components });
-  for (const [at, it] of components.entries()) {
+  for (const [index, component] of components.entries()) {
     // A disk failure has raised its alert already.
-    if (it.state === "ok" || it.code === "disk-dead" || it.code === problemOf(before[at])?.code)
+    if (
+      component.state === "ok" ||
+      component.code === "disk-dead" ||
+      component.code === problemOf(before[index])?.code
+    )
       continue;
-    alert(host, it.code, it.detail);
+    alert(host, component.code, component.detail);
   }
 }

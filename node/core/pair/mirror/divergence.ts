@@ -1,4 +1,8 @@
-/** The first response when the standby's machine or its writes differ from the active host's. */
+/**
+ * The first response when the two machines of a lockstep pair (Level 3) differ in their state or
+ * their writes. The active host calls `sendMismatch`. The `mismatch` policy then decides: either
+ * the active machine continues, or both hosts `halt` until an operator chooses one.
+ */
 
 import { endMove } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
@@ -14,17 +18,17 @@ import type { RunningVm } from "../state/vm.ts";
  */
 export function sendMismatch(host: HostState, vm: RunningVm, where: string): boolean {
   const { session, config } = host;
-  // During a join the standby's machine has no effect yet.
-  const isCounting = isLockstepOn(vm) && host.pageNext.right !== "sole";
-  const isStop = config.mismatch === "stop" && isCounting;
-  if (isCounting) host.mismatch.markCopyUnverified();
+  // While it is still joining the lockstep, the standby's machine has no effect.
+  const couldStandbyTakeOver = isLockstepOn(vm) && host.pageNext.right !== "sole";
+  const isStop = config.mismatch === "stop" && couldStandbyTakeOver;
+  if (couldStandbyTakeOver) host.mismatch.markCopyUnverified();
   vm.lock?.comparison.diverged(where);
   if (session.kind === "open") sendStream(host, session, { kind: "mismatch", where, isStop });
   if (isStop) halt(host);
   return isStop;
 }
 
-/** The halt is persisted in both slots, so that a restarted host does not boot. */
+/** Persists the halt in both slots of the metadata page, so that a restarted host does not boot. */
 export function halt(host: HostState): void {
   if (isHalted(host)) return;
   endMove(host, "the machines differ: choose one first");

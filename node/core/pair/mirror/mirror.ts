@@ -1,6 +1,15 @@
 /**
- * The mirror between two hosts: what the active host sends, what the peer answers, and when a write
- * is complete.
+ * Synchronous replication of guest writes, like DRBD's protocol C
+ * (docs/internals/protocol/storage.md, "Mirroring"). The host calls these functions for its
+ * machine's results and for the peer's messages:
+ *
+ * - The active host queues each write for its own disk and sends it to the standby (`onWrites`).
+ * - The standby persists it (`onMirrored`) and replies `wrote` with its checksum
+ *   (`onRoundDurable`).
+ * - The active host verifies that checksum and completes the write (`onWrote`).
+ *
+ * In lockstep (Level 3) the standby's machine produces the same writes itself, so only the replies
+ * are sent. An epoch is the writes between two guest flushes.
  */
 
 import { sameBoot } from "../../identity.ts";
@@ -19,42 +28,44 @@ import { completeWrites } from "../storage/complete.ts";
 import { enqueue } from "../storage/writer.ts";
 import { sendMismatch } from "./divergence.ts";
 
-/** Incomplete epochs at most: beyond it input waits, and the next batch shares one flush. */
+/**
+ * Input waits while this many epochs are incomplete. The input that has queued up then shares a
+ * flush.
+ */
 export const EPOCHS_MAX = 8;
-/** Incomplete writes at most, for a guest that does not flush them: 16 MiB. */
+/** Input also waits at this many incomplete writes (16 MiB), for a guest that never flushes. */
 export const WRITES_MAX = 4_096;
 
-/**
- * Sends the VM's writes to the disk and the peer in parallel. In lockstep the standby makes its
- * own.
- */
+/** Sends the VM's writes to the disk and the peer in parallel. */
 export function onWrites(host: HostState, result: MachineResult): void {
   const { mirror } = host;
   if (result.writes.length > 0) mirror.guestWrote(host.now);
   const session = flowSession(host);
-  const due = result.writes.filter((write) => isMirrored(host, session, write));
+  const toSend = result.writes.filter((write) => shouldMirror(host, session, write));
   if (host.vm.kind === "running" && isLockstepOn(host.vm)) {
-    mirror.awaitPeer(due.filter((write) => !isAnswered(host, write)));
+    mirror.awaitPeer(toSend.filter((write) => !isStoredByStandby(host, write)));
   } else {
-    mirror.awaitPeer(due);
-    if (session !== null) sendWrites(host, session, due);
+    mirror.awaitPeer(toSend);
+    if (session !== null) sendWrites(host, session, toSend);
   }
   mirror.executed(result);
   if (host.disk.isGood) enqueue(host, result.writes);
   completeWrites(host);
 }
 
-function isAnswered(host: HostState, write: GuestWrite): boolean {
+/** In lockstep the standby may have stored and acknowledged a write before this machine made it. */
+function isStoredByStandby(host: HostState, write: GuestWrite): boolean {
   const outcome = host.mirror.compareWithStandby(write);
-  if (outcome === "differs") giveUpPeer(host, write.number);
+  if (outcome === "differs") excludePeer(host, write.number);
   return outcome === "stored";
 }
 
 /**
- * A standalone host mirrors only writes to blocks that its resync target already has. Once the page
- * that ends the resync is in flight it mirrors all, since they may complete after that page.
+ * A paired host mirrors every write. A standalone host mirrors only to blocks that its resync
+ * target already has. Once the metadata page that ends the resync is being written, it mirrors all
+ * writes, since they may complete after that page.
  */
-function isMirrored(host: HostState, session: OpenSession | null, write: GuestWrite): boolean {
+function shouldMirror(host: HostState, session: OpenSession | null, write: GuestWrite): boolean {
   if (host.page.right !== "sole") return true;
   if (host.pageNext.right !== "sole") {
     host.writer.markMirrored(write);
@@ -80,10 +91,10 @@ function sendWrites(host: HostState, session: OpenSession, writes: readonly Gues
 
 export function onWrote(host: HostState, body: BodyOf<"wrote">): void {
   const { mirror } = host;
-  // A later number would complete the write that differs.
+  // After a mismatch, acknowledging a later write would also complete the one that differs.
   if (isHalted(host)) return;
   const differing = mirror.firstDifference(body);
-  if (differing !== undefined) giveUpPeer(host, differing);
+  if (differing !== undefined) excludePeer(host, differing);
   else if (mirror.acknowledged(body)) completeWrites(host);
 }
 
@@ -91,13 +102,13 @@ export function onWrote(host: HostState, body: BodyOf<"wrote">): void {
  * Excludes a peer that stored different data. Resending would reorder writes to the block, and a
  * later `wrote` would complete the write unverified.
  */
-function giveUpPeer(host: HostState, number: number): void {
+function excludePeer(host: HostState, number: number): void {
   const { vm } = host;
   if (isHalted(host)) return;
   mark(host, "sums-differ");
   alert(host, "sums-differ", `write ${number} is stored differently at the peer`);
-  const isLocked = vm.kind === "running" && isLockstepOn(vm);
-  if (isLocked && sendMismatch(host, vm, `in write ${number}`)) return;
+  const isInLockstep = vm.kind === "running" && isLockstepOn(vm);
+  if (isInLockstep && sendMismatch(host, vm, `in write ${number}`)) return;
   host.mirror.storedDifferently(number);
   if (isStandalone(host)) {
     closeSession(host, "the target stored something else");
@@ -115,26 +126,26 @@ export function lastWriteAtPeer(host: HostState, peer: HelloView): number {
 }
 
 /**
- * Resends writes after `stated` in a new session. Within an epoch only a block's last version is
- * sent (P17), since a power failure could leave an older one on top.
+ * Resends writes after `lastAtPeer` in a new session. Within an epoch only a block's last version is
+ * sent (rule P17), since a power failure could leave an older one on top.
  */
-export function resend(host: HostState, session: OpenSession, stated: number): void {
+export function resend(host: HostState, session: OpenSession, lastAtPeer: number): void {
   const { mirror, vm } = host;
   if (vm.kind !== "running") return;
-  mirror.resume(stated);
+  mirror.resume(lastAtPeer);
   const newest = new Map<string, number>();
   for (const { epoch, volume, lba, number } of mirror.unacked) {
     newest.set(`${epoch}/${volume}/${lba}`, number);
   }
-  const due = mirror.unacked.filter(
+  const toSend = mirror.unacked.filter(
     ({ epoch, volume, lba, number }) => newest.get(`${epoch}/${volume}/${lba}`) === number,
   );
-  if (due.length > 0) mark(host, "writes-sent-again");
-  sendWrites(host, session, due);
+  if (toSend.length > 0) mark(host, "writes-sent-again");
+  sendWrites(host, session, toSend);
   completeWrites(host);
 }
 
-/** The standby takes a mirrored write onto its disk. */
+/** The standby queues a mirrored write for its disk. */
 export function onMirrored(host: HostState, { write, isMoreDue }: BodyOf<"write">): void {
   const session = flowSession(host);
   if (
@@ -151,7 +162,9 @@ export function onMirrored(host: HostState, { write, isMoreDue }: BodyOf<"write"
   enqueue(host, [write]);
 }
 
-/** A round of this host's copy is durable. */
+/**
+ * These writes are durable here. The active host completes them, and the standby acknowledges them.
+ */
 export function onRoundDurable(host: HostState, writes: readonly GuestWrite[]): void {
   if (writes.length === 0) return;
   if (host.vm.kind === "running") completeWrites(host);
@@ -168,7 +181,7 @@ function sendWrote(host: HostState, writes: readonly GuestWrite[]): void {
   });
 }
 
-/** Tells the peer which writes are complete, and clears idle intents (P16). */
+/** At intervals, tells the peer which writes are complete and clears idle write-intent bits. */
 export function maintainIntents(host: HostState): void {
   if (!host.mirror.takeTidyTurn(host.now)) return;
   sendCleanTo(host);

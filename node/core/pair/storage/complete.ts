@@ -1,6 +1,11 @@
 /**
- * When a write of the active host is complete, and what becomes of writes that the peer never
- * answered.
+ * Decides when a guest write is complete, so that replies which depend on it may go to clients. A
+ * write is complete once it is durable here, and either the peer has acknowledged it or the dirty
+ * map records that the peer lacks it. The host calls `completeWrites` whenever one of those
+ * changes.
+ *
+ * A redirected VM runs here on the peer's disk, because this host's disk has failed. Its writes
+ * need only the peer's acknowledgement.
  */
 
 import { mark } from "../../vm/host.ts";
@@ -9,16 +14,13 @@ import { isRedirected, isStandalone } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { RunningVm } from "../state/vm.ts";
 
-/**
- * Advances the completed writes: those durable here and not in `unacked`. A redirected VM needs
- * only the peer's copy.
- */
+/** Advances the number of the last complete write. */
 export function completeWrites(host: HostState): void {
   const { mirror, writer } = host;
   mirror.settle(isRedirected(host) ? mirror.lastWrite : writer.durable);
 }
 
-/** Every write and flush of the VM is where it must be. */
+/** Whether every write and flush of the VM is complete. */
 function isAllComplete(host: HostState): boolean {
   const { mirror } = host;
   return (
@@ -35,35 +37,36 @@ export function stopAwaitingPeer(host: HostState, upTo: number): void {
 }
 
 /**
- * A resync was interrupted. Unacknowledged writes complete once they are marked dirty. Writes not
- * yet on this disk are marked too, since no digest shows them.
+ * Call this when a resync is interrupted. Writes that the peer has not acknowledged complete once
+ * they are marked dirty. Writes that are not yet on this disk are marked too, since the next
+ * comparison of the copies would not show them.
  */
 export function markUnackedDirty(host: HostState): void {
   const { writer } = host;
   const { unacked } = host.mirror;
   if (!isStandalone(host)) return;
-  const underWay = host.dirty.addWrites([...(writer.round?.writes ?? []), ...writer.queued]);
-  if (underWay.length > 0) commit(host, underWay, { kind: "clear" });
+  const dirtyOps = host.dirty.addWrites([...(writer.round?.writes ?? []), ...writer.queued]);
+  if (dirtyOps.length > 0) commit(host, dirtyOps, { kind: "clear" });
   const last = unacked.at(-1);
   if (last === undefined) return;
   mark(host, "mirrored-writes-marked");
   commit(host, host.dirty.addWrites(unacked), { kind: "marked", upTo: last.number });
 }
 
-/** Writes up to `upTo` are durable on both hosts. */
+/** Handles the active host's message that writes up to `upTo` are durable on both hosts. */
 export function onCleanTo(host: HostState, upTo: number): void {
-  host.mirror.cleanedTo(upTo, host.shadow !== null);
-  if (host.shadow !== null) completeWrites(host);
+  const runsStandbyMachine = host.shadow !== null;
+  host.mirror.cleanedTo(upTo, runsStandbyMachine);
+  if (runsStandbyMachine) completeWrites(host);
 }
 
-/** Writes of this host that are not durable here, or for which the peer has not answered. */
+/** Whether any write is not yet durable here, or not yet acknowledged by the peer. */
 export function hasPendingWrites(host: HostState): boolean {
   return host.mirror.unacked.length > 0 || !host.writer.isIdle;
 }
 
 /**
- * Nothing is in flight that only one host has: every entry executed, every write complete, every
- * output released.
+ * Whether the VM has executed all its input, completed all its writes and released all its output.
  */
 export function isQuiescent(host: HostState, vm: RunningVm): boolean {
   return (

@@ -1,4 +1,12 @@
-/** Submits the rounds of the write queue to the disk. */
+/**
+ * Persists guest writes on this host's disk, in rounds. A round is a batch of queued writes with no
+ * guest flush between them. It takes up to two commits: first any missing bits of the write-intent
+ * log, then the blocks. Only one round is in flight, which keeps the order that the guest's flushes
+ * require.
+ *
+ * The mirror calls `enqueue` on both hosts. The host calls `onRoundCommitted` after each commit of
+ * a round, which starts the next.
+ */
 
 import type { DiskOp } from "../../disk/ops.ts";
 import { invariant } from "../../invariant.ts";
@@ -6,7 +14,7 @@ import type { GuestWrite } from "../../machine/entry.ts";
 import { commit } from "../state/commits.ts";
 import { isStandalone } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { makeRoom } from "./bitmaps.ts";
+import { evictIntentsIfFull } from "./bitmaps.ts";
 
 export function enqueue(host: HostState, writes: readonly GuestWrite[]): void {
   host.writer.add(writes);
@@ -14,7 +22,7 @@ export function enqueue(host: HostState, writes: readonly GuestWrite[]): void {
   startRoundIfDue(host);
 }
 
-/** A new boot counts its writes from 1. */
+/** Call this before a new boot, which numbers its writes from 1. */
 export function resetWriteNumbers(host: HostState): void {
   const { writer } = host;
   invariant(writer.isIdle, "a boot begins with no write of an older one under way");
@@ -24,30 +32,36 @@ export function resetWriteNumbers(host: HostState): void {
   host.intents.forgetNumbers(isStandalone(host));
 }
 
-/** Intent bits are durable before their blocks are written (P1). */
+/**
+ * A block is written only after its intent bit is durable, so a crash leaves no unmarked
+ * difference.
+ */
 export function startRoundIfDue(host: HostState): void {
   const { writer } = host;
   if (writer.round !== null || writer.isIdle || writer.isHeld || !host.disk.isGood) return;
   if (host.isMoreDue || isEpochPartial(host)) return;
   const writes = writer.takeRound();
-  const cold = host.intents.register(writes, host.now);
-  if (cold.length === 0) {
-    startData(host, writes);
+  const intentOps = host.intents.register(writes, host.now);
+  if (intentOps.length === 0) {
+    commitBlocks(host, writes);
     return;
   }
-  const ops = [...makeRoom(host), ...cold];
+  const ops = [...evictIntentsIfFull(host), ...intentOps];
   const token = commit(host, ops, { kind: "round" });
   writer.submitted({ phase: "intents", token, writes });
 }
 
-/** Waits for the rest of an epoch to save a flush, but not so long that the peer times out. */
+/**
+ * An epoch is the writes between two guest flushes. The standby waits for the rest of one to save a
+ * flush, but not so long that the active host times out.
+ */
 function isEpochPartial({ writer, session, now, config }: HostState): boolean {
   return (
     session.kind === "open" && writer.isEpochPartial(session.id, config.timing.silence / 4, now)
   );
 }
 
-function startData(host: HostState, writes: readonly GuestWrite[]): void {
+function commitBlocks(host: HostState, writes: readonly GuestWrite[]): void {
   const { writer, checksums } = host;
   const boot = host.pageNext.vmBoot;
   invariant(boot !== null, "a copy knows the boot whose writes it takes");
@@ -70,11 +84,11 @@ function dirtyOps(host: HostState, writes: readonly GuestWrite[]): readonly Disk
   return host.dirty.addWrites(host.writer.unmirrored(writes));
 }
 
-/** A commit of the round in flight ended. Returns the writes that are now durable. */
+/** Returns the writes that are now durable: none after the commit of the intent bits. */
 export function onRoundCommitted(host: HostState, token: number): readonly GuestWrite[] {
   const { phase, writes } = host.writer.committed(token);
   if (phase === "intents") {
-    startData(host, writes);
+    commitBlocks(host, writes);
     return [];
   }
   startRoundIfDue(host);

@@ -6,14 +6,14 @@ import { SECTOR_SIZE } from "../../../../node/core/units.ts";
 await t.test("a corrupt bitmap sector is rewritten once, with all its bits set", (t) => {
   const stored = new Uint8Array(2 * SECTOR_SIZE);
   stored[SECTOR_SIZE - 1] = 1;
-  const touched = openBitmap(crc32, stored, 5_000).takeTouched();
+  const changed = openBitmap(crc32, stored, 5_000).takeChanged();
   t.same(
-    touched.map(({ offset }) => offset),
+    changed.map(({ offset }) => offset),
     [0],
   );
-  for (const { offset, bytes } of touched) stored.set(bytes, offset);
+  for (const { offset, bytes } of changed) stored.set(bytes, offset);
   const again = openBitmap(crc32, stored, 5_000);
-  t.same(again.takeTouched(), []);
+  t.same(again.takeChanged(), []);
   t.equal(again.indices().size, 8 * 504);
   t.end();
 });

@@ -117,7 +117,10 @@ export class TestSite {
     if (frame === null) return;
     const parsed = parseWanFrame(encodeDr(frame));
     if (!parsed.ok) throw new Error(parsed.why);
-    const link = this.wan.take({ kind: "wan", what: "frame", conn, frame: parsed.value }, this.now);
+    const link = this.wan.onEvent(
+      { kind: "wan", what: "frame", conn, frame: parsed.value },
+      this.now,
+    );
     if (link !== null && !this.site.onMessage(link, parsed.value)) this.wan.close(link);
   }
 }
@@ -139,8 +142,8 @@ export class Sites {
       if (both.every(({ wan }) => wan.links.has(this.#conn))) continue;
       this.#conn += 1;
       for (const { wan, now } of both) {
-        wan.take({ kind: "wan", what: "down", conn: this.#conn - 1 }, now);
-        wan.take({ kind: "wan", what: "up", conn: this.#conn }, now);
+        wan.onEvent({ kind: "wan", what: "down", conn: this.#conn - 1 }, now);
+        wan.onEvent({ kind: "wan", what: "up", conn: this.#conn }, now);
       }
     }
     return this;

@@ -55,7 +55,7 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/disk/store.ts",
-        find: "turnOf(disk.layout.page, disk.pageSequence)",
+        find: "slotOffset(disk.layout.page, disk.pageSequence)",
         replace: "disk.layout.page[0]",
       },
     ],
@@ -71,7 +71,7 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
       },
       {
         file: "node/core/disk/verify.ts",
-        find: "(isSuspect(lba) ? torn : corrupt).push",
+        find: "(mayBeTorn(lba) ? torn : corrupt).push",
         replace: "corrupt.push",
       },
     ],

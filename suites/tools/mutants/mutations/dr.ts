@@ -23,8 +23,8 @@ export const DR_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/dr/receiver.ts",
-        find: 'this.isFinal ||= end === "final";',
-        replace: "this.isFinal ||= this.#hasAskedRelease;",
+        find: 'this.hasAllWrites ||= end === "final";',
+        replace: "this.hasAllWrites ||= this.#hasRequestedRelease;",
       },
     ],
   },

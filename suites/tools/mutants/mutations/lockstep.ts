@@ -59,8 +59,8 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: MIRROR,
-        find: "    mirror.awaitPeer(due.filter((write) => !isAnswered(host, write)));\n",
-        replace: "    for (const write of due) isAnswered(host, write);\n",
+        find: "    mirror.awaitPeer(toSend.filter((write) => !isStoredByStandby(host, write)));\n",
+        replace: "    for (const write of toSend) isStoredByStandby(host, write);\n",
       },
     ],
   },

@@ -92,7 +92,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
       {
         file: WRITER,
         find: '  const token = commit(host, ops, { kind: "round" });\n  writer.submitted({ phase: "intents", token, writes });\n',
-        replace: '  commit(host, ops, { kind: "clear" });\n  startData(host, writes);\n',
+        replace: '  commit(host, ops, { kind: "clear" });\n  commitBlocks(host, writes);\n',
       },
     ],
   },

@@ -26,9 +26,9 @@ export const QUORUM_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: SERVICE,
-        find: 'return [change(state, asked, "grant", granted)];',
+        find: 'return [persistChange(state, request, "grant", granted)];',
         replace:
-          'return [send(asked, { kind: "grant", record: granted }), change(state, asked, "grant", granted)];',
+          'return [reply(request, { kind: "grant", record: granted }), persistChange(state, request, "grant", granted)];',
       },
     ],
   },

@@ -1,27 +1,28 @@
 /**
- * The checksum table (docs/internals/protocol/disk-format.md, "Checksum table"). It is stored apart
- * from the blocks, so that lost and misdirected writes are detected.
+ * A volume's table of block checksums (docs/internals/protocol/disk-format.md, "Checksum table").
+ * It is stored apart from the blocks, so that lost and misdirected writes are detected. The store
+ * calls `set` for each block that it writes, and then writes the sectors that `takeChanged`
+ * returns. Readers verify a block against `entryOf`.
  */
 import type { VolumeId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
 import { type Lba, SECTOR_SIZE } from "../units.ts";
-import { type TouchedSector, takeAscending } from "./bitmap.ts";
-import { differingSectors } from "./sectors.ts";
+import { type ChangedSector, differingSectors, takeAscending } from "./sectors.ts";
 import { type Crc32, type DiskReader, isBlank, viewOf } from "./slots.ts";
 
-/** Bytes per entry. */
-export const SUM_SIZE = 16;
-const SUMMED_SIZE = 12;
-const WRITTEN = 1;
+/** An entry holds the block's checksum, address and volume, a flag, and a CRC-32 of those. */
+export const ENTRY_SIZE = 16;
+const CRC_OFFSET = 12;
+const WRITTEN_FLAG = 1;
 
 /** Scratch space for one entry. Creating views costs more than checking it. */
-const entryBytes = new Uint8Array(SUM_SIZE);
+const entryBytes = new Uint8Array(ENTRY_SIZE);
 const entryView = viewOf(entryBytes);
-const summedBytes = entryBytes.subarray(0, SUMMED_SIZE);
+const crcInput = entryBytes.subarray(0, CRC_OFFSET);
 
 /** Entries that are read and held together: 64 KiB. */
 const CHUNK_BLOCKS = 4_096;
-const CHUNK_SIZE = CHUNK_BLOCKS * SUM_SIZE;
+const CHUNK_SIZE = CHUNK_BLOCKS * ENTRY_SIZE;
 const EMPTY_CHUNK = new Uint8Array(CHUNK_SIZE);
 
 /** A table's volume, its number of entries and its offset on the disk. */
@@ -37,8 +38,8 @@ export type WrittenEntry =
   { readonly kind: "bad" } | { readonly kind: "written"; readonly sum: number };
 
 /** Bytes of a table, up to the end of its last sector. */
-function sumTableSize(blocks: number): number {
-  return Math.ceil((blocks * SUM_SIZE) / SECTOR_SIZE) * SECTOR_SIZE;
+function tableSize(blocks: number): number {
+  return Math.ceil((blocks * ENTRY_SIZE) / SECTOR_SIZE) * SECTOR_SIZE;
 }
 
 /**
@@ -46,20 +47,20 @@ function sumTableSize(blocks: number): number {
  * open, the table in memory is authoritative: an entry that is erased on the disk would otherwise
  * pass for a block that was never written.
  */
-export class SumTable {
+export class ChecksumTable {
   readonly #reader: DiskReader;
   readonly #place: TablePlace;
   readonly #size: number;
   /** Undefined for a chunk without entries. */
   readonly #chunks: (DataView | undefined)[] = [];
   /** Sectors that the disk lacks, by index. */
-  readonly #touched = new Set<number>();
+  readonly #changed = new Set<number>();
   #writtenCount = 0;
 
   constructor(reader: DiskReader, place: TablePlace) {
     this.#reader = reader;
     this.#place = place;
-    this.#size = sumTableSize(place.blocks);
+    this.#size = tableSize(place.blocks);
     for (let offset = 0; offset < this.#size; offset += CHUNK_SIZE) {
       const bytes = reader.read(place.sums + offset, Math.min(CHUNK_SIZE, this.#size - offset));
       this.#chunks.push(isBlank(bytes) ? undefined : viewOf(bytes));
@@ -69,13 +70,13 @@ export class SumTable {
 
   /** The checksum in a block's entry, intact or not. Null if the block was never written. */
   sumOf(lba: Lba): number | null {
-    return sumIn(this.#chunks[Math.floor(lba / CHUNK_BLOCKS)], lba);
+    return checksumIn(this.#chunks[Math.floor(lba / CHUNK_BLOCKS)], lba);
   }
 
   /** Null if the block was never written. */
   entryOf(lba: Lba): WrittenEntry | null {
     if (this.sumOf(lba) === null) return null;
-    const bytes = this.#bytesAt(lba * SUM_SIZE, SUM_SIZE);
+    const bytes = this.#bytesAt(lba * ENTRY_SIZE, ENTRY_SIZE);
     return decodeEntry(this.#reader.crc32, bytes, this.#place.volume, lba);
   }
 
@@ -86,7 +87,7 @@ export class SumTable {
       if (chunk === undefined) continue;
       const chunkEnd = Math.min(end, (index + 1) * CHUNK_BLOCKS);
       for (let lba = Math.max(first, index * CHUNK_BLOCKS); lba < chunkEnd; lba += 1)
-        if (sumIn(chunk, lba) !== null) yield lba;
+        if (checksumIn(chunk, lba) !== null) yield lba;
     }
   }
 
@@ -99,16 +100,16 @@ export class SumTable {
     const { blocks, volume } = this.#place;
     invariant(Number.isInteger(lba) && lba >= 0 && lba < blocks, "a block lies in its volume");
     if (this.sumOf(lba) === null) this.#writtenCount += 1;
-    const offset = lba * SUM_SIZE;
+    const offset = lba * ENTRY_SIZE;
     const chunk = this.#chunkAt(offset);
     const start = offset % CHUNK_SIZE;
     chunk.setUint32(start, sum, true);
     chunk.setUint32(start + 4, lba, true);
     chunk.setUint16(start + 8, volume, true);
-    chunk.setUint16(start + 10, WRITTEN, true);
-    const crc = this.#reader.crc32(this.#bytesAt(offset, SUMMED_SIZE));
-    chunk.setUint32(start + SUMMED_SIZE, crc, true);
-    this.#touched.add(Math.floor(offset / SECTOR_SIZE));
+    chunk.setUint16(start + 10, WRITTEN_FLAG, true);
+    const crc = this.#reader.crc32(this.#bytesAt(offset, CRC_OFFSET));
+    chunk.setUint32(start + CRC_OFFSET, crc, true);
+    this.#changed.add(Math.floor(offset / SECTOR_SIZE));
   }
 
   /**
@@ -118,8 +119,8 @@ export class SumTable {
    * @returns false if a sector differs
    */
   verify(first: Lba, end: Lba): boolean {
-    const endOffset = sumTableSize(end);
-    let offset = Math.floor((first * SUM_SIZE) / SECTOR_SIZE) * SECTOR_SIZE;
+    const endOffset = tableSize(end);
+    let offset = Math.floor((first * ENTRY_SIZE) / SECTOR_SIZE) * SECTOR_SIZE;
     let isIntact = true;
     while (offset < endOffset) {
       const length = Math.min(CHUNK_SIZE - (offset % CHUNK_SIZE), endOffset - offset);
@@ -127,7 +128,7 @@ export class SumTable {
       const isUnwritten = this.#chunks[Math.floor(offset / CHUNK_SIZE)] === undefined;
       const expected = isUnwritten ? EMPTY_CHUNK : this.#bytesAt(offset, length);
       for (const start of differingSectors(stored, expected)) {
-        this.#touched.add((offset + start) / SECTOR_SIZE);
+        this.#changed.add((offset + start) / SECTOR_SIZE);
         isIntact = false;
       }
       offset += length;
@@ -136,8 +137,8 @@ export class SumTable {
   }
 
   /** Sectors changed since the last call, ascending. */
-  takeTouched(): readonly TouchedSector[] {
-    return takeAscending(this.#touched).map((sector) => {
+  takeChanged(): readonly ChangedSector[] {
+    return takeAscending(this.#changed).map((sector) => {
       const offset = sector * SECTOR_SIZE;
       return { offset, bytes: this.#bytesAt(offset, SECTOR_SIZE) };
     });
@@ -156,12 +157,12 @@ export class SumTable {
   }
 }
 
-function sumIn(chunk: DataView | undefined, lba: Lba): number | null {
+function checksumIn(chunk: DataView | undefined, lba: Lba): number | null {
   if (chunk === undefined) return null;
-  const at = (lba % CHUNK_BLOCKS) * SUM_SIZE;
-  const sum = chunk.getUint32(at, true);
+  const start = (lba % CHUNK_BLOCKS) * ENTRY_SIZE;
+  const sum = chunk.getUint32(start, true);
   const rest =
-    chunk.getUint32(at + 4) | chunk.getUint32(at + 8) | chunk.getUint32(at + SUMMED_SIZE);
+    chunk.getUint32(start + 4) | chunk.getUint32(start + 8) | chunk.getUint32(start + CRC_OFFSET);
   return (sum | rest) === 0 ? null : sum;
 }
 
@@ -171,7 +172,7 @@ function decodeEntry(crc32: Crc32, bytes: Uint8Array, volume: VolumeId, lba: Lba
   const sum = entryView.getUint32(0, true);
   const address = entryView.getUint32(4, true);
   const volumeAndFlags = entryView.getUint32(8, true);
-  const crc = entryView.getUint32(SUMMED_SIZE, true);
-  const isOwn = address === lba && volumeAndFlags === (volume | (WRITTEN << 16));
-  return isOwn && crc === crc32(summedBytes) ? { kind: "written", sum } : { kind: "bad" };
+  const crc = entryView.getUint32(CRC_OFFSET, true);
+  const isOwn = address === lba && volumeAndFlags === (volume | (WRITTEN_FLAG << 16));
+  return isOwn && crc === crc32(crcInput) ? { kind: "written", sum } : { kind: "bad" };
 }

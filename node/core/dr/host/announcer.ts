@@ -1,0 +1,45 @@
+/**
+ * Controls whether the switches send clients to this host. A host announces its VM to each switch
+ * when the machine starts. On a replica the machine runs with its guest powered off, and must
+ * attract no clients.
+ *
+ * dr-host.ts therefore passes the core's announcements to `announce`, and the site's state to
+ * `setEpoch`. Announcements go out only while the site is active. They carry its epoch, so that a
+ * switch follows the latest promotion.
+ */
+import type { HostEffect } from "../../pair/contract/contract.ts";
+import type { Announcement } from "../../switch/frames.ts";
+
+type SwitchEffect = Extract<HostEffect, { readonly kind: "send-switch" }>;
+
+export class Announcer {
+  readonly #emit: (effect: HostEffect) => void;
+  /** The latest announcement for each switch. */
+  readonly #latest = new Map<string, readonly [SwitchEffect, Announcement]>();
+  #epoch: number | null = null;
+
+  constructor(emit: (effect: HostEffect) => void) {
+    this.#emit = emit;
+  }
+
+  announce(effect: SwitchEffect, announcement: Announcement): void {
+    this.#latest.set(effect.switch, [effect, announcement]);
+    const epoch = this.#epoch;
+    if (epoch === null) return;
+    this.#emit({
+      ...effect,
+      frame: { kind: "announce", announcement: { ...announcement, epoch } },
+    });
+  }
+
+  /** @param epoch null while the site is not active */
+  setEpoch(epoch: number | null): void {
+    if (epoch === this.#epoch) return;
+    this.#epoch = epoch;
+    for (const [effect, announcement] of this.#latest.values()) {
+      const { vm, vmBoot } = announcement;
+      if (epoch !== null) this.announce(effect, announcement);
+      else this.#emit({ ...effect, frame: { kind: "withdraw", vm, vmBoot, isLost: false } });
+    }
+  }
+}
