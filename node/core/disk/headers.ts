@@ -8,7 +8,8 @@ import type { DiskBytes } from "./format.ts";
 import { SUPERBLOCK_SIZE, type VmLayout } from "./layout.ts";
 import { differingSectors } from "./sectors.ts";
 
-export type HeaderName = "superblock" | "metadata page" | "applied record";
+export const HEADER_NAMES = ["superblock", "metadata page", "applied record"] as const;
+export type HeaderName = (typeof HEADER_NAMES)[number];
 
 interface Header {
   readonly name: HeaderName;

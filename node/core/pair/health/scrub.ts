@@ -6,6 +6,7 @@
  * throughout.
  */
 
+import { HEADER_NAMES } from "../../disk/headers.ts";
 import type { Scrubbed } from "../../disk/scrub.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCK_SIZE, type Milliseconds } from "../../units.ts";
@@ -45,10 +46,11 @@ export function diskChecked(host: HostState, { result }: EventOf<"disk-checked">
     return;
   }
   const { damagedMetadata } = result;
-  // A disk that keeps returning wrong metadata is given up like an unreadable one.
-  const [damaged] = damagedMetadata;
-  disk.readBack(damaged === undefined ? null : `the ${damaged} reads back wrong`);
-  if (damaged !== undefined) restoreMetadata(host, damagedMetadata);
+  // Headers are verified in every round, so one that stays wrong shows a disk that loses writes.
+  // Other damage may span many slices of a disk that works.
+  const header = damagedMetadata.find((name) => HEADER_NAMES.some((known) => known === name));
+  disk.readBack(header === undefined ? null : `the ${header} reads back wrong`);
+  if (damagedMetadata.length > 0) restoreMetadata(host, damagedMetadata);
   // While either disk is slow, the hosts compare current flush times (rule P35).
   const needsMeasurement = disk.lateFor > 0 || peerFlushMs(host) > 0;
   const isTestWriteDue =

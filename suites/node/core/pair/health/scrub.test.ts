@@ -3,6 +3,9 @@
  * write even if the peer's disk is lost afterwards. The tests simulate a pair with host a active.
  */
 import t from "tap";
+import type { MetadataName } from "../../../../../node/core/disk/scrub.ts";
+import { checkDisk, diskChecked } from "../../../../../node/core/pair/health/scrub.ts";
+import { newHost } from "../../support/host-state.ts";
 import { run } from "./run.ts";
 
 /** Early blocks, which the guest does not write again during a test. */
@@ -88,3 +91,15 @@ await t.test(
     t.same(await stallsOf([], { resyncKBps: 1 }), []);
   },
 );
+
+await t.test("only a damaged header counts towards taking the disk out of service", async (t) => {
+  const readErrorAfter = (damaged: MetadataName): string | null => {
+    const host = newHost();
+    checkDisk(host);
+    const result = { next: 0, corrupt: [], damagedMetadata: [damaged] };
+    diskChecked(host, { kind: "disk-checked", result, now: 0, wallMs: 0 });
+    return host.disk.readError;
+  };
+  t.equal(readErrorAfter("metadata page"), "the metadata page reads back wrong");
+  t.equal(readErrorAfter("checksum table"), null);
+});
