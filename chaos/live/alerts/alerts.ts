@@ -115,7 +115,9 @@ function detailsOf(findings: readonly Finding[], vmCount: number): readonly stri
 }
 
 /** The decision that is left to the operator, if there is one. */
-function stepFor({ name, host, detail = "", vm }: Finding, vmFlag: string): string | null {
+function stepFor(finding: Finding, vmFlag: string): string | null {
+  const { name, host, detail = "", vm } = finding;
+  if (finding.isFull === true) return finding.hint ?? null;
   if (name !== "redundancy") return null;
   const derived = vm.hosts.find((view) => view.host === host)?.derived;
   if (derived === "split-brain" || derived === "stopped") {

@@ -69,18 +69,20 @@ await t.test("a host that has ceded says why it cannot serve, and what to run", 
 });
 
 await t.test("full disks ask for space, and failed disks for no forced boot", async (t) => {
-  const hintsAfter = async (code: "ENOSPC" | "EIO") => {
+  const hintsAfter = async (code: "ENOSPC" | "EIO", cure: string | null = null) => {
     const { rig, wait } = await idlePair();
     for (const host of ["a", "b"])
       await rig.brokenDisks.set(host, { kind: "error", on: ["write"], code });
     await wait(5);
     const vm = { vm: "vm1", level: 2, active: null, redundant: false, resyncPercent: null };
     const vms = [{ ...vm, clients: [], hosts: rig.hosts(), health: healthOf(rig, "/srv/disks") }];
-    return healthAlerts({ vms }, null).map(({ hint }) => hint);
+    return healthAlerts({ vms }, cure).map(({ hint }) => hint);
   };
   const full = await hintsAfter("ENOSPC");
   t.match(full, [/^Free space in \/srv\/disks\./, /^Free space in \/srv\/disks\./]);
   t.notMatch(full.join(" "), /replace|force-boot/);
+  const [besideOtherFaults] = await hintsAfter("ENOSPC", "Run `faultline heal`.");
+  t.match(besideOtherFaults, /^Run `faultline heal`\. Free space in /);
   const failed = await hintsAfter("EIO");
   t.match(failed[0], /^Repair or replace the disk/);
   t.notMatch(failed.join(" "), /Free space|force-boot/);

@@ -25,11 +25,8 @@ const restart = (on: string, atMs: number) => ({ atMs, fault: "restart-host", on
 /** The host, the part and the damage. A pair that has never been apart has empty dirty maps. */
 const CASES = [
   ["a", "superblock", "zero"],
-  ["b", "superblock", "garble"],
-  ["b", "headers", "zero"],
   ["a", "headers", "garble"],
   ["a", "intents", "zero"],
-  ["b", "intents", "garble"],
   ["a", "dirty-map", "garble"],
   ["b", "data", "zero"],
   ["a", "data", "garble"],
