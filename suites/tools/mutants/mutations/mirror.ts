@@ -70,7 +70,8 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
       {
         file: "node/core/vm/output.ts",
         find: "    vm.held = firstBlocked === -1 ? [] : vm.held.slice(firstBlocked);\n",
-        replace: "    vm.held = vm.held.filter((one) => firstBlocked >= 0 && !releasable.includes(one));\n",
+        replace:
+          "    vm.held = vm.held.filter((one) => firstBlocked >= 0 && !releasable.includes(one));\n",
       },
     ],
   },
