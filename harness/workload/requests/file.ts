@@ -6,6 +6,7 @@ import { basename, dirname } from "node:path";
 import { distance } from "fastest-levenshtein";
 import { MIB, readTextSync } from "../../support/input/text-file.ts";
 import { addSecret } from "../../support/secrets.ts";
+import { credentialsIn } from "./credentials.ts";
 import { Environments } from "./environments.ts";
 import { type Line, mistake } from "./mistake.ts";
 import { compileRequest, type Request, urlOf } from "./request.ts";
@@ -72,6 +73,7 @@ export function parseRequestFile(text: string, path: string, env: Sources["env"]
     if (part.from === "environment" && !origins.some((origin) => origin.text.includes(part.text)))
       addSecret(part.text);
   }
+  for (const credential of sent.flatMap(credentialsIn)) addSecret(credential);
   const isListing = read !== undefined && !uses(read, "id") && !uses(read, "write");
   const notes = [noteOn(ignored), environments.note ?? [], sent.flatMap((used) => used.notes)];
   return { setup, write, read, isListing, origins, notes: notes.flat() };

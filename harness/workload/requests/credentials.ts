@@ -1,0 +1,58 @@
+/**
+ * Finds the passwords and tokens that a request file spells out. An application may repeat them in
+ * an error or in its log, which findings quote.
+ */
+import { unescape as decoded } from "node:querystring";
+import type { Request } from "./request.ts";
+import type { Template } from "./variables.ts";
+
+/** Stands for a part that differs from one request to the next, such as `{{id}}`. */
+const VARYING = "\0";
+/** A plain `key` is usually a record's name, and `author` is no login. */
+const SECRET_NAME =
+  /pass(word|wd|phrase|code)?$|pwd|secret|token|credential|(api|access|private)[-_]?key|auth(orization)?$|signature|session/i;
+/** `name=value` of a query or a form, `"name": "value"` of JSON or GraphQL, and `<name>value`. */
+const FIELDS = [
+  /(?<![\w.[\]-])([\w.[\]-]+)=([^&\s]+)/g,
+  /(?<![\w.-])([\w.-]+)\\?"?\s*:\s*\\?"((?:[^"\\]|\\[^"])+)/g,
+  /<([\w:-]+)>([^<]+)/g,
+];
+
+/** Hiding such a word everywhere would garble logs, and so reveal it. */
+const COMMON = /^(true|false|null|none|admin|root|user|test|pass(word)?|secret|token)$/i;
+
+export function credentialsIn({ url, headers, body }: Request): readonly string[] {
+  const address = textOf(url);
+  const found = [
+    /\/\/[^/:@]*:([^/@]+)@/.exec(address)?.[1] ?? [],
+    headers.flatMap(([name, value]) => inHeader(name, textOf(value).trim())),
+    inFields(address),
+    inFields(textOf(body)),
+  ].flat();
+  const constant = found.filter((value) => !value.includes(VARYING) && !COMMON.test(value));
+  return [...new Set(constant.flatMap((value) => [value, decoded(value.replaceAll("+", " "))]))];
+}
+
+function textOf(template: Template): string {
+  return template
+    .map((part) => (part.from === "file" || part.from === "environment" ? part.text : VARYING))
+    .join("");
+}
+
+function inHeader(name: string, value: string): readonly string[] {
+  if (name === "cookie") return [...value.matchAll(/=([^;]+)/g)].flatMap((match) => match[1] ?? []);
+  if (!SECRET_NAME.test(name)) return [];
+  const [, scheme, rest = value] = /^([a-z]+) +(.+)/i.exec(value) ?? [];
+  if (scheme?.toLowerCase() !== "basic") return [rest];
+  // The editors take `user:password`, `user password` and the encoded form.
+  const isEncoded = !/[ :]/.test(rest);
+  const login = isEncoded ? Buffer.from(rest, "base64").toString() : rest;
+  return [rest, /[ :](.*)/.exec(login)?.[1] ?? []].flat();
+}
+
+function inFields(text: string): readonly string[] {
+  const fields = FIELDS.flatMap((pattern) => [...text.matchAll(pattern)]);
+  return fields.flatMap(([, name = "", value = ""]) =>
+    SECRET_NAME.test(name.replace(/\]$/, "")) ? value : [],
+  );
+}
