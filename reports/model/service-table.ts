@@ -74,8 +74,10 @@ function bySeverity(left: VerdictDocument, right: VerdictDocument): number {
 
 function damageOf(run: VerdictDocument): string {
   const { acknowledged } = run.lost;
+  const isStalled = run.checks.some((check) => codeOf(check) === "writes-stalled");
+  const fate = isStalled ? "missing, and new ones no longer appear" : "lost";
   const parts = [
-    ...(acknowledged > 0 ? [`${counted(acknowledged, "acknowledged write")} lost`] : []),
+    ...(acknowledged > 0 ? [`${counted(acknowledged, "acknowledged write")} ${fate}`] : []),
     ...(recoveredOf(run) === "no" ? ["did not recover"] : []),
     ...(recoveredOf(run) === "late" ? ["recovered late"] : []),
   ];

@@ -54,7 +54,8 @@ function groupsOf(writes: readonly AcknowledgedWrite[]): readonly AcknowledgedWr
 }
 
 /** The loss outlasts every fault and has no end, as when a worker never resumes. */
-function hasStoppedStoring({ faults, to, keptAfter }: Loss): boolean {
+function hasStoppedStoring({ faults, lost, to, keptAfter }: Loss): boolean {
+  if (lost.some(({ outcome }) => outcome.kind === "lost" && outcome.isStalled)) return true;
   return keptAfter === Infinity && faults.every(({ until }) => until < to);
 }
 

@@ -20,6 +20,7 @@ const OUTCOMES = {
   starved: [{ name: "recovery", verdict: "unknown", why: "the service did not recover" }],
   unproven: [{ name: "faults", verdict: "unknown", why: "no delay was observed" }],
   cold: [{ name: "baseline", verdict: "unknown", why: "too few probes succeeded" }],
+  stalled: [{ name: "durability", verdict: "fail", code: "writes-stalled", why: "" }],
   broken: [],
 } as const satisfies Record<string, readonly CheckResult[]>;
 type Outcome = keyof typeof OUTCOMES;
@@ -33,7 +34,7 @@ function verdictOf(scenario: string, outcome: Outcome): VerdictDocument {
     ...{ schema: 1, scenario, seed: 1, bed: "containers", level: 0, proxy: "", commit: "c" },
     verdict: outcome === "broken" ? outcome : (checks[0]?.verdict ?? "pass"),
     checks: [...checks, { name: "convergence", verdict: "pass", why: "" }],
-    lost: { acknowledged: outcome === "lost" ? 270 : 0, oldestMs: null },
+    lost: { acknowledged: outcome === "lost" || outcome === "stalled" ? 270 : 0, oldestMs: null },
     system: { name: "shop", calls, failures: [{ status: "502", count: 1_118 }] },
     ...(outcome === "pass" ? { tested } : {}),
     ...(outcome === "starved" ? { starved: "the machine was starved" } : {}),
@@ -113,6 +114,14 @@ await t.test("a loss that the repeat does not show stays in its cell", async (t)
   }
   const twice = await run({ "crash/a": ["pass"], "cut/a": ["lost", "lost"] });
   t.notMatch(renderSummary(twice, SCREEN), "intermittent");
+});
+
+await t.test("writes that no longer appear are not called lost", async (t) => {
+  const text = renderSummary(await run({ "crash/a": ["stalled"] }), SCREEN);
+  t.match(
+    text,
+    /^FAIL {2}crash\/a: 270 acknowledged writes missing, and new ones no longer appear/,
+  );
 });
 
 await t.test("a cell that broke on a used stack keeps the table from passing", async (t) => {
