@@ -122,7 +122,8 @@ export function startTimetable(
   const due = (): Micros => from + Math.round(next * periodUs);
   const wake = (): void => {
     if (isStopped) return;
-    const [at, first] = [clock.now(), next];
+    const at = clock.now();
+    const first = next;
     late?.(at - due());
     while (due() <= at) next += 1;
     clock.after(due() - at, wake);

@@ -122,7 +122,8 @@ class RecordedSlot implements Slot {
 
   #end(ending: Ending): void {
     const book = this.#book;
-    const [underWay, process] = [this.#underWay, this.#process];
+    const underWay = this.#underWay;
+    const process = this.#process;
     invariant(underWay !== null && process !== null, "only what was begun ends");
     const { op, choice, ended } = underWay;
     this.#underWay = null;

@@ -28,11 +28,13 @@ function lateTimers(
   recovery: readonly Recovery[],
   until: Micros | null,
 ): string | null {
-  const [from, to] = [phaseStart(lines, "calm") ?? 0, until ?? Number.POSITIVE_INFINITY];
+  const from = phaseStart(lines, "calm") ?? 0;
+  const to = until ?? Number.POSITIVE_INFINITY;
   const lags = lines.flatMap((line) =>
     line.type === "lag" && line.at >= from && line.at <= to ? line.lagUs / 1_000 : [],
   );
-  const [usual, worst] = [percentile(lags, 0.9), percentile(lags, 1)];
+  const usual = percentile(lags, 0.9);
+  const worst = percentile(lags, 1);
   if (usual === null || worst === null) return null;
   // A resolution that no timer's lateness explains comes from a slow probe.
   const isCoarse = recovery.some(
@@ -46,7 +48,8 @@ function lateTimers(
 
 /** The probe keeps its rate, so a system that serves fewer requests than that builds up a queue. */
 function queuedProbes(lines: readonly HistoryLine[]): string | null {
-  const [baselineAt, faultAt] = [phaseStart(lines, "calm") ?? 0, phaseStart(lines, "fault") ?? 0];
+  const baselineAt = phaseStart(lines, "calm") ?? 0;
+  const faultAt = phaseStart(lines, "fault") ?? 0;
   const sites = new Map<string | undefined, { fastestMs: number; readonly waitsMs: number[] }>();
   const sent = new Map<number, { readonly at: Micros; readonly site?: string | undefined }>();
   let timeouts = 0;

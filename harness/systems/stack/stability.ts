@@ -38,7 +38,7 @@ export function healthAllowanceMs({ nodes }: Pick<Stack, "nodes">): number {
     const retries = Number(check["retries"]) || HEALTH.retries;
     return (composeMs(check["start_period"]) ?? 0) + retries * intervalMs;
   };
-  return Math.ceil(Math.max(0, ...nodes.map((it) => (it.isJob ? 0 : allowed(it.config)))));
+  return Math.ceil(Math.max(0, ...nodes.map(({ isJob, config }) => (isJob ? 0 : allowed(config)))));
 }
 
 /** Waits until each service that started during the run has stayed up, or keeps crashing. */
@@ -50,21 +50,25 @@ export async function watchStability(
   const stableMs = Number(options?.["stableMs"] ?? STABLE_MS);
   const { all } = bed.containers;
   const looping = new Set<Container>();
-  const isSettled = (it: Container): boolean => {
-    if (!it.isRunning && it.crashesSinceFault >= LOOP_CRASHES) looping.add(it);
-    if (it.isRunning) return performance.now() - (it.restartedAt ?? -stableMs) >= stableMs;
-    return it.isKilled || it.isFinished || !it.isRestarted;
+  const isSettled = (container: Container): boolean => {
+    if (!container.isRunning && container.crashesSinceFault >= LOOP_CRASHES) looping.add(container);
+    if (container.isRunning)
+      return performance.now() - (container.restartedAt ?? -stableMs) >= stableMs;
+    return container.isKilled || container.isFinished || !container.isRestarted;
   };
-  const open = (): readonly Container[] => all.filter((it) => !isSettled(it) && !looping.has(it));
+  const open = (): readonly Container[] =>
+    all.filter((container) => !isSettled(container) && !looping.has(container));
   const deadline = bed.now() + 1_000 * (LOOP_CRASHES * stableMs + BACK_OFF_MS);
   await bed.waitFor(() => open().length === 0 || signal?.aborted === true, deadline);
   const isCutShort = signal?.aborted === true && open().length > 0;
-  const crashing = [...looping, ...(isCutShort ? [] : open())].map((it) => ({
-    service: it.node.name,
-    crashes: it.crashesSinceFault,
-    status: it.status,
+  const crashing = [...looping, ...(isCutShort ? [] : open())].map((container) => ({
+    service: container.node.name,
+    crashes: container.crashesSinceFault,
+    status: container.status,
   }));
-  const restarted = all.flatMap((it) => (it.restartedAt === null ? [] : it.node.name));
+  const restarted = all.flatMap((container) =>
+    container.restartedAt === null ? [] : container.node.name,
+  );
   if (restarted.length + crashing.length > 0)
     bed.report("stability", { stableMs, restarted, crashing, isCutShort });
 }
@@ -72,15 +76,18 @@ export async function watchStability(
 /** Empty if no service restarted. */
 export function checkStability(events: readonly RunEvent[]): readonly CheckResult[] {
   const name = "stability";
-  return eventsNamed(events, name).map(({ stableMs = 0, restarted = [], crashing = [], ...it }) => {
-    const reasons = crashing.map(({ service, crashes, status }) =>
-      crashes > 1
-        ? `${service} keeps crashing: ${crashes} times after the last fault, with status ${status}`
-        : `${service} did not stay up after the last fault`,
-    );
-    if (reasons.length > 0) return { name, verdict: "fail", why: reasons.join("; ") };
-    if (it.isCutShort === true) return { name, verdict: "unknown", why: "the run was interrupted" };
-    const why = `no crash loop within ${stableMs / 1_000} s of the start of ${restarted.join(", ")}`;
-    return { name, verdict: "pass", why };
-  });
+  return eventsNamed(events, name).map(
+    ({ stableMs = 0, restarted = [], crashing = [], ...event }) => {
+      const reasons = crashing.map(({ service, crashes, status }) =>
+        crashes > 1
+          ? `${service} keeps crashing: ${crashes} times after the last fault, with status ${status}`
+          : `${service} did not stay up after the last fault`,
+      );
+      if (reasons.length > 0) return { name, verdict: "fail", why: reasons.join("; ") };
+      if (event.isCutShort === true)
+        return { name, verdict: "unknown", why: "the run was interrupted" };
+      const why = `no crash loop within ${stableMs / 1_000} s of the start of ${restarted.join(", ")}`;
+      return { name, verdict: "pass", why };
+    },
+  );
 }
