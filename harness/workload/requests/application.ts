@@ -2,9 +2,9 @@
  * One running application, as the requests of a file see it. It sends the setup once, keeps the
  * cookies and values that the setup returns, and logs in again when the login has expired.
  */
-import { CookieJar } from "tough-cookie";
 import { addSecret } from "../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
+import { Cookies } from "./cookies.ts";
 import { objectionTo } from "./expectations.ts";
 import type { RequestFile } from "./file.ts";
 import { nextId } from "./ids.ts";
@@ -34,7 +34,7 @@ export type Write = Pick<Exchange, "id" | "picked" | "missing">;
 
 /** What the setup has returned. A new login builds a copy, which requests in flight cannot spoil. */
 interface Session {
-  readonly jar: CookieJar;
+  readonly jar: Cookies;
   readonly values: Map<Part, string>;
 }
 
@@ -68,7 +68,7 @@ export class Application {
     this.#agent = new UserAgent(file);
     this.#credentials = credentialsOf(file);
     const values = new Map(drawValues(file.setup.flatMap(({ parts }) => parts)));
-    this.#session = { jar: new CookieJar(), values };
+    this.#session = { jar: new Cookies(), values };
   }
 
   get #isSetUp(): boolean {
@@ -92,7 +92,7 @@ export class Application {
 
   /** Shows how the application replies to a write once its session has gone. */
   writeWithoutCookies(via: HttpSender, id: number): Promise<Exchange> {
-    const visit = { via, request: this.file.write, jar: new CookieJar() };
+    const visit = { via, request: this.file.write, jar: new Cookies() };
     return this.#exchange(visit, id, this.#session.values);
   }
 
@@ -114,11 +114,11 @@ export class Application {
     for (const request of this.file.setup) {
       // A form's token may be valid for one attempt only, so a GET is sent again.
       if (this.#done.has(request) && request.method !== "GET") continue;
-      const cookies = cookiesIn(session.jar);
+      const cookies = session.jar.summary();
       const exchange = await this.#sendStep(via, request, session);
       if (exchange.failure !== null || exchange.missing !== undefined) return exchange;
       for (const [part, value] of exchange.picked) session.values.set(part, value);
-      if (cookiesIn(session.jar) !== cookies || isLogin(request, this.#credentials))
+      if (session.jar.summary() !== cookies || isLogin(request, this.#credentials))
         this.#logins.add(request);
       this.#done.add(request);
     }
@@ -127,7 +127,7 @@ export class Application {
 
   async #sendLogin(via: HttpSender): Promise<null> {
     const { jar, values } = this.#session;
-    const session = { jar: jar.cloneSync() ?? new CookieJar(), values: new Map(values) };
+    const session = { jar: jar.copy(), values: new Map(values) };
     let hasSucceeded = false;
     for (const request of this.file.setup.filter((step) => this.#logins.has(step))) {
       const { reply, failure, picked } = await this.#sendStep(via, request, session);
@@ -210,8 +210,4 @@ export class Application {
 
 export function lacking({ at, text }: Reference): string {
   return `${at}: {{${text}}} matches nothing`;
-}
-
-function cookiesIn(jar: CookieJar): string {
-  return JSON.stringify(jar.serializeSync()?.cookies.map(({ key, value }) => [key, value]));
 }

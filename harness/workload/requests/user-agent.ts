@@ -1,7 +1,7 @@
 /** Sends a request as an editor would: with cookies and redirects, and only to the file's hosts. */
-import { Cookie, type CookieJar, domainMatch } from "tough-cookie";
 import { addSecret } from "../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
+import type { Cookies } from "./cookies.ts";
 import type { RequestFile } from "./file.ts";
 import { DEFAULT_HEADERS, type Outgoing, type Request, urlOf } from "./request.ts";
 import { render } from "./variables.ts";
@@ -12,7 +12,7 @@ const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
 export interface Visit {
   readonly via: HttpSender;
   readonly request: Request;
-  readonly jar: CookieJar;
+  readonly jar: Cookies;
 }
 
 export class UserAgent {
@@ -81,20 +81,13 @@ export class UserAgent {
     if (request.flags.includes("no-cookie-jar")) return via.send({ ...message, url });
     // As https, because a service behind a proxy that ends TLS sets Secure cookies over http.
     const site = urlOf(`https://${message.headers["host"] ?? url.host}${url.pathname}`) ?? url;
-    const cookies = [message.headers["cookie"], jar.getCookieStringSync(site.href)];
+    const cookies = [message.headers["cookie"], jar.headerFor(site)];
     const cookie = cookies.filter(Boolean).join("; ");
     const headers = { ...message.headers, ...(cookie === "" ? {} : { cookie }) };
     const reply = await via.send({ ...message, url, headers });
     if ("error" in reply) return reply;
-    for (const line of reply.headers["set-cookie"] ?? []) {
-      const given = Cookie.parse(line);
-      if (given === undefined) continue;
-      if (this.#file.setup.includes(request)) addSecret(given.value);
-      // An application names its public domain, which a service's name never matches.
-      if (given.domain === site.hostname || !domainMatch(site.hostname, given.domain))
-        given.domain = null;
-      jar.setCookieSync(given, site.href, { ignoreError: true });
-    }
+    const values = await jar.store(reply.headers["set-cookie"] ?? [], site);
+    if (this.#file.setup.includes(request)) for (const value of values) addSecret(value);
     return reply;
   }
 }

@@ -1,0 +1,41 @@
+/** The cookies of one session. The library is loaded with the first, since most runs have none. */
+import type { CookieJar } from "tough-cookie";
+
+export class Cookies {
+  #jar: CookieJar | undefined;
+
+  /** The value of the header `Cookie`. Empty if no cookie applies. */
+  headerFor(site: URL): string {
+    return this.#jar?.getCookieStringSync(site.href) ?? "";
+  }
+
+  /**
+   * @param lines the headers `Set-Cookie` of a reply
+   * @returns the values that they set
+   */
+  async store(lines: readonly string[], site: URL): Promise<readonly string[]> {
+    if (lines.length === 0) return [];
+    const library = await import("tough-cookie");
+    this.#jar ??= new library.CookieJar();
+    const cookies = lines.flatMap((line) => library.Cookie.parse(line) ?? []);
+    for (const cookie of cookies) {
+      // An application names its public domain, which a service's name never matches.
+      if (cookie.domain === site.hostname || !library.domainMatch(site.hostname, cookie.domain))
+        cookie.domain = null;
+      this.#jar.setCookieSync(cookie, site.href, { ignoreError: true });
+    }
+    return cookies.map(({ value }) => value);
+  }
+
+  copy(): Cookies {
+    const copy = new Cookies();
+    copy.#jar = this.#jar?.cloneSync();
+    return copy;
+  }
+
+  /** The names and values, as a text that changes whenever one of them does. */
+  summary(): string {
+    const cookies = this.#jar?.serializeSync()?.cookies ?? [];
+    return JSON.stringify(cookies.map(({ key, value }) => [key, value]));
+  }
+}
