@@ -153,12 +153,12 @@ async function importWorkload(path: string): Promise<WorkloadDefinition> {
     throw brokenModule(path, kind, "checkers is missing, so nothing would check its operations");
   const taken = checkers.find(
     ({ name }, index) =>
-      checkerOf(name) !== undefined || checkers.findIndex((it) => it.name === name) < index,
+      checkerOf(name) !== undefined || checkers.findIndex((other) => other.name === name) < index,
   );
   if (taken !== undefined)
     throw brokenModule(path, kind, `there is already a checker named ${taken.name}`);
   const defaults = Object.entries(options).map(
-    ([name, it]) => [name, typeof it === "object" ? (it[0] ?? "") : it] as const,
+    ([name, given]) => [name, typeof given === "object" ? (given[0] ?? "") : given] as const,
   );
   const scripts = new Scripts({
     definition,

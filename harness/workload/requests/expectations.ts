@@ -77,7 +77,7 @@ export function objectionTo(
   return hasOwnRule || !hasErrors(reply.body) ? null : `status ${status} with errors`;
 }
 
-function hasErrors(body: string): boolean {
+export function hasErrors(body: string): boolean {
   // Spares a long listing the parser.
   if (!body.includes('"errors"')) return false;
   const errors = new Map(entriesOf(parseJson(body))).get("errors");

@@ -2,6 +2,7 @@
 import { HarnessError, type HarnessErrorCode } from "../../support/errors.ts";
 import { HIDDEN, hideSecrets } from "../../support/secrets.ts";
 import type { Exchange } from "./application.ts";
+import { hasErrors } from "./expectations.ts";
 import type { RequestFile } from "./file.ts";
 import { mapLeaves, parseJson } from "./json.ts";
 import { SEE_REFERENCE } from "./mistake.ts";
@@ -30,7 +31,7 @@ function linesOf({ request, id, values, reply, failure }: Exchange, isSetup: boo
   const secret = request.parts.filter(({ from }) => from === "environment" || from === "setup");
   const masked = new Map([...values, ...secret.map((part) => [part, HIDDEN] as const)]);
   const { status, headers, body = "" } = reply ?? {};
-  const isSecret = isSetup && (status ?? 0) < 400 && failure === null;
+  const isSecret = isSetup && (status ?? 0) < 400 && !hasErrors(body);
   const location = isSetup || !headers?.location ? "" : ` Location: ${headers.location}`;
   const lines = [
     `> ${request.method} ${render(request.url, id, masked).replace(/\/\/[^/]*@/, "//")}`,
