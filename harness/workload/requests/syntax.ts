@@ -127,7 +127,7 @@ export function parseRequest(block: Block): RawRequest {
     .slice(0, blank < 0 ? undefined : blank)
     .filter((line) => !isComment(line));
   let target = start.text.trim();
-  while (/^\s*[?&]|^\s+\//.test(head[0]?.text ?? "")) target += head.shift()?.text.trim();
+  while (continuesUrl(target, head[0]?.text ?? "")) target += head.shift()?.text.trim();
   const [prefix = "", method = "GET"] = METHOD.exec(target) ?? [];
   if (prefix === "" && /^([a-z]+|<)(\s|$)/i.test(target))
     throw mistake(start, "expected a request such as POST http://shop:8080/orders");
@@ -143,6 +143,10 @@ export function parseRequest(block: Block): RawRequest {
   while (body[0] !== undefined && isBlank(body[0])) body.shift();
   const dropped = tail.filter(isComment);
   return { flags, method: method.toUpperCase(), url, headers, body, dropped };
+}
+
+function continuesUrl(url: string, line: string): boolean {
+  return /^\s*[?&]|^\s+\//.test(line) || (/[?&]$/.test(url) && /^\s+[^\s:=]+=/.test(line));
 }
 
 function flagsOf({ names: [, secondName], directives }: Block): readonly string[] {

@@ -1,9 +1,9 @@
 /** The `{{variables}}` of a request file. Each is checked when the file is read. */
-import { randomInt, randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
 import { MIB, readTextSync } from "../../support/input/text-file.ts";
+import { drawerOf } from "./dynamic.ts";
 import type { Environments } from "./environments.ts";
 import { fieldReader, type Message } from "./fields.ts";
 import { type Line, mistake } from "./mistake.ts";
@@ -75,7 +75,8 @@ export class Compiler {
     const { text: name } = use;
     // `@id = 1` only lets an editor send the request.
     if (name === "id") return [{ from: "id" }];
-    if (name.startsWith("$")) return [fromProcess(use, this.#sources) ?? dynamic(use)];
+    if (name.startsWith("$"))
+      return [fromProcess(use, this.#sources) ?? { from: "dynamic", draw: drawerOf(use) }];
     if (name.startsWith("%")) {
       const parts = this.#expand({ ...use, text: name.slice(1) });
       return parts.map((part) => ({ ...part, isEncoded: true }));
@@ -180,22 +181,6 @@ function fromProcess(use: Line, { env, folder }: Sources): Part | undefined {
   if (typeof text === "string") return { from: "environment", text };
   const where = isFile ? "the file .env beside it" : "the environment";
   throw mistake(use, `${name} is not set in ${where}`, `Set ${name} there.`);
-}
-
-function dynamic(use: Line): Part {
-  const range =
-    /^\$random(?:Int\s+(-?\d{1,14})\s+(-?\d{1,14})|\.integer\((-?\d{1,14}),\s*(-?\d{1,14})\))$/;
-  const bounds = range.exec(use.text)?.slice(1).filter(Boolean).map(Number);
-  const [min = 0, max = 1_000] = bounds ?? [];
-  const draws: readonly (readonly [boolean, () => string | number])[] = [
-    [/^\$(guid|uuid|random\.uuid)$/.test(use.text), () => randomUUID()],
-    [use.text === "$timestamp", () => Math.floor(Date.now() / 1_000)],
-    [/^\$(isoTimestamp|datetime iso8601)$/.test(use.text), () => new Date().toISOString()],
-    [use.text === "$randomInt" || (bounds !== undefined && min < max), () => randomInt(min, max)],
-  ];
-  const draw = draws.find(([isMeant]) => isMeant)?.[1];
-  if (draw === undefined) throw mistake(use, `{{${use.text}}} is not supported`);
-  return { from: "dynamic", draw: () => String(draw()) };
 }
 
 /** Draws the dynamic values of one request. The uses of a named variable share a value. */

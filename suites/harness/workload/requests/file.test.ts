@@ -48,6 +48,7 @@ await t.test("requests are read as the editors read them", (t) => {
       "{\n}",
     ],
     "GET http://shop\n  /a\n  ?b=1\n# &c=2\n  &d={{ id }} HTTP/1.1": ["GET http://shop/a?b=1&d=7"],
+    "GET http://shop/?a=1&\n  b=http://c": ["GET http://shop/?a=1&b=http://c"],
     "GET /a\nHost: shop:81": ["GET shop:81/a", "host: shop:81"],
     "@a = {{b}}/x\n### A title\n// text\nGET {{a}}\n\n@b=http://shop": ["GET http://shop/x"],
     "# @old = 1\n@id = 1\nGET http://shop/{{id}}": ["GET http://shop/7"],
@@ -68,6 +69,10 @@ await t.test("requests are read as the editors read them", (t) => {
     "GET http://shop/{{$randomInt 5 6}}/{{$random.integer(0, 1)}}": ["GET http://shop/5/0"],
   };
   for (const [text, expected] of Object.entries(cases)) t.same(sent(text), expected, text);
+  t.match(
+    sent("http://shop/{{$random.hexadecimal(3)}}/{{$random.email}}")[0],
+    /shop\/[\da-f]{3}\/[a-z]+@example\.com$/,
+  );
   t.match(sent("http://shop/{{$guid}}/{{$timestamp}}")[0], /shop\/[\da-f-]{36}\/\d{10}$/);
   t.end();
 });
