@@ -35,7 +35,7 @@ export class Cookies {
 
   /** The names and values, as a text that changes whenever one of them does. */
   summary(): string {
-    const cookies = this.#jar?.serializeSync()?.cookies ?? [];
+    const cookies = this.#jar?.serializeSync().cookies ?? [];
     return JSON.stringify(cookies.map(({ key, value }) => [key, value]));
   }
 }

@@ -73,8 +73,8 @@ function readEnvironments(folder: string, use: Line): ReadonlyMap<string, Enviro
   for (const { name: file, key, isPrivate } of FILES) {
     const path = nearest(folder, file);
     if (path === undefined) continue;
-    const text = readTextSync(path, { maxBytes: MIB });
-    const json = parseJson(text.replace(JSONC_EXTRA, "$1").replace(TRAILING_COMMA, "$1") || "{}");
+    const content = readTextSync(path, { maxBytes: MIB }).replace(JSONC_EXTRA, "$1");
+    const json = parseJson(content.replace(TRAILING_COMMA, "$1") || "{}");
     if (json === undefined) throw mistake(use, `${path} is not valid JSON`, "Correct that file.");
     for (const [name, variables] of entriesOf(key ? new Map(entriesOf(json)).get(key) : json)) {
       if (typeof variables !== "object") continue;
@@ -82,7 +82,8 @@ function readEnvironments(folder: string, use: Line): ReadonlyMap<string, Enviro
       all.set(name, environment);
       for (const [variable, value] of entriesOf(variables)) {
         const isSecret = isPrivate || SECRET_NAME.test(variable);
-        if (typeof value !== "object") environment.set(variable, { text: `${value}`, isSecret });
+        const text = typeof value === "string" ? value : JSON.stringify(value);
+        if (typeof value !== "object") environment.set(variable, { text, isSecret });
       }
     }
   }

@@ -70,7 +70,7 @@ await t.test("a listing with a size limit is unknown at any size, which it names
       const load = await proved(t, limited(...range), fileOf(LIST), { copy: limited(...range) });
       await load.write(160);
       const durability = new RegExp(`^unknown.*size limit of ${size} rows`);
-      t.match(await load.judge(), { lost: 0, code: "writes-unreadable", durability }, `${range}`);
+      t.match(await load.judge(), { lost: 0, code: "writes-unreadable", durability }, range.join());
     }
   }
 });
