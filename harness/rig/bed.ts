@@ -98,6 +98,14 @@ interface Network {
   delayed(link: string): number;
   /** Measures round trips over a link, in milliseconds. */
   roundTrips(link: string, count: number): Promise<readonly number[]>;
+  /** A running count. Only differences between calls have a meaning. Null if the bed cannot tell. */
+  carried?(link: string): Promise<Carried | null>;
+}
+
+/** Bytes on the wire in each direction of a link, with packet headers. */
+export interface Carried {
+  readonly forward: number;
+  readonly backward: number;
 }
 
 /** One disk per host, in Faultline's format. */

@@ -72,6 +72,7 @@ export function createRig<Own extends System & Client & Partial<Bed>>(
     undelay: (links) => bed.undelay(links),
     delayed: (link) => bed.delayed(link),
     roundTrips: (link, count) => bed.roundTrips(link, count),
+    carried: async (link) => (await bed.carried?.(link)) ?? null,
   };
   return { ...members, ...system };
 }

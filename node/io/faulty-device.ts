@@ -5,6 +5,9 @@ import type { FileDevice, FlushFigures } from "./file-device.ts";
 
 type Done = (error: string | null) => void;
 
+/** A timer that is later than this was held up by the machine, which no flush makes up for. */
+const OVERSHOOT_MAX_MS = 1;
+
 export class FaultyDevice implements FileDevice {
   readonly #device: FileDevice;
   readonly #onAffected: () => void;
@@ -15,6 +18,9 @@ export class FaultyDevice implements FileDevice {
   #waiting: Done[] = [];
   #isFlushing = false;
   #delay: NodeJS.Timeout | null = null;
+  #timedFlushes = 0;
+  /** By how much timers have overshot. They have whole milliseconds, so later flushes make up. */
+  #overshootMs = 0;
 
   /** @param onAffected called for each disk call that a fault changes */
   constructor(device: FileDevice, onAffected: () => void) {
@@ -112,6 +118,24 @@ export class FaultyDevice implements FileDevice {
     const isSkipped = this.#fault.kind === "lost-flushes";
     if (isSkipped) this.#onAffected();
     if (isSkipped || this.#failure !== null) setImmediate(end, this.#failure);
-    else this.#device.flush(end);
+    else this.#device.flush(this.#fault.kind === "timed" ? this.#paced(this.#fault, end) : end);
+  }
+
+  /** Holds back the end of a flush that begins now, until it has taken the next of these times. */
+  #paced({ flushMs }: { readonly flushMs: readonly number[] }, end: Done): Done {
+    const dueAt = performance.now() + (flushMs[this.#timedFlushes % flushMs.length] ?? 0);
+    this.#timedFlushes += 1;
+    return (error) => {
+      const leftMs = Math.max(0, dueAt - performance.now());
+      const waitMs = Math.round(leftMs - this.#overshootMs);
+      const flushedAt = performance.now();
+      const finish = (): void => {
+        const overshootMs = this.#overshootMs + performance.now() - flushedAt - leftMs;
+        this.#overshootMs = Math.min(overshootMs, OVERSHOOT_MAX_MS);
+        end(error);
+      };
+      if (waitMs > 0) setTimeout(finish, waitMs);
+      else finish();
+    };
   }
 }

@@ -18,6 +18,7 @@ export const hardwareFaults: Check<HardwareFaults> = shape<HardwareFaults>({
     error: { on: listOf(oneOf("read", "write", "flush"), 3), code: name },
     stall: {},
     slow: { ms: finite },
+    timed: { flushMs: listOf(finite, 1_000) },
     "lost-flushes": {},
     misdirected: { from: count, onto: count },
   }),

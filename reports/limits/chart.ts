@@ -10,6 +10,7 @@ import { askedRtt, isUsable, measuredRtt, type Sweep, scaledRtt } from "./sweep.
 
 export const PANEL_HEIGHT = 420;
 const WIDTH = 760;
+const LANDMARKS = "150 miles: SplitSite tests; 10 ms: some vendors' limit";
 
 /** CSS colours; those of the levels by their number. */
 export type Palette = Readonly<Record<2 | 3 | "dr" | "guide" | "objective" | "background", string>>;
@@ -79,7 +80,7 @@ export function panel(of: Panel): Plot.PlotOptions {
   return {
     height: PANEL_HEIGHT,
     marginTop: 48,
-    marginBottom: 84,
+    marginBottom: askedRtt(sweep) === null ? 98 : 84,
     marginLeft: 60,
     style: { fontSize: "12px" },
     x: { domain: [0, xMax] },
@@ -124,16 +125,23 @@ function guides({ findings: { sweep }, objective, colours }: Panel, frame: Frame
   const { guide, objective: red } = colours;
   const asked = askedRtt(sweep);
   const landmarks = [
-    { rtt: rttOfMiles(150, sweep.routeFactor), name: "150 miles", dy: 6 },
-    { rtt: 10, name: "10 ms", dy: 20 },
+    { rtt: rttOfMiles(150, sweep.routeFactor), name: "150 miles" },
+    { rtt: 10, name: "10 ms" },
   ].filter(() => asked === null);
   const label = { frameAnchor: "left", dx: 4, dy: -9, fill: red } as const;
   const floor = { x: Plot.identity, fill: guide, fillOpacity: 0.1, clip: true };
   const floorEnd = 0.9 * Math.min(frame.xMax, frame.yMax);
   return [
-    landmarks.map(({ rtt, name, dy }) => [
+    landmarks.map(({ rtt, name }) => [
       Plot.ruleX([rtt], { stroke: guide, strokeDasharray: "2 3" }),
-      Plot.text([name], { x: rtt, frameAnchor: "top", dy, fill: guide, ...outline(colours) }),
+      Plot.text([name], {
+        x: rtt,
+        frameAnchor: "top",
+        textAnchor: "start",
+        dx: 4,
+        dy: 6,
+        fill: guide,
+      }),
     ]),
     asked === null
       ? null
@@ -175,6 +183,10 @@ function levelMarks({ findings, objective, colours }: Panel, level: number): Plo
       ? scaledRtt(limit.rttMs, sweep, level)
       : [],
   );
+  const [farthest] = curves.toSorted(
+    (left, right) => (right.limit?.rttMs ?? 0) - (left.limit?.rttMs ?? 0),
+  );
+  const isFarthest = farthest?.level === level && curves.length > 1;
   return [
     Plot.line(medians, { ...usable, strokeDasharray: "4 3", strokeWidth: 1 }),
     Plot.ruleX(series, { x: "rtt", y1: "low", y2: "high", stroke, opacity: 0.4, clip: true }),
@@ -190,7 +202,10 @@ function levelMarks({ findings, objective, colours }: Panel, level: number): Plo
       Plot.text([describeDistance(x, sweep)], {
         x,
         y: 0,
-        dy: level < 3 ? -10 : -26,
+        // Each label faces away from the other level's line.
+        textAnchor: isFarthest ? "start" : "end",
+        dx: isFarthest ? 5 : -5,
+        dy: -10,
         fill: stroke,
         fontWeight: "bold",
         ...outline(colours),
@@ -219,6 +234,9 @@ function legend({ findings, objective, colours }: Panel, data: readonly Datum[])
       const fill = colours[level < 3 ? 2 : 3];
       return Plot.text([name], { ...corner, dx: 170 * index - 44, dy: 56, fill });
     }),
-    Plot.text([notes.join(", ")], { ...corner, dx: -44, dy: 74, fill: colours.guide }),
+    Plot.text([notes.join(", ")], { ...corner, dx: -44, dy: 72, fill: colours.guide }),
+    askedRtt(sweep) === null
+      ? Plot.text([LANDMARKS], { ...corner, dx: -44, dy: 88, fill: colours.guide })
+      : null,
   ];
 }

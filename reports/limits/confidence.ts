@@ -10,11 +10,13 @@ export interface Estimate {
   readonly high: number;
   /** False if the samples cannot rule out a value above `high`. */
   readonly isBounded: boolean;
+  /** A queue grew throughout, so a longer run would be slower still. */
+  readonly isQueueing?: boolean;
 }
 
 /** For each bound, each time that a point is judged. */
 const RISK = 0.01;
-/** For taking the slowest sample as the upper bound. With two later looks, the total is 5 %. */
+/** For taking the slowest sample as the upper bound. With the later looks, the total is 5 %. */
 const FIRST_RISK = 0.03;
 const BATCHES = 20;
 /** Independent samples seldom seem to come in larger bursts than this. */
@@ -45,7 +47,8 @@ export function estimatePercentile(
   const inTail = [share, (1 + share) / 2].map((rank) => burstSize(samples, at(rank)));
   const bursts = [burstSize(samples, bound), ...inTail.filter((size) => size > CHANCE_BURST)];
   const count = Math.max(1, Math.floor(samples.length / Math.max(1, overlap, ...bursts)));
-  const [above, below] = [fewestHits(count, 1 - share), fewestHits(count, share)];
+  const above = fewestHits(count, 1 - share);
+  const below = fewestHits(count, share);
   return {
     value: at(share),
     low: at(Math.min(share, below / count)),

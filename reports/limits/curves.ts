@@ -1,4 +1,5 @@
 /** A sweep checked against objectives: what `limits --json` prints and every other format shows. */
+import type { ResyncTimes } from "./capacity.ts";
 import type { Line } from "./limit.ts";
 import type { Estimate, Objective } from "./objective.ts";
 import type { Measurement, Sweep } from "./sweep.ts";
@@ -15,11 +16,21 @@ export interface Judgement {
   readonly margin: number | null;
   /** Why the answer is undecided, or the requirement is broken. */
   readonly why: string | null;
+  /** The code of `why`, if the answer is undecided for one of the usual reasons. */
+  readonly doubt?: Doubt;
+  /** When the link's worst stretch was, if this judgement is about it. */
+  readonly during?: string;
 }
+
+/** The parts of the question that have an answer of their own. The disks are part of the latency. */
+export type Question = "latency" | "bandwidth" | "resync";
 
 export const DOUBTS = {
   few: "too few independent samples",
   close: "the bound lies inside the confidence interval",
+  error: "the margin is within this bed's measured error",
+  queue: "the requests' queue kept growing",
+  time: "the time limit came first",
   single: "one measurement, within 10 % of the bound",
   short: "the test link was shorter than requested",
   busy: "the machine was busy",
@@ -28,6 +39,11 @@ export const DOUBTS = {
   tail: "this percentile may wait for TCP's timer more often than the model shows",
   missing: "not measured",
 } as const;
+export type Doubt = keyof typeof DOUBTS;
+
+export function canSamplesHelp({ doubt }: Judgement): boolean {
+  return doubt === "few" || doubt === "close";
+}
 
 export interface Latency {
   readonly n: number;
@@ -76,6 +92,12 @@ export interface Curve {
   readonly requestFit: Line | null;
   /** Null unless the sweep asks about one distance, and has measured it. */
   readonly decision: Decision | null;
+  /** The decision by question. One that was not asked is absent. */
+  readonly answers?: Readonly<Partial<Record<Question, Answer>>>;
+  /** With `--data-size`: the resync at the distance that was asked about. */
+  readonly resync?: ResyncTimes;
+  /** The round trip to plan with: the limit less its noise and the bed's error. */
+  readonly planRttMs?: number;
   /** Where the limit lies, relative to `range`. */
   readonly outcome: "within" | "beyond" | "below" | "unknown";
   /** Measured round trips of the nearest and the farthest point that counts. */

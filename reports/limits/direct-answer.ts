@@ -1,8 +1,10 @@
 /** The first lines of a report: "365 km: yes", with the margin and what breaks first. */
 import { describeAsGiven, describeDistance, describeLimits } from "./answer.ts";
+import { describeError } from "./bed-error.ts";
 import type { Answer, Curve, Decision, Findings } from "./curves.ts";
 import { nameOf, type Objective } from "./objective.ts";
 import { askedRtt, scaledRtt, subjectOf } from "./sweep.ts";
+import { describeTime } from "./units.ts";
 
 export function answerAt({ decision }: Curve): Answer {
   return decision?.answer ?? "undecided";
@@ -34,12 +36,14 @@ export function reasonOf(curve: Curve, findings: Findings): string {
   const perRequest =
     requestFit === null || isLoaded ? [] : [`The median request takes ${trips} round trips.`];
   if (decision === null) return perRequest.join("");
-  const sentences = [describeMargin(decision, findings), describeReach(curve, findings)];
+  const during =
+    decision.during === undefined ? "" : `in the link's worst stretch, ${decision.during}, `;
+  const sentences = [during + describeMargin(decision, findings), describeReach(curve, findings)];
   return [...sentences, ...perRequest].filter((it) => it !== "").join(" ");
 }
 
-function describeMargin(decision: Decision, { objectives }: Findings): string {
-  const { answer, estimate, margin, why, objective: text } = decision;
+function describeMargin(decision: Decision, { objectives, sweep }: Findings): string {
+  const { answer, estimate, margin, why, doubt, objective: text } = decision;
   const objective = objectives.find((it) => it.text === text);
   if (objective === undefined || estimate === null || margin === null)
     return `"${text}" ${answer === "no" ? "is broken" : "is undecided"}: ${why}.`;
@@ -52,11 +56,15 @@ function describeMargin(decision: Decision, { objectives }: Findings): string {
   const gap = `${amount(Math.abs(margin * bound))} (${Math.abs(100 * margin).toFixed(0)}%)`;
   const side = estimate.value > bound ? "over" : "under";
   const figure = `${nameOf(metric)} is ${amount(estimate.value)}${interval}, ${gap} ${side} the ${amount(bound)} objective.`;
-  if (answer === "undecided") return `${figure} Undecided: ${why}.`;
-  return objectives.length === 1 ? figure : `${figure} This objective has the least margin.`;
+  const error = doubt === "error" ? ` (${describeError(sweep.bed)})` : "";
+  if (answer === "undecided") return `${figure} Undecided: ${why}${error}.`;
+  return objectives.length === 1 || answer === "no"
+    ? figure
+    : `${figure} This objective has the least margin.`;
 }
 
 export function amountOf(value: number, { metric }: Objective): string {
+  if (metric.kind === "resync") return describeTime(value);
   const digits = Number(value.toFixed(value < 99.95 ? 1 : 0));
   return metric.kind === "throughput" ? `${digits}/s` : `${digits} ms`;
 }

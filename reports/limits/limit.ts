@@ -3,10 +3,11 @@
  * points and never extrapolates, so the limit cannot lie beyond a point that failed.
  */
 import { linearRegression, sum } from "simple-statistics";
+import { isLinkFull, resyncTimesOf } from "./capacity.ts";
 import { type Estimate, estimateOf, type Objective } from "./objective.ts";
 import { isUsable, type Measurement, measuredRtt } from "./sweep.ts";
 
-type Interval = Omit<Estimate, "isBounded">;
+type Interval = Pick<Estimate, "value" | "low" | "high">;
 
 /** Round trips in milliseconds. -Infinity: broken at the nearest point; Infinity: at none. */
 export interface Crossing extends Interval {
@@ -33,11 +34,22 @@ export function fitLine(pairs: Pair[]): Line | null {
   return { slope: m, offsetMs: b, scatterMs: Math.sqrt(squares / Math.max(1, pairs.length - 2)) };
 }
 
+/** What every point must meet, whatever the objectives. */
+export const REQUIREMENTS = {
+  safety: "data safety",
+  bandwidth: "enough bandwidth",
+  stability: "no false failover",
+  service: "service and recovery",
+  room: "room for a resync",
+} as const;
+
 /** A requirement of every sweep that this point breaks, whatever the objectives. */
 export function brokenRequirement(point: Measurement): string | null {
-  if (point.violations.length > 0) return "data safety";
-  if (point.falseFailovers > 0) return "no false failover";
-  return point.incomplete === null ? null : "service and recovery";
+  if (point.violations.length > 0) return REQUIREMENTS.safety;
+  if (isLinkFull(point)) return REQUIREMENTS.bandwidth;
+  if (point.falseFailovers > 0) return REQUIREMENTS.stability;
+  if (point.incomplete !== null) return REQUIREMENTS.service;
+  return resyncTimesOf(point)?.bytesPerSecond === 0 ? REQUIREMENTS.room : null;
 }
 
 /** Overload excuses a slow point, but never a safety violation. Nearest point first. */
@@ -93,15 +105,16 @@ function crossingOf(points: readonly Measurement[], objective: Objective): Cross
     const rtt = measuredRtt(point);
     series.push({ rtt, value: excess("value"), low: excess("low"), high: excess("high") });
   }
-  const curve = (of: (point: Interval) => number): Pair[] => series.map((it) => [it.rtt, of(it)]);
-  const measured = curve((it) => it.value);
+  const curve = (of: (point: Interval) => number): Pair[] =>
+    series.map((point) => [point.rtt, of(point)]);
+  const measured = curve((point) => point.value);
   // Each point is another cluster. Their scatter shows noise that one point's samples cannot.
   const value = firstCrossing(measured, objective);
   const centre = Math.min(Math.max(value, 0), measured.at(-1)?.[0] ?? 0);
   const near = measured.toSorted(([a], [b]) => Math.abs(a - centre) - Math.abs(b - centre));
   const margin = 2 * (fitLine(near.slice(0, SCATTER_POINTS))?.scatterMs ?? 0);
-  const worst = curve((it) => Math.max(it.high, it.value + margin));
-  const best = curve((it) => Math.min(it.low, it.value - margin));
+  const worst = curve((point) => Math.max(point.high, point.value + margin));
+  const best = curve((point) => Math.min(point.low, point.value - margin));
   return {
     objective: objective.text,
     value,
@@ -112,7 +125,8 @@ function crossingOf(points: readonly Measurement[], objective: Objective): Cross
 
 function firstCrossing(curve: readonly Pair[], objective: Objective): number {
   const index = curve.findIndex(([, excess]) => !isMet(excess, objective));
-  const [before, after] = [curve[index - 1], curve[index]];
+  const before = curve[index - 1];
+  const after = curve[index];
   if (after === undefined) return Infinity;
   if (before === undefined) return -Infinity;
   return before[0] + ((after[0] - before[0]) * before[1]) / (before[1] - after[1]);

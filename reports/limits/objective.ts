@@ -1,7 +1,8 @@
 /** Service objectives such as `write p99 < 15ms`, and their values at a point of a sweep. */
 import { mean, median } from "simple-statistics";
-import { readDurationWithUnit } from "../../harness/support/input/duration.ts";
-import { type Estimate, estimatePercentile, isGrowing } from "./confidence.ts";
+import { formatDuration, readDurationWithUnit } from "../../harness/support/input/duration.ts";
+import { resyncTimesOf } from "./capacity.ts";
+import { type Estimate, estimatePercentile, isGrowing, samplesToBound } from "./confidence.ts";
 import type { Measurement } from "./sweep.ts";
 
 export type Timed = "write" | "read" | "request";
@@ -9,7 +10,9 @@ export type Timed = "write" | "read" | "request";
 export type Metric =
   | { readonly kind: Timed; readonly percentile: number }
   | { readonly kind: "throughput"; readonly inFlight: 1 | 32 }
-  | { readonly kind: "downtime" };
+  | { readonly kind: "downtime" }
+  /** The first copy of `--data-size`. */
+  | { readonly kind: "resync" };
 
 export interface Objective {
   /** The canonical spelling, which `parseObjective` reads back. */
@@ -24,12 +27,13 @@ export type { Estimate };
 
 const NUMBER = String.raw`\d+(?:\.\d+)?`;
 const TIME = new RegExp(
-  `^(?:(write|read|request)s? ?(?:latency )?p(${NUMBER})|downtime) ?(<=?) ?(.+)$`,
+  `^(?:(write|read|request)s? ?(?:latency )?p(${NUMBER})|(downtime|resync)) ?(<=?) ?(.+)$`,
 );
 const RATE = new RegExp(
   `^throughput(?: ?@ ?(1|32))? ?(>=?) ?(${NUMBER}) ?(?:(?:ops|writes)?/s|ops)?$`,
 );
 const PERCENTILE_MAX = 99.9;
+const YEAR_MS = 365 * 24 * 3_600_000;
 
 /** Null where the text is no objective. */
 export function parseObjective(typed: string): Objective | null {
@@ -42,23 +46,26 @@ export function parseObjective(typed: string): Objective | null {
   }
   const time = TIME.exec(text.trim());
   if (time === null) return null;
-  const [, kind, rank, sign = "", limit = ""] = time;
-  const bound = readDurationWithUnit(limit);
+  const [, kind, rank, span, sign = "", limit = ""] = time;
+  const days = new RegExp(`^(${NUMBER}) ?(?:d|days?)$`).exec(limit);
+  const bound = readDurationWithUnit(days === null ? limit : `${24 * Number(days[1])}h`);
   if (bound === null) return null;
   if (kind !== "write" && kind !== "read" && kind !== "request")
-    return objectiveOf({ kind: "downtime" }, sign, bound);
+    return objectiveOf({ kind: span === "resync" ? span : "downtime" }, sign, bound);
   if (Number(rank) < 1 || Number(rank) > PERCENTILE_MAX) return null;
   return objectiveOf({ kind, percentile: Number(rank) }, sign, bound);
 }
 
 function objectiveOf(metric: Metric, sign: string, bound: number): Objective | null {
-  if (bound < 0.001 || bound > 1e9) return null;
-  const text = `${nameOf(metric)} ${sign} ${bound}${metric.kind === "throughput" ? "/s" : "ms"}`;
+  if (bound < 0.001 || bound > (metric.kind === "resync" ? YEAR_MS : 1e9)) return null;
+  const unit = metric.kind === "throughput" ? "/s" : "ms";
+  const limit = metric.kind === "resync" ? formatDuration(bound) : `${bound}${unit}`;
+  const text = `${nameOf(metric)} ${sign} ${limit}`;
   return { text, metric, bound, isInclusive: sign.endsWith("=") };
 }
 
 export function nameOf(metric: Metric): string {
-  if (metric.kind === "downtime") return "downtime";
+  if (metric.kind === "downtime" || metric.kind === "resync") return metric.kind;
   if (metric.kind === "throughput") return `throughput@${metric.inFlight}`;
   return `${metric.kind} p${metric.percentile}`;
 }
@@ -71,6 +78,11 @@ export function samplesNeeded(metric: Metric): number {
 /** Null where the point has too few samples. */
 export function estimateOf(metric: Metric, point: Measurement, bound = Infinity): Estimate | null {
   if (metric.kind === "downtime") return single(point.downtimeMs);
+  if (metric.kind === "resync") {
+    const ms = resyncTimesOf(point)?.firstCopyMs ?? Infinity;
+    // A resync without an end breaks a requirement instead.
+    return single(Number.isFinite(ms) ? ms : null);
+  }
   if (metric.kind === "throughput") {
     if (metric.inFlight === 32) return single(point.writesPerSecondAt32);
     const { ms, openLoop } = latenciesOf("write", point);
@@ -83,7 +95,7 @@ export function estimateOf(metric: Metric, point: Measurement, bound = Infinity)
     bound,
   });
   const isQueueing = openLoop !== undefined && isGrowing(ms.map((total) => total - ownMs));
-  return isQueueing ? { ...estimate, isBounded: false } : estimate;
+  return isQueueing ? { ...estimate, isBounded: false, isQueueing } : estimate;
 }
 
 interface Latencies {
@@ -101,10 +113,20 @@ export function latenciesOf(kind: Timed, point: Measurement): Latencies {
 }
 
 /** In an open loop, a stall delays all that are in flight and all that arrive during it. */
-export function overlapOf(kind: Timed, point: Measurement): number {
+function overlapOf(kind: Timed, point: Measurement): number {
   const { ms, ownMs, openLoop } = latenciesOf(kind, point);
   if (openLoop === undefined || ms.length === 0) return 1;
   return 1 + (openLoop.perSecond * (median([...ms]) - ownMs + openLoop.meanStallMs)) / 1_000;
+}
+
+/** The samples of a point that can bound every percentile objective. 0 without one. */
+export function samplesWanted(point: Measurement, objectives: readonly Objective[]): number {
+  const counts = objectives.map(({ metric }) =>
+    "percentile" in metric
+      ? samplesToBound(metric.percentile / 100) * overlapOf(metric.kind, point)
+      : 0,
+  );
+  return Math.ceil(Math.max(0, ...counts));
 }
 
 function single(value: number | null): Estimate | null {

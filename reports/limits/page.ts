@@ -7,16 +7,18 @@ import { cards, header, note, section, table } from "../html/parts.ts";
 import { type Content, type Html, html } from "../html/template.ts";
 import type { Fact } from "../model/fact.ts";
 import { describeAsGiven, describeDistance, describeFit, describeSetup } from "./answer.ts";
+import { assumptionsOf, describeAssumption } from "./assumptions.ts";
 import { PANEL_HEIGHT, type Palette, panel } from "./chart.ts";
 import { type ColumnGroup, columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { answerAt, answerOf, reasonOf } from "./direct-answer.ts";
 import { drPanel } from "./dr-chart.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
-import { askedRtt, DR_WRITES_PER_SECOND, type Sweep, subjectOf } from "./sweep.ts";
+import { fourAnswersOf, TONES } from "./four-answers.ts";
+import { siteLossOf } from "./site-loss-table.ts";
+import { type Assumption, askedRtt, type Sweep, subjectOf } from "./sweep.ts";
+import { describeTime } from "./units.ts";
 import { warningsOf } from "./warnings.ts";
-
-const OPTIONS = { 2: "Level 2: mirrored disk, VM restarts", 3: "Level 3: lockstep, VM continues" };
 
 function questionOf({ sweep, objectives }: Findings): string {
   const asked = askedRtt(sweep);
@@ -32,8 +34,7 @@ function questionOf({ sweep, objectives }: Findings): string {
 
 /** The application, the bed and the date. Older sweeps have no date. */
 function originOf({ system, guest, conditions, bed, startedAt }: Sweep): string {
-  const named = conditions.find((it) => it.startsWith("--guest "))?.replace("--guest ", "");
-  const inVm = named ?? `the built-in store${guest === undefined ? "" : ` (${guest.name})`}`;
+  const inVm = guest === undefined || guest.name === "kv" ? "the built-in store (kv)" : guest.name;
   const application =
     system === undefined ? `${inVm}, on the mirrored pair` : (conditions[0] ?? system);
   const date =
@@ -41,67 +42,20 @@ function originOf({ system, guest, conditions, bed, startedAt }: Sweep): string 
   return `Application: ${application}. ${isSimulated(bed) ? "Simulated" : "Measured"}${date} in bed ${bed}.`;
 }
 
-interface SiteLoss {
-  readonly title: string;
-  readonly head: readonly string[];
-  readonly rows: readonly (readonly string[])[];
-}
-
-/** Compares the options at the asked distance, or else at the farthest with a site loss. */
-function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
-  const lost = curves.flatMap(({ points }) => points.filter((it) => it.downtimeMs !== null));
-  if (lost.length === 0) return null;
-  const rtt = askedRtt(sweep) ?? Math.max(...lost.map(({ setRttMs }) => setRttMs));
-  const row = (name: string, points: readonly Point[] = [], flag = ""): readonly string[] => {
-    const point = points.find(({ setRttMs }) => setRttMs === rtt);
-    return [name, ...(point === undefined ? [`not measured${flag}`, "", ""] : cellsOf(point))];
-  };
-  const isNative = sweep.guest?.isNative === true;
-  const advice = sweep.canDr === true ? " (add --with-dr)" : "";
-  const levels = (isNative ? ([2] as const) : ([2, 3] as const)).map((level) =>
-    row(OPTIONS[level], curves.find((curve) => curve.level === level)?.points),
-  );
-  return {
-    title: `What losing a site costs at ${describeAsGiven(rtt, sweep)}`,
-    head: [
-      "Option",
-      `Typical ${sweep.request === undefined ? "write" : "request"}`,
-      "Downtime",
-      "Confirmed writes lost",
-    ],
-    rows:
-      sweep.system === undefined
-        ? [...levels, ...(isNative ? [] : [row("Asynchronous copy", dr, advice)])]
-        : [row(subjectOf(0, sweep), curves[0]?.points)],
-  };
-}
-
-function cellsOf({ requestMs, writeMs, downtimeMs, lostWrites, dr }: Point): readonly string[] {
-  const time = (ms: number | null): string => {
-    if (ms === null) return "unknown";
-    return ms < 1_000 ? `${ms.toFixed(ms < 20 ? 1 : 0)} ms` : `${(ms / 1_000).toFixed(1)} s`;
-  };
-  const typical = time((requestMs ?? writeMs).p50);
-  const lost = lostWrites === 0 ? "none" : String(lostWrites ?? "unknown");
-  if (dr === undefined) return [typical, time(downtimeMs), lost];
-  const downtime = `${time(downtimeMs)} + the operator's decision`;
-  return [typical, downtime, `${lost}, at ${DR_WRITES_PER_SECOND} writes/s`];
-}
-
 function notMeasured(sweep: Sweep): readonly string[] {
   const link = sweep.isImpaired === true ? "" : "jitter, packet loss, ";
   const isLoaded = sweep.measurements.some(({ openLoop }) => openLoop !== undefined);
-  const hasBoot = sweep.system !== undefined || (sweep.bootMs ?? 0) > 0;
   return [
     isSimulated(sweep.bed)
       ? "Your hardware: this is a simulation with modelled disks, and processors cost no time."
       : "Your hardware: both sites shared one machine's processors and disk.",
-    `A real network: ${link}congestion and rerouting.`,
+    sweep.link === undefined
+      ? `A real network: ${link}congestion and rerouting.`
+      : `The link outside of the ${describeTime(sweep.link.spanMs)} that were pinged, and its other traffic.`,
     ...(sweep.request === undefined
       ? ["Whole requests: each sequential write or query adds its own delay (--request)."]
       : []),
     ...(isLoaded ? [] : ["Load: one client ran at a time, so nothing queued (--rate)."]),
-    ...(hasBoot ? [] : ["Your application's start-up, which adds to a restart (--boot-ms)."]),
     sweep.measurements.some(({ downtimeMs }) => downtimeMs !== null)
       ? "Rare events and long outages: each downtime is from one site loss."
       : "The loss of a site.",
@@ -120,8 +74,7 @@ const THEME: Palette = {
   objective: "var(--red)",
   background: "var(--panel)",
 };
-const TONES = { yes: "pass", no: "fail", undecided: "unknown" } as const;
-const CHART = { widthMax: 720, height: 310 } as const;
+const CHART = { widthMax: 720, height: 280 } as const;
 /** More would not fit on the sheet. */
 const WARNINGS_MAX = 4;
 
@@ -129,9 +82,8 @@ export function renderLimitsPage(findings: Findings): string {
   const { sweep, curves } = findings;
   const isDirect = askedRtt(sweep) !== null;
   const loss = siteLossOf(findings);
-  const warnings = warningsOf(findings).toSorted(
-    (left, right) => Number(right.includes("FAILED")) - Number(left.includes("FAILED")),
-  );
+  const warnings = warningsOf(findings);
+  const answers = fourAnswersOf(findings);
   const hidden = warnings.slice(WARNINGS_MAX);
   const more = hidden.length === 0 ? [] : [`${hidden.length} more in the details of report.html.`];
   const sheet = [
@@ -140,17 +92,25 @@ export function renderLimitsPage(findings: Findings): string {
       html`${questionOf(findings)}<br>${originOf(sweep)}`,
     ),
     !isDirect && html`<p>${answerOf(findings)}</p>`,
+    answers.length > 0 && html`<div class="answers">${cards(answers)}</div>`,
     cards(curves.map((curve) => cardOf(curve, findings))),
     warnings.length > 0 && list([...warnings.slice(0, WARNINGS_MAX), ...more], "callout unknown"),
     chartOf(findings),
     curves.some(({ decision, limit }) => decision?.answer === "yes" && limit !== null) &&
       note("The chart marks the likeliest limit. The answer gives a more cautious one."),
     loss !== null && section(loss.title, table(loss.head, loss.rows)),
+    section(
+      "Assumptions",
+      html`<p class="assumptions">${assumptionsOf(sweep).map(assumption)}</p>`,
+    ),
     section("Not measured", list(notMeasured(sweep))),
-    note(describeSetup(sweep)),
     html`<details><summary>All measurements</summary>${list(hidden)}${detailsOf(findings)}</details>`,
   ];
   return page(TITLE, html`<div class="sheet">${sheet}</div>`);
+}
+
+function assumption(assumed: Assumption): Html {
+  return html`<span><span class="muted">${assumed.name}:</span> ${describeAssumption(assumed)}</span> `;
 }
 
 function list(items: readonly string[], classes = ""): Html {
@@ -194,7 +154,7 @@ function detailsOf(findings: Findings): Content {
         tableOf(drColumnsOf(sweep), dr),
         note(DR_LEGEND),
       ),
-    note(LEGEND),
+    note(`${LEGEND} ${describeSetup(sweep)}`),
   ];
 }
 
@@ -211,7 +171,8 @@ function tableOf(groups: readonly ColumnGroup[], points: readonly Point[]): Html
 function cardOf(curve: Curve, findings: Findings): Fact {
   const { sweep } = findings;
   const { level, outcome, limit, range } = curve;
-  const [label, detail] = [subjectOf(level, sweep), reasonOf(curve, findings)];
+  const label = subjectOf(level, sweep);
+  const detail = reasonOf(curve, findings);
   if (askedRtt(sweep) !== null)
     return { label, value: answerAt(curve), tone: TONES[answerAt(curve)], detail };
   const distance = describeDistance(limit?.rttMs ?? range?.to ?? 0, sweep);
@@ -221,6 +182,9 @@ function cardOf(curve: Curve, findings: Findings): Fact {
     below: "not met",
     unknown: "unknown",
   };
-  const safe = limit === null ? "" : `Plan with ${describeDistance(limit.low, sweep)}. `;
+  const safe =
+    limit === null
+      ? ""
+      : `Plan with ${describeDistance(curve.planRttMs ?? limit.low, sweep)}, which allows for noise and the bed's error. `;
   return { label: `${label} limit`, value: values[outcome], detail: safe + detail };
 }

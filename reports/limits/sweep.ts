@@ -11,11 +11,55 @@ const level = v.picklist([0, 2, 3]);
 /** The load under which the DR curve measures lag and loss. */
 export const DR_WRITES_PER_SECOND = 500;
 
-/** In `incomplete`: a check reached no verdict, which says nothing against the system. */
-export const UNCHECKED = "could not be checked";
-
 /** The latency that a failed request of a workload counts as. */
 export const FAILED_REQUEST_MS = 60_000;
+
+/** What an outage or stall of this length cost when it was replayed. */
+const replaySchema = v.object({
+  forMs: amount,
+  /** The longest wait of a write. */
+  stalledMs: amount,
+  unprotectedMs: amount,
+  /** The machine was overloaded meanwhile. */
+  isDisturbed: v.boolean(),
+});
+
+/** A small resync beside the load, and the size to extrapolate it to. */
+const resyncSchema = v.object({
+  dataBytes: amount,
+  copiedBytes: amount,
+  /** Null if it did not end. */
+  ms: v.nullable(amount),
+  /** Bytes a second that the load needs at Level 2, at which every resync runs. Null: not counted. */
+  needed: v.nullable(amount),
+});
+
+const interruptionSchema = v.object({
+  kind: v.picklist(["outage", "stall"]),
+  /** In words. */
+  when: v.string(),
+  forMs: amount,
+  /** Pings sample the link, so an outage may have been this long. */
+  atMostMs: amount,
+});
+
+/** What the order of a ping file shows. */
+const linkHistorySchema = v.object({
+  spanMs: amount,
+  /** The failure timeout that the interruptions are held against. */
+  timeoutMs: amount,
+  /** Longest first. */
+  interruptions: v.array(interruptionSchema),
+  stretch: v.optional(v.object({ when: v.string(), rttMs: amount })),
+});
+
+const assumptionSchema = v.object({
+  name: v.string(),
+  value: v.string(),
+  /** The flag that changes it. */
+  flag: v.optional(v.string()),
+  isDefault: v.boolean(),
+});
 
 const measurementSchema = v.object({
   level,
@@ -41,6 +85,12 @@ const measurementSchema = v.object({
   modelledLoss: v.optional(amount),
   /** The proxy could not make new connections wait. */
   hasFreeHandshakes: v.optional(v.boolean()),
+  /** Bytes a second on the wire between the sites. A `link` of null has no limit. */
+  bandwidth: v.optional(v.object({ needed: amount, link: v.nullable(amount) })),
+  resync: v.optional(resyncSchema),
+  replays: v.optional(v.array(replaySchema)),
+  /** `--time-limit` ended the sampling, or left out a part of the point. */
+  isOutOfTime: v.optional(v.boolean()),
   writesPerSecondAt32: v.nullable(amount),
   downtimeMs: v.nullable(amount),
   resyncMs: v.nullable(amount),
@@ -51,6 +101,8 @@ const measurementSchema = v.object({
   dr: v.optional(v.object({ lagP95Ms: v.nullable(amount), rpoMs: v.nullable(amount) })),
   /** Why the pair did not complete the experiment. Later figures are then null. */
   incomplete: v.nullable(v.string()),
+  /** `incomplete` is about a check without a verdict, which says nothing against the system. */
+  isUnchecked: v.optional(v.boolean()),
   /** Safety checks that failed. */
   violations: v.array(v.string()),
 });
@@ -93,12 +145,25 @@ export const sweepSchema = v.object({
   cautions: v.optional(v.array(v.string())),
   /** The sweep ended before its search did. */
   isCutShort: v.optional(v.boolean()),
+  /** `--time-limit` left out points. */
+  isOutOfTime: v.optional(v.boolean()),
+  assumptions: v.optional(v.array(assumptionSchema)),
+  /** Of site a and site b, if they were given. */
+  flushes: v.optional(v.array(v.object({ p50Ms: amount, p99Ms: amount }))),
+  dataBytes: v.optional(amount),
+  link: v.optional(linkHistorySchema),
   measurements: v.array(measurementSchema),
+  /** Each level on the link as it was in its worst stretch. */
+  stretchMeasurements: v.optional(v.array(measurementSchema)),
   /** The DR curve. Its round trips are those to the recovery site. */
   drMeasurements: v.optional(v.array(measurementSchema)),
 });
 
 export type Measurement = v.InferOutput<typeof measurementSchema>;
+export type Replay = v.InferOutput<typeof replaySchema>;
+export type Interruption = v.InferOutput<typeof interruptionSchema>;
+export type LinkHistory = v.InferOutput<typeof linkHistorySchema>;
+export type Assumption = v.InferOutput<typeof assumptionSchema>;
 export type Sweep = v.InferOutput<typeof sweepSchema>;
 
 /** What a curve is about, as reports name it. */

@@ -2,12 +2,16 @@
 import { plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
 import { describeFit, describeSetup } from "./answer.ts";
+import { assumptionsOf, describeAssumption } from "./assumptions.ts";
 import { columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { answerOf, reasonsOf } from "./direct-answer.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
+import { fourAnswersOf } from "./four-answers.ts";
 import { subjectOf } from "./sweep.ts";
 import { warningsOf } from "./warnings.ts";
+
+const TEXT_WIDTH_MIN = 20;
 
 /** The first line, which is printed as soon as it is known. */
 export function renderAnswer(findings: Findings, screen: Screen): string {
@@ -20,10 +24,21 @@ export function renderLimits(findings: Findings, screen: Screen): string {
   const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
   const reasons = reasonsOf(findings).map((reason) => `${paragraph(reason)}\n`);
   const blocks = [
+    labelled(
+      fourAnswersOf(findings).map(({ label, value, detail }) => [label, joinFigure(value, detail)]),
+      screen,
+    ),
     paragraph(findings.sweep.understood ?? ""),
     warningsOf(findings)
       .map((warning) => paint("yellow", paragraph(warning)))
       .join("\n"),
+    `Assumptions\n${labelled(
+      assumptionsOf(findings.sweep).map((assumption) => [
+        `  ${assumption.name}`,
+        describeAssumption(assumption),
+      ]),
+      screen,
+    )}`,
     ...findings.curves.flatMap((curve) => tablesOf(curve, findings, screen)),
     ...(findings.dr.length === 0
       ? []
@@ -34,6 +49,22 @@ export function renderLimits(findings: Findings, screen: Screen): string {
     paint("dim", paragraph(`${LEGEND} ${describeSetup(findings.sweep)}`)),
   ];
   return `${reasons.join("")}\n${blocks.filter((block) => block !== "").join("\n\n")}\n`;
+}
+
+/** A detail either continues its figure's sentence, or is a sentence of its own. */
+function joinFigure(value: string, detail = ""): string {
+  return `${value}${/^[A-Z]/.test(detail) ? "." : ""} ${detail}`.trim();
+}
+
+/** Labels in a column, and their texts wrapped beside them. */
+function labelled(rows: readonly (readonly [string, string])[], screen: Screen): string {
+  const indent = 2 + Math.max(0, ...rows.map(([label]) => label.length));
+  const lines = rows.flatMap(([label, text]) =>
+    wrap(plainText(text), Math.max(TEXT_WIDTH_MIN, screen.width - indent)).map(
+      (line, index) => (index === 0 ? plainText(label) : "").padEnd(indent) + line,
+    ),
+  );
+  return lines.join("\n");
 }
 
 function tablesOf(curve: Curve, findings: Findings, screen: Screen): readonly string[] {

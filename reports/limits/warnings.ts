@@ -2,21 +2,25 @@
 import { isExternal } from "../../harness/record/level.ts";
 import { INITIAL_WINDOW, SEGMENT_BYTES } from "../../harness/record/tcp.ts";
 import { describeDistance } from "./answer.ts";
-import { samplesToBound } from "./confidence.ts";
-import { type Curve, crossesLink, DOUBTS, type Findings, type Point } from "./curves.ts";
-import { estimateOf, type Objective, overlapOf } from "./objective.ts";
+import { type Curve, canSamplesHelp, crossesLink, type Findings, type Point } from "./curves.ts";
+import { describeInterruptions } from "./link-history.ts";
+import { estimateOf, samplesWanted } from "./objective.ts";
 import { askedRtt, FAILED_REQUEST_MS, type Measurement, subjectOf } from "./sweep.ts";
 
 const OPTIMISTIC =
   "Distance alone is optimistic: real links can take twice the estimated round trip. " +
   "Measure yours with ping, and pass the output to --ping.";
 
+/** Failed safety checks come first. */
 export function warningsOf(findings: Findings): readonly string[] {
   const { sweep, curves } = findings;
   const planned = sweep.levels.length * sweep.rttsMs.length;
   const done = sweep.measurements.filter((it) => sweep.rttsMs.includes(it.setRttMs)).length;
   const stopped = sweep.isCutShort === true ? ["The sweep stopped before its search ended."] : [];
   return [
+    ...curves.flatMap((curve) => curve.points.flatMap((point) => ofSafety(point, curve, findings))),
+    ...describeInterruptions(findings),
+    ...ofTime(findings),
     ...(done < planned ? [`The sweep stopped after ${done} of ${planned} points.`] : stopped),
     ...curves.flatMap((curve) => [
       ...curve.points.flatMap((point) => ofPoint(point, curve, findings)),
@@ -29,10 +33,21 @@ export function warningsOf(findings: Findings): readonly string[] {
   ];
 }
 
+function ofSafety(point: Point, { level }: Curve, { sweep }: Findings): readonly string[] {
+  const where = `${subjectOf(level, sweep)} at ${describeDistance(point.setRttMs, sweep)}`;
+  return point.violations.map((why) => `${where} FAILED a safety check: ${why}.`);
+}
+
+function ofTime({ sweep }: Findings): readonly string[] {
+  const points = [...sweep.measurements, ...(sweep.stretchMeasurements ?? [])];
+  const isOutOfTime = [sweep, ...points].some((part) => part.isOutOfTime === true);
+  return isOutOfTime ? ["--time-limit ended the test, so this is what was known by then."] : [];
+}
+
 function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly string[] {
-  const { setRttMs, overload, incomplete, violations, falseFailovers, requestMs } = point;
+  const { setRttMs, overload, incomplete, falseFailovers, requestMs } = point;
   const where = `${subjectOf(level, sweep)} at ${describeDistance(setRttMs, sweep)}`;
-  const warnings = violations.map((why) => `${where} FAILED a safety check: ${why}.`);
+  const warnings: string[] = [];
   if (incomplete !== null) warnings.push(`${where}: ${incomplete}.`);
   if (falseFailovers > 0) {
     warnings.push(
@@ -98,17 +113,7 @@ function ofCurve(curve: Curve, { sweep }: Findings): readonly string[] {
   ];
 }
 
-/** The samples of a point that can bound every percentile objective. 0 without one. */
-export function samplesWanted(point: Measurement, objectives: readonly Objective[]): number {
-  const counts = objectives.map(({ metric }) =>
-    "percentile" in metric
-      ? samplesToBound(metric.percentile / 100) * overlapOf(metric.kind, point)
-      : 0,
-  );
-  return Math.ceil(Math.max(0, ...counts));
-}
-
-export function samplesTaken({ writesMs, readsMs, requests }: Measurement): number {
+function samplesTaken({ writesMs, readsMs, requests }: Measurement): number {
   return Math.max(writesMs.length, readsMs.length, requests?.ms.length ?? 0);
 }
 
@@ -117,13 +122,15 @@ function ofSamples({ sweep, curves, objectives }: Findings): readonly string[] {
   const isShort = (point: Measurement): boolean =>
     objectives.some(({ metric, bound }) => {
       const estimate = estimateOf(metric, point);
-      return estimate?.isBounded === false && estimate.low < bound;
+      return estimate?.isBounded === false && estimate.isQueueing !== true && estimate.low < bound;
     });
   const isInDoubt = (point: Measurement): boolean => {
-    const why = curves.find(({ level }) => level === point.level)?.decision?.why;
-    return point.setRttMs === asked && (why === DOUBTS.few || why === DOUBTS.close);
+    const decision = curves.find(({ level }) => level === point.level)?.decision;
+    return point.setRttMs === asked && !!decision && canSamplesHelp(decision);
   };
   const points = sweep.measurements.filter(asked === null ? isShort : isInDoubt);
+  if (points.some(({ isOutOfTime }) => isOutOfTime))
+    return ["More samples may decide it. Try a longer --time-limit."];
   if (points.length === 0) return [];
   const counts = points.map((it) => Math.max(samplesWanted(it, objectives), samplesTaken(it)));
   const advice = `Try --samples ${Number((2 * Math.max(...counts)).toPrecision(2))}.`;

@@ -19,6 +19,7 @@ import { answerAt, reasonsOf } from "../../../reports/limits/direct-answer.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import { renderAnswer, renderLimits } from "../../../reports/limits/text.ts";
 import { plainText } from "../../../reports/support/escape.ts";
+import { assumptionsOf } from "../../experiments/limits/assumptions.ts";
 import { pointReplay } from "../../experiments/limits/failed-point.ts";
 import { findingsOf } from "../../experiments/limits/findings.ts";
 import { badFlag, flagOf, type SweepFlags } from "../../experiments/limits/flags.ts";
@@ -83,8 +84,8 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   );
   if (failure !== null) return reportFailure(failure, shell);
   if (shell.signal.aborted) return STATUS.interrupted;
-  if ([...sweep.measurements, ...findings.dr].some(({ violations }) => violations.length > 0))
-    return EXIT_STATUS.fail;
+  const points = [...sweep.measurements, ...(sweep.stretchMeasurements ?? []), ...findings.dr];
+  if (points.some(({ violations }) => violations.length > 0)) return EXIT_STATUS.fail;
   const isAnswered = findings.curves.every((curve) =>
     askedRtt(sweep) === null ? curve.outcome !== "unknown" : answerAt(curve) !== "undecided",
   );
@@ -99,13 +100,17 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
   const guest = await loadGuest(options.guest, shell.cwd);
   const { seed = 1 } = options;
   const bed = bedFor({ system }, options.bed ?? "local");
-  const { flags, cautions, understood } = withLink(options, shell.cwd);
+  const { flags, cautions, understood, history, stretch } = withLink(options, shell.cwd);
   const workload = await workloadFrom({ ...options, system, guest }, bed, shell.cwd);
-  const settings = settingsOf({ ...flags, system, guest }, workload);
+  const settings = { ...settingsOf({ ...flags, system, guest }, workload, shell.cwd), stretch };
+  settings.description.assumptions = assumptionsOf(options, settings, bed);
+  if (history !== undefined)
+    settings.description.link = { ...history, timeoutMs: settings.timeoutMs };
   settings.description.cautions?.push(...cautions);
   if (understood !== undefined) settings.description.understood = understood;
   starterOf({ system, guest }, bed);
-  const [commit, startedAt] = [commitOf(shell.packageRoot), new Date().toISOString()];
+  const commit = commitOf(shell.packageRoot);
+  const startedAt = new Date().toISOString();
   const origin = { bed, seed, commit, startedAt, environment: factsOfMachine() };
   const folder = newFolder(origin, resolve(shell.cwd, options.out));
   const onProgress = progressTo(shell, { isQuiet: options.json });
@@ -170,7 +175,8 @@ function load(options: LimitsOptions & { readonly from: string }, shell: Shell):
   const stored = loadSweep(resolve(shell.cwd, from));
   const parsed = objectivesOf(objective ?? stored.objectives);
   const hasRate = stored.measurements.some(({ openLoop }) => openLoop !== undefined);
-  requireMeasured(parsed, stored.request !== undefined, hasRate);
+  const hasDataSize = stored.dataBytes !== undefined;
+  requireMeasured(parsed, { hasRequest: stored.request !== undefined, hasRate, hasDataSize });
   const objectives = parsed.map(({ text }) => text);
   const folder = newFolder(stored, resolve(shell.cwd, out));
   return { sweep: { ...stored, objectives }, folder, failure: null, commands: "" };

@@ -3,18 +3,27 @@ import { type Command, Option } from "@commander-js/extra-typings";
 import { BEDS } from "../../plan/choices.ts";
 import { addOption, GUEST, OPTION, SITE, SITE_FLAGS, SYSTEM } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
-import { JSON_ONLY, OUT_FOLDER, parseDuration, parseSeed, parseTimes } from "../shared/values.ts";
+import {
+  JSON_ONLY,
+  OUT_FOLDER,
+  parseDuration,
+  parseSeed,
+  parseTimeLimit,
+  parseTimes,
+} from "../shared/values.ts";
 
 const LIMITS_HELP = `
 Objectives:
   "write p99 < 15ms"   "throughput > 2000/s"    (32 writes in flight)
   "read p50 < 2ms"     "throughput@1 > 150/s"   "downtime < 500ms"
   "request p99 < 200ms"   (with --request or --workload)
+  "resync < 24h"          (a first copy of --data-size)
 
 Examples:
   faultline limits --distance 365km --loss 0.1% --failure-timeout 1s \\
     --request "12 writes, 3 reads, 40ms" --objective "request p99 < 200ms"
-  faultline limits --ping ping.txt --request "5 writes" --rate 50
+  faultline limits --ping ping.txt --bandwidth 200Mbit --request "10 writes" \\
+    --rate 100 --value-bytes 8KiB --flush fio.txt --data-size 2TB
   faultline limits --distance 0..600mi --objective "write p99 < 15ms"
   faultline limits --distance 0,100,250km --loss 0.1% --bed sim
   faultline limits --system postgres --rtt 0..20ms
@@ -36,6 +45,13 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option("--workload <name|file|url>", "time its operations as the requests")
     .option("--workload-option <name=value>", "an option of that workload; repeatable", addOption)
     .option("--rate <n>", "requests in an open loop: 50/s, 3000/min")
+    .option("--value-bytes <size>", "size of each write: 8KiB (default: 100)")
+    .option(
+      "--flush <time|file>",
+      "a disk flush: 2ms, or fio's output; a= or b= for one site",
+      (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
+    )
+    .option("--data-size <size>", "data that a resync must copy: 2TB")
     .option("--boot-ms <ms>", "extra boot time of the guest")
     .option(...SITE_FLAGS.routeFactor)
     .option(...SYSTEM)
@@ -52,12 +68,17 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option("--with-dr", "also measure an asynchronous copy at each distance")
     .option("--jitter <time>", 'each way: 1ms, or "1ms, 0.5% up to 80ms"')
     .option("--loss <percent>", "packet loss in each direction: 0.1%")
-    .option("--bandwidth <rate>", "per connection and direction: 100Mbit, 10MB/s")
+    .option("--bandwidth <rate>", "of the link, each way: 100Mbit, 10MB/s")
     .option(...SITE_FLAGS.quorumRtt)
     .option(...SITE_FLAGS.failureTimeout)
     .option(...SITE_FLAGS.lease)
     .option(...SITE_FLAGS.assumedRtt)
     .option("--samples <n>", "of each latency per point (default: as needed)")
+    .option(
+      "--time-limit <time>",
+      "end with what is known (default: 3m for one distance)",
+      parseTimeLimit,
+    )
     .option("--seed <n>", "seed of the simulated hardware (default: 1)", parseSeed)
     .option("--from <folder>", "report on a stored sweep instead of measuring")
     .option("--out <dir>", "results go to <dir>/limits/", OUT_FOLDER)

@@ -1,117 +1,168 @@
 /** Whether one point meets the objectives: yes and no need confidence, all else is undecided. */
-import { median, min, probit } from "simple-statistics";
-import { SEGMENT_BYTES } from "../../../harness/record/tcp.ts";
-import { type Answer, DOUBTS, type Judgement } from "../../../reports/limits/curves.ts";
-import { brokenRequirement } from "../../../reports/limits/limit.ts";
+import { median, min } from "simple-statistics";
+import { type BedError, errorOfBed } from "../../../reports/limits/bed-error.ts";
+import { resyncTimesOf, utilisationOf } from "../../../reports/limits/capacity.ts";
+import { type Answer, DOUBTS, type Doubt, type Judgement } from "../../../reports/limits/curves.ts";
+import { REQUIREMENTS } from "../../../reports/limits/limit.ts";
 import { estimateOf, latenciesOf, type Objective } from "../../../reports/limits/objective.ts";
-import {
-  isUsable,
-  type Measurement,
-  measuredRtt,
-  UNCHECKED,
-} from "../../../reports/limits/sweep.ts";
+import { isUsable, type Measurement, measuredRtt } from "../../../reports/limits/sweep.ts";
+import { describeBitRate } from "../../../reports/limits/units.ts";
 
-/** Downtime and throughput have one sample a point, and so no interval. */
-const SINGLE_SPREAD = 0.1;
-/** On a busy machine a bound must be this share away, and calibration can be this far off. */
-const BUSY = { share: 0.25, roundTripMs: 2 } as const;
+/** Downtime is measured once, and mostly consists of timeouts, which every bed keeps exactly. */
+const DOWNTIME_ERROR: BedError = { tooLow: 0.1, tooHigh: 0.1 };
 /** Linux's least retransmission timeout, and the segments of a mirrored write and its reply. */
 const TIMER = { ms: 200, segments: 4 } as const;
-const ORDER: readonly Answer[] = ["no", "undecided", "yes"];
+/** Across the distance, a lost packet makes one round trip up to three. Behind a proxy it does not. */
+const TRIPS_OF_A_LOSS = 3;
+const WORST_FIRST: readonly Answer[] = ["no", "undecided", "yes"];
 
-/** The judgement that decides the point: the worst answer, then the smallest margin. */
-export function decide(point: Measurement, objectives: readonly Objective[]): Judgement {
-  const bare = { estimate: null, margin: null };
-  const requirement = brokenRequirement(point);
-  const why =
-    point.violations[0] ?? point.incomplete ?? "the cluster lost protection without a fault";
-  const broken = { ...bare, objective: requirement ?? "", answer: "no", why } as const;
-  if (point.violations.length > 0) return broken;
-  const isUnchecked = point.falseFailovers === 0 && why.includes(UNCHECKED);
-  const all = objectives.map((objective) => judge(point, objective));
-  if (requirement !== null) all.unshift(isUnchecked ? { ...broken, answer: "undecided" } : broken);
-  const [worst = { ...broken, answer: "yes", why: null }] = all.sort(
-    (left, right) =>
-      ORDER.indexOf(left.answer) - ORDER.indexOf(right.answer) ||
-      (left.margin ?? -1e9) - (right.margin ?? -1e9),
-  );
-  if (isUsable(point)) return worst;
-  // Load alone can cause a false failover, so a broken requirement proves nothing here.
-  const isClear = requirement === null && worst.answer !== "undecided";
-  return isClear ? worst : { ...worst, answer: "undecided", why: DOUBTS.busy };
+/** The judgement that decides the point. */
+export function decide(
+  point: Measurement,
+  objectives: readonly Objective[],
+  bed: string,
+): Judgement {
+  const [violation] = point.violations;
+  if (violation !== undefined) return ofRequirement(REQUIREMENTS.safety, "no", violation);
+  const worst = worstOf([
+    ...judgeBandwidth(point, bed),
+    ...judgeService(point),
+    ...judgeRoom(point),
+    ...objectives.map((objective) => judge(point, objective, bed)),
+  ]);
+  return worst ?? ofRequirement("", "yes", null);
 }
 
-export function judge(point: Measurement, objective: Objective): Judgement {
+/** The worst answer. Among equal ones a requirement comes first, then the smallest margin. */
+export function worstOf(judgements: readonly Judgement[]): Judgement | undefined {
+  const rank = ({ answer }: Judgement): number => WORST_FIRST.indexOf(answer);
+  // A requirement that holds explains nothing, and one that does not explains the rest.
+  const marginOf = ({ answer, margin }: Judgement): number =>
+    margin ?? (answer === "yes" ? Number.MAX_VALUE : -Number.MAX_VALUE);
+  return judgements.toSorted(
+    (left, right) => rank(left) - rank(right) || Math.sign(marginOf(left) - marginOf(right)),
+  )[0];
+}
+
+export function ofRequirement(name: string, answer: Answer, why: string | null): Judgement {
+  return { objective: name, answer, estimate: null, margin: null, why };
+}
+
+/** Other work on the machine can break a requirement by itself, so that proves nothing. */
+function broken(point: Measurement, name: string, why: string): Judgement {
+  if (isUsable(point)) return ofRequirement(name, "no", why);
+  return { ...ofRequirement(name, "undecided", DOUBTS.busy), doubt: "busy" };
+}
+
+function judgeService(point: Measurement): readonly Judgement[] {
+  const { falseFailovers, incomplete, isUnchecked } = point;
+  if (falseFailovers > 0) {
+    const why = incomplete ?? "the cluster lost protection without a fault";
+    return [broken(point, REQUIREMENTS.stability, why)];
+  }
+  if (incomplete === null) return [];
+  if (isUnchecked === true) return [ofRequirement(REQUIREMENTS.service, "undecided", incomplete)];
+  return [broken(point, REQUIREMENTS.service, incomplete)];
+}
+
+/** Empty unless both the rate and the link's bandwidth are given. */
+export function judgeBandwidth(point: Measurement, bed: string): readonly Judgement[] {
+  const used = utilisationOf(point);
+  if (used === null || point.bandwidth === undefined) return [];
+  const { needed, link } = point.bandwidth;
+  const why = `the load needs ${describeBitRate(needed)}, and the link has ${describeBitRate(link ?? 0)}`;
+  if (used >= 1) return [ofRequirement(REQUIREMENTS.bandwidth, "no", why)];
+  if (used < 1 - errorOfBed(bed).tooLow)
+    return [ofRequirement(REQUIREMENTS.bandwidth, "yes", null)];
+  const close = ofRequirement(REQUIREMENTS.bandwidth, "undecided", `${why}; ${DOUBTS.error}`);
+  return [{ ...close, doubt: "error" }];
+}
+
+/** Empty unless a resync was measured. */
+export function judgeRoom(point: Measurement): readonly Judgement[] {
+  const times = resyncTimesOf(point);
+  if (times === null) return [];
+  if (times.bytesPerSecond > 0) return [ofRequirement(REQUIREMENTS.room, "yes", null)];
+  return [broken(point, REQUIREMENTS.room, "a small resync did not end beside the load")];
+}
+
+export function judge(point: Measurement, objective: Objective, bed: string): Judgement {
   const { metric, bound, text, isInclusive } = objective;
   const estimate = estimateOf(metric, point, bound);
-  if (estimate === null)
-    return { objective: text, answer: "undecided", estimate, margin: null, why: DOUBTS.missing };
+  if (estimate === null) {
+    const doubt = point.isOutOfTime === true ? "time" : "missing";
+    return { ...ofRequirement(text, "undecided", DOUBTS[doubt]), doubt };
+  }
   const sign = metric.kind === "throughput" ? -1 : 1;
   const marginOf = (value: number): number => (sign * (bound - value)) / bound;
   const isMet = (value: number): boolean => marginOf(value) > 0 || (isInclusive && value === bound);
-  const result = (answer: Answer, why: string | null = null): Judgement => {
-    return { objective: text, answer, estimate, margin: marginOf(estimate.value), why };
+  const judged = { objective: text, estimate, margin: marginOf(estimate.value) };
+  const undecided = (doubt: Doubt): Judgement => {
+    return { ...judged, answer: "undecided", why: DOUBTS[doubt], doubt };
   };
-  const isSampled = "percentile" in metric;
-  const spread = isSampled ? 0 : sign * SINGLE_SPREAD * estimate.value;
-  const [best, worst] = [estimate.low - spread, estimate.high + spread];
-  if (!isMet(best)) {
+  // The bed's error applies to the time that it measured, and not to the application's own.
+  const ownMs = "percentile" in metric ? latenciesOf(metric.kind, point).ownMs : 0;
+  const slowed = (value: number, factor: number): number =>
+    ownMs + (value - ownMs) * factor ** sign;
+  const { tooLow, tooHigh } = metric.kind === "downtime" ? DOWNTIME_ERROR : errorOfBed(bed);
+  const atBest = (value: number): number => slowed(value, 1 / (1 + tooHigh));
+  const atWorst = (value: number): number => slowed(value, 1 / (1 - tooLow));
+  if (!isMet(atBest(estimate.low))) {
     const doubt = doubtOfNo(point, objective);
-    return doubt === null ? result("no") : result("undecided", doubt);
+    return doubt === null ? { ...judged, answer: "no", why: null } : undecided(doubt);
   }
-  if (!isMet(worst)) return result("undecided", isSampled ? DOUBTS.close : DOUBTS.single);
-  if (!estimate.isBounded) return result("undecided", DOUBTS.few);
-  // A proxy delays in whole milliseconds. At worst, all but the application's time is distance.
-  const shortfall = Math.max(0, point.setRttMs / Math.max(measuredRtt(point), 0.001) - 1);
-  const typical = isSampled
-    ? (estimateOf({ ...metric, percentile: 50 }, point)?.value ?? 0) -
-      latenciesOf(metric.kind, point).ownMs
-    : sign * estimate.value;
-  const extra = metric.kind === "downtime" ? 0 : shortfall * typical;
-  if (!isMet(worst + extra)) return result("undecided", DOUBTS.short);
-  const unseen = metric.kind === "downtime" ? 0 : unseenByFirewall(point, objective, typical);
-  if (!isMet(worst + extra + unseen)) return result("undecided", DOUBTS.firewall);
-  if (!isMet(worst + extra + unseenByModel(point, objective, typical)))
-    return result("undecided", DOUBTS.tail);
-  // Other work only slows a run, but it can make calibration shorten the link.
-  const share = Math.max(BUSY.share, Math.min(1, BUSY.roundTripMs / point.setRttMs));
-  const noise = isUsable(point) ? 0 : share * typical;
-  return isMet(worst + extra + unseen + noise) ? result("yes") : result("undecided", DOUBTS.busy);
+  if (estimate.isQueueing === true) return undecided("queue");
+  const worst = atWorst(estimate.high);
+  if (!isMet(worst)) {
+    if (!isUsable(point)) return undecided("busy");
+    // More samples narrow the interval around the value, which cannot help if that is too close.
+    const isInsideError = isMet(atBest(estimate.value)) && !isMet(atWorst(estimate.value));
+    if (!isInsideError) return undecided("close");
+    return undecided(metric.kind === "downtime" ? "single" : "error");
+  }
+  if (!estimate.isBounded) return undecided("few");
+  const isMetAt = (factor: number, moreMs = 0): boolean =>
+    isMet(slowed(estimate.high, factor) + moreMs);
+  const doubt = metric.kind === "downtime" ? null : doubtOfYes(point, objective, isMetAt);
+  return doubt === null ? { ...judged, answer: "yes", why: null } : undecided(doubt);
 }
 
 /** Null if the miss is larger than a busy machine, or Toxiproxy's long stalls, could explain. */
-function doubtOfNo(point: Measurement, { metric, bound }: Objective): string | null {
+function doubtOfNo(point: Measurement, { metric, bound }: Objective): Doubt | null {
   if (isUsable(point) && point.inexactLoss?.by !== "stalls") return null;
-  const doubt = isUsable(point) ? DOUBTS.stalls : DOUBTS.busy;
+  const doubt = isUsable(point) ? "stalls" : "busy";
+  if (metric.kind === "resync") return isLinkTooSlow(point, bound) ? null : doubt;
   if (!("percentile" in metric)) return doubt;
   // Neither touches the fastest samples much.
   const { ms } = latenciesOf(metric.kind, point);
   const fastest = min([...ms]);
-  const noise = Math.max(BUSY.share * bound, 2 * (median([...ms]) - fastest));
-  return fastest - (isUsable(point) ? 0 : noise) > bound ? null : doubt;
+  const noise = isUsable(point) ? 0 : 2 * (median([...ms]) - fastest);
+  return fastest - noise > bound ? null : doubt;
 }
 
-/** Real TCP also waits for its timer when a retransmission is lost. The model rarely does. */
-function unseenByModel(point: Measurement, { metric }: Objective, typical: number): number {
-  if (!("percentile" in metric) || point.setRttMs === 0) return 0;
-  const perTrip = TIMER.segments * ((point.modelledLoss ?? 0) / 100) ** 2;
-  return (perTrip * typical) / point.setRttMs > 1 - metric.percentile / 100 ? TIMER.ms : 0;
+/** Whether even the whole link could not carry the data in this time. */
+function isLinkTooSlow({ resync, bandwidth }: Measurement, boundMs: number): boolean {
+  return (1_000 * (resync?.dataBytes ?? 0)) / (bandwidth?.link ?? Infinity) > boundMs;
 }
 
 /**
- * A firewall drops real packets, but the proxy behind it ends the connection, so the kernel resends
- * them as on a LAN. Across the distance each would cost up to two more round trips: one to find the
- * gap, and one for the smaller window.
- *
- * @param typical the median without the application's time, or minus the throughput
+ * The accuracy benchmark does not cover these conditions, so the bed's error says nothing about
+ * them. A yes must hold in the worst case of each.
  */
-function unseenByFirewall(point: Measurement, { metric }: Objective, typical: number): number {
-  if (point.inexactLoss?.by !== "firewall" || point.setRttMs === 0) return 0;
-  const segments = Math.max(1, (point.largestBurst ?? 0) / SEGMENT_BYTES);
-  const perTrip = ((1 + segments) * point.inexactLoss.percent) / 100;
-  if (!("percentile" in metric)) return -typical * Math.min(1, 2 * perTrip);
-  const mean = (perTrip * typical) / point.setRttMs;
-  // The normal approximation of that percentile of a Poisson count, rounded up.
-  const losses = Math.ceil(mean + Math.max(0, probit(metric.percentile / 100)) * Math.sqrt(mean));
-  return 2 * point.setRttMs * losses;
+function doubtOfYes(
+  point: Measurement,
+  { metric }: Objective,
+  isMetAt: (factor: number, moreMs?: number) => boolean,
+): Doubt | null {
+  const { setRttMs, inexactLoss, modelledLoss = 0 } = point;
+  if (setRttMs === 0) return null;
+  // A proxy delays in whole milliseconds. At worst, all of the measured time is distance.
+  if (!isMetAt(setRttMs / Math.max(measuredRtt(point), 0.001))) return "short";
+  if (inexactLoss?.by === "firewall" && !isMetAt(TRIPS_OF_A_LOSS)) return "firewall";
+  if (!("percentile" in metric)) return null;
+  // Real TCP also waits for its timer when a retransmission is lost. The model rarely does.
+  const { ms, ownMs } = latenciesOf(metric.kind, point);
+  const trips = (median([...ms]) - ownMs) / setRttMs;
+  const isLikely = trips * TIMER.segments * (modelledLoss / 100) ** 2 > 1 - metric.percentile / 100;
+  return isLikely && !isMetAt(1, TIMER.ms) ? "tail" : null;
 }

@@ -3,9 +3,19 @@ import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import type { Objective } from "../../../reports/limits/objective.ts";
 import type { ScriptedSession } from "../../run/scripted-session.ts";
 import type { RequestShape } from "./flags.ts";
+import type { FlushTimes } from "./flush/flush.ts";
 import type { Load } from "./load.ts";
 import type { Testbed } from "./testbed.ts";
 import type { WorkloadChoice } from "./workload-requests.ts";
+
+/** A resync to extrapolate to this size, or outages to replay. Either needs a cluster of its own. */
+export type Trial = { readonly dataBytes: number } | { readonly outages: Outages };
+
+export interface Outages {
+  /** Longest first. */
+  readonly lengthsMs: readonly number[];
+  readonly timeoutMs: number;
+}
 
 /** Plain data, since it may go to a container. */
 export interface Method {
@@ -15,13 +25,22 @@ export interface Method {
   readonly samples: number;
   /** Takes fewer samples where the objectives do not need them. */
   readonly isAdaptive?: boolean;
-  /** The point was undecided. An early yes now would be a second try at the same odds. */
-  readonly isRepeat?: boolean;
+  /** The answer depends on this one point, so it takes more samples while they can decide it. */
+  readonly isAsked?: boolean;
   readonly objectives?: readonly Objective[];
   readonly request?: RequestShape | undefined;
   readonly workload?: WorkloadChoice | undefined;
   /** Requests a second. Without requests, writes or reads. */
   readonly rate?: number | undefined;
+  /** Of each write. */
+  readonly valueBytes?: number | undefined;
+  readonly flush?: FlushTimes | undefined;
+  /** Counts the bytes between the sites, even if that takes another proxy. */
+  readonly isCounted?: boolean;
+  /** Takes the place of the usual experiment. */
+  readonly trial?: Trial;
+  /** The time of day in milliseconds by which the point ends, with what it has by then. */
+  readonly endsAt?: number | undefined;
   /** Leaves out the throughput and the site loss. */
   readonly isLatencyOnly?: boolean;
 }
@@ -30,6 +49,8 @@ export interface Experiment extends Method {
   readonly bed: Testbed;
   readonly load: Load;
   readonly session: ScriptedSession;
+  /** Earlier than `endsAt`, by the time that the site loss and the checks need. */
+  readonly samplingEndsAt?: number | undefined;
   /** See `TimedOptions`. */
   readonly pause?: (() => Promise<void> | null) | undefined;
   readonly onStep?: ((line: string) => void) | undefined;

@@ -12,7 +12,16 @@ import { AXES, flagOf, type SweepFlags } from "./flags.ts";
 export const POINT_REPLAY = `${FAULTLINE} limits `;
 
 /** The flags that select points or outputs. All others are repeated as typed. */
-const NOT_REPEATED = new Set([...AXES, "ping", "points", "level", "withDr", "out", "json"]);
+const NOT_REPEATED = new Set([
+  ...AXES,
+  "ping",
+  "points",
+  "timeLimit",
+  "level",
+  "withDr",
+  "out",
+  "json",
+]);
 const CHUNK = 64 * 1024;
 const ZEROS = Buffer.alloc(CHUNK);
 

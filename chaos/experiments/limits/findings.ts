@@ -1,8 +1,11 @@
 /** Checks a sweep against objectives: the limit of each level, and the answer at one distance. */
 import { milesOfRtt } from "../../../harness/record/fibre.ts";
+import { errorOfBed } from "../../../reports/limits/bed-error.ts";
+import { resyncTimesOf } from "../../../reports/limits/capacity.ts";
 import {
   type Curve,
   crossesLink,
+  DOUBTS,
   type Decision,
   type Findings,
   type Latency,
@@ -15,6 +18,7 @@ import {
   fitLine,
   type Line,
   meets,
+  REQUIREMENTS,
 } from "../../../reports/limits/limit.ts";
 import {
   estimateOf,
@@ -29,23 +33,35 @@ import {
   measuredRtt,
   type Sweep,
 } from "../../../reports/limits/sweep.ts";
-import { decide } from "./decision.ts";
+import { decide, judge, judgeBandwidth, judgeRoom, ofRequirement, worstOf } from "./decision.ts";
+import { judgeInterruptions, judgeStretch, judgeWaits } from "./link-decision.ts";
 
 export function findingsOf(sweep: Sweep, objectives: readonly Objective[]): Findings {
-  const curves = sweep.levels.map((level) => curveOf(sweep, level, objectives));
+  const curves = withCommonMargin(sweep.levels.map((level) => curveOf(sweep, level, objectives)));
   const dr = (sweep.drMeasurements ?? []).map((point) => ({
-    ...pointOf(point, [], sweep.routeFactor),
+    ...pointOf(point, [], sweep),
     meets: null,
     answer: null,
   }));
   return { sweep, objectives, curves, dr };
 }
 
+/** A level that reaches farther is not told to plan shorter because its samples were noisier. */
+function withCommonMargin(curves: readonly Curve[]): readonly Curve[] {
+  const shares = curves.map(({ limit, planRttMs = 0 }) => (limit ? planRttMs / limit.rttMs : 1));
+  const share = Math.min(1, ...shares.filter((own) => own > 0));
+  return curves.map((curve) =>
+    curve.limit === null || !curve.planRttMs
+      ? curve
+      : { ...curve, planRttMs: round(share * curve.limit.rttMs) },
+  );
+}
+
 export function curveOf(sweep: Sweep, level: number, objectives: readonly Objective[]): Curve {
   const own = sweep.measurements.filter((point) => point.level === level);
   // The point that was asked about stays first.
   const measured = askedRtt(sweep) === null ? own.toSorted((a, b) => a.setRttMs - b.setRttMs) : own;
-  const points = measured.map((point) => pointOf(point, objectives, sweep.routeFactor));
+  const points = measured.map((point) => pointOf(point, objectives, sweep));
   // After a false failover writes are no longer mirrored, and so look fast.
   const mirrored = points.filter((point) => point.usable && point.falseFailovers === 0);
   const fitOf = (kind: "writeMs" | "requestMs"): Line | null =>
@@ -57,30 +73,95 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
     );
   const fits = { fit: fitOf("writeMs"), requestFit: fitOf("requestMs") };
   const curve = { level, points, ...fits, ...limitOf(measured, objectives, sweep.routeFactor) };
-  return { ...curve, decision: decisionOf(sweep, measured, objectives, curve) };
+  const planned = {
+    ...curve,
+    ...(curve.limit && { planRttMs: safeRtt(measured, objectives, sweep) }),
+  };
+  const asked = measured.find(({ setRttMs }) => setRttMs === askedRtt(sweep));
+  if (asked === undefined) return { ...planned, decision: null };
+  const resync = resyncTimesOf(asked);
+  return {
+    ...planned,
+    decision: decisionOf(sweep, asked, objectives, planned),
+    answers: answersOf(sweep, asked, objectives),
+    ...(resync && { resync }),
+  };
+}
+
+/** The low end of the limit's interval, had the bed measured as much too low as it ever did. */
+function safeRtt(
+  measured: readonly Measurement[],
+  objectives: readonly Objective[],
+  { bed }: Sweep,
+): number {
+  const share = 1 - errorOfBed(bed).tooLow;
+  const tightened = objectives.map((objective) => {
+    const { metric, bound } = objective;
+    if (metric.kind === "throughput") return { ...objective, bound: bound / share };
+    const ownMs = metric.kind === "request" ? (measured[0]?.requests?.ownMs ?? 0) : 0;
+    return { ...objective, bound: ownMs + (bound - ownMs) * share };
+  });
+  return round(Math.max(0, findLimit(countedPoints(measured), tightened)?.low ?? 0));
+}
+
+function answersOf(
+  sweep: Sweep,
+  asked: Measurement,
+  objectives: readonly Objective[],
+): NonNullable<Curve["answers"]> {
+  const { bed, link } = sweep;
+  const latencies = objectives.filter(({ metric }) => "percentile" in metric);
+  const resyncs = objectives.filter(({ metric }) => metric.kind === "resync");
+  const stretches = (sweep.stretchMeasurements ?? []).filter(({ level }) => level === asked.level);
+  const latency = worstOf([
+    ...[asked, ...stretches].flatMap((point) =>
+      latencies.map((objective) => judge(point, objective, bed)),
+    ),
+    ...(link === undefined ? [] : judgeWaits(link, asked, latencies)),
+  ]);
+  const [bandwidth] = judgeBandwidth(asked, bed);
+  const resync = worstOf([
+    ...judgeRoom(asked).filter(({ answer }) => answer !== "yes"),
+    ...resyncs.map((objective) => judge(asked, objective, bed)),
+  ]);
+  return {
+    ...(latency && { latency: latency.answer }),
+    ...(bandwidth && { bandwidth: bandwidth.answer }),
+    ...(resync && { resync: resync.answer }),
+    ...(bandwidth?.answer === "no" && { resync: "no" }),
+  };
 }
 
 function decisionOf(
   sweep: Sweep,
-  measured: readonly Measurement[],
+  asked: Measurement,
   objectives: readonly Objective[],
   curve: Omit<Curve, "decision">,
-): Decision | null {
-  const asked = measured.find(({ setRttMs }) => setRttMs === askedRtt(sweep));
-  if (asked === undefined) return null;
+): Decision {
+  const { bed, link } = sweep;
+  const measured = sweep.measurements.filter(({ level }) => level === asked.level);
   const unsafe = measured.find(({ violations }) => violations.length > 0);
-  const judgement = { ...decide(unsafe ?? asked, objectives), holdsUpToRttMs: null };
+  const own = decide(unsafe ?? asked, objectives, bed);
+  const isResyncUntimed = sweep.dataBytes !== undefined && !asked.resync && own.answer === "yes";
+  const worst = worstOf([
+    own,
+    ...(isResyncUntimed ? [ofRequirement(REQUIREMENTS.room, "undecided", DOUBTS.time)] : []),
+    ...judgeStretch(sweep, asked.level, objectives),
+    ...(link === undefined ? [] : judgeInterruptions(link, asked)),
+    ...(link === undefined ? [] : judgeWaits(link, asked, objectives)),
+  ]);
+  const judgement = { ...(worst ?? own), holdsUpToRttMs: null };
   if (judgement.answer !== "yes") return judgement;
   if (sweep.isExternal === true && !crossesLink(curve)) {
     const why = "the URL's requests were not seen to cross the link between the sites";
     return { ...judgement, answer: "undecided", why };
   }
   if (countedPoints(measured).length < 2) return judgement;
-  // The last yes in an unbroken row, or the low end of the limit's interval.
+  // The last yes in an unbroken row, or the round trip to plan with.
   const answers = curve.points.filter(({ usable }) => usable).sort((a, b) => a.rttMs - b.rttMs);
   const firstOther = answers.findIndex(({ answer }) => answer !== "yes");
   const confirmed = (firstOther < 0 ? answers.at(-1) : answers[firstOther - 1])?.rttMs ?? 0;
-  const holds = Math.max(measuredRtt(asked), confirmed, curve.limit?.low ?? 0);
+  const holds = Math.max(measuredRtt(asked), confirmed, curve.planRttMs ?? 0);
   return { ...judgement, holdsUpToRttMs: round(holds) };
 }
 
@@ -111,7 +192,11 @@ function limitOf(
   return { outcome: "within", range, limit, breaksFirst, marginal: !Number.isFinite(high - low) };
 }
 
-function pointOf(point: Measurement, objectives: readonly Objective[], routeFactor: number): Point {
+function pointOf(
+  point: Measurement,
+  objectives: readonly Objective[],
+  { routeFactor, bed }: Sweep,
+): Point {
   const { level: _level, writesMs, readsMs, requests, writesPerSecondAt32: _rate, ...rest } = point;
   const value = (metric: Metric): number | null => {
     const estimate = estimateOf(metric, point);
@@ -122,7 +207,10 @@ function pointOf(point: Measurement, objectives: readonly Objective[], routeFact
     p50: value({ kind, percentile: 50 }),
     p99: value({ kind, percentile: 99 }),
   });
-  const results = [brokenRequirement(point) === null, ...objectives.map((it) => meets(point, it))];
+  const results = [
+    brokenRequirement(point) === null,
+    ...objectives.map((objective) => meets(point, objective)),
+  ];
   return {
     ...rest,
     rttMs: round(measuredRtt(point)),
@@ -139,7 +227,7 @@ function pointOf(point: Measurement, objectives: readonly Objective[], routeFact
       at32: value({ kind: "throughput", inFlight: 32 }),
     },
     meets: results.includes(false) ? false : results.includes(null) ? null : true,
-    answer: decide(point, objectives).answer,
+    answer: decide(point, objectives, bed).answer,
   };
 }
 

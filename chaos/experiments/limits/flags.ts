@@ -48,6 +48,17 @@ const RATES: Units = {
   "Gb/s": 125_000,
   GBps: 1_000_000,
 };
+/** `8KiB`, `2 TB`, `1.5 GiB`. Kilo is 1,000 and kibi 1,024. A bare number is refused. */
+const BYTES: Reader = (text) => {
+  const [, amount, prefix = "", binary] =
+    /^(\d*\.?\d+) ?(?:([kmgtp])(i)?(?:B|bytes?)?|B|bytes?)$/i.exec(text) ?? [];
+  // `Mb` may mean megabits.
+  if (amount === undefined || /[MGTP]b$/.test(text)) return null;
+  const power = prefix === "" ? 0 : 1 + "kmgtp".indexOf(prefix.toLowerCase());
+  return Math.round(Number(amount) * (binary === undefined ? 1_000 : 1_024) ** power);
+};
+/** The flag names its unit, as it does for `run`. */
+const VALUE_BYTES: Reader = (text) => (/^\d+$/.test(text) ? Number(text) : BYTES(text));
 const POINTS_MAX = 40;
 const SPIKES_MAX = 12;
 const SPIKE_EXAMPLE = '--jitter "1ms, 0.5% from 60ms to 80ms"';
@@ -76,6 +87,9 @@ const QUANTITIES = {
   jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
   loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
   bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: RATES },
+  // A shorter value could not be unique. The default guest stores at most 32 KiB.
+  valueBytes: { example: "8KiB", min: 16, max: 32_768, unit: " bytes", units: VALUE_BYTES },
+  dataSize: { example: "2TB", min: 1, max: 1e18, unit: " bytes", units: BYTES },
 } as const satisfies Record<string, Quantity>;
 
 type Flag = keyof typeof QUANTITIES;
@@ -89,6 +103,9 @@ export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]
   readonly workload?: string | undefined;
   readonly workloadOption?: Readonly<Record<string, string>> | undefined;
   readonly ping?: string;
+  readonly flush?: readonly string[] | undefined;
+  /** In milliseconds. */
+  readonly timeLimit?: number | undefined;
   readonly withDr?: boolean;
   readonly objective?: readonly string[] | undefined;
 };
@@ -157,7 +174,8 @@ export function impairmentOf(flags: SweepFlags): LinkDelay | null {
     if (minMs > maxMs) throw badFlag("a spike ends before it begins", SPIKE_EXAMPLE);
     return { percent: read("loss", share, "jitter"), minMs, maxMs };
   });
-  const [jitterMs, lossPercent] = [read("jitter", jitter), read("loss", flags.loss ?? "0")];
+  const jitterMs = read("jitter", jitter);
+  const lossPercent = read("loss", flags.loss ?? "0");
   const rate = flags.bandwidth === undefined ? 0 : read("bandwidth", flags.bandwidth);
   if (jitterMs + lossPercent + rate + spikes.length === 0) return null;
   return { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate), spikes };

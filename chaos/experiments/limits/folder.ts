@@ -6,6 +6,7 @@ import { writeDocument } from "../../../harness/record/writer.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { MIB } from "../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { assumptionsOf } from "../../../reports/limits/assumptions.ts";
 import { renderLimitsCsv } from "../../../reports/limits/csv.ts";
 import type { Findings } from "../../../reports/limits/curves.ts";
 import { answerOf, reasonsOf } from "../../../reports/limits/direct-answer.ts";
@@ -33,7 +34,7 @@ export function loadSweep(path: string): Sweep {
   try {
     const file = statSync(path).isDirectory() ? join(path, SWEEP_FILES.samples) : path;
     const parsed = v.safeParse(sweepSchema, JSON.parse(readDataFile(file, 256 * MIB)));
-    if (parsed.success) return parsed.output;
+    if (parsed.success) return upgraded(parsed.output);
     throw new Error(`${v.getDotPath(parsed.issues[0]) ?? "its content"} is missing or invalid`);
   } catch (error: unknown) {
     throw new UsageError(
@@ -43,12 +44,30 @@ export function loadSweep(path: string): Sweep {
   }
 }
 
+/** Earlier releases stored the guest, and a check without a verdict, only in words. */
+function upgraded(sweep: Sweep): Sweep {
+  if (sweep.assumptions !== undefined) return sweep;
+  const name = sweep.conditions
+    .find((flag) => flag.startsWith("--guest "))
+    ?.slice("--guest ".length);
+  if (name !== undefined) sweep.guest ??= { name, isNative: false };
+  for (const point of sweep.measurements)
+    if (point.incomplete?.includes("could not be checked") === true) point.isUnchecked = true;
+  return sweep;
+}
+
 /** What `--json` prints and `limits.json` holds. */
 export function documentOf(findings: Findings, folder: string, cwd: string): object {
-  const { measurements: _measurements, drMeasurements, ...settings } = findings.sweep;
+  const {
+    measurements: _measurements,
+    stretchMeasurements: _stretches,
+    drMeasurements,
+    ...settings
+  } = findings.sweep;
   const { curves } = findings;
   return {
     ...settings,
+    assumptions: assumptionsOf(findings.sweep),
     answer: answerOf(findings),
     reasons: reasonsOf(findings),
     warnings: warningsOf(findings),

@@ -1,25 +1,19 @@
 /** The timed phases of a point: writes, reads and whole requests. */
+import { quantile } from "simple-statistics";
 import { RTO_MIN_MS } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { samplesToBound } from "../../../reports/limits/confidence.ts";
-import type { Objective, Timed } from "../../../reports/limits/objective.ts";
+import type { Timed } from "../../../reports/limits/objective.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
-import { judge } from "./decision.ts";
+import { describeTime } from "../../../reports/limits/units.ts";
+import { watchBandwidth } from "./bandwidth.ts";
 import type { Experiment } from "./experiment.ts";
 import { Incomplete, type Request } from "./load.ts";
+import { nextLook } from "./looks.ts";
 import { TimedRequests } from "./timed.ts";
 import { type RequestSource, workloadSource } from "./workload-requests.ts";
 
-/** Of a kind of request that no objective names. */
-const FEW_SAMPLES = 100;
-/** A point that clearly fails by now is not sampled further. */
-const FIRST_LOOK = 200;
-/** More new keys would not fit into the default guest. */
-const NEW_KEYS_MAX = 10_000;
 const TRIAL_REQUESTS = 4;
 const WARM_UP_REQUESTS = 50;
-/** A queue needs time to build up. */
-const OPEN_LOOP_MIN_S = 3;
 const PROGRESS = { firstMs: 3_000, everyMs: 10_000 } as const;
 
 /**
@@ -38,7 +32,7 @@ export async function prepareRequests(experiment: Experiment): Promise<RequestSo
     return { seat: load.seatOf(load.overwrite, "a"), setUp: { choices: [] }, next };
   }
   if (workload === undefined) return null;
-  const source = workloadSource(rig, spec, workload);
+  const source = workloadSource(rig, spec, workload, experiment.valueBytes);
   await source.untilServed?.();
   const steps = [source.setUp];
   const next = () => steps.pop() ?? source.next();
@@ -58,6 +52,13 @@ export async function prepareRequests(experiment: Experiment): Promise<RequestSo
   }
 }
 
+/** Single writes to a few keys, as the load of a sweep without requests. */
+export function writesOf({ load }: Experiment): Pick<RequestSource, "seat" | "next"> {
+  let index = 0;
+  const next = () => ({ choices: [load.overwrite.choose(index++)] });
+  return { seat: load.seatOf(load.overwrite, "a"), next };
+}
+
 export async function measureOperations(experiment: Experiment, point: Measurement): Promise<void> {
   const { load, request, workload } = experiment;
   const rate = (request ?? workload) === undefined ? experiment.rate : undefined;
@@ -66,7 +67,7 @@ export async function measureOperations(experiment: Experiment, point: Measureme
     return { seat: load.seatOf(kind, "a"), next: () => ({ choices: [choose(index++)] }), rate };
   };
   const write = (index: number) =>
-    (index < NEW_KEYS_MAX ? load.write : load.overwrite).choose(index);
+    (index < load.newKeysMax ? load.write : load.overwrite).choose(index);
   await sample(experiment, point, "write", single(load.write, write));
   await sample(experiment, point, "read", single(load.read));
 }
@@ -93,69 +94,59 @@ async function sample(
   kind: Timed,
   source: Pick<RequestSource, "seat" | "next"> & { readonly rate: number | undefined },
 ): Promise<void> {
-  const { bed, session, samples, objectives = [], isAdaptive, impairment, request } = experiment;
+  const { bed, session, impairment, request, workload, pause, samplingEndsAt } = experiment;
   const { rate } = source;
-  const { pause } = experiment;
-  const own = objectives.filter(({ metric }) =>
-    metric.kind === "throughput" ? kind === "write" : metric.kind === kind,
-  );
-  const full = Math.max(samples, isAdaptive ? Math.ceil(OPEN_LOOP_MIN_S * (rate ?? 0)) : 0);
-  const total = isAdaptive && own.length === 0 ? FEW_SAMPLES : full;
   if (rate !== undefined) {
     const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
     point.openLoop = { perSecond: rate, meanStallMs };
   }
-  const timed = new TimedRequests(bed.rig, { ...source, seed: session.plan.seed, pause });
-  const ownMs = request?.ownMs ?? 0;
-  // A pause would let an open loop's queue drain.
-  const looks = isAdaptive && rate === undefined && total > FIRST_LOOK ? [FIRST_LOOK] : [];
-  // Real time is dear, so there a yes ends the sampling as soon as it is possible.
-  const mayEndEarly = looks.length > 0 && bed.isRealTime && experiment.isRepeat !== true;
-  const yesAt = mayEndEarly ? earliestYes(own, total) : total;
-  // Once a slow sample has spoilt that look, the usual count would be too few for a yes.
-  const last = yesAt < total ? 2 * total : total;
-  const stopReporting = reportProgress(experiment, kind, timed, [yesAt, last]);
+  const isMainLoad = kind === ((request ?? workload) === undefined ? "write" : "request");
+  const isOver = (): boolean => Date.now() > (samplingEndsAt ?? Infinity);
+  const timed = new TimedRequests(bed.rig, { ...source, seed: session.plan.seed, pause, isOver });
+  // Counting slows the simulator, so a range does it only on request.
+  const isCounted = isMainLoad && (experiment.isCounted === true || experiment.isAsked === true);
+  const bandwidthSince = isCounted ? await watchBandwidth(experiment, timed) : null;
+  const ownMs = kind === "request" ? (request?.ownMs ?? 0) : 0;
+  const keep = (count: number): void => {
+    const latencies = timed.latencies.slice(0, Math.min(count, timed.endedInOrder));
+    // The application's time needs no connection, so it is added instead of waited for.
+    const ms = latencies.map((latency) => Number((latency + ownMs).toFixed(3)));
+    if (kind === "request") point.requests = { ms, ownMs, failed: timed.failed };
+    else point[`${kind}sMs`] = ms;
+  };
+  let goal = nextLook(experiment, point, kind, 0);
+  const stopReporting = reportProgress(experiment, { kind, timed, ownMs, goal: () => goal ?? 0 });
   try {
-    for (const count of new Set([...looks, yesAt, last])) {
-      await timed.runTo(count);
-      // The application's time needs no connection, so it is added instead of waited for.
-      const withOwn = (ms: number): number => Number((ms + ownMs).toFixed(3));
-      if (kind === "request")
-        point.requests = { ms: timed.latencies.map(withOwn), ownMs, failed: timed.failed };
-      else point[`${kind}sMs`] = [...timed.latencies];
-      const answers = new Set(own.map((it) => judge(point, it).answer));
-      if (answers.size === 1 && (answers.has("no") || (answers.has("yes") && count >= yesAt)))
-        return;
+    while (goal !== null) {
+      await timed.runTo(goal);
+      keep(goal);
+      if (timed.endedInOrder < goal) point.isOutOfTime = true;
+      goal = timed.endedInOrder < goal ? null : nextLook(experiment, point, kind, goal);
     }
+    await timed.finish();
   } finally {
     stopReporting();
     timed.close();
+    const bandwidth = await bandwidthSince?.();
+    if (bandwidth) point.bandwidth = bandwidth;
   }
 }
 
-function earliestYes(objectives: readonly Objective[], total: number): number {
-  const counts = objectives.map(({ metric }) =>
-    "percentile" in metric ? samplesToBound(metric.percentile / 100) : total,
-  );
-  return Math.min(total, Math.max(FIRST_LOOK, ...counts));
+interface Phase {
+  readonly kind: Timed;
+  readonly timed: TimedRequests;
+  readonly ownMs: number;
+  /** The count at which the samples are judged next. */
+  readonly goal: () => number;
 }
 
-/** @param goals the counts at which the sampling may end */
-function reportProgress(
-  { onStep }: Experiment,
-  kind: Timed,
-  timed: TimedRequests,
-  goals: readonly number[],
-): () => void {
+function reportProgress({ onStep }: Experiment, { kind, timed, ownMs, goal }: Phase): () => void {
   if (onStep === undefined) return () => undefined;
-  const began = performance.now();
   const report = (): void => {
-    const { ended } = timed;
-    const goal = goals.find((count) => count > ended) ?? ended;
-    const leftS = ((performance.now() - began) * (goal - ended)) / ended / 1_000;
-    onStep(
-      `${kind}s: ${ended} of ${goal}${ended === 0 ? "" : `, about ${Math.ceil(leftS)} s left`}`,
-    );
+    const sofar = timed.latencies.slice(0, timed.endedInOrder);
+    const at = (share: number): string => describeTime(ownMs + quantile(sofar, share));
+    const figures = sofar.length === 0 ? "" : `; provisional median ${at(0.5)}, p95 ${at(0.95)}`;
+    onStep(`${kind}s: ${sofar.length} of ${goal()}${figures}`);
     timer = setTimeout(report, PROGRESS.everyMs);
   };
   let timer = setTimeout(report, PROGRESS.firstMs);

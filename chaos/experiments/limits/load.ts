@@ -1,4 +1,5 @@
 /** The clients of a sweep point. */
+import { createHash } from "node:crypto";
 import type { HistoryLine, Micros } from "../../../harness/record/types.ts";
 import type { Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { Bulk } from "../../../harness/workload/bulk.ts";
@@ -32,7 +33,16 @@ export interface Loop {
 }
 
 const STALLED_AFTER_US = 15_000_000;
-const OVERWRITTEN_KEYS = 256;
+/** Keys of each kind, and their bytes. More would not fit into the default guest. */
+const OVERWRITTEN = { keys: 256, bytes: 128 * 1_024 } as const;
+const NEW = { keys: 10_000, bytes: 1_000_000 } as const;
+/**
+ * The default guest compacts its log by writing all of its data again. With more data than this,
+ * that would add much to the bandwidth that large writes need.
+ */
+const UNCOMPACTED_BYTES = 16_384;
+/** Every guest takes a value of this size. */
+export const FILLER_BYTES = 16_384;
 const RETRY_MS = 1;
 
 export class Load {
@@ -41,27 +51,56 @@ export class Load {
   readonly #bed: Testbed;
   readonly #recorded: Recorder;
   readonly #unrecorded: Recorder;
+  /** How often `write` may be used. */
+  readonly newKeysMax: number;
+  readonly #overwrittenKeys: number;
+  readonly #padding: string;
+  readonly #fillerPadding = paddingOf(FILLER_BYTES);
   #keys = 0;
 
-  constructor(bed: Testbed) {
+  /** @param isCompacted the guest is the default one */
+  constructor(bed: Testbed, valueBytes = VALUE_BYTES, isCompacted = false) {
+    const mostBytes = isCompacted && valueBytes > VALUE_BYTES ? UNCOMPACTED_BYTES : Infinity;
+    const keysWithin = ({ keys, bytes }: Record<"keys" | "bytes", number>): number =>
+      Math.min(keys, Math.ceil(Math.min(bytes, mostBytes) / valueBytes));
+    this.newKeysMax = keysWithin(NEW);
+    this.#overwrittenKeys = keysWithin(OVERWRITTEN);
+    this.#padding = paddingOf(valueBytes);
     const now = (): Micros => bed.rig.now();
     this.#bed = bed;
-    this.#recorded = createRecorder((line) => this.history.push(line), now);
+    const overwrites = new Set<number>();
+    this.#recorded = createRecorder((line) => {
+      // A phase goes on with overwrites once the guest is full, and those cannot be checked.
+      if ("key" in line && line.key.startsWith("o")) overwrites.add(line.op);
+      if (!("op" in line && overwrites.has(line.op))) this.history.push(line);
+    }, now);
     this.#unrecorded = createRecorder(() => undefined, now);
   }
 
   /** Writes a new key, so that no later write can hide its loss. */
-  readonly write: Request = { isRecorded: true, choose: () => writeOf(`k${this.#keys++}`) };
+  readonly write: Request = {
+    isRecorded: true,
+    choose: () => writeOf(`k${this.#keys++}`, this.#padding),
+  };
 
   /** Rewrites a few keys, so that any number of writes fits into the guest. */
   readonly overwrite: Request = {
     isRecorded: false,
-    choose: (index) => writeOf(`o${index % OVERWRITTEN_KEYS}`),
+    choose: (index) => writeOf(`o${index % this.#overwrittenKeys}`, this.#padding),
   };
+
+  /** Large writes, to put data on the disks quickly. */
+  readonly filler: Request = {
+    isRecorded: false,
+    choose: (index) => writeOf(`f${index}`, this.#fillerPadding),
+  };
+
+  /** Shrinks the filler's values, whose old blocks stay on the disks. */
+  readonly emptier: Request = { isRecorded: false, choose: (index) => writeOf(`f${index}`, "") };
 
   readonly read: Request = {
     isRecorded: false,
-    choose: (index) => readBack("read", `o${index % OVERWRITTEN_KEYS}`),
+    choose: (index) => readBack("read", `o${index % this.#overwrittenKeys}`),
   };
 
   seatOf({ isRecorded, isReadBack = false }: Request, site: SiteName): Seat {
@@ -127,6 +166,12 @@ export async function untilDone(
   }
 }
 
-function writeOf(key: string): Choice {
-  return { f: "write", key, value: key.padEnd(VALUE_BYTES, "."), role: "load" };
+function writeOf(key: string, padding: string): Choice {
+  return { f: "write", key, value: key + padding.slice(key.length), role: "load" };
+}
+
+/** Without repeats, since a database would compress them and send less than the user's values. */
+function paddingOf(bytes: number): string {
+  const noise = createHash("shake256", { outputLength: bytes }).digest("base64url");
+  return `.${noise}`.slice(0, bytes);
 }

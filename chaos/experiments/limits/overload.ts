@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
 import { setTimeout as sleep } from "node:timers/promises";
+import { ownCpuTicks } from "./own-cpu.ts";
 
 const TIMER_MS = 5;
 const LATE_MAX_MS = 5;
@@ -14,7 +15,7 @@ const STAT = { file: "/proc/stat", tickMs: 10 } as const;
 
 export interface MachineReadings {
   readonly cores: number;
-  /** Cores that were unused while the cluster had no load. */
+  /** Cores that other work left unused while the cluster had no load. */
   readonly idleCores: number;
   /** By how much the harness's timers were late during the latency phases, at p99. */
   readonly lateMs: number;
@@ -36,7 +37,7 @@ export function overloadOf(readings: MachineReadings): string[] {
   ];
 }
 
-/** Milliseconds of all cores since the boot. */
+/** Milliseconds of all cores since the boot. `idle` is the time that other work left unused. */
 type CpuTimes = Readonly<Record<"idle" | "busy" | "stolen", number>>;
 
 /** Node reports neither steal nor the idle time that Linux books as waiting for I/O. */
@@ -46,7 +47,9 @@ function cpuTimes(): CpuTimes {
   const fields = readFileSync(STAT.file, "utf8").split(/\s+/, 9).slice(1);
   const [user = 0, nice = 0, system = 0, idle = 0, iowait = 0, irq = 0, softirq = 0, stolen = 0] =
     fields.map((ticks) => Number(ticks) * STAT.tickMs);
-  return { idle: idle + iowait, busy: user + nice + system + irq + softirq, stolen };
+  // A database checkpoints and a host scrubs without any load. That belongs to the system's cost.
+  const own = ownCpuTicks() * STAT.tickMs;
+  return { idle: idle + iowait + own, busy: user + nice + system + irq + softirq, stolen };
 }
 
 export class MachineWatch {
@@ -92,13 +95,16 @@ export class MachineWatch {
 
   overload(driftMs: number): string[] {
     const lateMs = this.#timers.percentile(99) / 1e6 - TIMER_MS;
-    const [idleCores, stolen] = [this.#idleCores, this.#stolen];
+    const idleCores = this.#idleCores;
+    const stolen = this.#stolen;
     return overloadOf({ cores: cpus().length, idleCores, lateMs, driftMs, stolen });
   }
 
   async #idleDuring(wait: () => Promise<void>): Promise<number> {
-    const [before, began] = [this.#times(), performance.now()];
+    const before = this.#times();
+    const began = performance.now();
     await wait();
-    return (this.#times().idle - before.idle) / (performance.now() - began);
+    const spanMs = performance.now() - began;
+    return (this.#times().idle - before.idle) / spanMs;
   }
 }

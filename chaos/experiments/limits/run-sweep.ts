@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { isSimulated, usesContainers } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
-import { type Curve, DOUBTS } from "../../../reports/limits/curves.ts";
-import { brokenRequirement } from "../../../reports/limits/limit.ts";
-import { type Objective, samplesNeeded } from "../../../reports/limits/objective.ts";
+import { brokenRequirement, meets } from "../../../reports/limits/limit.ts";
+import { samplesNeeded } from "../../../reports/limits/objective.ts";
 import {
   askedRtt,
   isUsable,
@@ -16,17 +16,18 @@ import {
   type Sweep,
   subjectOf,
 } from "../../../reports/limits/sweep.ts";
-import { samplesTaken, samplesWanted } from "../../../reports/limits/warnings.ts";
 import type { Sites } from "../../plan/sites.ts";
 import { startSession } from "../../run/compose/session.ts";
 import { planOf } from "../../run/suite/options.ts";
-import { decide } from "./decision.ts";
 import type { Method } from "./experiment.ts";
-import { curveOf } from "./findings.ts";
 import { saveSweep } from "./folder.ts";
+import { objectivesOfStretch } from "./link-decision.ts";
+import { resyncSpecOf } from "./resync-trial.ts";
 import { type PointJob, type PointResult, runPoint } from "./run-point.ts";
+import { nextRtt } from "./search.ts";
 import type { Settings } from "./settings.ts";
 import type { Context } from "./testbed.ts";
+import { TimeLimit } from "./time-limit.ts";
 
 export interface SweepRun extends Context {
   readonly settings: Settings;
@@ -42,9 +43,12 @@ export interface SweepRun extends Context {
 
 /** After this many repeats that were disturbed too, the machine is taken to stay busy. */
 const FUTILE_REPEATS_MAX = 2;
-/** Bounds the time that an undecided point gets without `--samples`. */
-const MORE_OPERATIONS_MAX = 60_000;
+/** Enough for a median, which is all that a line through two points needs. */
 const BRIEF_SAMPLES = 100;
+/** Different lengths of outages and stalls. A shorter one costs no more than the last. */
+const REPLAYS_MAX = 8;
+
+type CurveName = "measurements" | "drMeasurements" | "stretchMeasurements";
 
 /** Saves the sweep after each point. An interruption or a `failure` keeps the points so far. */
 export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: unknown }> {
@@ -64,7 +68,9 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
   try {
     const sweeper = new Sweeper(sweep, run);
     await sweeper.measurePlanned();
-    if (run.settings.isSearch) await sweeper.search();
+    // Other distances say nothing about a link that changes.
+    const isSteady = sweep.link?.stretch === undefined;
+    if (run.settings.isSearch && isSteady) await sweeper.search();
     sweep.isCutShort = false;
     return { sweep, failure: null };
   } catch (failure: unknown) {
@@ -78,7 +84,7 @@ async function describeSystem({
 }: SweepRun): Promise<Pick<Sweep, "system" | "levels" | "conditions">> {
   const system = systemOf(settings.system);
   const version = `${system.name} ${(await system.servers?.installed?.(env)) ?? ""}`.trim();
-  const options = Object.entries(settings.system.options ?? {}).map((it) => it.join("="));
+  const options = Object.entries(settings.system.options ?? {}).map((option) => option.join("="));
   return {
     system: system.name,
     levels: [0],
@@ -91,39 +97,43 @@ const rttOf = ({ dr, linkDelayMs }: ClusterSpec): number => dr ?? 2 * linkDelayM
 class Sweeper {
   readonly #sweep: Sweep;
   readonly #run: SweepRun;
+  readonly #clock: TimeLimit;
   #futileRepeats = 0;
 
   constructor(sweep: Sweep, run: SweepRun) {
     this.#sweep = sweep;
     this.#run = run;
+    this.#clock = new TimeLimit(run.settings.timeLimitMs);
   }
 
   /** The levels take turns, so that a change in the machine's speed affects both alike. */
   async measurePlanned(): Promise<void> {
     const { sites, hasDr, method } = this.#run.settings;
     const { levels } = this.#sweep;
-    const specs = sites.flatMap((site) => [
-      ...levels.map((level) => this.#specOf(level, site)),
-      ...(hasDr ? [{ ...this.#specOf(levels[0] ?? 2), dr: 2 * site.linkDelayMs }] : []),
-    ]);
-    for (const [index, spec] of specs.entries()) {
-      const own = spec.dr === undefined ? method : { ...method, objectives: [] };
-      const point = await this.#addUndisturbed(spec, own, `point ${index + 1} of ${specs.length}`);
-      const samples = spec.dr === undefined ? this.#moreSamples(point) : null;
-      if (samples !== null) {
-        const more = { ...own, samples, isRepeat: true };
-        await this.#addUndisturbed(spec, more, `undecided, so ${samples} samples`);
+    const isAsked = sites.length === 1;
+    const count = sites.length * (levels.length + Number(hasDr));
+    let number = 0;
+    const label = (): string => `point ${++number} of ${count}`;
+    for (const site of sites) {
+      for (const [index, level] of levels.entries()) {
+        // Each level gets an equal part of the time that is left.
+        const share = isAsked ? 1 / (levels.length - index) : 1;
+        await this.#addLevel(this.#specOf(level, site), { ...method, isAsked }, label(), share);
       }
       // A URL is known to cross the link only after a second distance.
-      const isAnswered = sites.length === 1 && index + 1 === levels.length;
-      if (isAnswered && this.#sweep.isExternal !== true) this.#run.onAnswer(this.#sweep);
+      if (isAsked && this.#sweep.isExternal !== true) this.#run.onAnswer(this.#sweep);
+      if (!hasDr) continue;
+      const spec = { ...this.#specOf(levels[0] ?? 2), dr: 2 * site.linkDelayMs };
+      await this.#add("drMeasurements", spec, { ...method, objectives: [] }, label());
     }
   }
 
   async search(): Promise<void> {
     const { method, sitesAt } = this.#run.settings;
     const sweep = this.#sweep;
-    const isLatency = method.objectives.every(({ metric }) => "percentile" in metric);
+    const isLatency = method.objectives.every(
+      ({ metric }) => metric.kind !== "downtime" && metric.kind !== "throughput",
+    );
     const isBrief =
       askedRtt(sweep) !== null && !isSimulated(sweep.bed) && method.isAdaptive === true;
     const needed = method.objectives.map(({ metric }) => samplesNeeded(metric));
@@ -133,20 +143,29 @@ class Sweeper {
       for (const level of searching) {
         const rtt = nextRtt(sweep, level, method.objectives);
         const sites = rtt === null ? null : sitesAt(rtt);
-        if (sites === null) {
+        if (sites === null || !this.#clock.hasTimeForPoint()) {
+          // For one distance the limit is an aside, and the answer is whole without it.
+          if (sites !== null && askedRtt(sweep) === null) sweep.isOutOfTime = true;
           searching.delete(level);
           continue;
         }
-        // A site loss need not be tried again below a distance at which it went well.
+        // In a range, the page gives the cost of a site loss at the farthest point that passes.
         const isCovered = sweep.measurements.some(
-          (it) =>
-            it.level === level && it.setRttMs > 2 * sites.linkDelayMs && it.downtimeMs !== null,
+          (point) =>
+            point.level === level &&
+            point.setRttMs > 2 * sites.linkDelayMs &&
+            point.downtimeMs !== null &&
+            (askedRtt(sweep) !== null ||
+              method.objectives.every((objective) => meets(point, objective))),
         );
-        const isSound = sweep.measurements.every((it) => brokenRequirement(it) === null);
+        const isSound = sweep.measurements.every((point) => brokenRequirement(point) === null);
         const isLatencyOnly = isLatency && isSound && (isCovered || isBrief);
-        const own = { ...method, samples, isLatencyOnly };
-        if (isBrief) await this.#add(this.#specOf(level, sites), own, "a brief look for the limit");
-        else await this.#addUndisturbed(this.#specOf(level, sites), own, "search");
+        const own = { ...method, samples, isLatencyOnly, ...(isBrief && { isAdaptive: false }) };
+        await this.#addLevel(
+          this.#specOf(level, sites),
+          own,
+          isBrief ? "a brief look for the limit" : "search",
+        );
       }
     }
   }
@@ -157,64 +176,143 @@ class Sweeper {
     return { ...topology, ...sites, ...system, bootDelayMs: description.bootMs ?? 0 };
   }
 
-  /** The samples with which to repeat the asked distance. Null if more would not help. */
-  #moreSamples(point: Measurement): number | null {
-    const { objectives, isAdaptive, request, samples: usual } = this.#run.settings.method;
-    const { why } = decide(point, objectives);
-    if (isAdaptive !== true || askedRtt(this.#sweep) === null) return null;
-    if (why !== DOUBTS.few && why !== DOUBTS.close) return null;
-    const wanted = Math.max(
-      4 * Math.min(usual, samplesTaken(point)),
-      2 * samplesWanted(point, objectives),
-    );
-    const samples = Math.min(wanted, MORE_OPERATIONS_MAX / (request?.operations.length ?? 1));
-    const isEnough =
-      samples > Math.max(1.5 * samplesTaken(point), samplesWanted(point, objectives));
-    return isEnough ? Math.floor(samples) : null;
+  /**
+   * Measures a point, and then what else its answer needs, each on a cluster of its own.
+   * @param share of the time that is left
+   */
+  async #addLevel(spec: ClusterSpec, method: Method, label: string, share = 1): Promise<void> {
+    const { stretch } = this.#run.settings;
+    const { dataBytes, link } = this.#sweep;
+    const { isAsked = false, objectives = [] } = method;
+    const hasStretch = isAsked && stretch !== undefined;
+    const lengthsMs = [...new Set(isAsked ? link?.interruptions.map(({ forMs }) => forMs) : [])];
+    const trials = Number(dataBytes !== undefined) + Number(lengthsMs.length > 0);
+    // A trial takes no samples, so it needs a third of a point's time.
+    const parts = 1 + Number(hasStretch) + trials / 3;
+    const endsAt = this.#clock.endOf(share);
+    const timed = { ...method, endsAt: this.#clock.endOf(share / parts) };
+    const point = await this.#addUndisturbed(spec, timed, label);
+    if (point === null || point.violations.length > 0) return;
+    if (link !== undefined && lengthsMs.length > 0) {
+      const outages = { lengthsMs: lengthsMs.slice(0, REPLAYS_MAX), timeoutMs: link.timeoutMs };
+      await this.#addTrial(point, spec, { ...method, trial: { outages } }, "replaying outages");
+    }
+    if (dataBytes !== undefined && brokenRequirement(point) === null) {
+      // Every resync runs at Level 2, so the levels share one.
+      const { resync } =
+        this.#sweep.measurements.find(
+          (other) => other.setRttMs === point.setRttMs && other.resync,
+        ) ?? {};
+      const trial = { ...method, trial: { dataBytes } };
+      if (resync !== undefined) point.resync = resync;
+      else await this.#addTrial(point, resyncSpecOf(spec), trial, "timing a resync");
+    }
+    if (!hasStretch) return;
+    const own = objectivesOfStretch(objectives);
+    const isLatencyOnly = own.every(({ metric }) => "percentile" in metric);
+    const impairment = { ...method.impairment, ...stretch };
+    const worst = { ...method, objectives: own, impairment, isLatencyOnly, endsAt };
+    await this.#add("stretchMeasurements", spec, worst, "the link's worst stretch");
   }
 
-  /** Measures a point, and once more if other work on the machine disturbed it. */
-  async #addUndisturbed(spec: ClusterSpec, method: Method, label: string): Promise<Measurement> {
-    const first = await this.#add(spec, method, label);
-    // The limit needs undisturbed points, but the answer for one distance may not.
-    const isDecided =
-      askedRtt(this.#sweep) !== null &&
-      decide(first, method.objectives ?? []).answer !== "undecided";
-    const isFinal = isUsable(first) || first.violations.length > 0 || isDecided;
-    if (isFinal || this.#futileRepeats >= FUTILE_REPEATS_MAX) return first;
-    const second = await this.#add(spec, method, "the machine was busy, so again");
-    this.#futileRepeats = isUsable(second) ? 0 : this.#futileRepeats + 1;
-    return second;
+  /** The limit of a range needs undisturbed points. One distance keeps its samples instead. */
+  async #addUndisturbed(
+    spec: ClusterSpec,
+    method: Method,
+    label: string,
+  ): Promise<Measurement | null> {
+    const first = await this.#add("measurements", spec, method, label);
+    if (first === null || askedRtt(this.#sweep) !== null) return first;
+    const isFinal = isUsable(first) || first.violations.length > 0;
+    const isFutile = this.#futileRepeats >= FUTILE_REPEATS_MAX || !this.#clock.hasTimeForPoint();
+    if (isFinal || isFutile) return first;
+    const second = await this.#add("measurements", spec, method, "the machine was busy, so again");
+    this.#futileRepeats = second !== null && isUsable(second) ? 0 : this.#futileRepeats + 1;
+    return second ?? first;
   }
 
   /** Replaces an earlier measurement of the same point. */
-  async #add(spec: ClusterSpec, method: Method, label: string): Promise<Measurement> {
-    const [sweep, run] = [this.#sweep, this.#run];
+  async #add(
+    curve: CurveName,
+    spec: ClusterSpec,
+    method: Method,
+    label: string,
+  ): Promise<Measurement | null> {
+    const suffix = { measurements: "", drMeasurements: "-dr", stretchMeasurements: "-stretch" };
+    const measurement = await this.#measure(spec, method, label, suffix[curve]);
+    if (measurement === null) return null;
+    const isOther = ({ level, setRttMs }: Measurement): boolean =>
+      level !== measurement.level || setRttMs !== measurement.setRttMs;
+    this.#sweep[curve] = [...(this.#sweep[curve] ?? []).filter(isOther), measurement];
+    saveSweep(this.#run.folder, this.#sweep);
+    return measurement;
+  }
+
+  /** Enters the result of a trial into its point. */
+  async #addTrial(
+    point: Measurement,
+    spec: ClusterSpec,
+    method: Method,
+    label: string,
+  ): Promise<void> {
+    const result = await this.#measure(spec, method, label, "-trial");
+    if (result === null || result.isOutOfTime === true) point.isOutOfTime = true;
+    if (result === null) return;
+    const { resync, replays, violations, overload, incomplete } = result;
+    Object.assign(point, resync && { resync }, replays && { replays });
+    point.violations.push(...violations);
+    if (isUsable(point)) point.overload = overload;
+    if (result.isOutOfTime !== true) point.incomplete ??= incomplete;
+    saveSweep(this.#run.folder, this.#sweep);
+  }
+
+  /** Null if the time ran out before there was anything to keep. */
+  async #measure(
+    spec: ClusterSpec,
+    method: Method,
+    label: string,
+    suffix: string,
+  ): Promise<Measurement | null> {
+    const sweep = this.#sweep;
+    const run = this.#run;
     // A simulated point never yields to the event loop, which delivers signals.
     await setImmediate(undefined, { signal: run.signal });
-    const [rtt, isDr] = [rttOf(spec), spec.dr !== undefined];
+    const endsAt = method.endsAt ?? this.#clock.endOf(1);
+    const isLate = (): boolean => Date.now() >= (endsAt ?? Infinity) && !run.signal.aborted;
+    const rtt = rttOf(spec);
     const where = `${describeDistance(rtt, sweep)} (${rtt.toFixed(1)} ms round trip)`;
-    run.onProgress(
-      `${label}: ${subjectOf(spec.level, sweep)}${isDr ? " with DR" : ""} at ${where}`,
-    );
-    const name = `${sweep.system ?? `level${spec.level}`}${isDr ? "-dr" : ""}-${rtt}ms`;
+    const subject = `${subjectOf(spec.level, sweep)}${spec.dr === undefined ? "" : " with DR"}`;
+    const name = `${sweep.system ?? `level${spec.level}`}${suffix}-${rtt}ms`;
     const runDir = join(run.folder, "points", name);
-    rmSync(runDir, { recursive: true, force: true });
-    const job = { ...method, bed: run.origin.bed, spec, replay: run.replayOf(spec) };
+    const job = { ...method, endsAt, bed: run.origin.bed, spec, replay: run.replayOf(spec) };
     // Only the first start has news, such as the installation of Toxiproxy.
     const onProgress = sweep.measurements.length === 0 ? run.onProgress : () => undefined;
     const context = { ...run, onProgress, onStep: run.onProgress };
     const measure = usesContainers(job.bed) ? runPointInCompose : runPoint;
-    const { measurement, proxy } = await measure(job, runDir, context);
-    const isOther = (it: Measurement): boolean =>
-      it.level !== measurement.level || it.setRttMs !== measurement.setRttMs;
-    const key = isDr ? "drMeasurements" : "measurements";
-    sweep[key] = [...(sweep[key] ?? []).filter(isOther), measurement];
-    sweep.proxy = proxy;
-    saveSweep(run.folder, sweep);
-    if (measurement.violations.length > 0) run.onFailed(runDir, job.replay);
-    else rmSync(join(runDir, "disks"), { recursive: true, force: true });
-    return measurement;
+    let result: PointResult | null = null;
+    try {
+      if (!isLate()) {
+        run.onProgress(`${label}: ${subject} at ${where}`);
+        rmSync(runDir, { recursive: true, force: true });
+        result = await this.#clock.timed(() => measure(job, runDir, context));
+      }
+    } catch (error: unknown) {
+      // The time limit aborts a cluster's start. A failure of the harness still counts.
+      if (!isLate() || error instanceof HarnessError) throw error;
+    }
+    // A point that was stopped before its round trip was measured has no place on a curve.
+    const isEmpty =
+      method.trial === undefined &&
+      result?.measurement.isOutOfTime === true &&
+      result.measurement.rttBeforeMs === 0;
+    if (result === null || isEmpty) {
+      sweep.isOutOfTime = true;
+      return null;
+    }
+    sweep.proxy = result.proxy;
+    if (result.measurement.violations.length > 0) run.onFailed(runDir, job.replay);
+    else rmSync(method.trial ? runDir : join(runDir, "disks"), { recursive: true, force: true });
+    return result.measurement;
   }
 }
 
@@ -229,86 +327,4 @@ async function runPointInCompose(
   } finally {
     await session.end(runDir);
   }
-}
-
-/** For one distance the limit is an aside, for which nobody should wait minutes. */
-const ADDED_MAX = { range: 6, simulated: 2, real: 1 } as const;
-/** An interval is tight at this share of the range. */
-const TIGHT = 0.05;
-/** Toxiproxy delays in whole milliseconds. */
-const RESOLUTION_MS = { real: 0.75, simulated: 0.1 } as const;
-
-/**
- * Chooses the next distance of a level from the points so far.
- * The round trip to measure next. Null when the search has ended.
- */
-export function nextRtt(
-  sweep: Sweep,
-  level: number,
-  objectives: readonly Objective[],
-): number | null {
-  const curve = curveOf(sweep, level, objectives);
-  const { points } = curve;
-  const asked = askedRtt(sweep);
-  const added = points.length - sweep.rttsMs.length;
-  const time = isSimulated(sweep.bed) ? "simulated" : "real";
-  if (added >= ADDED_MAX[asked === null ? "range" : time]) return null;
-  if (curve.outcome === "unknown" || points.some(({ violations }) => violations.length > 0))
-    return null;
-  const resolution = RESOLUTION_MS[time];
-  // The bed adds to the round trip that is set, but limits are in measured round trips.
-  const excess = points.reduce((sum, it) => sum + it.rttMs - it.setRttMs, 0) / points.length;
-  const toSet = (rttMs: number): number => Math.max(0, rttMs - excess);
-  const candidates =
-    asked === null ? inRange(sweep, curve, objectives, toSet) : around(asked, curve, toSet);
-  const isNew = (rtt: number): boolean =>
-    points.every(({ setRttMs }) => Math.abs(setRttMs - rtt) >= resolution);
-  return candidates.map((rtt) => Number(rtt.toFixed(2))).find(isNew) ?? null;
-}
-
-type ToSet = (measuredMs: number) => number;
-
-function inRange(
-  sweep: Sweep,
-  curve: Curve,
-  objectives: readonly Objective[],
-  toSet: ToSet,
-): number[] {
-  const [from = 0, to = 0] = [sweep.rttsMs[0], sweep.rttsMs.at(-1)];
-  const { limit, points, level } = curve;
-  // Two points cannot show a bend, or noise.
-  if (limit === null) return points.length < 3 ? [(from + to) / 2] : [];
-  const tight = TIGHT * (to - from);
-  const width = limit.high - limit.low;
-  const isConfirmed = points.some(({ rttMs }) => Math.abs(rttMs - limit.rttMs) <= 2 * tight);
-  const added = points.length - sweep.rttsMs.length;
-  if (isConfirmed && added >= 1 && width <= tight) return [];
-  const below = points.findLast(({ rttMs }) => rttMs <= limit.rttMs);
-  const above = points.find(({ rttMs }) => rttMs > limit.rttMs);
-  const [near = 0, far = 0] = [below?.setRttMs, above?.setRttMs];
-  // On a bend, interpolation keeps landing on one side of the limit.
-  const isClear = below?.answer === "yes" && above?.answer === "no";
-  if (added >= 2 && isClear && far - near > 4 * tight) return [(near + far) / 2];
-  if (isConfirmed && added >= 2) {
-    const last = sweep.measurements.findLast((point) => point.level === level);
-    const measurements = sweep.measurements.filter((point) => point !== last);
-    const before = curveOf({ ...sweep, measurements }, level, objectives).limit;
-    // The last point hardly helped: what remains is noise.
-    if (before === null || width > 0.7 * (before.high - before.low)) return [];
-  }
-  return [limit.rttMs, (limit.low + limit.high) / 2, limit.low, limit.high]
-    .map(toSet)
-    .filter((rtt) => rtt > from && rtt < to);
-}
-
-/** Finds how much farther a yes holds, or whether a shorter distance would turn a no. */
-function around(asked: number, { decision, limit, points }: Curve, toSet: ToSet): number[] {
-  if (points.length > 1 && limit !== null) return [limit.rttMs, limit.low].map(toSet);
-  if (decision === null) return [];
-  const farthest = Math.max(...points.map(({ setRttMs }) => setRttMs));
-  if (decision.answer === "no") return points.length > 1 ? [] : [0, asked + 2];
-  if (decision.answer === "undecided") return points.length > 1 ? [] : [asked < 2 ? asked + 5 : 0];
-  // A latency grows at most in proportion to the round trip.
-  const factor = Math.min(4, Math.max(2, 1.25 / (1 - (decision.margin ?? 0))));
-  return [Math.max(farthest * factor, farthest + 3)];
 }

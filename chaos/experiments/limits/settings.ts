@@ -2,14 +2,15 @@
 
 import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
 import { ROUTE_FACTOR } from "../../../harness/record/fibre.ts";
-import { RTO_MIN_MS } from "../../../harness/rig/rig.ts";
+import { type ClusterSpec, type LinkDelay, RTO_MIN_MS } from "../../../harness/rig/rig.ts";
+import { timingOf } from "../../../harness/rig/sites.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { CLUSTER_HOST } from "../../../harness/workload/clients/http.ts";
-import { isUrl } from "../../../harness/workload/registry.ts";
+import { isUrl, sendsRequests } from "../../../harness/workload/registry.ts";
 import {
   type Objective,
   parseObjective,
@@ -19,6 +20,7 @@ import type { Sweep } from "../../../reports/limits/sweep.ts";
 import { parseSites, type Sites } from "../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { DR_RTT_MAX_MS, parseClusterSpec } from "../../plan/topology.ts";
+import { planOf } from "../../run/suite/options.ts";
 import type { Method } from "./experiment.ts";
 import {
   badFlag,
@@ -33,6 +35,7 @@ import {
   SITE_FLAGS,
   type SweepFlags,
 } from "./flags.ts";
+import { flushTimesOf, summaryOf } from "./flush/flush.ts";
 import { offeredBy } from "./workload-requests.ts";
 
 export interface Settings {
@@ -45,6 +48,12 @@ export interface Settings {
   readonly sitesAt: (rttMs: number) => Sites | null;
   readonly levels: (2 | 3)[];
   readonly hasDr: boolean;
+  /** The failure timeout at the nearest distance. */
+  readonly timeoutMs: number;
+  /** Of the whole sweep. */
+  readonly timeLimitMs: number;
+  /** The link in its worst stretch, relative to its usual round trip. */
+  readonly stretch?: LinkDelay | undefined;
   readonly method: Method & Required<Pick<Method, "objectives">>;
   /** What the stored sweep says about its settings. */
   readonly description: Pick<
@@ -61,6 +70,10 @@ export interface Settings {
     | "understood"
     | "guest"
     | "canDr"
+    | "assumptions"
+    | "flushes"
+    | "dataBytes"
+    | "link"
   >;
 }
 
@@ -68,17 +81,17 @@ export interface Settings {
  * @param workload the one that `flags.workload` names, loaded
  * @throws UsageError with a correct example as its hint
  */
-export function settingsOf(given: SweepFlags, workload?: Method["workload"]): Settings {
+export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd = "."): Settings {
   const flags = withTimeoutOption(given);
   const routeFactor = read("routeFactor", flags.routeFactor ?? String(ROUTE_FACTOR.default));
   const isNative = guestOf(flags).program !== undefined;
   const levels = (flags.level ?? (isNative ? "2" : "2,3"))
     .split(",")
-    .map((it) => read("level", it));
+    .map((level) => read("level", level));
   const system = systemFrom(flags);
   if (system.guest !== undefined) requireGuestFits(system, levels, flags);
-  const method = methodOf(flags, workload);
-  requireMeasurable(method, system);
+  const method = methodOf(flags, workload, cwd);
+  requireMeasurable(method, system, flags);
   const rtts = roundTripsOf(flags, routeFactor);
   const description = descriptionOf(flags, method, routeFactor);
   const hasRequest = description.request !== undefined;
@@ -86,9 +99,12 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"]): Se
   // The page of a planner's question compares all three options.
   const isQuestion = rtts.length === 1 && (hasRequest || flags.ping !== undefined);
   const canDr = hasCapability(system, "pair") && !isNative && (rtts.at(-1) ?? 0) <= DR_RTT_MAX_MS;
+  const sites = rtts.map((rtt) => sitesAt(rtt, flags));
   return {
     system,
-    sites: rtts.map((rtt) => sitesAt(rtt, flags)),
+    sites,
+    timeoutMs: timeoutOf({ ...planOf({ seed: 1 }).topology, ...sites[0], ...system }),
+    timeLimitMs: flags.timeLimit ?? (rtts.length === 1 ? ONE_DISTANCE_MS : Infinity),
     isSearch:
       flags.points === undefined &&
       (rtts.length === 1 ? hasRequest || description.given === "distance" : isRange),
@@ -107,7 +123,18 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"]): Se
   };
 }
 
-function methodOf(flags: SweepFlags, workload: Method["workload"]): Settings["method"] {
+/** The default time limit. A range has none. */
+const ONE_DISTANCE_MS = 180_000;
+
+function timeoutOf(spec: ClusterSpec): number {
+  return systemOf(spec).timing.unnoticedMs?.(spec) ?? timingOf(spec).silence;
+}
+
+function methodOf(
+  flags: SweepFlags,
+  workload: Method["workload"],
+  cwd: string,
+): Settings["method"] {
   const request = flags.request === undefined ? undefined : parseRequest(flags.request);
   if (request !== undefined && workload !== undefined)
     throw badFlag("give only one of --request and --workload", REQUEST_EXAMPLE);
@@ -125,7 +152,15 @@ function methodOf(flags: SweepFlags, workload: Method["workload"]): Settings["me
   const impairment = hasCapability(flags, "vm")
     ? link
     : { ...NO_DELAY, ...link, hasHandshake: true };
-  return { objectives, samples, isAdaptive, request, workload, rate, impairment };
+  const valueBytes =
+    flags.valueBytes === undefined ? undefined : read("valueBytes", flags.valueBytes);
+  if (valueBytes !== undefined && workload !== undefined && sendsRequests(workload.name))
+    throw badFlag("--value-bytes cannot change the body of a request", REQUEST_EXAMPLE);
+  const flush = flags.flush === undefined ? undefined : flushTimesOf(flags.flush, cwd);
+  const isCounted =
+    (flags.rate ?? flags.bandwidth ?? flags.valueBytes ?? flags.dataSize) !== undefined;
+  const load = { request, workload, rate, valueBytes };
+  return { objectives, samples, isAdaptive, ...load, impairment, flush, isCounted };
 }
 
 function descriptionOf(
@@ -160,6 +195,8 @@ function descriptionOf(
     ...(hasCapability(flags, "vm") && {
       guest: { name: guestOf(flags).name, isNative: guestOf(flags).program !== undefined },
     }),
+    ...(method.flush && { flushes: summaryOf(method.flush) }),
+    ...(flags.dataSize !== undefined && { dataBytes: read("dataSize", flags.dataSize) }),
     cautions: isHasty ? [HASTY] : [],
   };
 }
@@ -169,16 +206,21 @@ const HASTY = `A lost packet can stall a connection for over ${RTO_MIN_MS} ms, a
 function requireMeasurable(
   { objectives, request, workload, rate }: Settings["method"],
   system: SystemChoice,
+  flags: SweepFlags,
 ): void {
   const { name, servers } = systemOf(system);
   const hasTakeover = servers?.hasTakeover;
-  requireMeasured(objectives, (request ?? workload) !== undefined, rate !== undefined);
+  requireMeasured(objectives, {
+    hasRequest: (request ?? workload) !== undefined,
+    hasRate: rate !== undefined,
+    hasDataSize: flags.dataSize !== undefined,
+  });
   const kinds = objectives.map(({ metric }) => metric.kind);
   const example = '--workload http://127.0.0.1:8080/order --objective "request p99 < 200ms"';
   if (hasTakeover === false && kinds.includes("downtime"))
     throw badFlag(`${name} has no takeover, so no downtime to measure`, example);
   const needsWrites =
-    workload === undefined || kinds.some((it) => it !== "request" && it !== "downtime");
+    workload === undefined || kinds.some((kind) => kind !== "request" && kind !== "downtime");
   if (needsWrites && !offeredBy(system).includes("write"))
     throw badFlag(`${name} has no client for writes and reads`, example);
 }
@@ -186,10 +228,14 @@ function requireMeasurable(
 /** @throws UsageError for an objective that such a sweep does not measure */
 export function requireMeasured(
   objectives: readonly Objective[],
-  hasRequest: boolean,
-  hasRate: boolean,
+  { hasRequest, hasRate, hasDataSize }: Record<"hasRequest" | "hasRate" | "hasDataSize", boolean>,
 ): void {
   for (const { metric, text } of objectives) {
+    if (metric.kind === "resync" && !hasDataSize)
+      throw badFlag(
+        `"${text}" needs a sweep with --data-size`,
+        `--rtt 5ms --data-size 2TB --objective "${text}"`,
+      );
     if (metric.kind === "request" && !hasRequest)
       throw badFlag(`"${text}" needs a sweep with --request or --workload`, REQUEST_EXAMPLE);
     const isUnloaded = hasRequest
@@ -217,7 +263,7 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
     const objective = parseObjective(text);
     if (objective !== null) return objective;
     throw badFlag(
-      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write, read or request; p1 to p99.9) and downtime take < and a time with a unit.\nThroughput takes > and a number without commas.`,
+      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write, read or request; p1 to p99.9), downtime and resync take < and a time with a unit.\nThroughput takes > and a number without commas.`,
       '--objective "write p99 < 15ms"',
     );
   });
@@ -243,8 +289,8 @@ function systemFrom(flags: SweepFlags): SystemChoice {
   systemOf(choice).stack?.validateRun?.({ ...choice, seed: 0, linkDelayMs: 1 }, { targets: [] });
   if (capabilities.includes("vm"))
     throw badFlag(`${name} has one site, so no distance to sweep`, example);
-  const surplus = (["level", "bootMs", ...SITE_FLAGS] as const).find(
-    (it) => it !== "quorumRtt" && flags[it] !== undefined,
+  const surplus = (["level", "bootMs", "flush", "dataSize", ...SITE_FLAGS] as const).find(
+    (flag) => flag !== "quorumRtt" && flags[flag] !== undefined,
   );
   if (surplus === undefined) return choice;
   throw badFlag(`${name} does not support ${flagOf(surplus)}`, example);

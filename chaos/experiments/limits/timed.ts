@@ -24,6 +24,8 @@ export interface TimedOptions {
   readonly seed: number;
   /** Asked before each request of a closed loop, which waits for the promise. */
   readonly pause?: (() => Promise<void> | null) | undefined;
+  /** Asked after each request. Once it is true, `runTo` returns early. */
+  readonly isOver?: () => boolean;
 }
 
 interface Lane {
@@ -39,7 +41,8 @@ const DRAWS = 2 ** 30;
 export class TimedRequests {
   /** Milliseconds, in the order in which the requests were due. */
   readonly latencies: number[] = [];
-  ended = 0;
+  /** The latencies up to this count are all known. */
+  endedInOrder = 0;
   failed = 0;
   lastError = "";
   readonly #rig: Rig;
@@ -48,6 +51,11 @@ export class TimedRequests {
   readonly #slots: Slot;
   readonly #gapUs: () => number;
   #started = 0;
+  #ended = 0;
+  #operationsStarted = 0;
+  #operationsServed = 0;
+  #isArriving = false;
+  #isOver = false;
   #replies = 0;
   #isClosed = false;
 
@@ -64,24 +72,37 @@ export class TimedRequests {
     }));
   }
 
+  /** Requests that are only partly done count by their share. */
+  get requestsServed(): number {
+    return (this.#started * this.#operationsServed) / Math.max(1, this.#operationsStarted);
+  }
+
   /**
-   * Makes requests until `count` have ended, including those of earlier calls.
+   * Starts to make requests. An open loop goes on until `finish` or `close`, since a pause would
+   * let its queue drain. A closed loop stops at `count`.
+   */
+  async start(count = Infinity): Promise<void> {
+    if (this.#isArriving) return;
+    const isOpen = (): boolean => this.#lanes.every(({ session }) => session.isOpen());
+    await untilDone(this.#rig, isOpen, () => 0);
+    this.#isArriving = this.#options.rate !== undefined;
+    if (this.#isArriving) this.#openLoop(this.#rig.now());
+    else this.#closedLoop(count);
+  }
+
+  /**
+   * Makes requests until the first `count` have ended, including those of earlier calls.
    * @throws Incomplete if the replies stop, or fall too far behind the open loop
    */
   async runTo(count: number): Promise<void> {
-    const rig = this.#rig;
-    const isOpen = (): boolean => this.#lanes.every(({ session }) => session.isOpen());
-    await untilDone(rig, isOpen, () => 0);
-    if (this.#options.rate === undefined) this.#closedLoop(count);
-    else this.#openLoop(count, rig.now());
-    const isBehind = (): boolean => this.#started - this.ended > BACKLOG_MAX;
-    await untilDone(
-      rig,
-      () => this.ended >= count || isBehind(),
-      // An open loop that waits for its next arrival has not stalled.
-      () => (this.#started === this.ended ? rig.now() : this.#replies),
-    );
-    if (isBehind()) throw new Incomplete(`it cannot serve ${this.#options.rate} requests a second`);
+    await this.start(count);
+    await this.#until(() => this.endedInOrder >= count || this.#isOver);
+  }
+
+  /** Ends an open loop, and waits for the requests in flight. */
+  async finish(): Promise<void> {
+    this.#isArriving = false;
+    await this.#until(() => this.#ended === this.#started);
   }
 
   close(): void {
@@ -89,8 +110,19 @@ export class TimedRequests {
     for (const { session } of this.#lanes) session.close();
   }
 
+  async #until(isDone: () => boolean): Promise<void> {
+    const isBehind = (): boolean => this.#started - this.#ended > BACKLOG_MAX;
+    await untilDone(
+      this.#rig,
+      () => isDone() || isBehind(),
+      // An open loop that waits for its next arrival has not stalled.
+      () => (this.#started === this.#ended ? this.#rig.now() : this.#replies),
+    );
+    if (isBehind()) throw new Incomplete(`it cannot serve ${this.#options.rate} requests a second`);
+  }
+
   #closedLoop(count: number): void {
-    if (this.#started >= count) return;
+    if (this.#started >= count || this.#isOver) return;
     const start = (): void => this.#start(this.#rig.now(), () => this.#closedLoop(count));
     const paused = this.#options.pause?.() ?? null;
     if (paused === null) start();
@@ -98,25 +130,28 @@ export class TimedRequests {
   }
 
   /** A request is timed from when it was due, so a late start counts against it. */
-  #openLoop(count: number, from: Micros): void {
+  #openLoop(from: Micros): void {
     const clock = this.#rig.clientClock;
     let due = from;
     for (; due <= clock.now(); due += Math.round(this.#gapUs())) {
-      if (this.#started >= count || this.#isClosed) return;
+      if (!this.#isArriving || this.#isClosed) return;
       this.#start(due, () => undefined);
     }
-    clock.after(Math.max(0, due - clock.now()), () => this.#openLoop(count, due));
+    clock.after(Math.max(0, due - clock.now()), () => this.#openLoop(due));
   }
 
   #start(due: Micros, done: () => void): void {
     if (this.#isClosed) return;
     const index = this.#started++;
     const chain = this.#options.next();
-    const lane = this.#lanes.reduce((best, it) => (it.inFlight < best.inFlight ? it : best));
+    this.#operationsStarted += chain.choices.length;
+    const lane = this.#lanes.reduce((best, next) => (next.inFlight < best.inFlight ? next : best));
     const end = (ms: number): void => {
       lane.inFlight -= 1;
-      this.ended += 1;
+      this.#ended += 1;
       this.latencies[index] = ms;
+      while (this.latencies[this.endedInOrder] !== undefined) this.endedInOrder += 1;
+      this.#isOver ||= this.#options.isOver?.() === true;
       done();
     };
     const later = (act: () => void): void => this.#rig.clientClock.after(RETRY_US, act);
@@ -126,7 +161,8 @@ export class TimedRequests {
       // An abort, such as a failed compare-and-set, is the application's answer.
       const isServed = ending.kind === "ok" || ending.error.startsWith(ABORTED);
       if (isServed || chain.ended !== undefined) this.#replies += 1;
-      if (!isServed) this.lastError = ending.error;
+      if (isServed) this.#operationsServed += 1;
+      else this.lastError = ending.error;
       if (isServed) perform(step + 1);
       else if (chain.ended === undefined) later(() => perform(step));
       else {

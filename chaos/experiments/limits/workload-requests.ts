@@ -39,6 +39,8 @@ export interface RequestSource {
 /** Workloads give their clients different roles, so these take turns. */
 const CLIENTS = 8;
 const KEYS_MAX = 2_000;
+/** An eighth of the default guest's memory. */
+const KEPT_BYTES_MAX = 512 * 1_024;
 /** Apart from the keys of the sweep's own writes. */
 const PREFIX = "w";
 const TIMEOUT_MS = 10_000;
@@ -51,7 +53,12 @@ export function offeredBy(
   return operationsOfSystem(spec) ?? operationsOfClient(configuredGuestOf(spec).client);
 }
 
-export function workloadSource(rig: Rig, spec: ClusterSpec, choice: WorkloadChoice): RequestSource {
+export function workloadSource(
+  rig: Rig,
+  spec: ClusterSpec,
+  choice: WorkloadChoice,
+  valueBytes = VALUE_BYTES,
+): RequestSource {
   const { name, options } = choice;
   const recorder = createRecorder(
     () => undefined,
@@ -76,7 +83,8 @@ export function workloadSource(rig: Rig, spec: ClusterSpec, choice: WorkloadChoi
   };
   const owner = { definition: workloadOf(name), options, clock: rig.clientClock, onMisuse };
   const { operations } = endpoint;
-  const sizes = { clients: CLIENTS, valueBytes: VALUE_BYTES, keysMax: KEYS_MAX };
+  const keysMax = Math.min(KEYS_MAX, Math.floor(KEPT_BYTES_MAX / valueBytes));
+  const sizes = { clients: CLIENTS, valueBytes, keysMax };
   const context = { ...sizes, options, operations, seed: spec.seed, prefix: PREFIX };
   const scripts = new Scripts({ ...owner, context, thinkMs: 0, isFaultWindow: () => false });
   const idle: Script[] = Array.from({ length: CLIENTS }, (_, index) => scripts.client(index));

@@ -1,5 +1,6 @@
 /** Cuts and delays links through the proxy, and probes them to prove the effect. */
 import { setTimeout as sleep } from "node:timers/promises";
+import type { Carried } from "../../rig/bed.ts";
 import type { Geography, LinkDelay } from "../../rig/rig.ts";
 import { distanceOf } from "../../rig/sites.ts";
 import { type Delays, type Link, type LinkHost, LinkTable, NO_DELAY } from "../proxy/link-table.ts";
@@ -58,6 +59,10 @@ export class LocalLinks extends LinkTable<LinkPlan> {
 
   roundTrips(id: string, count: number): Promise<readonly number[]> {
     return measureRoundTrips(this.of(id).name.listen, count);
+  }
+
+  carried(id: string): Promise<Carried | null> {
+    return this.#proxy().carried(proxyNameOf(this.of(id).name));
   }
 
   /** Ends all probes. Idempotent. */

@@ -1,9 +1,10 @@
 /** A bed of real processes whose links run through a proxy. A `Platform` says where they run. */
+
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Micros } from "../../record/types.ts";
-import type { Bed, RealFacilities } from "../../rig/bed.ts";
+import type { Bed, Carried, RealFacilities } from "../../rig/bed.ts";
 import type { Geography, ProcessExit } from "../../rig/rig.ts";
 import { requireAlive } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -101,6 +102,10 @@ export class RealBed extends RealTime implements Bed {
       takeLargestBurst: async () => (await this.#server?.links.takeLargestBurst()) ?? 0,
     };
     process.once("exit", this.#killAll);
+  }
+
+  carried(link: string): Promise<Carried | null> {
+    return this.links.carried(link);
   }
 
   /** Starts everything. If it throws, it leaves nothing running. */

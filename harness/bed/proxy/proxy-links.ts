@@ -1,10 +1,11 @@
 import { type Proxy as LinkProxy, Toxiproxy } from "toxiproxy-node-client";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
+import type { Carried } from "../../rig/bed.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
 import { ProxyHttp } from "./proxy-http.ts";
 import { ToxicChain } from "./toxic-chain.ts";
-import { cutToxics, delayToxics, isEmbeddedProxy, needsEmbedded } from "./toxics.ts";
+import { cutToxics, delayToxics, isEmbeddedProxy, needsEmbedded, type Stream } from "./toxics.ts";
 
 type Proxies = Readonly<Record<string, LinkProxy>>;
 
@@ -58,6 +59,8 @@ export interface ProxyLinks {
   takeOver(links: readonly ProxyLink[]): Promise<void>;
   /** As `RealFacilities.takeLargestBurst`. Toxiproxy cannot tell, and gives 0. */
   takeLargestBurst(): Promise<number>;
+  /** As `Bed.carried`. Toxiproxy does not count, and gives null. */
+  carried(name: string): Promise<Carried | null>;
   /** Recreates the links that a restarted server has lost, with their cuts and delays. */
   restore(): Promise<void>;
   /** Removes all links of this run, and nothing else. */
@@ -123,6 +126,11 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
     },
     takeLargestBurst: async () =>
       (await isEmbedded()) ? (await server.api.post<number>(`${url}/burst`)).data : 0,
+    async carried(name) {
+      if (!(await isEmbedded())) return null;
+      const { data } = await server.api.get<Record<Stream, number>>(`${url}/carried/${name}`);
+      return { forward: data.upstream, backward: data.downstream };
+    },
     async restore() {
       const names = Object.keys(await server.getAll());
       await Promise.all([...chains.values()].map((chain) => chain.restore(names)));

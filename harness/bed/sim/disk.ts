@@ -74,6 +74,7 @@ export class SimDisk implements RawDisk {
   #life = 0;
   #fault: DiskFault = { kind: "none" };
   #bitten = 0;
+  #timedFlushes = 0;
   /** The first failure since power-on. */
   #failure: string | null = null;
   #isUnplugged = false;
@@ -302,6 +303,11 @@ export class SimDisk implements RawDisk {
   }
 
   #latency(): Micros {
+    if (this.#fault.kind === "timed") {
+      const { flushMs } = this.#fault;
+      this.#timedFlushes += 1;
+      return Math.round(1_000 * (flushMs[this.#timedFlushes % flushMs.length] ?? 0));
+    }
     const { draws } = this.#options;
     const jitter = this.#baseUs + draws.below(FLUSH_US.jitter);
     const span = draws.chance(SLOW.perMille) ? jitter + draws.below(SLOW.maxUs) : jitter;

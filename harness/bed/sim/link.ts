@@ -3,6 +3,7 @@
  * can be cut. Order holds only within one connection and direction.
  */
 import type { Micros } from "../../record/types.ts";
+import type { Carried } from "../../rig/bed.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
 import type { LossyConnection } from "../tcp/connection.ts";
 import type { SimClock } from "./clock.ts";
@@ -157,6 +158,10 @@ export class SimLink<Forward, Backward> {
   /** Items that waited for the added delay. */
   delayed(): number {
     return this.#slow.felt();
+  }
+
+  carried(): Carried {
+    return this.#slow.carried();
   }
 
   /** Draws the time that a ping would take now. */

@@ -11,7 +11,7 @@ import {
   type RunEvent,
 } from "../../record/types.ts";
 import { openHistory } from "../../record/writer.ts";
-import type { Bed, Simulator } from "../../rig/bed.ts";
+import type { Bed, Carried, Simulator } from "../../rig/bed.ts";
 import type { CutKind, Direction, LinkDelay, ProcessExit } from "../../rig/rig.ts";
 import { noProcess, requireAlive } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -206,6 +206,10 @@ export class SimBed implements Bed {
 
   delayed(link: string): number {
     return this.#link(link).delayed();
+  }
+
+  async carried(link: string): Promise<Carried> {
+    return this.#link(link).carried();
   }
 
   async roundTrips(link: string, count: number): Promise<readonly number[]> {

@@ -1,5 +1,7 @@
 /** The delay and rate limit injected into each direction of a link. */
+import { wireBytesOf } from "../../record/tcp.ts";
 import type { Micros } from "../../record/types.ts";
+import type { Carried } from "../../rig/bed.ts";
 import type { Direction, LinkDelay } from "../../rig/rig.ts";
 import { LossyConnection } from "../tcp/connection.ts";
 import type { SimClock } from "./clock.ts";
@@ -17,6 +19,8 @@ const DRAWS = 100_000_000;
 export function createSlowness(draws: Draws, distanceUs: Micros) {
   const put = new Map<Way, LinkDelay>();
   let felt = 0;
+  /** Null until it is first asked for, because a frame has to be encoded to know its size. */
+  let carried: Record<Way, number> | null = null;
   const random = (): number => draws.below(DRAWS) / DRAWS;
   const lossOf = (way: Way): number => put.get(way)?.lossPercent ?? 0;
   return {
@@ -55,11 +59,17 @@ export function createSlowness(draws: Draws, distanceUs: Micros) {
           lossPercent: lossOf(way),
         }),
       }),
-    /** The time to serialize an item. Only frames have a size. */
+    carried(): Carried {
+      carried ??= { forward: 0, backward: 0 };
+      return { ...carried };
+    },
+    /** Counts an item, and gives the time to serialize it. Only frames have a size. */
     sending(way: Way, item: Item<unknown>): Micros {
       const rateKBps = put.size === 0 ? 0 : (put.get(way)?.rateKBps ?? 0);
-      if (rateKBps === 0 || item.kind !== "frame") return 0;
-      return Math.ceil((1_000 * item.parcel.size()) / rateKBps);
+      if ((rateKBps === 0 && carried === null) || item.kind !== "frame") return 0;
+      const bytes = item.parcel.size();
+      if (carried !== null) carried[way] += wireBytesOf(bytes);
+      return rateKBps === 0 ? 0 : Math.ceil((1_000 * bytes) / rateKBps);
     },
   };
 }

@@ -14,6 +14,8 @@ export type DiskFault =
   | { readonly kind: "stall" }
   /** Each flush takes `ms` longer. */
   | { readonly kind: "slow"; readonly ms: number }
+  /** Flushes take these times, in turn. A real disk that is slower keeps its own time. */
+  | { readonly kind: "timed"; readonly flushMs: readonly number[] }
   /** Flushes succeed, but a power failure still loses some or all of their writes. */
   | { readonly kind: "lost-flushes" }
   /** The next write of a whole block at or after `from` silently lands at `onto` instead. */

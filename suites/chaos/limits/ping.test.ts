@@ -1,7 +1,8 @@
 /** `--ping` reads the ping of every system. The samples were written for this test. */
 import t from "tap";
 import { impairmentOf } from "../../../chaos/experiments/limits/flags.ts";
-import { distributionOf, withLink } from "../../../chaos/experiments/limits/ping/link.ts";
+import { distributionOf } from "../../../chaos/experiments/limits/ping/distribution.ts";
+import { withLink } from "../../../chaos/experiments/limits/ping/link.ts";
 import { parsePing } from "../../../chaos/experiments/limits/ping/output.ts";
 
 const LINUX = `PING 192.0.2.7 (192.0.2.7) 56(84) bytes of data.
@@ -199,15 +200,4 @@ await t.test("a spike is no longer than the late replies were", async (t) => {
   t.has(withLink({ ping: "late" }, dir).flags, { jitter: "0ms, 0.5% from 70ms to 90ms" });
   t.same(impairmentOf({ jitter: "1% up to 80ms" })?.spikes, [{ percent: 1, minMs: 0, maxMs: 80 }]);
   t.throws(() => impairmentOf({ jitter: "1% from 80ms to 60ms" }), /ends before it begins/);
-});
-
-await t.test("an outage is a caution, and scattered loss is not", async (t) => {
-  const without = (isLost: (seq: number) => boolean): string =>
-    Array.from({ length: 3_000 }, (_, seq) =>
-      isLost(seq) ? "" : `64 bytes from 192.0.2.7: icmp_seq=${seq} ttl=57 time=10.0 ms\n`,
-    ).join("");
-  const outage = without((seq) => seq > 1_000 && seq <= 1_030);
-  const dir = t.testdir({ outage, scattered: without((seq) => seq % 100 === 50 || seq === 51) });
-  t.match(withLink({ ping: "outage" }, dir).cautions, [/an outage: 30 pings in a row were lost/]);
-  t.same(withLink({ ping: "scattered" }, dir).cautions, []);
 });

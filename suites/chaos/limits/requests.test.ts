@@ -2,15 +2,8 @@
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { parseRequest, read } from "../../../chaos/experiments/limits/flags.ts";
-import type { Curve } from "../../../reports/limits/curves.ts";
-import { commandHere, inShell } from "../cli/here.ts";
-
-async function ask(dir: string, flags: string, ...more: string[]) {
-  const line = `limits --bed sim --level 2 --json ${flags}`.split(" ");
-  const { status, out } = await commandHere(dir, ...line, ...more);
-  const { answer, curves } = JSON.parse(out) as { answer: string; curves: Curve[] };
-  return { status, answer, curve: curves[0], point: curves[0]?.points[0] };
-}
+import { inShell } from "../cli/here.ts";
+import { ask } from "./support.ts";
 
 await t.test("a request is read in the order given", async (t) => {
   t.same(parseRequest("1 Read, 0.1s + 2 commits, and 5 ms"), {
@@ -75,7 +68,7 @@ await t.test("a ping file sets the link, and a workload shows its round trips", 
   t.equal(curve?.requestFit?.slope.toFixed(0), "2");
   t.ok((point?.downtimeMs ?? 0) > 2_000, "the boot is part of the downtime");
   const holds = curve?.decision?.holdsUpToRttMs ?? 0;
-  t.ok(holds > 16 && holds < 20, `${holds}`);
+  t.ok(holds > 13 && holds < 16, `${holds}`);
   t.same(
     curve?.points.flatMap(({ incomplete }) => incomplete ?? []),
     [],

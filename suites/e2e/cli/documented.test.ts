@@ -72,6 +72,8 @@ await t.test("how far apart", async (t) => {
     (_, n) => `64 bytes from 192.0.2.1: icmp_seq=${n + 1} ttl=60 time=${5 + (n % 3) / 10} ms`,
   );
   writeFileSync(join(cwd, "ping.txt"), `${replies.join("\n")}\n`);
+  const flushes = "sync percentiles (usec):\n | 50.00th=[ 900], 99.00th=[ 2000]\n";
+  writeFileSync(join(cwd, "fio-a.txt"), flushes);
   // A sweep of real servers is undecided on a busy machine.
   for (const command of commands.filter((line) => !line.includes("--system")))
     await works(t, command);

@@ -1,10 +1,13 @@
 /** A yes needs confidence, and the search ends near the limit. */
+import { readFileSync } from "node:fs";
 import t from "tap";
 import { decide } from "../../../chaos/experiments/limits/decision.ts";
 import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
-import { nextRtt } from "../../../chaos/experiments/limits/run-sweep.ts";
+import { nextLook } from "../../../chaos/experiments/limits/looks.ts";
+import { nextRtt } from "../../../chaos/experiments/limits/search.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { errorOfBed } from "../../../reports/limits/bed-error.ts";
 import { DOUBTS } from "../../../reports/limits/curves.ts";
 import { answerOf, reasonsOf } from "../../../reports/limits/direct-answer.ts";
 import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";
@@ -15,7 +18,7 @@ const P99 = objectivesOf(["write p99 < 15ms"]);
 const series = (length: number, isSlow: (index: number) => boolean = () => false): number[] =>
   Array.from({ length }, (_, index) => (isSlow(index) ? 300 : 7));
 const decided = (more: Partial<Measurement>, objectives = P99) =>
-  decide(point(5, more), objectives);
+  decide(point(5, more), objectives, "sim");
 
 await t.test("a p99 needs 349 samples for a yes, but few for a no", async (t) => {
   t.has(decided({ writesMs: series(348) }), { answer: "undecided", why: DOUBTS.few });
@@ -47,21 +50,115 @@ await t.test("a system that just misses its objective seldom gets a yes", async 
   t.ok(yeses(2) >= 180);
 });
 
-await t.test(
-  "a short link, a busy machine or a single sample cannot give a close yes",
-  async (t) => {
-    const close = objectivesOf(["write p99 < 7.5ms"]);
-    t.equal(decided({ setRttMs: 5 }, close).answer, "yes");
-    t.equal(decided({ setRttMs: 5.5 }, close).why, DOUBTS.short);
-    t.equal(decided({ overload: ["busy"] }, close).why, DOUBTS.busy);
-    t.equal(decided({ downtimeMs: 250 }, objectivesOf(["downtime < 260ms"])).why, DOUBTS.single);
-    t.equal(decided({ falseFailovers: 1 }).answer, "no");
-    t.equal(
-      decided({ incomplete: "durability could not be checked: no reads" }).answer,
-      "undecided",
+await t.test("an answer inside the bed's measured error is undecided", async (t) => {
+  // Writes take 7 ms.
+  const answers = ["6ms", "6.2ms", "8.9ms", "9ms"].map(
+    (bound) => decided({}, objectivesOf([`write p99 < ${bound}`])).answer,
+  );
+  t.same(answers, ["no", "undecided", "undecided", "yes"]);
+  const close = objectivesOf(["write p99 < 8ms"]);
+  const findings = findingsOf(sweepOf([point(5)], { rttsMs: [4] }), close);
+  t.match(reasonsOf(findings), [/measured error \(up to 22 % too low/]);
+  t.same(warningsOf(findings), [], "more samples cannot help");
+  const requests = { ms: series(500).map((ms) => ms + 100), ownMs: 100, failed: 0 };
+  const own = decided({ requests }, objectivesOf(["request p99 < 110ms"]));
+  t.equal(own.answer, "yes", "the application's own time has no error");
+});
+
+await t.test("each bed's error covers the published accuracy table", async (t) => {
+  const page = readFileSync("docs/internals/measurements/replication.md", "utf8");
+  const rows = page.split("\n").filter((line) => /^\| .*, \d+ ms, [\d.]+ % \|/.test(line));
+  for (const [bed, column] of [
+    ["sim", 3],
+    ["local", 4],
+  ] as const) {
+    const cells = rows.map((row) => row.split("|")[column]).join();
+    const errors = [...cells.matchAll(/\(([+-]?\d+) %\)/g)].map(
+      ([, percent]) => Number(percent) / 100,
     );
-  },
-);
+    t.same(errorOfBed(bed), { tooLow: -Math.min(...errors), tooHigh: Math.max(...errors) }, bed);
+  }
+});
+
+await t.test("throughput has an undecided band on both sides of its bound", async (t) => {
+  const answers = [700, 900, 1_000, 1_100, 1_400].map(
+    (writesPerSecondAt32) =>
+      decided({ writesPerSecondAt32 }, objectivesOf(["throughput > 1000/s"])).answer,
+  );
+  t.same(answers, ["no", "undecided", "undecided", "undecided", "yes"]);
+});
+
+await t.test("a short link or a single sample cannot give a close yes", async (t) => {
+  const close = objectivesOf(["write p99 < 9.5ms"]);
+  t.equal(decided({ setRttMs: 5 }, close).answer, "yes");
+  t.equal(decided({ setRttMs: 7 }, close).doubt, "short");
+  t.equal(decided({ downtimeMs: 250 }, objectivesOf(["downtime < 260ms"])).doubt, "single");
+});
+
+await t.test("a broken requirement is a no, unless it could not be checked", async (t) => {
+  t.equal(decided({ falseFailovers: 1 }).answer, "no");
+  t.equal(decided({ incomplete: "any words" }).answer, "no");
+  t.equal(decided({ incomplete: "any words", isUnchecked: true }).answer, "undecided");
+});
+
+await t.test("the load must leave room on the link, for itself and for a resync", async (t) => {
+  const openLoop = { perSecond: 1, meanStallMs: 0 };
+  const using = (needed: number) => ({ openLoop, bandwidth: { needed, link: 1_000 } });
+  const answers = [700, 900, 1_000].map((needed) => decided(using(needed)).answer);
+  t.same(answers, ["yes", "undecided", "no"]);
+  const resync = { dataBytes: 1e6, copiedBytes: 1e3, ms: 1_000, needed: 700 };
+  t.equal(decided({ ...using(700), resync }).answer, "yes");
+  for (const without of [{ ms: null }, { needed: 1_000 }])
+    t.has(decided({ ...using(700), resync: { ...resync, ...without } }), {
+      answer: "no",
+      objective: "room for a resync",
+    });
+  const borrowed = decided({ ...using(700), resync }, objectivesOf(["resync < 30m"]));
+  t.equal(borrowed.answer, "no", "a copy gets no more than the load leaves");
+});
+
+await t.test("a level that reaches farther is not told to plan shorter", async (t) => {
+  const noisy = (rtt: number) => series(500).map((_, index) => rtt + (index === 0 ? 6 : 2));
+  const points = [1, 20].flatMap((rtt) => [
+    point(rtt, { writesMs: noisy(rtt) }),
+    point(rtt, { level: 3, writesMs: series(500).fill(rtt + 2.5) }),
+  ]);
+  const sweep = sweepOf(points, { rttsMs: [0, 19], levels: [2, 3] });
+  const [second, third] = findingsOf(sweep, P99).curves;
+  t.ok((second?.limit?.rttMs ?? 0) > (third?.limit?.rttMs ?? Infinity));
+  t.ok((second?.planRttMs ?? 0) > (third?.planRttMs ?? Infinity));
+});
+
+await t.test("the looks of a real bed stop early, and seldom give a false yes", async (t) => {
+  const random = forkRandom(2, "looks");
+  const bed = { isRealTime: true, rig: { bed: "local" } };
+  const sampling = { bed, samples: 500, objectives: P99, isAdaptive: true, isAsked: true };
+  const sampled = (isSlow: (index: number) => boolean): Measurement => {
+    const measured = point(5, { writesMs: [] });
+    const { writesMs } = measured;
+    for (
+      let goal = nextLook(sampling, measured, "write", 0);
+      goal !== null;
+      goal = nextLook(sampling, measured, "write", goal)
+    )
+      while (writesMs.length < goal) writesMs.push(isSlow(writesMs.length) ? 300 : 7);
+    return measured;
+  };
+  const counts = [0, 1, 2].map(
+    (slow) => sampled((index) => index % 100 === 0 && index < 100 * slow).writesMs.length,
+  );
+  t.same(counts, [349, 664, 838]);
+  const answers = Array.from(
+    { length: 100 },
+    () =>
+      decide(
+        sampled(() => random.below(1_000) < 10),
+        P99,
+        "local",
+      ).answer,
+  );
+  t.ok(answers.filter((answer) => answer === "yes").length <= 7, "at a true share of exactly 1 %");
+});
 
 await t.test("a busy machine answers where the margin is far larger than its noise", async (t) => {
   const overload = ["busy"];
@@ -79,7 +176,7 @@ await t.test(
   async (t) => {
     const firewall = { inexactLoss: { by: "firewall", percent: 1 } } as const;
     t.equal(decided(firewall).why, DOUBTS.firewall);
-    t.equal(decided(firewall, objectivesOf(["write p99 < 20ms"])).answer, "yes");
+    t.equal(decided(firewall, objectivesOf(["write p99 < 22ms"])).answer, "yes");
     const writesMs = series(500, (it) => it % 10 === 0);
     t.equal(decided({ ...firewall, writesMs }).answer, "no");
     const stalls = { inexactLoss: { by: "stalls", percent: 1 } } as const;
@@ -99,7 +196,7 @@ await t.test("one distance gets a direct answer, and how far it holds", async (t
   const asked = { rttsMs: [4], unit: "km" } satisfies Partial<Sweep>;
   const findings = findingsOf(sweepOf([point(5), point(20)], asked), P99);
   t.equal(answerOf(findings), "272 km: yes");
-  t.match(reasonsOf(findings), [/8 ms \(53%\) under .* 816 km, a measured round trip of 13.0 ms/]);
+  t.match(reasonsOf(findings), [/8 ms \(53%\) under .* \d+ km, a measured round trip of 9.7 ms/]);
   const slow = point(5, { level: 3, writesMs: series(500, () => true) });
   const both = sweepOf([point(5), slow], { ...asked, levels: [2, 3] });
   t.equal(answerOf(findingsOf(both, P99)), "272 km: yes at Level 2, no at Level 3");

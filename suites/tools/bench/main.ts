@@ -9,6 +9,7 @@ import { cpus, loadavg, totalmem } from "node:os";
 import { parseArgs } from "node:util";
 import { locateProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import { accuracy } from "./accuracy/accuracy.ts";
+import { capacity } from "./accuracy/capacity.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { clientPath } from "./client-path.ts";
@@ -83,6 +84,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   limits: { title: "Distance sweeps", measure: limits },
   planning: { title: "A planner's question", measure: planning },
   accuracy: { title: "The links of the beds against real packets", measure: accuracy },
+  capacity: { title: "Bandwidth and resync time against real packets", measure: capacity },
   "answer-time": { title: "Time to a planner's answer, `local`", measure: answerTime },
   simulator: { title: "Simulator speed", measure: simulator },
 };

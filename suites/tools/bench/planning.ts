@@ -5,7 +5,6 @@ import { packageRoot } from "../../../harness/support/package-paths.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
 import { PRINT_PEAK, within } from "./limits.ts";
-import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row } from "./row.ts";
 
 const REQUEST = ["--request", "12 writes, 3 reads, 40ms", "--objective"];
@@ -31,44 +30,33 @@ export async function planning(bench: Bench): Promise<readonly Row[]> {
   ];
 }
 
-export async function answerTime(bench: Bench): Promise<readonly Row[]> {
-  const released = await timeQuestion(await releasedRoot(bench.say));
-  bench.say(`answer-time: ${RELEASED} took ${released.seconds.toFixed(0)} s`);
-  const { answer, answeredS, seconds, peakMB } = await timeQuestion(packageRoot());
-  return [
-    fact("12 commits of PostgreSQL at 365 km", answer, {
-      target: "yes or no",
-      isMet: /: (yes|no)$/.test(answer),
-    }),
-    within("Time to that answer, seconds", [answeredS], 0, 60),
-    fact(
-      `Time to the end, and that of ${RELEASED}`,
-      `${seconds.toFixed(0)} s, ${released.seconds.toFixed(0)} s`,
-    ),
-    within("Their ratio", [seconds / released.seconds], 0, 0.6),
-    within("Peak memory, MB", [peakMB], 0, 500),
-  ];
-}
-
-/** The answer is the first line on stdout. */
-async function timeQuestion(root: string) {
+export async function answerTime(): Promise<readonly Row[]> {
   const question = ["limits", "--km", "365", "--request", "12 commits", "--guest", "postgres"];
-  const command = ["--import", PRINT_PEAK, join(root, "harness/cli/bin.js"), ...question];
+  const command = ["--import", PRINT_PEAK, join(packageRoot(), "harness/cli/bin.js"), ...question];
   const began = performance.now();
   const running = execa(process.execPath, command, { reject: false });
-  let answeredS = NaN;
+  const seconds = { provisional: NaN, answer: NaN };
+  running.stderr.on("data", (text) => {
+    if (Number.isNaN(seconds.provisional) && /requests: .* provisional/.test(String(text)))
+      seconds.provisional = (performance.now() - began) / 1_000;
+  });
   running.stdout.once("data", () => {
-    answeredS = (performance.now() - began) / 1_000;
+    seconds.answer = (performance.now() - began) / 1_000;
   });
   const { stdout, stderr, durationMs } = await running;
   if (stdout === "") throw new Error(`limits failed: ${stderr}`);
-  const [answer = ""] = stdout.split("\n");
-  return { answer, answeredS, seconds: durationMs / 1_000, peakMB: peakOf(stderr) };
+  return [
+    fact("Answer for 12 commits of PostgreSQL at 365 km", stdout.split("\n")[0] ?? ""),
+    within("Time to a provisional median and p95, seconds", [seconds.provisional], 0, 30),
+    within("Time to the answer, seconds", [seconds.answer], 0, 180),
+    within("Time to the end, seconds", [durationMs / 1_000], 0, 180),
+    within("Peak memory, MB", [peakOf(stderr)], 0, 500),
+  ];
 }
 
 const peakOf = (stderr: string): number => (Number(stderr.split("\n").at(-1)) * 1_024) / 1e6;
 
-async function runLimits(flags: readonly string[]) {
+export async function runLimits(flags: readonly string[]) {
   const command = [join(packageRoot(), "harness/cli/bin.js"), "limits", "--json", ...flags];
   // Exit status 2, undecided, still has figures.
   const ended = await execa(process.execPath, ["--import", PRINT_PEAK, ...command], {

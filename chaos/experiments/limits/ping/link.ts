@@ -1,25 +1,33 @@
-/** Turns the file of `--ping` into a round trip, jitter and loss. */
+/** Turns the file of `--ping` into a round trip, jitter and loss, and the events that they leave out. */
 import { resolve } from "node:path";
-import { mean, quantileSorted, standardDeviation } from "simple-statistics";
+import { NO_DELAY } from "../../../../harness/bed/proxy/link-table.ts";
+import type { LinkDelay } from "../../../../harness/rig/rig.ts";
 import { MIB, readTextSync } from "../../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
-import { badFlag, rangeOf, type SweepFlags } from "../flags.ts";
-import { type PingRun, parsePing, type Summary } from "./output.ts";
+import type { LinkHistory } from "../../../../reports/limits/sweep.ts";
+import { badFlag, impairmentOf, rangeOf, type SweepFlags } from "../flags.ts";
+import { type Distribution, distributionOf } from "./distribution.ts";
+import { type PingRun, parsePing } from "./output.ts";
+import { timelineOf } from "./timeline.ts";
 
 export interface Linked {
-  /** With `rtt`, `jitter` and `loss` filled in. The user's own jitter and loss take precedence. */
+  /** With `rtt`, `jitter` and `loss` filled in. */
   readonly flags: SweepFlags;
   /** What the file says, in words. */
   readonly understood?: string;
   readonly cautions: readonly string[];
+  readonly history?: Omit<LinkHistory, "timeoutMs">;
+  /** The link in its worst stretch, relative to its usual round trip. */
+  readonly stretch?: LinkDelay;
 }
 
 /** Fewer pings without a loss cannot rule out 0.1 %, which is enough to decide a p99. */
 const PINGS_WANTED = 3_000;
 /** A single reply that is this late changes no decision. */
 const HARMLESS_MS = 5;
-/** A run of lost pings is an outage if even loss would cause it this rarely. */
-const CHANCE = 0.01;
+/** The most that `--rtt` and `--loss` take. */
+const RTT_MAX_MS = 500;
+const LOSS_MAX_PERCENT = 50;
 const EXAMPLE = "--ping ping.txt";
 const ADVICE = `${EXAMPLE}\nAt one site, run: ping -c ${PINGS_WANTED} <other site> > ping.txt (on Windows, -n)`;
 
@@ -35,13 +43,35 @@ export function withLink(flags: SweepFlags, cwd: string): Linked {
   if ((rangeOf(flags) ?? flags.points) !== undefined)
     throw badFlag("--ping sets the round trip: leave out the distance", EXAMPLE);
   const run = parsePing(read(file, cwd), (why) => {
-    throw badFlag(`${file} ${why}`, ADVICE);
+    throw badFlag(`--ping ${file} ${why}`, ADVICE);
   });
   const times = distributionOf(run);
-  const lossPercent = percentEachWay(1 - run.received / run.sent);
+  const timeline = timelineOf(run);
+  const lossShare = 1 - run.received / (run.sent - timeline.lostInOutages);
   const understood = `${file}: ${describe(run, times)}`;
-  if (times.typicalMs > 500 || lossPercent > 50)
+  if (times.typicalMs > RTT_MAX_MS || percentEachWay(lossShare) > LOSS_MAX_PERCENT)
     throw badFlag(`${understood} No cluster can use that link.`, EXAMPLE);
+  const cautions = cautionsOf(run, times, flags).map((caution) => `${file} ${caution}`);
+  const { spanMs, interruptions, stretch } = timeline;
+  const linked = { flags: flagsOf(times, lossShare, flags), understood, cautions };
+  const history = { spanMs, interruptions: [...interruptions] };
+  const replies = stretch?.pings.filter((ms) => ms !== null) ?? [];
+  if (stretch === undefined || replies.length === 0) return { ...linked, history };
+  const worst = distributionOf({ times: replies, summary: null, received: replies.length });
+  const lost = 1 - replies.length / stretch.pings.length;
+  const impairment = impairmentOf(flagsOf(worst, lost, flags)) ?? NO_DELAY;
+  // The hosts keep the timeouts of the usual round trip.
+  const latencyMs = Math.max(0, worst.typicalMs - times.typicalMs) / 2;
+  return {
+    ...linked,
+    understood: `${understood} Its worst stretch, ${stretch.when}, has a median of ${rounded(worst.typicalMs)} ms and ${rounded(100 * lost)} % lost.`,
+    history: { ...history, stretch: { when: stretch.when, rttMs: worst.typicalMs } },
+    stretch: { ...impairment, latencyMs },
+  };
+}
+
+/** The user's own jitter and loss take precedence. */
+function flagsOf(times: Distribution, lossShare: number, flags: SweepFlags): SweepFlags {
   // A uniform draw in each direction gives the deviation.
   const variation = [
     exact(times.deviationMs * Math.sqrt(1.5), "ms"),
@@ -50,13 +80,9 @@ export function withLink(flags: SweepFlags, cwd: string): Linked {
         `${exact(50 * share, "%")} from ${rounded(fromMs)}ms to ${rounded(toMs)}ms`,
     ),
   ];
+  const lossPercent = Math.min(LOSS_MAX_PERCENT, percentEachWay(lossShare));
   const { jitter = variation.join(", "), loss = exact(lossPercent, "%") } = flags;
-  const cautions = cautionsOf(run, times, flags).map((caution) => `${file} ${caution}`);
-  return {
-    flags: { ...flags, rtt: exact(times.typicalMs, "ms"), jitter, loss },
-    understood,
-    cautions,
-  };
+  return { ...flags, rtt: exact(times.typicalMs, "ms"), jitter, loss };
 }
 
 function describe({ sent, received }: PingRun, times: Distribution): string {
@@ -73,13 +99,13 @@ function describe({ sent, received }: PingRun, times: Distribution): string {
 }
 
 function cautionsOf(run: PingRun, times: Distribution, flags: SweepFlags): string[] {
-  const { sent, received, lostInRow = 0 } = run;
-  const { maxMs, tail, isFromSummary } = times;
+  const { sent, received, hiddenLosses = 0 } = run;
+  const { maxMs } = times;
   const outliers = maxMs - times.typicalMs > HARMLESS_MS ? times.outliers : 0;
   const cautions: string[] = [];
-  if (lostInRow > 1 && sent * (1 - received / sent) ** lostInRow < CHANCE) {
+  if (hiddenLosses > 0 && flags.loss === undefined) {
     cautions.push(
-      `has an outage: ${lostInRow} pings in a row were lost. The answer assumes that loss is spread evenly, and does not hold during an outage, which can split the sites.`,
+      `rounds its loss, which can hide ${hiddenLosses} lost pings of ${sent}. Use ping, or add --loss.`,
     );
   }
   if (received === sent && sent < PINGS_WANTED && flags.loss === undefined) {
@@ -88,17 +114,17 @@ function cautionsOf(run: PingRun, times: Distribution, flags: SweepFlags): strin
       `shows no loss, but ${sent} pings can miss a loss of ${hidden} %. Send ${PINGS_WANTED}, or add --loss.`,
     );
   }
-  if (flags.jitter !== undefined) return cautions;
-  if (outliers > 0) {
+  if (outliers > 0 && flags.jitter === undefined) {
     const replies = outliers === 1 ? "a reply of" : `${outliers} replies of up to`;
     cautions.push(
-      `has ${replies} ${maxMs} ms, too rare to reproduce. A request that meets such a delay takes that long, and a failure timeout under ${maxMs} ms can cause a failover.`,
+      `has ${replies} ${maxMs} ms, too rare to reproduce. A request that meets such a delay takes that long.`,
     );
   }
-  if (isFromSummary && outliers + tail.length > 0)
+  if (run.pings === null) {
     cautions.push(
-      "is a summary, which cannot tell how many replies were late. Keep every line of ping.",
+      "does not list every ping, so it cannot show an outage or a slow stretch. Keep every line of ping.",
     );
+  }
   return cautions;
 }
 
@@ -108,88 +134,4 @@ function read(path: string, cwd: string): string {
   } catch (error: unknown) {
     throw error instanceof UsageError ? badFlag(error.message, EXAMPLE) : error;
   }
-}
-
-/** Milliseconds. */
-interface Distribution {
-  readonly typicalMs: number;
-  /** The standard deviation of the usual replies. */
-  readonly deviationMs: number;
-  /** Each is a share of the replies, and the range by which they are late. */
-  readonly tail: readonly Readonly<Record<"share" | "fromMs" | "toMs", number>>[];
-  /** The slowest replies, which are too few to give a rate. */
-  readonly outliers: number;
-  readonly maxMs: number;
-  /** The file lists no replies, so the tail is an estimate. */
-  readonly isFromSummary: boolean;
-}
-
-/** Windows prints whole milliseconds. */
-const LATE_MIN_MS = 1;
-/** Late replies give a rate from this count and share. */
-const RATE_MIN = { count: 2, share: 0.001 } as const;
-/** Each band of the tail reaches this many times as far as the one before. */
-const BAND = 4;
-
-/** Splits the round trips of a ping run into the usual ones and a tail of late ones. */
-export function distributionOf({ times, summary, received }: PingRun): Distribution {
-  // The summary covers the whole run, even if lines were left out.
-  return summary !== null && times.length < received
-    ? ofSummary(summary, received)
-    : ofTimes(times);
-}
-
-function ofTimes(times: readonly number[]): Distribution {
-  const sorted = times.toSorted((left, right) => left - right);
-  const typicalMs = quantileSorted(sorted, 0.5);
-  // A delay has a floor, so the faster half shows the usual spread whatever the tail is.
-  const lateMs = Math.max(LATE_MIN_MS, 2 * (typicalMs - quantileSorted(sorted, 0.05)));
-  const late = sorted.map((ms) => ms - typicalMs).filter((ms) => ms > lateMs);
-  const least = Math.max(RATE_MIN.count, Math.ceil(RATE_MIN.share * sorted.length));
-  const bandOf = (ms: number): number => Math.floor(Math.log(ms / lateMs) / Math.log(BAND));
-  // The farthest band that enough replies reach. Later ones count as if they were in it.
-  const farthest = late.length < least ? -1 : bandOf(late.at(-least) ?? lateMs);
-  const tail = Array.from({ length: farthest + 1 }, (_, band) =>
-    late.filter((ms) => Math.min(farthest, bandOf(ms)) === band),
-  ).filter(({ length }) => length > 0);
-  const reachMs = lateMs * BAND ** (farthest + 1);
-  return {
-    typicalMs,
-    deviationMs: standardDeviation(sorted.slice(0, sorted.length - late.length)),
-    tail: tail.map((band) => ({
-      share: band.length / sorted.length,
-      ...evenRangeOf(band.map((ms) => Math.min(ms, reachMs))),
-    })),
-    outliers: late.filter((ms) => bandOf(ms) > farthest).length,
-    maxMs: sorted.at(-1) ?? 0,
-    isFromSummary: false,
-  };
-}
-
-/** The range of an even spread with the same mean, and about the same deviation. */
-function evenRangeOf(sorted: number[]): Record<"fromMs" | "toMs", number> {
-  const [middle, first = 0, last = 0] = [mean(sorted), sorted[0], sorted.at(-1)];
-  const half = Math.min(Math.sqrt(3) * standardDeviation(sorted), middle - first, last - middle);
-  return { fromMs: middle - half, toMs: middle + half };
-}
-
-function ofSummary({ min, mean: all, max, deviation }: Summary, count: number): Distribution {
-  // The slowest reply is known exactly, so the others' mean and variance follow.
-  const others = Math.max(1, count - 1);
-  const rest = Math.max(min, all - (max - all) / others);
-  const above = rest - min;
-  const known = { maxMs: max, isFromSummary: true, tail: [] };
-  // Without a deviation, the usual replies are taken to be spread evenly.
-  const evenMs = (max - min) / Math.sqrt(12);
-  if (max - rest <= Math.max(LATE_MIN_MS, 3 * above))
-    return { ...known, typicalMs: all, deviationMs: deviation ?? evenMs, outliers: 0 };
-  const squares = deviation === undefined ? null : deviation ** 2 - (max - all) ** 2 / others;
-  const variance = squares === null ? above ** 2 / 3 : Math.max(0, (count * squares) / others);
-  if (Math.sqrt(variance) <= Math.max(above, LATE_MIN_MS / 2))
-    return { ...known, typicalMs: rest, deviationMs: Math.sqrt(variance), outliers: 1 };
-  // Many tails fit a summary. This takes the most frequent one: all other replies are fastest.
-  const meanMs = Math.min(max - min, (0.75 * (variance + above ** 2)) / above);
-  const tail = [{ share: above / meanMs, fromMs: 0, toMs: 2 * meanMs }];
-  const outliers = Number(max > min + 2 * meanMs);
-  return { ...known, typicalMs: min, deviationMs: 0, tail, outliers };
 }

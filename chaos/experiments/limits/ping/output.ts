@@ -5,14 +5,26 @@
 import { stripVTControlCharacters } from "node:util";
 
 /** What a file says about a link. Times are in milliseconds. */
-export interface PingRun {
+export interface PingRun extends Replies {
+  /** Every ping in its order, null if it was lost. Null if the file does not list them all. */
+  readonly pings: readonly (number | null)[] | null;
+  /** Between two pings. One second unless the file tells. */
+  readonly intervalMs: number;
+  /** How much longer the tool may have waited after a lost ping. */
+  readonly lossWaitMs: number;
+  /** The time of day of the first ping, if the file has timestamps. */
+  readonly startedAtMs?: number;
+}
+
+interface Replies {
   readonly sent: number;
   readonly received: number;
   /** Of the replies that the file lists. */
   readonly times: readonly number[];
   readonly summary: Summary | null;
-  /** The longest run of lost pings, if the file numbers all its replies. */
-  readonly lostInRow?: number;
+  /** Lost pings that a rounded percentage may hide. */
+  readonly hiddenLosses?: number;
+  readonly pings?: readonly (number | null)[] | null;
 }
 
 export interface Summary {
@@ -36,7 +48,7 @@ const MTR_FIELD = /["<](Loss|Snt|Avg|Best|Wrst|StDev)%?(?:" ?:|>) ?"?([\d.]+)/g;
 const MTR_ROW = /^(?:\d+\.(?!\d)|\|.*\d|"?MTR\.)/;
 
 /** Only the last hop counts: routers on the way often ignore pings. Null for another tool. */
-function readMtr(lines: readonly string[], refuse: Refuse): PingRun | null {
+function readMtr(lines: readonly string[], refuse: Refuse): Replies | null {
   const heads = lines.filter((line) => MTR_HEAD.test(line) && !line.includes("{"));
   if (heads.length > 1) refuse(`holds ${heads.length} reports of mtr: keep one run`);
   const [head] = heads;
@@ -57,7 +69,7 @@ function readMtr(lines: readonly string[], refuse: Refuse): PingRun | null {
       fields.set(name, row[index] ?? "");
   }
   const field = (...names: string[]): number =>
-    numberOf(names.map((it) => fields.get(it)).find(Boolean));
+    numberOf(names.map((name) => fields.get(name)).find(Boolean));
   const sent = field("Snt", "Sent");
   const received =
     field("Recv", "Rcv") || Math.round(sent * (1 - field("Loss%", "Loss", "%") / 100));
@@ -66,7 +78,11 @@ function readMtr(lines: readonly string[], refuse: Refuse): PingRun | null {
     refuse("shows no reply from the last hop, so mtr did not reach the other site");
   if (Object.values(summary).some(Number.isNaN)) refuse("lacks one of mtr's Avg, Best and Wrst");
   const deviation = fields.has("StDev") ? field("StDev") : undefined;
-  return { sent, received, times: [], summary: { ...summary, deviation } };
+  const isCounted = ["Recv", "Rcv", "Drop"].some((name) => fields.has(name));
+  const percent = fields.get("Loss%") ?? fields.get("Loss") ?? "";
+  const digits = Math.max(1, percent.replace("%", "").split(/[.,]/)[1]?.length ?? 1);
+  const hiddenLosses = isCounted ? 0 : Math.ceil(sent / (200 * 10 ** digits)) - 1;
+  return { sent, received, times: [], summary: { ...summary, deviation }, hiddenLosses };
 }
 
 const HOST = String.raw`^(?:\[.*?\] )?(\S+)(?: \(\S+\))? : `;
@@ -77,7 +93,7 @@ const FPING_COUNTS = new RegExp(
 );
 
 /** Null for another tool. */
-function readFping(lines: readonly string[], refuse: Refuse): PingRun | null {
+function readFping(lines: readonly string[], refuse: Refuse): Replies | null {
   const [probes = [], lists = [], counts = []] = [FPING_PROBE, FPING_LIST, FPING_COUNTS].map(
     (form) => lines.map((line) => form.exec(line)).filter((found) => found !== null),
   );
@@ -89,10 +105,15 @@ function readFping(lines: readonly string[], refuse: Refuse): PingRun | null {
   const times = listed.map(numberOf).filter((ms) => ms >= 0);
   // Older releases print nothing for a probe that timed out.
   const span = Number(probes.at(-1)?.[2] ?? 0) - Number(probes[0]?.[2] ?? 0) + 1;
-  const given = (counts[0] ?? []).map((it?: string) => (it === undefined ? it : numberOf(it)));
+  const given = (counts[0] ?? []).map((text?: string) =>
+    text === undefined ? text : numberOf(text),
+  );
   const [, , sent = Math.max(span, listed.length), received = times.length] = given;
   const [min, mean = 0, max = 0] = given.slice(4);
-  return { sent, received, times, summary: min === undefined ? null : { min, mean, max } };
+  const numbers = lists.length > 0 ? [...listed.keys()] : probes.map(([, , at]) => Number(at));
+  const replies = listed.map((ms, index) => ({ number: numbers[index] ?? 0, ms: numberOf(ms) }));
+  const pings = inOrder(replies, sent);
+  return { sent, received, times, summary: min === undefined ? null : { min, mean, max }, pings };
 }
 
 type Counts = Pick<PingRun, "sent" | "received">;
@@ -113,6 +134,13 @@ const WINDOWS_COUNTS = /= ?(\d+)[^\d=]+= ?(\d+)[^\d=]+= ?(\d+)[,.]?\s*(?:\(.*)?$
 const TCPING_COUNTS = /^(\d+) successful, (\d+) failed/;
 /** Windows counts "destination unreachable" as received. It comes from an address, without a time. */
 const ICMP_ERROR = /\d\.\d+\.\d+\.\d[^:=]*: ?[^\d=]+$/;
+/** The length of the run, which iputils prints after the loss. */
+const TOTAL_TIME = /%[^%\d]*(\d+) ?(?:ms|[^\x00-\x7f])/;
+const WINDOWS_WAIT_MS = 4_000;
+/** More pings would not fit into a file that is read, so most of them would be lost ones. */
+const ORDERED_MAX = 2_000_000;
+/** Of `ping -D` and `fping -D`, in seconds since 1970. */
+const TIMESTAMP = /^\[(\d{9,10}(?:\.\d+)?)\]/;
 /** No tool prints a longer line, except for fping's list of times. */
 const LINE_MAX = 400;
 
@@ -130,19 +158,56 @@ export function parsePing(text: string, refuse: Refuse): PingRun {
     refuse(`has ${Math.max(received, times.length)} replies to ${sent} pings: keep one whole run`);
   if (summary !== null && (summary.mean < summary.min || summary.mean > summary.max))
     refuse("has a mean outside of its shortest and longest time");
-  const lostInRow = times.length < received ? 0 : longestGap(lines);
-  return lostInRow === 0 ? run : { ...run, lostInRow };
+  const pings = times.length < received ? null : (run.pings ?? pingsOf(lines, sent));
+  // Without sequence numbers it is Windows or tcping, which wait for a reply before the next ping.
+  const isSerial = run.pings === undefined && !lines.some((line) => SEQUENCE.test(line));
+  return { ...run, pings, lossWaitMs: isSerial ? WINDOWS_WAIT_MS : 0, ...paceOf(lines, sent) };
 }
 
-function longestGap(lines: readonly string[]): number {
-  const numbers = unwrapped(lines.filter((line) => timeIn(line) !== null)).sort((a, b) => a - b);
-  return numbers.reduce(
-    (most, at, index) => Math.max(most, at - (numbers[index - 1] ?? at) - 1),
-    0,
-  );
+/** Pings before the first number and after the last were lost too. */
+function inOrder(
+  replies: readonly { readonly number: number; readonly ms: number }[],
+  sent: number,
+): (number | null)[] | null {
+  if (sent > ORDERED_MAX) return null;
+  const first = replies.reduce((least, { number }) => Math.min(least, number), Infinity);
+  const last = replies.reduce((most, { number }) => Math.max(most, number), 0);
+  // Numbers start at 0 or 1, unless the file begins in the middle of a run.
+  const origin = Math.max(Math.min(first, last - sent + 1), Math.min(first, 1));
+  const pings = Array<number | null>(Math.max(sent, last - origin + 1)).fill(null);
+  for (const { number, ms } of replies) if (ms >= 0) pings[number - origin] = ms;
+  return pings;
 }
 
-function readPing(lines: readonly string[], refuse: Refuse): PingRun {
+function pingsOf(lines: readonly string[], sent: number): (number | null)[] | null {
+  const replies = lines.filter((line) => timeIn(line) !== null);
+  if (replies.every((line) => SEQUENCE.test(line))) {
+    const offset = Number(SEQUENCE.exec(replies[0] ?? "")?.[1]);
+    const numbered = unwrapped(replies).map((number, index) => ({
+      number: offset + number,
+      ms: timeIn(replies[index] ?? "") ?? 0,
+    }));
+    return inOrder(numbered, sent);
+  }
+  const listed = pingLines(lines).map(timeIn);
+  // Without as many failures as the summary counts, the lost pings cannot be placed.
+  return listed.length < sent ? null : listed.slice(0, sent);
+}
+
+function paceOf(
+  lines: readonly string[],
+  sent: number,
+): Pick<PingRun, "intervalMs" | "startedAtMs"> {
+  const stamped = lines.filter((line) => TIMESTAMP.test(line));
+  const timeOf = (line = ""): number => 1_000 * Number(TIMESTAMP.exec(line)?.[1]);
+  const total = lines.find((line) => UNIX_COUNTS.test(line)) ?? "";
+  const totalMs = Number(TOTAL_TIME.exec(total)?.[1]);
+  const spanMs = totalMs > 0 ? totalMs : timeOf(stamped.at(-1)) - timeOf(stamped[0]);
+  const intervalMs = spanMs > 0 && sent > 1 ? Number((spanMs / (sent - 1)).toPrecision(2)) : 1_000;
+  return { intervalMs, ...(stamped.length > 0 && { startedAtMs: timeOf(stamped[0]) }) };
+}
+
+function readPing(lines: readonly string[], refuse: Refuse): Replies {
   const totals = lines.flatMap((line) => countsIn(line) ?? []);
   if (totals.length > 1) refuse(`holds ${totals.length} ping summaries: keep one run`);
   const times = lines.flatMap((line) => timeIn(line) ?? []);
@@ -150,7 +215,7 @@ function readPing(lines: readonly string[], refuse: Refuse): PingRun {
   const [total] = totals;
   const isNumbered = lines.some((line) => SEQUENCE.test(line));
   if (total === undefined) {
-    const sent = isNumbered ? countBySequence(lines) : times.length + countFailures(lines);
+    const sent = isNumbered ? countBySequence(lines) : pingLines(lines).length;
     return { sent, received: times.length, times, summary };
   }
   const isWindows = !isNumbered && lines.some((line) => WINDOWS_COUNTS.test(line));
@@ -210,12 +275,11 @@ function unwrapped(lines: readonly string[]): number[] {
  * Windows prints one line for each ping, and that of a failure is a sentence. The pings follow a
  * heading that ends with a colon.
  */
-function countFailures(lines: readonly string[]): number {
+function pingLines(lines: readonly string[]): readonly string[] {
   const firstReply = lines.findIndex((line) => timeIn(line) !== null);
   const lastReply = lines.findLastIndex((line) => timeIn(line) !== null);
   const heading = lines.slice(0, firstReply).findLastIndex((line) => line.endsWith(":"));
   const isFailure = (line: string, index: number): boolean =>
     FAILURE.test(line) || /[.。\ufffd]$/.test(line) || (index > firstReply && index < lastReply);
-  return lines.filter((line, at) => at > heading && timeIn(line) === null && isFailure(line, at))
-    .length;
+  return lines.filter((line, at) => timeIn(line) !== null || (at > heading && isFailure(line, at)));
 }

@@ -5,6 +5,7 @@
 
 import { once } from "node:events";
 import { connect, createServer, type Server, type Socket } from "node:net";
+import { wireBytesOf } from "../../../record/tcp.ts";
 import { messageOf } from "../../../support/errors.ts";
 import { Chain } from "./chain.ts";
 import { ApiError, changeToxic, type Stream, type Toxic } from "./toxic.ts";
@@ -29,6 +30,8 @@ export class LinkProxy {
   readonly #sockets = new Set<Socket>();
   readonly #transports = new Set<Transport>();
   #largestBurst = 0;
+  /** The bytes that each stream would have put on a wire. */
+  readonly carried: Record<Stream, number> = { upstream: 0, downstream: 0 };
 
   constructor(settings: ProxySettings) {
     this.#settings = settings;
@@ -165,7 +168,11 @@ export class LinkProxy {
     this.#transports.add(transport);
     let open = STREAMS.length;
     const begin = (stream: Stream, source: Socket, target: Socket): void => {
-      const chain = new Chain(source, target, close, transport.gateOf(stream));
+      const gate = transport.gateOf(stream);
+      const chain = new Chain(source, target, close, (bytes, release) => {
+        this.carried[stream] += wireBytesOf(bytes);
+        gate(bytes, release);
+      });
       for (const toxic of this.#toxics[stream]) chain.add(toxic);
       this.#chains[stream].add(chain);
       target.once("close", () => {

@@ -91,6 +91,8 @@ async function route(
       return populate(proxies, parse(v.array(v.unknown()), body()));
     case "POST burst":
       return done(Math.max(0, ...[...proxies.values()].map((it) => it.takeLargestBurst())));
+    case "GET carried/{}":
+      return done(find(proxies, name).carried);
     case "POST reset":
       return reset(proxies);
     case "GET proxies/{}":

@@ -66,6 +66,10 @@ export function groupLinks(all: readonly AnyLink[]): AnyLink {
     roundTrip: () => first.roundTrip(),
     stopped: () => all.reduce((sum, link) => sum + link.stopped(), 0),
     delayed: () => all.reduce((sum, link) => sum + link.delayed(), 0),
+    carried: () => ({
+      forward: all.reduce((sum, link) => sum + link.carried().forward, 0),
+      backward: all.reduce((sum, link) => sum + link.carried().backward, 0),
+    }),
     cut: (kind, direction) => each((link) => link.cut(kind, direction)),
     mend: () => each((link) => link.mend()),
     delay: (by, direction) => each((link) => link.delay(by, direction)),

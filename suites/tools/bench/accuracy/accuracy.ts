@@ -5,18 +5,14 @@
  * is corrected by the difference between the link's ping and the round trip that was asked for. A
  * bed's own offset is its request p50 on a reference link, and is replaced by that of the packets.
  */
-import { chmodSync, mkdirSync } from "node:fs";
-import { join } from "node:path";
-import { execa } from "execa";
 import { quantile, sum } from "simple-statistics";
-import { packageRoot } from "../../../../harness/support/package-paths.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
 import type { Bench } from "../bench.ts";
 import { fact, type Row } from "../row.ts";
 import { withRecords } from "../scenario-batch.ts";
 import type { Cell } from "./cell.ts";
+import { cellRunnerIn } from "./run-cell.ts";
 
-const HERE = "suites/tools/bench/accuracy";
 const WRITES_PER_REQUEST = 12;
 const LOSSES = [0, 0.1, 1];
 const TOLERANCE = { p50: 10, p99: 30 } as const;
@@ -52,30 +48,16 @@ export async function accuracy(bench: Bench): Promise<readonly Row[]> {
 }
 
 async function measureAll(folder: string, bench: Bench): Promise<Table> {
-  const program = join(folder, "packet-link");
-  await execa("cc", ["-O2", "-o", program, join(packageRoot(), HERE, "packet-link.c")]);
-  // PostgreSQL runs as another user.
-  chmodSync(folder, 0o755);
-  mkdirSync(join(folder, "cell"));
+  const runCell = await cellRunnerIn(folder);
   const table = new Map<string, Figures>();
   const measure = async (place: Place): Promise<void> => {
     const waitMs = place.lossPercent > 0 ? WAIT_MS.lossy : WAIT_MS.clean;
     const usual = Math.min(WRITES.usual, Math.round(waitMs / place.rttMs));
     const writes = place.bed === "sim" && place.lossPercent > 0 ? WRITES.simulated : usual;
-    const cell = JSON.stringify({ ...place, writes: bench.count(writes, 4 * writes) });
-    const script = join(packageRoot(), "dist", HERE, "cell.js");
-    const command = [
-      "--net",
-      "--mount",
-      process.execPath,
-      script,
-      cell,
-      program,
-      join(folder, "cell"),
-    ];
     try {
-      const { stdout } = await execa("unshare", command);
-      const figures = figuresOf(JSON.parse(stdout) as Measurement);
+      const figures = figuresOf(
+        await runCell({ ...place, writes: bench.count(writes, 4 * writes) }),
+      );
       table.set(keyOf(place), figures);
       bench.say(
         `accuracy: ${keyOf(place)}: ${figures.p50.toFixed(1)}, ${figures.p99.toFixed(1)} ms`,

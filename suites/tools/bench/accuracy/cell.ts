@@ -5,6 +5,8 @@
 import { execFileSync } from "node:child_process";
 import { networkInterfaces } from "node:os";
 import { join } from "node:path";
+import type { SweepFlags } from "../../../../chaos/experiments/limits/flags.ts";
+import { resyncSpecOf } from "../../../../chaos/experiments/limits/resync-trial.ts";
 import { runPoint } from "../../../../chaos/experiments/limits/run-point.ts";
 import { settingsOf } from "../../../../chaos/experiments/limits/settings.ts";
 import { planOf } from "../../../../chaos/run/suite/options.ts";
@@ -17,10 +19,12 @@ export interface Cell {
   readonly lossPercent: number;
   /** Single writes, one after another. */
   readonly writes: number;
+  /** Times a resync beside this load instead. */
+  readonly load?: SweepFlags;
 }
 
 const [json = "", program = "", folder = ""] = process.argv.slice(2);
-const { system, bed, rttMs, lossPercent, writes } = JSON.parse(json) as Cell;
+const { system, bed, rttMs, lossPercent, writes, load } = JSON.parse(json) as Cell;
 if (Object.keys(networkInterfaces()).length > 0) throw new Error("needs a new network namespace");
 execFileSync("ip", ["link", "set", "lo", "up"]);
 // The table is about the network. Cells that run side by side must not share a disk's queue.
@@ -33,8 +37,11 @@ const settings = settingsOf({
   failureTimeout: "5s",
   request: "1 write",
   samples: String(writes),
+  ...load,
 });
+const { dataBytes } = settings.description;
 const { topology } = planOf({ seed: 1, level: 2 });
+const spec = { ...topology, ...settings.sites[0], ...settings.system };
 const { measurement } = await runPoint(
   {
     ...settings.method,
@@ -44,9 +51,12 @@ const { measurement } = await runPoint(
     objectives: [
       { text: "", metric: { kind: "request", percentile: 99.999 }, bound: 1, isInclusive: false },
     ],
+    // A real bed takes twice this many while it is undecided.
+    samples: bed === "sim" ? writes : Math.ceil(writes / 2),
     isLatencyOnly: true,
     bed: bed === "sim" ? "sim" : "local",
-    spec: { ...topology, ...settings.sites[0], ...settings.system },
+    spec,
+    ...(dataBytes !== undefined && { trial: { dataBytes }, spec: resyncSpecOf(spec) }),
     replay: "",
   },
   join(folder, "run"),

@@ -1,11 +1,14 @@
 /*
- * Delays and drops real packets on the TUN device `wan`, for kernels without netem.
+ * Delays, paces and drops real packets on the TUN device `wan`, for kernels without netem.
  *
  * It forwards what is sent to a link's address to that link's upstream, and the replies back. Only
  * addresses are rewritten, so one TCP connection runs from end to end. Each line on stdin adds or
  * changes a link:
  *
  *     <address> <port> <upstream address> <delay out, us> <delay back, us> <loss out, ppm> <loss back, ppm>
+ *     <bytes/s out, or 0> <bytes/s back, or 0>
+ *
+ * The reply on stdout is a line with the bytes that the link has carried out and back.
  */
 #define _GNU_SOURCE
 #include <arpa/inet.h>
@@ -23,12 +26,15 @@
 #include <time.h>
 #include <unistd.h>
 
-enum { LINKS_MAX = 64, MTU = 1500, OUT = 0, BACK = 1 };
+enum { LINKS_MAX = 64, MTU = 1500, OUT = 0, BACK = 1, ETHERNET_HEADER = 14 };
+/* A link with a rate drops what would wait longer than this in its buffer. */
+enum { BUFFER_US = 50000 };
 
 struct link {
   in_addr_t address, upstream, clients[65536]; /* the last by the client's port */
   unsigned short port;
-  long delay_us[2], loss_ppm[2];
+  long delay_us[2], loss_ppm[2], rate[2], carried[2];
+  double free_at_us[2]; /* when the last packet has been sent */
 };
 
 struct packet {
@@ -55,9 +61,9 @@ static struct link *link_at(in_addr_t address) {
 
 static void configure(void) {
   char address[16], upstream[16];
-  long port, delay[2], loss[2];
-  if (scanf("%15s %ld %15s %ld %ld %ld %ld", address, &port, upstream, delay, delay + 1, loss,
-            loss + 1) != 7)
+  long port, delay[2], loss[2], rate[2];
+  if (scanf("%15s %ld %15s %ld %ld %ld %ld %ld %ld", address, &port, upstream, delay, delay + 1, loss,
+            loss + 1, rate, rate + 1) != 9)
     exit(0);
   struct link *link = link_at(inet_addr(address));
   if (link == NULL && link_count == LINKS_MAX) exit(1);
@@ -67,6 +73,9 @@ static void configure(void) {
   link->port = htons(port);
   memcpy(link->delay_us, delay, sizeof delay);
   memcpy(link->loss_ppm, loss, sizeof loss);
+  memcpy(link->rate, rate, sizeof rate);
+  printf("%ld %ld\n", link->carried[OUT], link->carried[BACK]);
+  fflush(stdout);
 }
 
 /* RFC 1624: the checksum after an address has changed. */
@@ -85,6 +94,15 @@ static int admit(struct packet *packet) {
   if (link == NULL) return 0;
   int way = tcp->dest == link->port ? OUT : BACK;
   if (random() % 1000000 < link->loss_ppm[way]) return 0;
+  long frame = packet->length + ETHERNET_HEADER;
+  double sent_us = now_us();
+  if (link->rate[way] > 0) {
+    if (link->free_at_us[way] > sent_us + BUFFER_US) return 0;
+    if (link->free_at_us[way] > sent_us) sent_us = link->free_at_us[way];
+    sent_us += 1e6 * frame / link->rate[way];
+    link->free_at_us[way] = sent_us;
+  }
+  link->carried[way] += frame;
   if (way == OUT) link->clients[tcp->source] = ip->saddr;
   /* The old destination becomes the source, so the sums change by one address only. */
   in_addr_t to = way == OUT ? link->upstream : link->clients[tcp->dest];
@@ -92,7 +110,7 @@ static int admit(struct packet *packet) {
   tcp->check = patched(tcp->check, ip->saddr, to);
   ip->saddr = link->address;
   ip->daddr = to;
-  packet->due_us = now_us() + link->delay_us[way];
+  packet->due_us = sent_us + link->delay_us[way];
   struct packet **place = &queue;
   while (*place != NULL && (*place)->due_us <= packet->due_us) place = &(*place)->next;
   packet->next = *place;

@@ -8,8 +8,10 @@ import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { ToxicSpec } from "../../../../harness/bed/proxy/toxics.ts";
+import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 
 interface Link {
   readonly name: string;
@@ -31,40 +33,54 @@ export async function startPacketLink(program: string): Promise<string> {
   ip("link set wan mtu 1500 txqueuelen 10000 up");
   // Servers expect a proxy's connections, which come from this address.
   execFileSync("iptables", "-t nat -A INPUT -i wan -j SNAT --to-source 127.0.0.1".split(" "));
-  const { stdin } = spawn(program, { stdio: ["pipe", "inherit", "inherit"] });
+  const { stdin, stdout } = spawn(program, { stdio: ["pipe", "pipe", "inherit"] });
+  const replies = createInterface({ input: stdout })[Symbol.asyncIterator]();
   const links = new Map<string, Link & { readonly toxics: Toxics }>();
-  const apply = ({ listen, upstream, toxics }: Link & { readonly toxics: Toxics }): void => {
+  const apply = ({
+    listen,
+    upstream,
+    toxics,
+  }: Link & { readonly toxics: Toxics }): Promise<IteratorResult<string>> => {
     const both = (name: string, attribute: string, factor: number): number[] =>
       ["upstream", "downstream"].map((stream) => {
         const toxic = toxics.get(`${name}-${stream}`);
         return factor * (toxic?.toxicity ?? 0) * (toxic?.attributes[attribute] ?? 0);
       });
     const path = [...both("latency", "latency", 1_000), ...both("tcp", "lossPerMillion", 1)];
+    // A proxy's rate is that of the payload, and this link counts whole frames.
+    path.push(...both("bandwidth", "rate", 1_000 / PAYLOAD_SHARE).map(Math.round));
     stdin.write(`${[...listen.split(":"), upstream.split(":")[0], ...path].join(" ")}\n`);
+    return replies.next();
   };
   const create = (given: Link): Link => {
     const link = { ...given, toxics: new Map() };
     ip(`route add ${link.listen.split(":")[0]} dev wan table local src 127.0.0.1 congctl cubic`);
     links.set(link.name, link);
-    apply(link);
+    void apply(link);
     return given;
   };
-  const answer = (path: string, body: unknown): unknown => {
+  const answer = async (path: string, body: unknown): Promise<unknown> => {
     const [, resource, name = "", part] = path.split("/");
     const link = links.get(name);
     if (resource === "version") return { version: "packets, in place of the embedded proxy" };
     if (resource === "burst") return 0;
+    if (resource === "carried" && link !== undefined) {
+      const [upstream, downstream] = String((await apply(link)).value)
+        .split(" ")
+        .map(Number);
+      return { upstream, downstream };
+    }
     if (resource === "populate") return { proxies: (body as Link[]).map(create) };
     if (link === undefined || part !== "toxics") return { ...link, ...(body as object) };
     const toxic = body as ToxicSpec & { toxicity: number };
     // Calibration corrects a proxy in whole milliseconds, which would shorten this exact link.
     const isSet = (link.toxics.get(toxic.name)?.attributes["latency"] ?? 0) > 0;
-    if (!isSet) apply({ ...link, toxics: link.toxics.set(toxic.name, toxic) });
+    if (!isSet) await apply({ ...link, toxics: link.toxics.set(toxic.name, toxic) });
     return toxic;
   };
   const server = createServer((request, response) => {
-    void text(request).then((body) =>
-      response.end(JSON.stringify(answer(request.url ?? "", JSON.parse(body || "{}")))),
+    void text(request).then(async (body) =>
+      response.end(JSON.stringify(await answer(request.url ?? "", JSON.parse(body || "{}")))),
     );
   });
   await once(server.listen(0, "127.0.0.1"), "listening");

@@ -1,0 +1,48 @@
+/** Lists what a sweep takes for granted, and which of that the user did not choose. */
+import { isSimulated } from "../../../harness/record/beds.ts";
+import { hasCapability } from "../../../harness/systems/registry.ts";
+import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
+import { sendsRequests } from "../../../harness/workload/registry.ts";
+import type { Assumption } from "../../../reports/limits/sweep.ts";
+import { describeTime } from "../../../reports/limits/units.ts";
+import { flagOf, type SweepFlags } from "./flags.ts";
+import type { Settings } from "./settings.ts";
+
+/** @param flags as typed, without the values that a ping file supplies */
+export function assumptionsOf(flags: SweepFlags, settings: Settings, bed: string): Assumption[] {
+  const { method, system, description, timeoutMs } = settings;
+  const of = (name: string, flag: keyof SweepFlags, usual: string, unit = ""): Assumption => {
+    const typed = flags[flag] === undefined ? undefined : [flags[flag]].flat().join(", ");
+    const isBare = /^[\d.]+$/.test(typed ?? "");
+    const value = typed === undefined ? usual : typed + (isBare ? unit : "");
+    return { name, value, flag: flagOf(flag), isDefault: typed === undefined };
+  };
+  const ofLink = (flag: "jitter" | "loss", unit: string): Assumption =>
+    flags.ping === undefined || flags[flag] !== undefined
+      ? of(flag, flag, "none", unit)
+      : { name: flag, value: `as in ${flags.ping}`, flag: flagOf(flag), isDefault: false };
+  const isPair = hasCapability(system, "pair");
+  const ownDisk = isSimulated(bed) ? "0.1 to 0.8 ms" : "this machine's disk";
+  const flush = of("flush", "flush", ownDisk);
+  if (!flush.isDefault && !isSimulated(bed)) flush.value += ", or this machine's if it is slower";
+  const hasOwnValues = method.workload !== undefined && sendsRequests(method.workload.name);
+  const { routeFactor, given } = description;
+  return [
+    of("request", flags.workload === undefined ? "request" : "workload", "one write or read"),
+    of("rate", "rate", "one client, without pauses", " a second"),
+    ...(hasOwnValues ? [] : [of("write size", "valueBytes", `${VALUE_BYTES} bytes`, " bytes")]),
+    of("bandwidth", "bandwidth", "unlimited"),
+    ...(given === "distance" ? [of("route factor", "routeFactor", String(routeFactor))] : []),
+    ofLink("jitter", " ms"),
+    ofLink("loss", " %"),
+    ...(isPair
+      ? [
+          flush,
+          of("data size", "dataSize", "not given"),
+          of("failure timeout", "failureTimeout", describeTime(timeoutMs), " ms"),
+          of("guest's start-up", "bootMs", "none", " ms"),
+        ]
+      : [{ name: "flush", value: ownDisk, isDefault: true }]),
+    of("objectives", "objective", method.objectives.map(({ text }) => text).join(", ")),
+  ];
+}

@@ -1,0 +1,37 @@
+/** Gives a cluster the user's link and disks. */
+import { PAYLOAD_SHARE } from "../../../harness/record/tcp.ts";
+import { has, type Rig } from "../../../harness/rig/rig.ts";
+import { isBetweenSites, siteOf } from "../../../harness/rig/sites.ts";
+import type { Experiment } from "./experiment.ts";
+
+export function linksBetweenSites({ topology }: Rig): readonly string[] {
+  return [...topology.links, ...(topology.clientLinks ?? [])]
+    .filter((link) => isBetweenSites(link, topology) || link.channel === "wan")
+    .map(({ id }) => id);
+}
+
+/** Applies jitter, loss and the bandwidth limit during the work. */
+export async function impaired<Result>(
+  { bed, impairment }: Experiment,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  if (impairment === null) return work();
+  const links = linksBetweenSites(bed.rig);
+  // The beds limit the payload, but packet headers take their share of a real link.
+  const rateKBps = Math.ceil(impairment.rateKBps * PAYLOAD_SHARE);
+  await bed.rig.delay(links, { ...impairment, rateKBps }, "both");
+  try {
+    return await work();
+  } finally {
+    await bed.rig.undelay(links);
+  }
+}
+
+/** From now on. A pair without a distance between its hosts has both at site a. */
+export async function applyFlushTimes({ bed: { rig }, flush }: Experiment): Promise<void> {
+  if (flush === undefined || !has(rig, "drives")) return;
+  for (const host of rig.topology.hosts) {
+    const flushMs = flush[siteOf(host, rig.topology) ?? "a"];
+    await rig.brokenDisks.set(host, { kind: "timed", flushMs });
+  }
+}

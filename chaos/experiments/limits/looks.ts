@@ -1,0 +1,65 @@
+/** When the samples of a latency phase are judged, and when the phase ends. */
+import { samplesToBound } from "../../../reports/limits/confidence.ts";
+import { canSamplesHelp } from "../../../reports/limits/curves.ts";
+import { samplesWanted, type Timed } from "../../../reports/limits/objective.ts";
+import type { Measurement } from "../../../reports/limits/sweep.ts";
+import { judge } from "./decision.ts";
+import type { Experiment } from "./experiment.ts";
+
+/** Of a kind of request that no objective names. */
+const FEW_SAMPLES = 100;
+/** A point that clearly fails by now is not sampled further. */
+const FIRST_LOOK = 200;
+/** A queue needs time to build up. */
+const OPEN_LOOP_MIN_S = 3;
+/**
+ * Multiples of the fewest samples that allow a yes. For p99 they are 349, 664 and 838, which allow
+ * none, one and two slow samples. Every look is another chance of a false yes, so the rest are far
+ * apart.
+ */
+const LOOKS = [1, 1.9, 2.4, 5, 12, 30];
+/** Bounds the time that an undecided point gets without `--samples`. */
+const OPERATIONS_MAX = 60_000;
+
+type Sampling = Pick<
+  Experiment,
+  "samples" | "objectives" | "isAdaptive" | "isAsked" | "request"
+> & {
+  readonly bed: { readonly isRealTime: boolean; readonly rig: { readonly bed: string } };
+};
+
+/**
+ * @param taken the count of the look that was just taken, whose samples `point` has; 0 at the start
+ * @returns the count of the next look, or null to end the phase
+ */
+export function nextLook(
+  { bed, samples, objectives = [], isAdaptive, isAsked, request }: Sampling,
+  point: Measurement,
+  kind: Timed,
+  taken: number,
+): number | null {
+  if (isAdaptive !== true) return taken === 0 ? samples : null;
+  const own = objectives.filter(({ metric }) =>
+    metric.kind === "throughput" ? kind === "write" : metric.kind === kind,
+  );
+  const steady = Math.ceil(OPEN_LOOP_MIN_S * (point.openLoop?.perSecond ?? 0));
+  if (own.length === 0)
+    return taken === 0 ? Math.max(FEW_SAMPLES, kind === "read" ? 0 : steady) : null;
+  if (taken === 0) return Math.max(steady, Math.min(FIRST_LOOK, samples));
+  const judgements = own.map((objective) => judge(point, objective, bed.rig.bed));
+  if (judgements.every(({ answer }) => answer === "no")) return null;
+  // Simulated time is cheap, so there a point takes its usual samples before it may pass.
+  if (!bed.isRealTime && taken < samples) return samples;
+  if (judgements.some(({ answer }) => answer === "no")) return taken < samples ? samples : null;
+  const isTooFew = own.some(({ metric }) =>
+    "percentile" in metric ? taken < samplesToBound(metric.percentile / 100) : taken < samples,
+  );
+  if (!isTooFew && !judgements.some(canSamplesHelp)) return null;
+  const least = Math.max(FIRST_LOOK, samplesWanted(point, own));
+  const usual = bed.isRealTime ? 2 * samples : samples;
+  const most = isAsked === true ? OPERATIONS_MAX / (request?.operations.length ?? 1) : usual;
+  const last = Math.floor(Math.max(usual, most));
+  const next = LOOKS.map((times) => Math.ceil(times * least)).find((count) => count > taken);
+  if (next === undefined || taken >= last) return null;
+  return Math.min(next, last);
+}

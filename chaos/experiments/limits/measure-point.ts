@@ -1,0 +1,192 @@
+/** The experiment at one distance and level (docs/internals/limits-method.md). */
+import { median } from "simple-statistics";
+import { isEmbeddedProxy } from "../../../harness/bed/proxy/toxics.ts";
+import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
+import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
+import type { Measurement } from "../../../reports/limits/sweep.ts";
+import { applyFlushTimes, impaired } from "./conditions.ts";
+import type { Experiment, Trial } from "./experiment.ts";
+import { countFailovers } from "./failovers.ts";
+import { measureOperations, measureRequests, prepareRequests } from "./latency.ts";
+import { Incomplete } from "./load.ts";
+import { replayOutages } from "./outage-trial.ts";
+import { MachineWatch } from "./overload.ts";
+import { addFigures, checkTimedWrites } from "./point-checks.ts";
+import { measureResync } from "./resync-trial.ts";
+import { loseActiveSite, losePrimarySite, untilRedundant } from "./site-loss.ts";
+import { offeredBy } from "./workload-requests.ts";
+
+const ROUND_TRIPS = 15;
+const IDLE_US = 200_000;
+/** Real hosts need thousands of requests until their hot code is optimised. */
+const WARM_UP_MS = 1_200;
+const THROUGHPUT = { inFlight: 32, rounds: 20, lossyRounds: 100, minMs: 1_000 } as const;
+
+export function emptyPoint(experiment: Experiment): Measurement {
+  const spec = experiment.session.plan.topology;
+  return {
+    level: hasCapability(spec, "vm") ? spec.level : 0,
+    setRttMs: spec.dr ?? 2 * spec.linkDelayMs,
+    rttBeforeMs: 0,
+    rttAfterMs: 0,
+    writesMs: [],
+    readsMs: [],
+    writesPerSecondAt32: null,
+    downtimeMs: null,
+    resyncMs: null,
+    falseFailovers: 0,
+    lostWrites: null,
+    divergentBlocks: null,
+    overload: [],
+    violations: [],
+    incomplete: null,
+    ...flawsOf(experiment),
+  };
+}
+
+/**
+ * Ends the session.
+ * @param point is filled in step by step, so that it outlasts an interruption
+ */
+export async function measurePoint(
+  experiment: Experiment,
+  point = emptyPoint(experiment),
+): Promise<Measurement> {
+  const { session, load, trial } = experiment;
+  const spec = session.plan.topology;
+  if (trial !== undefined) return runTrial(experiment, trial, point);
+  try {
+    await measureSteadyState(experiment, point);
+    const isSiteLost =
+      experiment.isLatencyOnly !== true && systemOf(spec).servers?.hasTakeover !== false;
+    experiment.onStep?.(
+      isSiteLost ? "losing the active site, then checking the data" : "checking the data",
+    );
+    await impaired(experiment, async () => {
+      if (spec.dr !== undefined) await losePrimarySite(session);
+      else if (isSiteLost) point.resyncMs = await loseActiveSite(session);
+      else await session.startLoad();
+    });
+    if (canWrite(experiment)) {
+      await load.readBack(spec.dr === undefined && isSiteLost ? "b" : "a");
+      checkTimedWrites(point, load.history, session);
+    }
+  } catch (error: unknown) {
+    if (!(error instanceof Incomplete)) throw error;
+    point.incomplete = error.message;
+  }
+  addFigures(point, await session.judge(spec.dr === undefined ? "redundant" : "served"), session);
+  return point;
+}
+
+/** A trial breaks the cluster outside of a plan, so only the simulator's invariants check it. */
+async function runTrial(
+  experiment: Experiment,
+  trial: Trial,
+  point: Measurement,
+): Promise<Measurement> {
+  const { session, bed } = experiment;
+  const machine = new MachineWatch();
+  try {
+    await untilRedundant(session, "its start");
+    if (canWrite(experiment)) await warmUp(experiment);
+    await bed.rig.real?.calibrate();
+    await applyFlushTimes(experiment);
+    await machine.whileIdle(() => bed.rig.until(bed.rig.now() + IDLE_US));
+    if ("dataBytes" in trial) point.resync = await measureResync(experiment, trial.dataBytes);
+    else {
+      point.replays = [];
+      await replayOutages(experiment, trial.outages, point.replays);
+    }
+  } catch (error: unknown) {
+    if (!(error instanceof Incomplete)) throw error;
+    point.incomplete = error.message;
+  }
+  if (bed.isRealTime) point.overload = machine.overload(0);
+  for (const { what, name, detail } of bed.rig.events())
+    if (what === "violation")
+      point.violations.push(`invariants: ${String(name)}: ${String(detail)}`);
+  await session.abandon();
+  return point;
+}
+
+/** Where this bed's links are known to differ from real ones. */
+function flawsOf(experiment: Experiment): Partial<Measurement> {
+  const { bed, impairment } = experiment;
+  const { lossPercent: percent = 0, hasHandshake = false } = impairment ?? {};
+  const isModelled = !bed.isRealTime || isEmbeddedProxy(bed.rig.proxy);
+  const by = bed.rig.bed === "containers" ? "firewall" : "stalls";
+  const isInexact = by === "firewall" || !isModelled;
+  return {
+    ...(percent > 0 && (isInexact ? { inexactLoss: { by, percent } } : { modelledLoss: percent })),
+    ...(hasHandshake && !isModelled && { hasFreeHandshakes: true }),
+  };
+}
+
+async function measureSteadyState(experiment: Experiment, point: Measurement): Promise<void> {
+  const { bed, session } = experiment;
+  const { rig } = bed;
+  const machine = new MachineWatch();
+  // Without the impairment: the x axis is the distance, and its drift is the machine's doing.
+  const roundTrip = async (): Promise<number> => {
+    const rttMs = median([...(await bed.roundTrips(ROUND_TRIPS))]);
+    await machine.whileIdle(() => rig.until(rig.now() + IDLE_US));
+    return Number(rttMs.toFixed(3));
+  };
+  const startedAt = rig.now();
+  let before: number | undefined;
+  try {
+    await untilRedundant(session, "its start");
+    if (canWrite(experiment)) await warmUp(experiment);
+    const requests = await prepareRequests(experiment);
+    // The start-up, during which the links were first calibrated, is the busiest time.
+    await rig.real?.calibrate();
+    await applyFlushTimes(experiment);
+    before = await roundTrip();
+    point.rttBeforeMs = before;
+    point.rttAfterMs = before;
+    await impaired(experiment, async () => {
+      await machine.whileMeasuring(async () => {
+        const watched = { ...experiment, pause: () => (bed.isRealTime ? machine.pause() : null) };
+        if (canWrite(experiment)) await measureOperations(watched, point);
+        if (requests !== null) await measureRequests(watched, point, requests);
+      });
+      if (canWrite(experiment) && experiment.isLatencyOnly !== true)
+        point.writesPerSecondAt32 = await measureThroughput(experiment);
+    });
+  } finally {
+    if (bed.isRealTime) point.overload = machine.overload(0);
+    point.falseFailovers = countFailovers(rig, startedAt);
+    point.rttAfterMs = await roundTrip();
+    point.rttBeforeMs = before ?? point.rttAfterMs;
+    const driftMs = Math.abs(point.rttAfterMs - point.rttBeforeMs);
+    if (bed.isRealTime) point.overload = machine.overload(driftMs);
+  }
+}
+
+/** A system that is reached only through a URL has no client for writes and reads. */
+function canWrite({ session }: Experiment): boolean {
+  return offeredBy(session.plan.topology).includes("write");
+}
+
+async function warmUp({ bed, load, session }: Experiment): Promise<void> {
+  const bootMs = bootMsOf(session.plan.topology);
+  const loop = { site: "a", inFlight: bed.isRealTime ? 32 : 8, count: 256, bootMs } as const;
+  const minMs = bed.isRealTime ? WARM_UP_MS : 0;
+  await load.run(load.read, { ...loop, minMs: minMs / 4 });
+  await load.run(load.overwrite, { ...loop, minMs });
+}
+
+/** Writes a second. */
+async function measureThroughput(experiment: Experiment): Promise<number> {
+  const { bed, load, samples, impairment, objectives = [] } = experiment;
+  const { inFlight, rounds, lossyRounds } = THROUGHPUT;
+  // Stalls are rare and long, so a lossy link needs many more rounds for a steady mean.
+  const isAsked = objectives.some(({ metric }) => metric.kind === "throughput");
+  const many = Math.min(samples, isAsked ? 10_000 : lossyRounds);
+  const count = inFlight * ((impairment?.lossPercent ?? 0) > 0 ? many : rounds);
+  const began = bed.rig.now();
+  const minMs = bed.isRealTime ? THROUGHPUT.minMs : 0;
+  const { length } = await load.run(load.overwrite, { inFlight, count, site: "a", minMs });
+  return (length * 1e6) / (bed.rig.now() - began);
+}

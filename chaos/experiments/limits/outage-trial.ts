@@ -1,0 +1,67 @@
+/** Replays the outages and stalls of a ping file: the link holds its bytes while a client writes. */
+import { max } from "simple-statistics";
+import type { Micros } from "../../../harness/record/types.ts";
+import type { Replay } from "../../../reports/limits/sweep.ts";
+import { impaired, linksBetweenSites } from "./conditions.ts";
+import type { Experiment, Outages } from "./experiment.ts";
+import { countFailovers } from "./failovers.ts";
+import { prepareRequests, writesOf } from "./latency.ts";
+import { MachineWatch } from "./overload.ts";
+import { untilRedundant } from "./site-loss.ts";
+import { TimedRequests } from "./timed.ts";
+import { offeredBy } from "./workload-requests.ts";
+
+/** By this long after the timeout the cluster has decided, and more time changes nothing. */
+const SETTLED_MS = 3_000;
+/** Lets the backlog drain, and a late suspicion show. */
+const AFTER_US = 500_000;
+const PROBES_PER_SECOND = 50;
+
+/**
+ * Adds to `replays` as it goes, so that they outlast an error.
+ * @throws Incomplete if the cluster does not recover
+ */
+export async function replayOutages(
+  experiment: Experiment,
+  { lengthsMs, timeoutMs }: Outages,
+  replays: Replay[],
+): Promise<void> {
+  const { bed, session } = experiment;
+  const { rig } = bed;
+  const { seed } = session.plan;
+  const canWrite = offeredBy(session.plan.topology).includes("write");
+  const source = (canWrite ? null : await prepareRequests(experiment)) ?? writesOf(experiment);
+  const links = linksBetweenSites(rig);
+  await impaired(experiment, async () => {
+    for (const forMs of lengthsMs) {
+      const cutMs = Math.min(forMs, timeoutMs + SETTLED_MS);
+      const probe = new TimedRequests(rig, { ...source, rate: PROBES_PER_SECOND, seed });
+      const machine = new MachineWatch();
+      try {
+        await probe.runTo(1);
+        const cutAt = await rig.cut(links, "jam", "both");
+        let lostAt: Micros | null = null;
+        const isLost = (): boolean => countFailovers(rig, cutAt) > 0;
+        const watchUntil = async (deadline: Micros): Promise<void> => {
+          if (lostAt === null && (await rig.waitFor(isLost, deadline))) lostAt = rig.now();
+          if (lostAt === null || deadline < cutAt + 1_000 * cutMs + AFTER_US)
+            await rig.until(deadline);
+        };
+        await machine.whileMeasuring(() => watchUntil(cutAt + 1_000 * cutMs));
+        await rig.mend(links);
+        await watchUntil(cutAt + 1_000 * cutMs + AFTER_US);
+        if (lostAt !== null) await untilRedundant(session, "an outage of the link");
+        const skippedMs = forMs - cutMs;
+        const unprotectedMs = lostAt === null ? 0 : (rig.now() - lostAt) / 1_000 + skippedMs;
+        await probe.finish();
+        const longestMs = max(probe.latencies);
+        // A write that waited for the link's return would also have waited for the skipped time.
+        const stalledMs = longestMs + (longestMs > cutMs - SETTLED_MS / 3 ? skippedMs : 0);
+        const isDisturbed = bed.isRealTime && machine.overload(0).length > 0;
+        replays.push({ forMs, stalledMs, unprotectedMs, isDisturbed });
+      } finally {
+        probe.close();
+      }
+    }
+  });
+}

@@ -1,0 +1,82 @@
+/** Enters the verdict of a point's run into its measurement. */
+import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
+import { checkDurability } from "../../../harness/check/durability/durability.ts";
+import { operationsOf } from "../../../harness/check/operations.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
+import type { CheckResult, HistoryLine, VerdictDocument } from "../../../harness/record/types.ts";
+import { has } from "../../../harness/rig/rig.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
+import type { Measurement } from "../../../reports/limits/sweep.ts";
+import type { RunSession } from "../../run/session.ts";
+
+/** A failure of one of these checks loses service, not data. */
+const SERVICE_CHECKS = ["recovery", "liveness", "convergence", "processes"];
+
+/** These have nothing to judge at a point without a site loss. */
+const AFTER_FAULT = ["recovery", "convergence"];
+
+/** @throws HarnessError if the harness failed, or the system bypassed the proxies */
+export function addFigures(
+  point: Measurement,
+  run: VerdictDocument,
+  { rig, plan }: RunSession,
+): void {
+  const { checks, broken, recovery, lost, divergence, dr } = run;
+  if (broken !== null) throw new HarnessError("RUN_FOLDER", broken.message, { hint: broken.hint });
+  const proxied = checks.find(({ name }) => name === "proxied");
+  if (proxied !== undefined && proxied.verdict !== "pass") {
+    const hint = "Without the proxies there is no distance. See docs/guides/adapters.md.";
+    throw new HarnessError("ADAPTER_FAILED", proxied.why, { hint });
+  }
+  const isMoot = ({ name, verdict }: CheckResult): boolean =>
+    plan.steps.length === 0 && verdict === "unknown" && AFTER_FAULT.includes(name);
+  for (const check of checks) if (!isMoot(check)) addCheck(point, check);
+  const isViolated = checks.some(
+    ({ name, verdict }) => name === "invariants" && verdict === "fail",
+  );
+  if (isViolated && isSimulated(rig.bed))
+    point.incomplete = "the simulation stopped at the violation; writes in flight may differ";
+  const isJudged = (name: string): boolean =>
+    checks.some((check) => check.name === name && check.verdict !== "unknown");
+  // The clients of the lost site wait for its return, so only the last site's downtime counts.
+  point.downtimeMs =
+    recovery.findLast(({ fault }) => fault === recovery[0]?.fault)?.interruptionMs ?? null;
+  if (isJudged("durability")) point.lostWrites = (point.lostWrites ?? 0) + lost.acknowledged;
+  if (dr !== undefined) {
+    point.dr = { lagP95Ms: dr.lagMs.p95, rpoMs: dr.promotions[0]?.rpoMs ?? null };
+  } else if (has(rig, "disks") && isJudged("divergence")) {
+    point.divergentBlocks = divergence.knownBlocks + divergence.silentBlocks;
+  }
+}
+
+/** The writes of the latency phase are not in the run's history, and must survive too. */
+export function checkTimedWrites(
+  point: Measurement,
+  history: readonly HistoryLine[],
+  { rig, plan }: RunSession,
+): void {
+  const operations = operationsOf(history);
+  if (plan.topology.dr === undefined) {
+    const { check, lost } = checkDurability(operations, rig.events());
+    addCheck(point, check);
+    if (check.verdict !== "unknown") point.lostWrites = lost.acknowledged;
+    return;
+  }
+  const { check, lost } = checkConsistentPrefix(operations, rig.events());
+  addCheck(point, check);
+  point.lostWrites = lost;
+}
+
+function addCheck(point: Measurement, { name, verdict, why }: CheckResult): void {
+  if (verdict === "pass") return;
+  if (verdict === "unknown") markUnchecked(point, `${name} could not be checked: ${why}`);
+  else if (SERVICE_CHECKS.includes(name)) point.incomplete ??= `${name}: ${why}`;
+  else point.violations.push(`${name}: ${why}`);
+}
+
+/** An earlier reason for an incomplete point stays. */
+export function markUnchecked(point: Measurement, why: string): void {
+  if (point.incomplete !== null) return;
+  point.incomplete = why;
+  point.isUnchecked = true;
+}

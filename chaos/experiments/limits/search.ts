@@ -1,0 +1,103 @@
+/** Chooses the distances that a sweep adds to find the limit. */
+import { isSimulated } from "../../../harness/record/beds.ts";
+import type { Curve } from "../../../reports/limits/curves.ts";
+import type { Objective } from "../../../reports/limits/objective.ts";
+import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
+import { curveOf } from "./findings.ts";
+
+/** For one distance the limit is an aside, for which nobody should wait minutes. */
+const ADDED_MAX = { range: 6, simulated: 2, real: 1 } as const;
+/** An interval is tight at this share of the range. */
+const TIGHT = 0.05;
+/** Toxiproxy delays in whole milliseconds. */
+const RESOLUTION_MS = { real: 0.75, simulated: 0.1 } as const;
+
+/**
+ * Chooses the next distance of a level from the points so far.
+ * The round trip to measure next. Null when the search has ended.
+ */
+export function nextRtt(
+  sweep: Sweep,
+  level: number,
+  objectives: readonly Objective[],
+): number | null {
+  const curve = curveOf(sweep, level, objectives);
+  const { points } = curve;
+  const asked = askedRtt(sweep);
+  const added = points.length - sweep.rttsMs.length;
+  const time = isSimulated(sweep.bed) ? "simulated" : "real";
+  if (added >= ADDED_MAX[asked === null ? "range" : time]) return null;
+  if (curve.outcome === "unknown" || points.some(({ violations }) => violations.length > 0))
+    return null;
+  const resolution = RESOLUTION_MS[time];
+  // The bed adds to the round trip that is set, but limits are in measured round trips.
+  const excess =
+    points.reduce((sum, point) => sum + point.rttMs - point.setRttMs, 0) / points.length;
+  const toSet = (rttMs: number): number => Math.max(0, rttMs - excess);
+  const candidates =
+    asked === null ? inRange(sweep, curve, objectives, toSet) : around(asked, curve, toSet);
+  const isNew = (rtt: number): boolean =>
+    points.every(({ setRttMs }) => Math.abs(setRttMs - rtt) >= resolution);
+  return candidates.map((rtt) => Number(rtt.toFixed(2))).find(isNew) ?? null;
+}
+
+type ToSet = (measuredMs: number) => number;
+
+function inRange(
+  sweep: Sweep,
+  curve: Curve,
+  objectives: readonly Objective[],
+  toSet: ToSet,
+): number[] {
+  const from = sweep.rttsMs[0] ?? 0;
+  const to = sweep.rttsMs.at(-1) ?? 0;
+  const { limit, points, level } = curve;
+  // Two points cannot show a bend, or noise.
+  if (limit === null) return points.length < 3 ? [(from + to) / 2] : [];
+  const tight = TIGHT * (to - from);
+  const width = limit.high - limit.low;
+  const isConfirmed = points.some(({ rttMs }) => Math.abs(rttMs - limit.rttMs) <= 2 * tight);
+  const added = points.length - sweep.rttsMs.length;
+  if (isConfirmed && added >= 1 && width <= tight) return [];
+  const below = points.findLast(({ rttMs }) => rttMs <= limit.rttMs);
+  const above = points.find(({ rttMs }) => rttMs > limit.rttMs);
+  const near = below?.setRttMs ?? 0;
+  const far = above?.setRttMs ?? 0;
+  // On a bend, interpolation keeps landing on one side of the limit.
+  const isClear = below?.answer === "yes" && above?.answer === "no";
+  if (added >= 2 && isClear && far - near > 4 * tight) return [(near + far) / 2];
+  if (isConfirmed && added >= 2) {
+    const last = sweep.measurements.findLast((point) => point.level === level);
+    const measurements = sweep.measurements.filter((point) => point !== last);
+    const before = curveOf({ ...sweep, measurements }, level, objectives).limit;
+    // The last point hardly helped: what remains is noise.
+    if (before === null || width > 0.7 * (before.high - before.low)) return [];
+  }
+  return [limit.rttMs, (limit.low + limit.high) / 2, limit.low, limit.high]
+    .map(toSet)
+    .filter((rtt) => rtt > from && rtt < to);
+}
+
+/** Finds how much farther a yes holds, or whether a shorter distance would turn a no. */
+function around(
+  asked: number,
+  { decision, answers, limit, points }: Curve,
+  toSet: ToSet,
+): number[] {
+  if (points.length > 1 && limit !== null) return [limit.rttMs, limit.low].map(toSet);
+  if (decision === null) return [];
+  // The link's bandwidth and its outages decide these, and a shorter link would have the same.
+  const isLinkBound = decision.estimate === null || answers?.resync === "no";
+  if (
+    decision.answer !== "yes" &&
+    isLinkBound &&
+    !points.some(({ falseFailovers }) => falseFailovers > 0)
+  )
+    return [];
+  const farthest = Math.max(...points.map(({ setRttMs }) => setRttMs));
+  if (decision.answer === "no") return points.length > 1 ? [] : [0, asked + 2];
+  if (decision.answer === "undecided") return points.length > 1 ? [] : [asked < 2 ? asked + 5 : 0];
+  // A latency grows at most in proportion to the round trip.
+  const factor = Math.min(4, Math.max(2, 1.25 / (1 - (decision.margin ?? 0))));
+  return [Math.max(farthest * factor, farthest + 3)];
+}

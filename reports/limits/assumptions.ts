@@ -1,0 +1,21 @@
+/** What an answer takes for granted, for the terminal and the page. */
+import { describeError } from "./bed-error.ts";
+import type { Assumption, Sweep } from "./sweep.ts";
+
+/** Releases that stored no assumptions had no flags for these. */
+const FIXED_IN_OLDER_SWEEPS: readonly Assumption[] = [
+  { name: "write size", value: "100 bytes", flag: "--value-bytes", isDefault: true },
+  { name: "flush", value: "the bed's own disk", flag: "--flush", isDefault: true },
+];
+
+export function assumptionsOf({
+  assumptions = [...FIXED_IN_OLDER_SWEEPS],
+  bed,
+}: Sweep): Assumption[] {
+  const error = { name: `error of bed ${bed}`, value: describeError(bed), isDefault: false };
+  return [...assumptions, error];
+}
+
+export function describeAssumption({ value, flag, isDefault }: Assumption): string {
+  return isDefault ? `${value} (default${flag === undefined ? "" : `; ${flag}`})` : value;
+}

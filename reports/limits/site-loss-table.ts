@@ -1,0 +1,62 @@
+/** The table on the page that compares what each option loses with a site. */
+import { describeAsGiven } from "./answer.ts";
+import { nearestFirst } from "./columns.ts";
+import type { Findings, Point } from "./curves.ts";
+import { askedRtt, DR_WRITES_PER_SECOND, subjectOf } from "./sweep.ts";
+
+const OPTIONS = { 2: "Level 2: mirrored disk, VM restarts", 3: "Level 3: lockstep, VM continues" };
+
+interface SiteLoss {
+  readonly title: string;
+  readonly head: readonly string[];
+  readonly rows: readonly (readonly string[])[];
+}
+
+/** At the asked distance. In a range, each option at its farthest point that meets the objectives. */
+export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
+  const isLost = ({ downtimeMs }: Point): boolean => downtimeMs !== null;
+  if (!curves.some(({ points }) => points.some(isLost))) return null;
+  const asked = askedRtt(sweep);
+  const pointOf = (points: readonly Point[]): Point | undefined => {
+    if (asked !== null) return points.find(({ setRttMs }) => setRttMs === asked);
+    const lost = nearestFirst(points.filter(isLost));
+    // An asynchronous copy has no objectives.
+    return lost.findLast(({ meets }) => meets !== false) ?? lost[0];
+  };
+  const row = (name: string, points: readonly Point[] = [], flag = ""): readonly string[] => {
+    const point = pointOf(points);
+    if (point === undefined) return [name, `not measured${flag}`, "", ""];
+    const place = asked === null ? `, at ${describeAsGiven(point.setRttMs, sweep)}` : "";
+    return [name + place, ...cellsOf(point)];
+  };
+  const isNative = sweep.guest?.isNative === true;
+  const advice = sweep.canDr === true ? " (add --with-dr)" : "";
+  const levels = (isNative ? ([2] as const) : ([2, 3] as const)).map((level) =>
+    row(OPTIONS[level], curves.find((curve) => curve.level === level)?.points),
+  );
+  return {
+    title: `What losing a site costs${asked === null ? "" : ` at ${describeAsGiven(asked, sweep)}`}`,
+    head: [
+      "Option",
+      `Typical ${sweep.request === undefined ? "write" : "request"}`,
+      "Downtime",
+      "Confirmed writes lost",
+    ],
+    rows:
+      sweep.system === undefined
+        ? [...levels, ...(isNative ? [] : [row("Asynchronous copy", dr, advice)])]
+        : [row(subjectOf(0, sweep), curves[0]?.points)],
+  };
+}
+
+function cellsOf({ requestMs, writeMs, downtimeMs, lostWrites, dr }: Point): readonly string[] {
+  const time = (ms: number | null): string => {
+    if (ms === null) return "unknown";
+    return ms < 1_000 ? `${ms.toFixed(ms < 20 ? 1 : 0)} ms` : `${(ms / 1_000).toFixed(1)} s`;
+  };
+  const typical = time((requestMs ?? writeMs).p50);
+  const lost = lostWrites === 0 ? "none" : String(lostWrites ?? "unknown");
+  if (dr === undefined) return [typical, time(downtimeMs), lost];
+  const downtime = `${time(downtimeMs)} + the operator's decision`;
+  return [typical, downtime, `${lost}, at ${DR_WRITES_PER_SECOND} writes/s`];
+}

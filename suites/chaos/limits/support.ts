@@ -1,0 +1,36 @@
+/** Asks the simulator a planner's question, and writes the files that a planner would bring. */
+import type { Curve } from "../../../reports/limits/curves.ts";
+import type { Sweep } from "../../../reports/limits/sweep.ts";
+import { commandHere } from "../cli/here.ts";
+
+interface Answered extends Pick<Sweep, "assumptions" | "link"> {
+  readonly answer: string;
+  readonly reasons: readonly string[];
+  readonly warnings: readonly string[];
+  readonly curves: readonly Curve[];
+}
+
+/** @param more flags whose values have spaces */
+export async function ask(dir: string, flags: string, ...more: string[]) {
+  const line = `limits --bed sim --level 2 --json ${flags}`.split(" ");
+  const { status, out } = await commandHere(dir, ...line, ...more);
+  const document = JSON.parse(out) as Answered;
+  const [curve] = document.curves;
+  return { ...document, status, curve, point: curve?.points[0] };
+}
+
+/** The output of Linux's ping. `timeOf` gives each round trip in milliseconds, or null for a loss. */
+export function pingFile(
+  count: number,
+  timeOf: (index: number) => number | null,
+  intervalMs = 1_000,
+): string {
+  const replies = Array.from({ length: count }, (_, index) => {
+    const ms = timeOf(index);
+    return ms === null
+      ? []
+      : `64 bytes from 192.0.2.7: icmp_seq=${index + 1} ttl=57 time=${ms} ms\n`;
+  }).flat();
+  const counts = `${count} packets transmitted, ${replies.length} received`;
+  return `${replies.join("")}\n${counts}, 0% packet loss, time ${(count - 1) * intervalMs}ms\n`;
+}
