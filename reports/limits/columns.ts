@@ -24,28 +24,31 @@ function resultOf({ usable, answer }: Point): string {
 }
 
 function placeOf(sweep: Sweep): ColumnGroup {
-  return group("", { [sweep.unit]: (it) => whole(distanceOfRtt(it.setRttMs, sweep)) });
+  return group("", { [sweep.unit]: (point) => whole(distanceOfRtt(point.setRttMs, sweep)) });
 }
 
 function latency(kind: "write" | "read" | "request"): ColumnGroup {
-  const cell = (rank: "p50" | "p99") => (it: Point) => ms(it[`${kind}Ms`]?.[rank] ?? null);
+  const cell = (rank: "p50" | "p99") => (point: Point) => ms(point[`${kind}Ms`]?.[rank] ?? null);
   return group(`${kind} ms`, { p50: cell("p50"), p99: cell("p99") });
 }
 
 /** Normal operation. */
 export function columnsOf(sweep: Sweep): readonly ColumnGroup[] {
   const rates = group("writes/s", {
-    "1 client": (it) => whole(it.writesPerSecond.at1),
-    "32 clients": (it) => whole(it.writesPerSecond.at32),
+    "1 client": (point) => whole(point.writesPerSecond.at1),
+    "32 clients": (point) => whole(point.writesPerSecond.at32),
   });
   // A range's limit and chart are in measured distances.
   const places = group(sweep.unit, {
-    set: (it) => whole(distanceOfRtt(it.setRttMs, sweep)),
-    measured: (it) => whole(distanceOfRtt(it.rttMs, sweep)),
+    set: (point) => whole(distanceOfRtt(point.setRttMs, sweep)),
+    measured: (point) => whole(distanceOfRtt(point.rttMs, sweep)),
   });
   return [
     askedRtt(sweep) === null ? places : placeOf(sweep),
-    group("round trip ms", { set: (it) => ms(it.setRttMs), measured: (it) => ms(it.rttMs) }),
+    group("round trip ms", {
+      set: (point) => ms(point.setRttMs),
+      measured: (point) => ms(point.rttMs),
+    }),
     ...(sweep.request === undefined
       ? [latency("write"), latency("read"), rates]
       : [latency("request"), latency("write"), latency("read")]),
@@ -57,11 +60,11 @@ export function columnsOf(sweep: Sweep): readonly ColumnGroup[] {
 export function lossColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
   return [
     placeOf(sweep),
-    group("downtime", { ms: (it) => whole(it.downtimeMs) }),
-    group("resync", { ms: (it) => whole(it.resyncMs) }),
-    group("lost", { writes: (it) => whole(it.lostWrites) }),
-    group("divergent", { blocks: (it) => whole(it.divergentBlocks) }),
-    group("false", { failovers: (it) => whole(it.falseFailovers) }),
+    group("downtime", { ms: (point) => whole(point.downtimeMs) }),
+    group("resync", { ms: (point) => whole(point.resyncMs) }),
+    group("lost", { writes: (point) => whole(point.lostWrites) }),
+    group("divergent", { blocks: (point) => whole(point.divergentBlocks) }),
+    group("false", { failovers: (point) => whole(point.falseFailovers) }),
   ];
 }
 

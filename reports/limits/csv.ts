@@ -4,35 +4,35 @@ import { csvField } from "../support/escape.ts";
 import type { Findings, Point } from "./curves.ts";
 
 const COLUMNS: Readonly<Record<string, (point: Point) => string | number | null>> = {
-  miles: (it) => it.miles,
-  set_rtt_ms: (it) => it.setRttMs,
-  rtt_ms: (it) => it.rttMs,
-  measured_miles: (it) => it.measuredMiles,
-  measured_km: (it) => Math.round(it.measuredMiles * KM_PER_MILE),
-  usable: (it) => String(it.usable),
-  meets: (it) => String(it.meets ?? ""),
-  write_p50_ms: (it) => it.writeMs.p50,
-  write_p99_ms: (it) => it.writeMs.p99,
-  read_p50_ms: (it) => it.readMs.p50,
-  read_p99_ms: (it) => it.readMs.p99,
-  writes_per_s_at_1: (it) => it.writesPerSecond.at1,
-  writes_per_s_at_32: (it) => it.writesPerSecond.at32,
-  downtime_ms: (it) => it.downtimeMs,
-  resync_ms: (it) => it.resyncMs,
-  false_failovers: (it) => it.falseFailovers,
-  lost_writes: (it) => it.lostWrites,
-  divergent_blocks: (it) => it.divergentBlocks,
-  notes: (it) => [it.violations, it.incomplete ?? [], it.overload].flat().join("; "),
+  miles: (point) => point.miles,
+  set_rtt_ms: (point) => point.setRttMs,
+  rtt_ms: (point) => point.rttMs,
+  measured_miles: (point) => point.measuredMiles,
+  measured_km: (point) => Math.round(point.measuredMiles * KM_PER_MILE),
+  usable: (point) => String(point.usable),
+  meets: (point) => String(point.meets ?? ""),
+  write_p50_ms: (point) => point.writeMs.p50,
+  write_p99_ms: (point) => point.writeMs.p99,
+  read_p50_ms: (point) => point.readMs.p50,
+  read_p99_ms: (point) => point.readMs.p99,
+  writes_per_s_at_1: (point) => point.writesPerSecond.at1,
+  writes_per_s_at_32: (point) => point.writesPerSecond.at32,
+  downtime_ms: (point) => point.downtimeMs,
+  resync_ms: (point) => point.resyncMs,
+  false_failovers: (point) => point.falseFailovers,
+  lost_writes: (point) => point.lostWrites,
+  divergent_blocks: (point) => point.divergentBlocks,
+  notes: (point) => [point.violations, point.incomplete ?? [], point.overload].flat().join("; "),
 };
 
 const DR_COLUMNS: typeof COLUMNS = {
-  lag_p95_ms: (it) => it.dr?.lagP95Ms ?? null,
-  rpo_ms: (it) => it.dr?.rpoMs ?? null,
+  lag_p95_ms: (point) => point.dr?.lagP95Ms ?? null,
+  rpo_ms: (point) => point.dr?.rpoMs ?? null,
 };
 
 const REQUEST_COLUMNS: typeof COLUMNS = {
-  request_p50_ms: (it) => it.requestMs?.p50 ?? null,
-  request_p99_ms: (it) => it.requestMs?.p99 ?? null,
+  request_p50_ms: (point) => point.requestMs?.p50 ?? null,
+  request_p99_ms: (point) => point.requestMs?.p99 ?? null,
 };
 
 export function renderLimitsCsv({ sweep, curves, dr }: Findings): string {
@@ -40,7 +40,7 @@ export function renderLimitsCsv({ sweep, curves, dr }: Findings): string {
     ...COLUMNS,
     ...(dr.length === 0 ? {} : DR_COLUMNS),
     ...(sweep.request === undefined ? {} : REQUEST_COLUMNS),
-    answer: (it) => it.answer,
+    answer: (point) => point.answer,
   };
   const rows = [...curves, { level: "dr", points: dr }].flatMap(({ level, points }) =>
     points.map((point) => [level, ...Object.values(columns).map((read) => csvField(read(point)))]),

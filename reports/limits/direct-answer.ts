@@ -39,12 +39,12 @@ export function reasonOf(curve: Curve, findings: Findings): string {
   const during =
     decision.during === undefined ? "" : `in the link's worst stretch, ${decision.during}, `;
   const sentences = [during + describeMargin(decision, findings), describeReach(curve, findings)];
-  return [...sentences, ...perRequest].filter((it) => it !== "").join(" ");
+  return [...sentences, ...perRequest].filter((sentence) => sentence !== "").join(" ");
 }
 
 function describeMargin(decision: Decision, { objectives, sweep }: Findings): string {
   const { answer, estimate, margin, why, doubt, objective: text } = decision;
-  const objective = objectives.find((it) => it.text === text);
+  const objective = objectives.find((known) => known.text === text);
   if (objective === undefined || estimate === null || margin === null)
     return `"${text}" ${answer === "no" ? "is broken" : "is undecided"}: ${why}.`;
   const { metric, bound } = objective;

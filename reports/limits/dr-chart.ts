@@ -36,7 +36,7 @@ export function drPanel(
           x: "rttMs",
           y,
           stroke,
-          fill: (it: Point) => (it.usable ? stroke : colours.background),
+          fill: (point: Point) => (point.usable ? stroke : colours.background),
         }),
         Plot.text([`● ${name}`], {
           frameAnchor: "bottom-left",

@@ -13,13 +13,13 @@ export const DR_LEGEND =
 export function drColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
   return [
     ...columnsOf(sweep).slice(0, 3),
-    group("lag ms", { p95: (it) => whole(it.dr?.lagP95Ms ?? null) }),
+    group("lag ms", { p95: (point) => whole(point.dr?.lagP95Ms ?? null) }),
     group("lost", {
-      writes: (it) => whole(it.lostWrites),
-      ms: (it) => whole(it.dr?.rpoMs ?? null),
+      writes: (point) => whole(point.lostWrites),
+      ms: (point) => whole(point.dr?.rpoMs ?? null),
     }),
-    group("downtime", { ms: (it) => whole(it.downtimeMs) }),
-    group("", { "": (it) => (it.usable ? "" : "busy") }),
+    group("downtime", { ms: (point) => whole(point.downtimeMs) }),
+    group("", { "": (point) => (point.usable ? "" : "busy") }),
   ];
 }
 
@@ -34,7 +34,8 @@ export function describeTradeOff({ sweep, curves: [curve], dr }: Findings): stri
   const mirrored = curve?.points.find((point) => point.setRttMs === far?.setRttMs);
   if (far === undefined || mirrored?.usable !== true || mirrored.lostWrites === null)
     return problems.join(" ");
-  const [slow, fast] = [mirrored, far].map(({ writeMs }) => `${writeMs.p50?.toFixed(1)} ms`);
+  const slow = `${mirrored.writeMs.p50?.toFixed(1)} ms`;
+  const fast = `${far.writeMs.p50?.toFixed(1)} ms`;
   return [
     `At ${describeDistance(far.setRttMs, sweep)} a write takes ${slow} (p50) with synchronous`,
     `Level ${curve?.level} and ${fast} with DR. Acknowledged writes lost with the site:`,

@@ -72,7 +72,7 @@ function tablesOf(curve: Curve, findings: Findings, screen: Screen): readonly st
   const points = nearestFirst(curve.points);
   if (points.length === 0) return [];
   const fit = (curve.requestFit ?? curve.fit) === null ? "" : `: ${describeFit(curve)}`;
-  const lost = points.filter((it) => it.downtimeMs !== null || it.falseFailovers > 0);
+  const lost = points.filter((point) => point.downtimeMs !== null || point.falseFailovers > 0);
   return [
     `${subject}${fit}\n${table(points, findings, screen)}`,
     lost.length === 0

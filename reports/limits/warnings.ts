@@ -15,7 +15,7 @@ const OPTIMISTIC =
 export function warningsOf(findings: Findings): readonly string[] {
   const { sweep, curves } = findings;
   const planned = sweep.levels.length * sweep.rttsMs.length;
-  const done = sweep.measurements.filter((it) => sweep.rttsMs.includes(it.setRttMs)).length;
+  const done = sweep.measurements.filter((point) => sweep.rttsMs.includes(point.setRttMs)).length;
   const stopped = sweep.isCutShort === true ? ["The sweep stopped before its search ended."] : [];
   return [
     ...curves.flatMap((curve) => curve.points.flatMap((point) => ofSafety(point, curve, findings))),
@@ -95,7 +95,7 @@ function ofLinks({ sweep: { measurements } }: Findings): readonly string[] {
 
 function ofCurve(curve: Curve, { sweep }: Findings): readonly string[] {
   const subject = subjectOf(curve.level, sweep);
-  const usable = curve.points.filter((it) => it.usable).sort((a, b) => a.rttMs - b.rttMs);
+  const usable = curve.points.filter((point) => point.usable).sort((a, b) => a.rttMs - b.rttMs);
   const answers = usable.map(({ answer }) => answer);
   if (curve.requestFit !== null && !crossesLink(curve) && sweep.isExternal === true) {
     return [
@@ -132,7 +132,9 @@ function ofSamples({ sweep, curves, objectives }: Findings): readonly string[] {
   if (points.some(({ isOutOfTime }) => isOutOfTime))
     return ["More samples may decide it. Try a longer --time-limit."];
   if (points.length === 0) return [];
-  const counts = points.map((it) => Math.max(samplesWanted(it, objectives), samplesTaken(it)));
+  const counts = points.map((point) =>
+    Math.max(samplesWanted(point, objectives), samplesTaken(point)),
+  );
   const advice = `Try --samples ${Number((2 * Math.max(...counts)).toPrecision(2))}.`;
   if (asked !== null) return [`More samples may decide it. ${advice}`];
   return [`Some points have too few independent samples, so the interval is too narrow. ${advice}`];

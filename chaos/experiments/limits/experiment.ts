@@ -2,9 +2,9 @@
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import type { Objective } from "../../../reports/limits/objective.ts";
 import type { ScriptedSession } from "../../run/scripted-session.ts";
-import type { RequestShape } from "./flags.ts";
 import type { FlushTimes } from "./flush/flush.ts";
 import type { Load } from "./load.ts";
+import type { RequestShape } from "./request-shape.ts";
 import type { Testbed } from "./testbed.ts";
 import type { WorkloadChoice } from "./workload-requests.ts";
 

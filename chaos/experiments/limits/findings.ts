@@ -5,8 +5,8 @@ import { resyncTimesOf } from "../../../reports/limits/capacity.ts";
 import {
   type Curve,
   crossesLink,
-  DOUBTS,
   type Decision,
+  DOUBTS,
   type Findings,
   type Latency,
   type Point,

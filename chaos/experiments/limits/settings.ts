@@ -27,8 +27,6 @@ import {
   flagOf,
   impairmentOf,
   LINK_FLAGS,
-  parseRequest,
-  REQUEST_EXAMPLE,
   rangeOf,
   read,
   roundTripsOf,
@@ -36,6 +34,7 @@ import {
   type SweepFlags,
 } from "./flags.ts";
 import { flushTimesOf, summaryOf } from "./flush/flush.ts";
+import { parseRequest, REQUEST_EXAMPLE } from "./request-shape.ts";
 import { offeredBy } from "./workload-requests.ts";
 
 export interface Settings {

@@ -20,7 +20,8 @@ export interface Testbed {
 /** The link that spans the distance. */
 function spanOf({ topology }: Rig): string {
   const links = [...topology.links, ...(topology.clientLinks ?? [])];
-  const link = links.find((it) => it.channel === "wan" || isBetweenSites(it, topology)) ?? links[0];
+  const link =
+    links.find((named) => named.channel === "wan" || isBetweenSites(named, topology)) ?? links[0];
   return link?.id ?? "";
 }
 

@@ -1,7 +1,8 @@
 /** Whole requests, load and workloads, in simulated time. */
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
-import { parseRequest, read } from "../../../chaos/experiments/limits/flags.ts";
+import { read } from "../../../chaos/experiments/limits/flags.ts";
+import { parseRequest } from "../../../chaos/experiments/limits/request-shape.ts";
 import { inShell } from "../cli/here.ts";
 import { ask } from "./support.ts";
 

@@ -1,6 +1,6 @@
 /** Splits the round trips of a ping run into the usual ones and a tail of late ones. */
 import { mean, standardDeviation } from "simple-statistics";
-import type { PingRun, Summary } from "./output.ts";
+import type { PingRun, Summary } from "./run.ts";
 import { LATE_MIN_MS, usualOf } from "./timeline.ts";
 
 /** Milliseconds. */

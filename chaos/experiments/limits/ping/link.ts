@@ -7,7 +7,8 @@ import { UsageError } from "../../../../harness/support/usage-error.ts";
 import type { LinkHistory } from "../../../../reports/limits/sweep.ts";
 import { badFlag, impairmentOf, rangeOf, type SweepFlags } from "../flags.ts";
 import { type Distribution, distributionOf } from "./distribution.ts";
-import { type PingRun, parsePing } from "./output.ts";
+import { parsePing } from "./output.ts";
+import type { PingRun } from "./run.ts";
 import { timelineOf } from "./timeline.ts";
 
 export interface Linked {

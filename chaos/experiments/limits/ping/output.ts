@@ -3,118 +3,16 @@
  * Windows uses the console's code page, so lines are recognised by their shape.
  */
 import { stripVTControlCharacters } from "node:util";
-
-/** What a file says about a link. Times are in milliseconds. */
-export interface PingRun extends Replies {
-  /** Every ping in its order, null if it was lost. Null if the file does not list them all. */
-  readonly pings: readonly (number | null)[] | null;
-  /** Between two pings. One second unless the file tells. */
-  readonly intervalMs: number;
-  /** How much longer the tool may have waited after a lost ping. */
-  readonly lossWaitMs: number;
-  /** The time of day of the first ping, if the file has timestamps. */
-  readonly startedAtMs?: number;
-}
-
-interface Replies {
-  readonly sent: number;
-  readonly received: number;
-  /** Of the replies that the file lists. */
-  readonly times: readonly number[];
-  readonly summary: Summary | null;
-  /** Lost pings that a rounded percentage may hide. */
-  readonly hiddenLosses?: number;
-  readonly pings?: readonly (number | null)[] | null;
-}
-
-export interface Summary {
-  readonly min: number;
-  readonly mean: number;
-  readonly max: number;
-  readonly deviation?: number | undefined;
-}
-
-/** Ends the reading. The text follows the file's name. */
-type Refuse = (why: string) => never;
-
-const NUMBER = String.raw`(\d+(?:[.,]\d+)?)`;
-const numberOf = (text = ""): number => Number.parseFloat(text.replace(",", "."));
-
-const MTR_HEAD = /\b(?:Snt|Sent)\b.*\b(?:Avg|Avrg)\b/;
-/** The head up to its last column. */
-const MTR_COLUMNS = /^.*\b(?:StDev|Wrst|Best|Avg|Last|Gmean|J[a-z]{3}|Drop|Rcv|Snt)\b/;
-const MTR_FIELD = /["<](Loss|Snt|Avg|Best|Wrst|StDev)%?(?:" ?:|>) ?"?([\d.]+)/g;
-/** A numbered hop, a row of WinMTR, or one of `--csv`. */
-const MTR_ROW = /^(?:\d+\.(?!\d)|\|.*\d|"?MTR\.)/;
-
-/** Only the last hop counts: routers on the way often ignore pings. Null for another tool. */
-function readMtr(lines: readonly string[], refuse: Refuse): Replies | null {
-  const heads = lines.filter((line) => MTR_HEAD.test(line) && !line.includes("{"));
-  if (heads.length > 1) refuse(`holds ${heads.length} reports of mtr: keep one run`);
-  const [head] = heads;
-  const fields = new Map<string, string>();
-  if (head === undefined) {
-    for (const [, name = "", value = ""] of lines.join(" ").matchAll(MTR_FIELD))
-      fields.set(name, value);
-    if (fields.size === 0) return null;
-  } else {
-    const separator = /Snt"?([,;])/.exec(head)?.[1] ?? /[ |]+/;
-    const cells = (line = ""): string[] =>
-      line
-        .replace(/"|[ |,;]+$/g, "")
-        .split(separator)
-        .reverse();
-    const row = cells(lines.findLast((line) => MTR_ROW.test(line)));
-    for (const [index, name] of cells(MTR_COLUMNS.exec(head)?.[0]).entries())
-      fields.set(name, row[index] ?? "");
-  }
-  const field = (...names: string[]): number =>
-    numberOf(names.map((name) => fields.get(name)).find(Boolean));
-  const sent = field("Snt", "Sent");
-  const received =
-    field("Recv", "Rcv") || Math.round(sent * (1 - field("Loss%", "Loss", "%") / 100));
-  const summary = { min: field("Best"), mean: field("Avg", "Avrg"), max: field("Wrst") };
-  if (!(received > 0))
-    refuse("shows no reply from the last hop, so mtr did not reach the other site");
-  if (Object.values(summary).some(Number.isNaN)) refuse("lacks one of mtr's Avg, Best and Wrst");
-  const deviation = fields.has("StDev") ? field("StDev") : undefined;
-  const isCounted = ["Recv", "Rcv", "Drop"].some((name) => fields.has(name));
-  const percent = fields.get("Loss%") ?? fields.get("Loss") ?? "";
-  const digits = Math.max(1, percent.replace("%", "").split(/[.,]/)[1]?.length ?? 1);
-  const hiddenLosses = isCounted ? 0 : Math.ceil(sent / (200 * 10 ** digits)) - 1;
-  return { sent, received, times: [], summary: { ...summary, deviation }, hiddenLosses };
-}
-
-const HOST = String.raw`^(?:\[.*?\] )?(\S+)(?: \(\S+\))? : `;
-const FPING_PROBE = new RegExp(String.raw`${HOST}\[(\d+)\], (?:\d+ bytes, ${NUMBER} ms)?`);
-const FPING_LIST = new RegExp(String.raw`${HOST}([-\d][-\d., ]*)$`);
-const FPING_COUNTS = new RegExp(
-  String.raw`${HOST}xmt/rcv/%\w+ = (\d+)/(\d+)/(?:.*max = ${NUMBER}/${NUMBER}/${NUMBER})?`,
-);
-
-/** Null for another tool. */
-function readFping(lines: readonly string[], refuse: Refuse): Replies | null {
-  const [probes = [], lists = [], counts = []] = [FPING_PROBE, FPING_LIST, FPING_COUNTS].map(
-    (form) => lines.map((line) => form.exec(line)).filter((found) => found !== null),
-  );
-  const hosts = new Set([...probes, ...lists, ...counts].map(([, host]) => host));
-  if (hosts.size === 0) return null;
-  if (hosts.size > 1) refuse(`has ${hosts.size} targets: keep the lines of the other site`);
-  if (lists.length + counts.length > 1) refuse("holds several summaries of fping: keep one run");
-  const listed = lists[0]?.[2]?.split(" ") ?? probes.map(([, , , ms]) => ms ?? "-");
-  const times = listed.map(numberOf).filter((ms) => ms >= 0);
-  // Older releases print nothing for a probe that timed out.
-  const span = Number(probes.at(-1)?.[2] ?? 0) - Number(probes[0]?.[2] ?? 0) + 1;
-  const given = (counts[0] ?? []).map((text?: string) =>
-    text === undefined ? text : numberOf(text),
-  );
-  const [, , sent = Math.max(span, listed.length), received = times.length] = given;
-  const [min, mean = 0, max = 0] = given.slice(4);
-  const numbers = lists.length > 0 ? [...listed.keys()] : probes.map(([, , at]) => Number(at));
-  const replies = listed.map((ms, index) => ({ number: numbers[index] ?? 0, ms: numberOf(ms) }));
-  const pings = inOrder(replies, sent);
-  return { sent, received, times, summary: min === undefined ? null : { min, mean, max }, pings };
-}
+import { readFping, readMtr } from "./reports.ts";
+import {
+  inOrder,
+  NUMBER,
+  numberOf,
+  type PingRun,
+  type Refuse,
+  type Replies,
+  type Summary,
+} from "./run.ts";
 
 type Counts = Pick<PingRun, "sent" | "received">;
 
@@ -137,8 +35,6 @@ const ICMP_ERROR = /\d\.\d+\.\d+\.\d[^:=]*: ?[^\d=]+$/;
 /** The length of the run, which iputils prints after the loss. */
 const TOTAL_TIME = /%[^%\d]*(\d+) ?(?:ms|[^\x00-\x7f])/;
 const WINDOWS_WAIT_MS = 4_000;
-/** More pings would not fit into a file that is read, so most of them would be lost ones. */
-const ORDERED_MAX = 2_000_000;
 /** Of `ping -D` and `fping -D`, in seconds since 1970. */
 const TIMESTAMP = /^\[(\d{9,10}(?:\.\d+)?)\]/;
 /** No tool prints a longer line, except for fping's list of times. */
@@ -162,21 +58,6 @@ export function parsePing(text: string, refuse: Refuse): PingRun {
   // Without sequence numbers it is Windows or tcping, which wait for a reply before the next ping.
   const isSerial = run.pings === undefined && !lines.some((line) => SEQUENCE.test(line));
   return { ...run, pings, lossWaitMs: isSerial ? WINDOWS_WAIT_MS : 0, ...paceOf(lines, sent) };
-}
-
-/** Pings before the first number and after the last were lost too. */
-function inOrder(
-  replies: readonly { readonly number: number; readonly ms: number }[],
-  sent: number,
-): (number | null)[] | null {
-  if (sent > ORDERED_MAX) return null;
-  const first = replies.reduce((least, { number }) => Math.min(least, number), Infinity);
-  const last = replies.reduce((most, { number }) => Math.max(most, number), 0);
-  // Numbers start at 0 or 1, unless the file begins in the middle of a run.
-  const origin = Math.max(Math.min(first, last - sent + 1), Math.min(first, 1));
-  const pings = Array<number | null>(Math.max(sent, last - origin + 1)).fill(null);
-  for (const { number, ms } of replies) if (ms >= 0) pings[number - origin] = ms;
-  return pings;
 }
 
 function pingsOf(lines: readonly string[], sent: number): (number | null)[] | null {

@@ -2,7 +2,7 @@
 import { mean, quantileSorted, sum } from "simple-statistics";
 import { RTO_MIN_MS } from "../../../../harness/rig/rig.ts";
 import type { Interruption } from "../../../../reports/limits/sweep.ts";
-import type { PingRun } from "./output.ts";
+import type { PingRun } from "./run.ts";
 
 /** The round trip of each ping in milliseconds. Null for a lost one. */
 type Pings = readonly (number | null)[];

@@ -1,0 +1,55 @@
+/** A run of pings, and what the readers of each tool's output share. */
+
+/** What a file says about a link. Times are in milliseconds. */
+export interface PingRun extends Replies {
+  /** Every ping in its order, null if it was lost. Null if the file does not list them all. */
+  readonly pings: readonly (number | null)[] | null;
+  /** Between two pings. One second unless the file tells. */
+  readonly intervalMs: number;
+  /** How much longer the tool may have waited after a lost ping. */
+  readonly lossWaitMs: number;
+  /** The time of day of the first ping, if the file has timestamps. */
+  readonly startedAtMs?: number;
+}
+
+export interface Replies {
+  readonly sent: number;
+  readonly received: number;
+  /** Of the replies that the file lists. */
+  readonly times: readonly number[];
+  readonly summary: Summary | null;
+  /** Lost pings that a rounded percentage may hide. */
+  readonly hiddenLosses?: number;
+  readonly pings?: readonly (number | null)[] | null;
+}
+
+export interface Summary {
+  readonly min: number;
+  readonly mean: number;
+  readonly max: number;
+  readonly deviation?: number | undefined;
+}
+
+/** Ends the reading. The text follows the file's name. */
+export type Refuse = (why: string) => never;
+
+export const NUMBER = String.raw`(\d+(?:[.,]\d+)?)`;
+export const numberOf = (text = ""): number => Number.parseFloat(text.replace(",", "."));
+
+/** More pings would not fit into a file that is read, so most of them would be lost ones. */
+const ORDERED_MAX = 2_000_000;
+
+/** Pings before the first number and after the last were lost too. */
+export function inOrder(
+  replies: readonly { readonly number: number; readonly ms: number }[],
+  sent: number,
+): (number | null)[] | null {
+  if (sent > ORDERED_MAX) return null;
+  const first = replies.reduce((least, { number }) => Math.min(least, number), Infinity);
+  const last = replies.reduce((most, { number }) => Math.max(most, number), 0);
+  // Numbers start at 0 or 1, unless the file begins in the middle of a run.
+  const origin = Math.max(Math.min(first, last - sent + 1), Math.min(first, 1));
+  const pings = Array<number | null>(Math.max(sent, last - origin + 1)).fill(null);
+  for (const { number, ms } of replies) if (ms >= 0) pings[number - origin] = ms;
+  return pings;
+}
