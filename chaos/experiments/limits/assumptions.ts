@@ -2,7 +2,7 @@
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
-import { sendsRequests } from "../../../harness/workload/registry.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import type { Assumption } from "../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../reports/limits/units.ts";
 import { flagOf, type SweepFlags } from "./flags.ts";
@@ -25,7 +25,7 @@ export function assumptionsOf(flags: SweepFlags, settings: Settings, bed: string
   const ownDisk = isSimulated(bed) ? "0.1 to 0.8 ms" : "this machine's disk";
   const flush = of("flush", "flush", ownDisk);
   if (!flush.isDefault && !isSimulated(bed)) flush.value += ", or this machine's if it is slower";
-  const hasOwnValues = method.workload !== undefined && sendsRequests(method.workload.name);
+  const hasOwnValues = traitsOf(method.workload?.name).replacesProbe;
   const { routeFactor, given } = description;
   return [
     of("request", flags.workload === undefined ? "request" : "workload", "one write or read"),

@@ -210,7 +210,7 @@ class Sweeper {
     if (!hasStretch) return;
     const own = objectivesOfStretch(objectives);
     const isLatencyOnly = own.every(({ metric }) => "percentile" in metric);
-    const impairment = { ...method.impairment, ...stretch };
+    const impairment = { ...stretch, hasHandshake: method.impairment?.hasHandshake };
     const worst = { ...method, objectives: own, impairment, isLatencyOnly, endsAt };
     await this.#add("stretchMeasurements", spec, worst, "the link's worst stretch");
   }

@@ -10,7 +10,8 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { CLUSTER_HOST } from "../../../harness/workload/clients/http.ts";
-import { isUrl, sendsRequests } from "../../../harness/workload/registry.ts";
+import { isUrl } from "../../../harness/workload/registry.ts";
+import { traitsOf } from "../../../harness/workload/traits.ts";
 import {
   type Objective,
   parseObjective,
@@ -153,7 +154,7 @@ function methodOf(
     : { ...NO_DELAY, ...link, hasHandshake: true };
   const valueBytes =
     flags.valueBytes === undefined ? undefined : read("valueBytes", flags.valueBytes);
-  if (valueBytes !== undefined && workload !== undefined && sendsRequests(workload.name))
+  if (valueBytes !== undefined && traitsOf(workload?.name).replacesProbe)
     throw badFlag("--value-bytes cannot change the body of a request", REQUEST_EXAMPLE);
   const flush = flags.flush === undefined ? undefined : flushTimesOf(flags.flush, cwd);
   const isCounted =

@@ -15,8 +15,9 @@ function isNear(value: number | null | undefined, expected: number): boolean {
 await t.test("bandwidth and resync times are within a tenth of arithmetic", async (t) => {
   const flags = `${QUICK} --bandwidth 20Mbit --rate 20 --value-bytes 32KiB --data-size 100GB`;
   const { point, curve } = await ask(t.testdir({}), flags, "--objective", "resync < 1d");
-  // A record of eight blocks and its header touches nine.
-  const needed = 20 * 9 * 4_096 * HEADERS;
+  // A record of eight blocks and its header touches nine. Of every 16 records in the guest's log,
+  // 2 are its checkpoint of the two keys.
+  const needed = 20 * 9 * 4_096 * (16 / 14) * HEADERS;
   const rate = (2.5e6 - needed) / HEADERS;
   t.ok(isNear(point?.bandwidth?.needed, needed), `${point?.bandwidth?.needed} of ${needed}`);
   const { firstCopyMs, catchUpMs } = curve?.resync ?? {};
