@@ -189,7 +189,6 @@ class Sweeper {
     const trials = Number(dataBytes !== undefined) + Number(lengthsMs.length > 0);
     // A trial takes no samples, so it needs a third of a point's time.
     const parts = 1 + Number(hasStretch) + trials / 3;
-    const endsAt = this.#clock.endOf(share);
     const timed = { ...method, endsAt: this.#clock.endOf(share / parts) };
     const point = await this.#addUndisturbed(spec, timed, label);
     if (point === null || point.violations.length > 0) return;
@@ -208,6 +207,9 @@ class Sweeper {
       else await this.#addTrial(point, resyncSpecOf(spec), trial, "timing a resync");
     }
     if (!hasStretch) return;
+    // The stretch is the last part of this level's share, and the later levels keep theirs.
+    const ownShare = share / parts;
+    const endsAt = this.#clock.endOf(ownShare / (ownShare + 1 - share));
     const own = objectivesOfStretch(objectives);
     const isLatencyOnly = own.every(({ metric }) => "percentile" in metric);
     const impairment = { ...stretch, hasHandshake: method.impairment?.hasHandshake };
@@ -288,13 +290,16 @@ class Sweeper {
     // Only the first start has news, such as the installation of Toxiproxy.
     const onProgress = sweep.measurements.length === 0 ? run.onProgress : () => undefined;
     const context = { ...run, onProgress, onStep: run.onProgress };
-    const measure = usesContainers(job.bed) ? runPointInCompose : runPoint;
+    // The first start builds the images, which can take longer than the whole limit.
+    const excuse = (startMs: number): number => (sweep.measurements.length === 0 ? this.#clock.extend(startMs) : 0);
+    const measure = (): Promise<PointResult> =>
+      usesContainers(job.bed) ? runPointInCompose(job, runDir, context, excuse) : runPoint(job, runDir, context);
     let result: PointResult | null = null;
     try {
       if (!isLate()) {
         run.onProgress(`${label}: ${subject} at ${where}`);
         rmSync(runDir, { recursive: true, force: true });
-        result = await this.#clock.timed(() => measure(job, runDir, context));
+        result = await this.#clock.timed(measure);
       }
     } catch (error: unknown) {
       // The time limit aborts a cluster's start. A failure of the harness still counts.
@@ -316,14 +321,18 @@ class Sweeper {
   }
 }
 
+/** @param excuse gets the time that the start took, and returns how much of it does not count */
 async function runPointInCompose(
   job: PointJob,
   runDir: string,
   context: Context,
+  excuse: (startMs: number) => number,
 ): Promise<PointResult> {
+  const began = Date.now();
   const session = await startSession<PointJob, PointResult>(job.spec, context);
   try {
-    return await session.worker.measure(job);
+    const excusedMs = excuse(Date.now() - began);
+    return await session.worker.measure({ ...job, endsAt: job.endsAt && job.endsAt + excusedMs });
   } finally {
     await session.end(runDir);
   }

@@ -6,7 +6,7 @@ const REPORTING_MS = 4_000;
 const OPTIONAL_POINT_MAX_MS = 45_000;
 
 export class TimeLimit {
-  readonly #endsAt: number;
+  #endsAt: number;
   #quickestPointMs = Infinity;
 
   /** @param limitMs from now; Infinity for none */
@@ -18,6 +18,12 @@ export class TimeLimit {
   endOf(share: number): number | undefined {
     const now = Date.now();
     return Number.isFinite(this.#endsAt) ? now + share * (this.#endsAt - now) : undefined;
+  }
+
+  /** Moves the end by this time, and returns it. */
+  extend(ms: number): number {
+    this.#endsAt += ms;
+    return ms;
   }
 
   /** Whether an optional point is likely to end in time. */

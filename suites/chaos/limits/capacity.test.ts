@@ -1,12 +1,17 @@
 /** Bandwidth, disks and resync time in the simulator, against arithmetic. */
+import { join } from "node:path";
 import t from "tap";
+import { decide } from "../../../chaos/experiments/limits/decision.ts";
+import { runPoint } from "../../../chaos/experiments/limits/run-point.ts";
+import { settingsOf } from "../../../chaos/experiments/limits/settings.ts";
+import { planOf } from "../../../chaos/run/suite/options.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { commandHere } from "../cli/here.ts";
 import { ask } from "./support.ts";
 
 /** 1,448 bytes of payload take 1,514 on the wire. */
 const HEADERS = 1_514 / 1_448;
-const QUICK = "--rtt 2ms --samples 100 --failure-timeout 2s";
+const QUICK = "--rtt 2ms --samples 100";
 
 function isNear(value: number | null | undefined, expected: number): boolean {
   return Math.abs((value ?? 0) / expected - 1) <= 0.1;
@@ -64,15 +69,27 @@ await t.test(
   async (t) => {
     const dir = t.testdir({});
     const random = forkRandom(61, "worse inputs");
-    const answerTo = async (inputs: Readonly<Record<string, number>>): Promise<string> => {
+    let runs = 0;
+ const answerTo = async (inputs: Readonly<Record<string, number>>): Promise<string> => {
       const { rtt, thinness = 1, flush, bytes, rate } = inputs;
-      const link = `--rtt ${rtt}ms --bandwidth ${16_000 / thinness}kbit`;
-      const load = `--flush ${flush}ms --value-bytes ${bytes} --rate ${rate}`;
-      const flags = `${link} ${load} --samples 40 --failure-timeout 2s --objective`;
-      return (await ask(dir, flags, "write p50 < 14ms")).curve?.decision?.answer ?? "";
-    };
-    const firstAnswers: string[] = [];
-    // Each input is doubled in turn, so every walk crosses from yes to no somewhere.
+    const { method, sites } = settingsOf({
+      rtt: `${rtt}ms`,
+      bandwidth: `${16_000 / thinness}kbit`,
+      flush: [`${flush}ms`],
+      valueBytes: String(bytes),
+      rate: String(rate),
+      samples: "40",
+      failureTimeout: "2s",
+      objective: ["write p50 < 14ms"],
+    });
+    const spec = { ...planOf({ seed: 1, level: 2 }).topology, ...sites[0] };
+    const job = { ...method, isLatencyOnly: true, bed: "sim", spec, replay: "" } as const;
+    const context = { env: {}, signal: new AbortController().signal, onProgress: () => undefined };
+    const { measurement } = await runPoint(job, join(dir, String(runs++)), context);
+    return decide(measurement, method.objectives, "sim").answer;
+  };
+  const firstAnswers: string[] = [];
+    // Each input is about doubled in turn, so every walk crosses from yes to no somewhere.
     for (let walk = 0; walk < 2; walk += 1) {
       const inputs: Record<string, number> = {
         rtt: 2,
