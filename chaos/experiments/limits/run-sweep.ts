@@ -291,9 +291,12 @@ class Sweeper {
     const onProgress = sweep.measurements.length === 0 ? run.onProgress : () => undefined;
     const context = { ...run, onProgress, onStep: run.onProgress };
     // The first start builds the images, which can take longer than the whole limit.
-    const excuse = (startMs: number): number => (sweep.measurements.length === 0 ? this.#clock.extend(startMs) : 0);
+    const excuse = (startMs: number): number =>
+      sweep.measurements.length === 0 ? this.#clock.extend(startMs) : 0;
     const measure = (): Promise<PointResult> =>
-      usesContainers(job.bed) ? runPointInCompose(job, runDir, context, excuse) : runPoint(job, runDir, context);
+      usesContainers(job.bed)
+        ? runPointInCompose(job, runDir, context, excuse)
+        : runPoint(job, runDir, context);
     let result: PointResult | null = null;
     try {
       if (!isLate()) {

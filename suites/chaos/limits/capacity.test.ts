@@ -70,25 +70,29 @@ await t.test(
     const dir = t.testdir({});
     const random = forkRandom(61, "worse inputs");
     let runs = 0;
- const answerTo = async (inputs: Readonly<Record<string, number>>): Promise<string> => {
+    const answerTo = async (inputs: Readonly<Record<string, number>>): Promise<string> => {
       const { rtt, thinness = 1, flush, bytes, rate } = inputs;
-    const { method, sites } = settingsOf({
-      rtt: `${rtt}ms`,
-      bandwidth: `${16_000 / thinness}kbit`,
-      flush: [`${flush}ms`],
-      valueBytes: String(bytes),
-      rate: String(rate),
-      samples: "40",
-      failureTimeout: "2s",
-      objective: ["write p50 < 14ms"],
-    });
-    const spec = { ...planOf({ seed: 1, level: 2 }).topology, ...sites[0] };
-    const job = { ...method, isLatencyOnly: true, bed: "sim", spec, replay: "" } as const;
-    const context = { env: {}, signal: new AbortController().signal, onProgress: () => undefined };
-    const { measurement } = await runPoint(job, join(dir, String(runs++)), context);
-    return decide(measurement, method.objectives, "sim").answer;
-  };
-  const firstAnswers: string[] = [];
+      const { method, sites } = settingsOf({
+        rtt: `${rtt}ms`,
+        bandwidth: `${16_000 / thinness}kbit`,
+        flush: [`${flush}ms`],
+        valueBytes: String(bytes),
+        rate: String(rate),
+        samples: "40",
+        failureTimeout: "2s",
+        objective: ["write p50 < 14ms"],
+      });
+      const spec = { ...planOf({ seed: 1, level: 2 }).topology, ...sites[0] };
+      const job = { ...method, isLatencyOnly: true, bed: "sim", spec, replay: "" } as const;
+      const context = {
+        env: {},
+        signal: new AbortController().signal,
+        onProgress: () => undefined,
+      };
+      const { measurement } = await runPoint(job, join(dir, String(runs++)), context);
+      return decide(measurement, method.objectives, "sim").answer;
+    };
+    const firstAnswers: string[] = [];
     // Each input is about doubled in turn, so every walk crosses from yes to no somewhere.
     for (let walk = 0; walk < 2; walk += 1) {
       const inputs: Record<string, number> = {
