@@ -10,16 +10,11 @@ import type { RawDisk } from "../../../node/ports/disk.ts";
 import type { Micros } from "../../record/types.ts";
 import type { DiskSource } from "../../rig/rig.ts";
 import type { SimClock } from "./clock.ts";
+import { type Cached, type LandedRange, piecesOf, areOverlapping, wholeSectors, copyOf, without, remainsOf } from "./disk-ranges.ts";
 import type { Draws } from "./draws.ts";
 import { SparseBytes } from "./sparse-bytes.ts";
 
-/** Bytes that have become durable. */
-export interface LandedRange {
-  readonly offset: number;
-  readonly bytes: Uint8Array;
-  /** All bytes of the write, if this range is only some of its sectors. */
-  readonly partOf?: Uint8Array;
-}
+export type { LandedRange };
 
 /** Sectors of the medium that changed without a write. */
 export interface SilentDamage {
@@ -44,12 +39,6 @@ interface Waiting {
   /** Writes that it covers: all up to this count. */
   readonly upTo: number;
   readonly done: (error: string | null) => void;
-}
-
-/** The part of a write that is only in the cache. */
-interface Cached extends LandedRange {
-  /** Counts the writes. */
-  readonly write: number;
 }
 
 type Misdirected = Extract<DiskFault, { readonly kind: "misdirected" }>;
@@ -346,63 +335,4 @@ export class SimDisk implements RawDisk {
     if (this.#waiting.length > 0) this.#beginFlush();
     for (const one of served) if (life === this.#life) one.done(failure);
   }
-}
-
-/** The range itself where it goes whole. */
-function piecesOf(range: Cached, runs: readonly SectorRun[]): readonly Cached[] {
-  const [first] = runs;
-  if (first?.count === range.bytes.length / SECTOR_SIZE) return [range];
-  return runs.map(({ from, count }): Cached => {
-    const at = from * SECTOR_SIZE;
-    const bytes = range.bytes.subarray(at, at + count * SECTOR_SIZE);
-    return { offset: range.offset + at, bytes, write: range.write, partOf: range.bytes };
-  });
-}
-
-function areOverlapping(one: LandedRange, other: LandedRange): boolean {
-  return (
-    one.offset < other.offset + other.bytes.length && other.offset < one.offset + one.bytes.length
-  );
-}
-
-/** 0 for a write that does not begin at a sector border: it waits for its flush. */
-function wholeSectors({ offset, bytes }: LandedRange): number {
-  return offset % SECTOR_SIZE === 0 ? Math.floor(bytes.length / SECTOR_SIZE) : 0;
-}
-
-/** Small copies come from the pool of buffers; an allocation of its own costs ten times that. */
-function copyOf(bytes: Uint8Array): Uint8Array {
-  return bytes.length < BLOCK_SIZE ? Buffer.from(bytes) : new Uint8Array(bytes);
-}
-
-/** The parts of a cached range that a newer one does not cover. */
-function without(range: Cached, newer: LandedRange): readonly Cached[] {
-  const { offset, bytes, write, partOf = bytes } = range;
-  const end = offset + bytes.length;
-  const newerEnd = newer.offset + newer.bytes.length;
-  if (!areOverlapping(range, newer)) return [range];
-  const left: Cached[] = [];
-  if (newer.offset > offset)
-    left.push({ offset, bytes: bytes.subarray(0, newer.offset - offset), write, partOf });
-  if (newerEnd < end)
-    left.push({ offset: newerEnd, bytes: bytes.subarray(newerEnd - offset), write, partOf });
-  return left;
-}
-
-/** An interrupted flush keeps nothing, everything, or each sector with a random probability. */
-function remainsOf(flushed: readonly LandedRange[], draws: Draws): readonly LandedRange[] {
-  const extent = draws.below(3);
-  if (extent === 0) return [];
-  if (extent === 1) return flushed;
-  const perMille = draws.between(0, 1_000);
-  return flushed.flatMap(({ offset, bytes, partOf = bytes }) => {
-    const pieces: LandedRange[] = [];
-    for (let from = 0; from < bytes.length; ) {
-      const end = Math.min(bytes.length, from + SECTOR_SIZE - ((offset + from) % SECTOR_SIZE));
-      if (draws.chance(perMille))
-        pieces.push({ offset: offset + from, bytes: bytes.subarray(from, end), partOf });
-      from = end;
-    }
-    return pieces;
-  });
 }
