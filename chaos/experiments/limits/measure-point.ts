@@ -1,6 +1,7 @@
 /** The experiment at one distance and level (docs/internals/limits-method.md). */
 import { median } from "simple-statistics";
 import { isEmbeddedProxy } from "../../../harness/bed/proxy/toxics.ts";
+import { timingOf } from "../../../harness/rig/sites.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
 import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
@@ -74,9 +75,22 @@ export async function measurePoint(
   } catch (error: unknown) {
     if (!(error instanceof Incomplete)) throw error;
     point.incomplete = error.message;
+    await settle(experiment);
   }
   addFigures(point, await session.judge(spec.dr === undefined ? "redundant" : "served"), session);
   return point;
+}
+
+/**
+ * An overloaded pair can look redundant, and drop its standby a moment later. The audit would take
+ * the backlog for divergence.
+ */
+async function settle({ bed: { rig }, session }: Experiment): Promise<void> {
+  await rig.until(rig.now() + 1_000 * timingOf(session.plan.topology).stepTimeout);
+  await untilRedundant(session, "the load's end").catch((error: unknown) => {
+    // The point is incomplete already, and the run's own checks report this too.
+    if (!(error instanceof Incomplete)) throw error;
+  });
 }
 
 /** A trial breaks the cluster outside of a plan, so only the simulator's invariants check it. */

@@ -14,10 +14,10 @@ export type FlushTimes = Readonly<Record<"a" | "b", readonly number[]>>;
 
 /** The hosts give up on a disk that takes longer. */
 const FLUSH_MAX_MS = 1_000;
-/** Enough to reach p99.9. */
-const SERIES_LENGTH = 1_000;
+/** Enough to reach p99.9, and at three digits each they fit into one control request to a host. */
+const SERIES_LENGTH = 500;
 /** Coprime with the length and near its golden section, so that slow flushes are spread evenly. */
-const STRIDE = 617;
+const STRIDE = 309;
 const EXAMPLE = "--flush 2ms, or --flush a=fio-a.txt --flush b=5ms";
 const FIO =
   "fio --rw=write --ioengine=sync --fdatasync=1 --directory=<on that disk> --size=22m --bs=2300 --name=flush";
@@ -67,7 +67,7 @@ function timesOf(source: string, cwd: string): readonly number[] {
   });
   return Array.from({ length: SERIES_LENGTH }, (_, index) => {
     const percent = (100 * (((index * STRIDE) % SERIES_LENGTH) + 0.5)) / SERIES_LENGTH;
-    return Number(interpolate(percentiles, percent).toFixed(3));
+    return Number(Number(interpolate(percentiles, percent).toFixed(3)).toPrecision(3));
   });
 }
 

@@ -33,7 +33,7 @@ const TCPING_COUNTS = /^(\d+) successful, (\d+) failed/;
 /** Windows counts "destination unreachable" as received. It comes from an address, without a time. */
 const ICMP_ERROR = /\d\.\d+\.\d+\.\d[^:=]*: ?[^\d=]+$/;
 /** The length of the run, which iputils prints after the loss. */
-const TOTAL_TIME = /%[^%\d]*(\d+) ?(?:ms|[^\x00-\x7f])/;
+const TOTAL_TIME = /%[^%\d]*(\d+) ?(?:ms|[^ -~])/;
 const WINDOWS_WAIT_MS = 4_000;
 /** Of `ping -D` and `fping -D`, in seconds since 1970. */
 const TIMESTAMP = /^\[(\d{9,10}(?:\.\d+)?)\]/;
