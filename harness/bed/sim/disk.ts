@@ -10,7 +10,16 @@ import type { RawDisk } from "../../../node/ports/disk.ts";
 import type { Micros } from "../../record/types.ts";
 import type { DiskSource } from "../../rig/rig.ts";
 import type { SimClock } from "./clock.ts";
-import { type Cached, type LandedRange, piecesOf, areOverlapping, wholeSectors, copyOf, without, remainsOf } from "./disk-ranges.ts";
+import {
+  areOverlapping,
+  type Cached,
+  copyOf,
+  type LandedRange,
+  piecesOf,
+  remainsOf,
+  wholeSectors,
+  without,
+} from "./disk-ranges.ts";
 import type { Draws } from "./draws.ts";
 import { SparseBytes } from "./sparse-bytes.ts";
 
