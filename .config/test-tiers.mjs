@@ -21,10 +21,12 @@ const COMMANDS = {
   slow: "npm test -- --slow",
   package: "npm test -- --package",
   long: "npm test -- --long",
+  applications: ".ci/run --applications",
 };
 
 /** @param file its path below suites/ */
 export function tierOf(file) {
+  if (file.startsWith("long/applications/")) return "applications";
   if (file.startsWith("long/")) return "long";
   if (file.startsWith("project/package.")) return "package";
   return SLOW.some((pattern) => pattern.test(file)) ? "slow" : "quick";

@@ -1,5 +1,5 @@
-# Faultline's own long tests and the search for mutants. Projects that use Faultline need only
-# chaos.yml.
+# Faultline's own long tests, the search for mutants and the real applications. Projects that use
+# Faultline need only chaos.yml.
 name: nightly
 
 on:
@@ -14,6 +14,9 @@ jobs:
   long:
     runs-on: ubuntu-latest
     timeout-minutes: 150
+    strategy:
+      fail-fast: false
+      matrix: { part: [nightly, applications] }
     # .ci/run needs root on Debian 12. It starts a Docker engine, whose data in /tmp cannot be on
     # the container's overlay file system.
     container:
@@ -28,7 +31,10 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run --nightly
+      - run: .ci/run --${{ matrix.part }}
       - if: ${{ failure() }}
         uses: actions/upload-artifact@v6
-        with: { name: tap-output, path: .tap/last-run.tap, include-hidden-files: true }
+        with:
+          name: tap-output-${{ matrix.part }}
+          path: .tap/last-run.tap
+          include-hidden-files: true
