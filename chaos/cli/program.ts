@@ -1,13 +1,6 @@
 /** Declares commands and options. Implementations load on demand to keep `--help` fast. */
-import {
-  Argument,
-  Command,
-  CommanderError,
-  type CommandUnknownOpts,
-} from "@commander-js/extra-typings";
+import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
 import { escapeLines } from "../../harness/support/input/escape.ts";
-import { joinSystem, type SystemParts } from "../../harness/support/system-flags.ts";
-import { UsageError } from "../../harness/support/usage-error.ts";
 import { addClusterCommands, addFaultFlags } from "./cluster/cluster-program.ts";
 import type { PlaceOptions } from "./cluster/place.ts";
 import { addCheckCommands, addPlanCommands, addViewCommands } from "./inspect/inspect-program.ts";
@@ -17,6 +10,7 @@ import { addAliases } from "./shared/aliases.ts";
 import { reportFailure } from "./shared/failure.ts";
 import { groupCommands } from "./shared/help-groups.ts";
 import { EXIT_HELP, type Shell, STATUS } from "./shared/shell.ts";
+import { addSystemOptions } from "./shared/system-options.ts";
 import { addStartCommands } from "./start/start-program.ts";
 
 /** Runs one command line, without the program's own name. Returns the exit status. */
@@ -101,46 +95,4 @@ function addCompletion(program: Command, shell: Shell): void {
       const words = { run: scenarioNames(), fault: faults, completion: ["bash", "zsh"] };
       shell.out(completionFor(name, program, words));
     });
-}
-
-const COMMANDS = ["run", "sim", "up", "limits", "init", "list", "replay", "shrink"];
-
-/**
- * The flags that qualify `--system`, on every command that can load a compose file.
- * Call after adding all commands. Their actions get both flags as part of `system`.
- */
-function addSystemOptions(program: Command): void {
-  for (const command of program.commands.filter((it) => COMMANDS.includes(it.name()))) {
-    command
-      .option("--env-file <file>", "compose file: use this in place of .env", more)
-      .option("--without <services>", "compose file: leave these services out", more)
-      .hook("preAction", qualifySystem);
-  }
-}
-
-function more(text: string, earlier: readonly string[] | undefined): readonly string[] {
-  return [...(earlier ?? []), text];
-}
-
-/** @throws UsageError for a flag that the system cannot honour */
-async function qualifySystem(command: CommandUnknownOpts): Promise<void> {
-  const { system, envFile, without } = command.opts() as Partial<SystemParts> & { system?: string };
-  const isQualified = (envFile ?? without) !== undefined;
-  const hasLevel = system !== undefined && command.getOptionValueSource("level") === "cli";
-  if (!isQualified && !hasLevel) return;
-  const { systemOf } = await import("../../harness/systems/registry.ts");
-  const { level, stack } = systemOf({ system });
-  if (hasLevel && level === 0)
-    throw new UsageError(
-      `${system} does not support --level`,
-      "Only the pair and the pool have levels.",
-    );
-  if (!isQualified) return;
-  if (system === undefined || stack === undefined) {
-    const flag = envFile === undefined ? "--without" : "--env-file";
-    throw new UsageError(`${flag} is for a compose file`, "Add --system ./docker-compose.yml.");
-  }
-  const services = without?.flatMap((list) => list.split(",").map((it) => it.trim()));
-  command.setOptionValue("system", joinSystem({ files: system, envFile, without: services }));
-  for (const name of ["envFile", "without"]) command.setOptionValue(name, undefined);
 }

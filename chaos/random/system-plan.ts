@@ -16,21 +16,15 @@ import { defaultChecks, parseSystem, type SystemChoice } from "../plan/system.ts
 import { mistakeOf } from "../plan/targets.ts";
 import { parseClusterSpec } from "../plan/topology.ts";
 import {
-  afterRecovery,
-  atEvent,
   type DrawFault,
-  during,
-  FAULTS_BY_FAMILY,
   type FaultChoices,
-  GREY_FAULTS,
   oneOf,
   onHost,
   type RandomFault,
-  RECIPES,
-  SECOND_FAULTS,
-  type Sequence,
   shareOf,
-} from "./system-faults.ts";
+} from "./fault-choices.ts";
+import { FAULTS_BY_FAMILY, GREY_FAULTS, SECOND_FAULTS } from "./system-faults.ts";
+import { afterRecovery, atEvent, during, RECIPES, type Sequence } from "./system-rounds.ts";
 
 /** Rounds are added until they take about this long, so that two plans fit in two minutes. */
 const LENGTH_MS = 45_000;

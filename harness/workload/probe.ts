@@ -4,10 +4,9 @@
  */
 import { type Micros, NOT_SENT } from "../record/types.ts";
 import type { ProbeStatus } from "../rig/client.ts";
-import type { Clock, Pace, SystemSession } from "../rig/connection.ts";
+import type { Clock, SystemSession } from "../rig/connection.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
 import type { Backlog } from "./backlog.ts";
-import { Bulk, inOrder } from "./bulk.ts";
 import type { Choice } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 import { type Loop, type Seat, startTimetable } from "./loops.ts";
@@ -111,89 +110,4 @@ function nextOpen(sessions: readonly SystemSession[], turn: number): SystemSessi
     if (session?.isOpen() === true) return session;
   }
   return null;
-}
-
-export interface ProbeCleanerOptions {
-  readonly seat: Seat;
-  readonly pace: Pace;
-  /** The probe's keys. Keys that could not be deleted are put back. */
-  readonly live: AgedQueue<string>;
-  readonly liveMax: number;
-}
-
-const CLEAN_EVERY_US = 20_000;
-/**
- * Batches are small, because a large one would delay the measured writes. They grow to a quarter of
- * the excess, because the probe adds 10 keys between batches, and many more if the guest is slow.
- */
-const BATCH = { min: 32, max: 256, share: 1 / 4 } as const;
-
-/** Factor by which the key limit rises during a measurement. */
-const MEASURED_SHARE = 1.5;
-
-/**
- * Reads back and deletes the probe's oldest keys, so that a guest with little memory can run for
- * hours.
- */
-export class ProbeCleaner implements Loop {
-  readonly #clock: Clock;
-  readonly #options: ProbeCleanerOptions;
-  /** Connects lazily: an unused connection would add to every reconnect storm. */
-  #bulk: Bulk | null = null;
-  #nextAt = 0;
-  #isStopped = false;
-  #isMeasured = false;
-
-  constructor(clock: Clock, options: ProbeCleanerOptions) {
-    this.#clock = clock;
-    this.#options = options;
-  }
-
-  /** During a measurement, keys are deleted only if the guest's memory would otherwise fill up. */
-  measuring(isMeasured: boolean): void {
-    const hasBegun = isMeasured && !this.#isMeasured;
-    this.#isMeasured = isMeasured;
-    if (hasBegun) this.#bulk?.abandon();
-  }
-
-  /** Starts a batch if there are too many keys. The probe calls it after each write. */
-  clean(): void {
-    const { live, liveMax, seat, pace } = this.#options;
-    const excess = live.size() - Math.ceil((this.#isMeasured ? MEASURED_SHARE : 1) * liveMax);
-    const isBusy = this.#bulk?.isDone === false || this.#clock.now() < this.#nextAt;
-    if (excess <= 0 || isBusy || this.#isStopped) return;
-    this.#nextAt = this.#clock.now() + CLEAN_EVERY_US;
-    this.#bulk ??= new Bulk(this.#clock, [seat], { ...pace, connections: 1 });
-    const size = Math.min(excess, BATCH.max, Math.max(BATCH.min, Math.ceil(excess * BATCH.share)));
-    const keys = Array.from({ length: size }, () => live.shift() ?? "");
-    const wasMeasured = this.#isMeasured;
-    const keepAllBut = (gone: ReadonlySet<string>): void => {
-      for (const key of keys) if (!gone.has(key)) live.push(key);
-    };
-    this.#run("read", keys, (read) => {
-      if (this.#isStopped || this.#isMeasured !== wasMeasured) keepAllBut(new Set());
-      else this.#run("delete", [...read], keepAllBut);
-    });
-  }
-
-  stop(): void {
-    this.#isStopped = true;
-    this.#bulk?.abandon();
-  }
-
-  close(): void {
-    this.#isStopped = true;
-    this.#bulk?.close();
-  }
-
-  /** @param done gets the keys whose operation ended `ok` */
-  #run(f: "read" | "delete", keys: readonly string[], done: (served: Set<string>) => void): void {
-    const served = new Set<string>();
-    this.#bulk?.start({
-      next: inOrder(keys.map((key) => ({ f, key, value: null, role: "readback" }))),
-      isRetried: false,
-      served: ({ key }) => served.add(key),
-      done: () => done(served),
-    });
-  }
 }

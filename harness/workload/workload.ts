@@ -14,6 +14,7 @@ import type { Choice } from "./choice.ts";
 import { httpEndpoint, PING } from "./clients/http.ts";
 import { dialFor, hasOwnOperations, type Owner } from "./clients/own-operations.ts";
 import { VALUE_BYTES } from "./generator.ts";
+import { type LagMeter, startLagMeter } from "./lag-meter.ts";
 import {
   type IdleClient,
   type Loop,
@@ -31,10 +32,10 @@ import {
   type SiteTarget,
   sharedProbePeriodMs,
 } from "./places.ts";
-import { PROBE_PERIOD_US, type Probe, ProbeCleaner, probeWrite, startProbe } from "./probe.ts";
+import { PROBE_PERIOD_US, type Probe, probeWrite, startProbe } from "./probe.ts";
+import { ProbeCleaner } from "./probe-cleaner.ts";
 import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-back.ts";
 import { awaitService } from "./readiness.ts";
-import { type LagMeter, startLagMeter } from "./real-clock.ts";
 import type { Recorder } from "./recorder.ts";
 import { isUrl, workloadOf } from "./registry.ts";
 import type { RequestLoad } from "./requests/load.ts";

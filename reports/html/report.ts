@@ -1,26 +1,13 @@
 /** The HTML report of any number of runs. Import it lazily: the chart library is slow to load. */
 
 import { worstVerdict } from "../../harness/check/verdict.ts";
-import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import { decisive } from "../ci/cases.ts";
-import type { ScenarioNote } from "../ci/summary.ts";
 import type { ReportedRun } from "../model/details.ts";
-import { figuresOf } from "../model/figures.ts";
-import { clipped, counted, formatMs, whole } from "../model/format.ts";
-import { gatesOverRuns } from "../model/gates.ts";
-import { matrixOf } from "../model/matrix.ts";
-import { serviceTableOf } from "../model/service-table.ts";
-import { summaryView } from "../model/summary.ts";
-import { testedByAll } from "../model/tested.ts";
-import { totalsOf, worstFirst } from "../model/totals.ts";
-import { matrixSection } from "./matrix.ts";
+import { counted } from "../model/format.ts";
+import { type Batch, EVENTS_MAX, manyRunsPage } from "./many-runs.ts";
 import { page } from "./page.ts";
-import { badge, callout, cards, header, note, searchable, section, table } from "./parts.ts";
+import { note } from "./parts.ts";
 import { runPage } from "./run.ts";
-import { callMap, findingsOf, type LinkToRun, tableSection } from "./service-table.ts";
-import { type Content, type Html, html } from "./template.ts";
-
-const EVENTS_MAX = 2_000;
 
 export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch> = {}): string {
   const { skipped = [], notes = [], slower = [] } = batch;
@@ -40,114 +27,4 @@ export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch>
     `${word} ${counted(runs.length, "run")}`,
     manyRunsPage(runs, { verdict, skipped, notes, slower }),
   );
-}
-
-/** How many runs, worst first, get each level of detail. These bound the size of the file. */
-const SHOWN = { callouts: 3, charts: 20, pages: 200, rows: 2_000 } as const;
-const LINKED_EVENTS_MAX = 300;
-const REASON_LENGTH_MAX = 300;
-
-interface Batch {
-  /** May be worse than every run's, for example after a regression or with a missing shard. */
-  readonly verdict: Verdict;
-  readonly skipped: readonly ScenarioNote[];
-  readonly notes: readonly string[];
-  /** The scenarios that regressed against a baseline. */
-  readonly slower: readonly string[];
-}
-
-/** The overview of many runs, followed by the pages that it links to. */
-function manyRunsPage(unordered: readonly ReportedRun[], batch: Batch): Html {
-  const runs = worstFirst(unordered);
-  const pages = runs.slice(0, SHOWN.pages);
-  const link: LinkToRun = (run, content) => {
-    const index = pages.findIndex(({ verdict }) => verdict === run);
-    return index < 0 ? content : html`<a href="#run-${index + 1}">${content}</a>`;
-  };
-  const verdicts = runs.map(({ verdict }) => verdict);
-  return html`<div class="overview">${overview(verdicts, batch, link)}</div>${pages.map(linkedPage)}`;
-}
-
-function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRun): Content {
-  const scenarios = counted(new Set(runs.map(({ scenario }) => scenario)).size, "scenario");
-  const commits = [...new Set(runs.map(({ commit }) => commit))];
-  const origin = commits.length === 1 ? `commit ${commits[0]}` : counted(commits.length, "commit");
-  const services = serviceTableOf(runs, batch.slower);
-  const tested = batch.verdict === "pass" ? testedByAll(runs) : null;
-  const failed = runs
-    .filter(({ verdict }) => verdict !== "pass" && services === null)
-    .slice(0, SHOWN.callouts);
-  const skipped = batch.skipped.map(({ scenario, why }) => [scenario, why]);
-  return [
-    header(
-      [
-        badge(batch.verdict),
-        " ",
-        runs.length === 0 ? "No run records" : counted(runs.length, "run"),
-      ],
-      runs.length > 0 && `${scenarios} · ${origin}`,
-    ),
-    batch.notes.map((text) =>
-      batch.verdict === "pass" ? note(text) : callout("unknown", "Note", text),
-    ),
-    tested !== null && callout("pass", "Exercised", tested),
-    services !== null && [
-      findingsOf(services, link),
-      tableSection(services, link),
-      gateSection(runs, link),
-      callMap(services.calls),
-    ],
-    failed.map((run) =>
-      callout(run.verdict, run.verdict, [
-        link(run, `${run.scenario}, seed ${run.seed}`),
-        `: ${reason(run)}`,
-      ]),
-    ),
-    runs.length > 0 &&
-      services === null && [
-        cards(totalsOf(runs)),
-        gateSection(runs, link),
-        matrixSection(matrixOf(runs), link),
-        runList(runs, link),
-      ],
-    skipped.length > 0 && section("Skipped", table(["Scenario", "Reason"], skipped)),
-  ];
-}
-
-/** Nothing if no run had a gate. */
-function gateSection(runs: readonly VerdictDocument[], link: LinkToRun): Content {
-  const rows = gatesOverRuns(runs).map(({ verdict, held, judged, worst }) => [
-    verdict === "exempt" ? html`<span class="badge muted">EXEMPT</span>` : badge(verdict),
-    html`<span class="nowrap">${whole(held)} of ${counted(judged, "run")}</span>`,
-    html`<div class="prose">${link(worst.run, worst.run.scenario)}: ${worst.why}</div>`,
-  ]);
-  return rows.length > 0 && section("Gates", table(["Result", "Held in", "Worst run"], rows));
-}
-
-function runList(runs: readonly VerdictDocument[], link: LinkToRun): Html {
-  const rows = runs
-    .slice(0, SHOWN.rows)
-    .map((run) => [
-      badge(run.verdict),
-      link(run, html`<span class="nowrap">${run.scenario}</span>`),
-      run.seed,
-      html`<span class="nowrap">${formatMs(figuresOf(run).downtimeMs)}</span>`,
-      run.verdict !== "pass" && html`<div class="prose">${reason(run)}</div>`,
-    ]);
-  return section(
-    "Runs",
-    searchable("Search runs", table(["Result", "Scenario", "Seed", "Downtime", "Problem"], rows)),
-    runs.length > rows.length && note(`Showing the worst ${whole(rows.length)} runs.`),
-  );
-}
-
-function reason(run: VerdictDocument): string {
-  const [first, ...others] = summaryView(run).problems.filter(({ tone }) => tone !== undefined);
-  const more = others.length === 0 ? "" : ` (and ${others.length} more)`;
-  return clipped(first?.value ?? "", REASON_LENGTH_MAX) + more;
-}
-
-function linkedPage(run: ReportedRun, index: number): Html {
-  const body = runPage(run, { hasCharts: index < SHOWN.charts, eventsMax: LINKED_EVENTS_MAX });
-  return html`<article class="run" id="run-${index + 1}"><p><a href="#">← All runs</a></p>${body}</article>`;
 }

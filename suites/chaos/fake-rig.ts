@@ -22,7 +22,7 @@ import type {
   WorkloadSpec,
 } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { isRedundant } from "../../harness/systems/pair/states.ts";
+import { isRedundant } from "../../harness/systems/pair/pair-state.ts";
 import { type FakeLoad, startFakeLoad } from "./fake-load.ts";
 import { disksOf, HOSTS, LINKS, NO_HARDWARE, plainRig, type Wrongs } from "./fake-parts.ts";
 

@@ -2,7 +2,7 @@
 import t from "tap";
 import { WrittenKeys } from "../../harness/check/copies.ts";
 import type { Operation } from "../../harness/check/operations.ts";
-import { compareCopies } from "../../harness/systems/external/examine.ts";
+import { compareCopies } from "../../harness/systems/external/copies.ts";
 import type { NodeClient } from "../../harness/systems/external/protocols/contract.ts";
 
 const COUNT = 600;

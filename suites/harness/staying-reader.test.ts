@@ -1,8 +1,8 @@
 /** Which nodes count as deposed, and which of their reads count. */
 import t from "tap";
 import type { Ending, SystemSession } from "../../harness/rig/connection.ts";
-import { StayingReader } from "../../harness/systems/external/clients.ts";
-import { Roles } from "../../harness/systems/external/watch.ts";
+import { StayingReader } from "../../harness/systems/external/deposed.ts";
+import { Roles } from "../../harness/systems/external/roles.ts";
 
 function sessionOf(node: string, role: string): SystemSession {
   return {

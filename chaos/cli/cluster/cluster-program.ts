@@ -1,19 +1,12 @@
 /** The commands for a live cluster. */
-import {
-  type Command,
-  InvalidArgumentError,
-  Option,
-  type OptionValues,
-} from "@commander-js/extra-typings";
+import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../plan/choices.ts";
 import { addOption, GUEST, OPTION, SITE, SITE_FLAGS, SYSTEM } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
-import { JSON_ONLY, OUT_FOLDER, parseDuration, parseLevel } from "../shared/values.ts";
-import type { ClusterOptions } from "./cluster-commands.ts";
+import { parseDuration, parseLevel } from "../shared/values.ts";
+import { CLUSTER, OUT, onCluster } from "./cluster-options.ts";
 import type { FaultOptions } from "./fault-command.ts";
-
-const OUT = ["--out <dir>", "folder of clusters and run folders", OUT_FOLDER] as const;
-const CLUSTER = ["--cluster <name>", "cluster name (default: the only running one)"] as const;
+import { addOperatorCommands } from "./operator-program.ts";
 
 export function addClusterCommands(program: Command, shell: Shell, end: End): void {
   addUp(program, shell, end);
@@ -221,94 +214,4 @@ function addPolicy(text: string, policy?: Record<string, string>): Record<string
 function parsePort(text: string): number {
   if (/^\d+$/.test(text) && Number(text) >= 1_024 && Number(text) < 65_535) return Number(text);
   throw new InvalidArgumentError("Write a port from 1024 to 65534.");
-}
-
-const VM_COMMANDS = {
-  unprotect: "Stop mirroring a VM; it keeps running on its host.",
-  migrate: "Live-migrate a VM to the other host.",
-};
-const DRAINS = {
-  drain: "Move the VMs off a host and take the host out of the pair.",
-  undrain: "Return a drained host to the pair and resync it.",
-};
-
-function addOperatorCommands(program: Command, shell: Shell, end: End): void {
-  const resolve = program
-    .command("resolve")
-    .description("Choose the host to keep after a split brain or mismatch.")
-    .requiredOption("--keep <host>", "host whose data is kept")
-    .option("--host <host>", "host to send the command to (default: a running one)")
-    .option("--damaged", "accept a copy that may be corrupt", false)
-    .option("--vm <vm>", "the VM, if there are several");
-  onCluster(resolve).action(async ({ keep, damaged, ...options }) => {
-    const { operatorCommand } = await import("./operator-command.ts");
-    end(await operatorCommand({ operator: "resolve", keep, damaged }, options, shell));
-  });
-  const forceBoot = program
-    .command("force-boot")
-    .description("Boot without quorum; the peer's newer writes may be lost.")
-    .argument("<host>")
-    .option("--damaged", "accept a copy that may be corrupt", false)
-    .option("--vm <vm>", "the VM, if there are several");
-  onCluster(forceBoot).action(async (host, { damaged, ...options }) => {
-    const { operatorCommand } = await import("./operator-command.ts");
-    const fields = { operator: "force-boot", damaged };
-    end(await operatorCommand(fields, { ...options, host }, shell));
-  });
-  addVmCommands(program, shell, end);
-  for (const [operator, description] of Object.entries(DRAINS)) {
-    const command = program
-      .command(operator)
-      .description(description)
-      .argument("<host>")
-      .option("--vm <vm>", "only this VM (default: all)");
-    onCluster(command).action(async (host, options) => {
-      const { operatorCommand } = await import("./operator-command.ts");
-      end(await operatorCommand({ operator }, { ...options, host }, shell));
-    });
-  }
-}
-
-function addVmCommands(program: Command, shell: Shell, end: End): void {
-  const protect = program
-    .command("protect")
-    .description("Copy a running VM to the other host and keep it redundant.")
-    .argument("<vm>", "VM name, as shown by faultline status")
-    .addOption(
-      new Option("--level <n>", "2: mirrored disk; 3: lockstep").choices(["2", "3"]).default("2"),
-    )
-    .option("--wait", "show progress until the VM is redundant", false);
-  onCluster(protect).action(async (vm, options) => {
-    const { protectCommand } = await import("./operator-command.ts");
-    end(await protectCommand(vm, options, shell));
-  });
-  for (const [operator, description] of Object.entries(VM_COMMANDS)) {
-    const command = program
-      .command(operator)
-      .description(description)
-      .argument("<vm>", "VM name, as shown by faultline status");
-    onCluster(command).action(async (vm, options) => {
-      const { vmCommand } = await import("./operator-command.ts");
-      end(await vmCommand(vm, { operator }, options, shell));
-    });
-  }
-  const setLevel = program
-    .command("level")
-    .description("Change a VM's level; to or from 1 restarts it.")
-    .argument("<vm>", "VM name, as shown by faultline status")
-    .argument("<level>", "1: pool; 2: mirrored disk; 3: lockstep", parseLevel);
-  onCluster(setLevel).action(async (vm, level, options) => {
-    const { levelCommand } = await import("./operator-command.ts");
-    end(await levelCommand(vm, level, options, shell));
-  });
-}
-
-/** Adds the options that select a cluster, and `--json`. */
-function onCluster<Args extends unknown[], Own extends OptionValues>(
-  command: Command<Args, Own>,
-): Command<Args, Own & ClusterOptions> {
-  command.option(...CLUSTER);
-  command.option(...OUT);
-  command.option(...JSON_ONLY);
-  return command as unknown as Command<Args, Own & ClusterOptions>;
 }

@@ -6,36 +6,22 @@ import { setImmediate } from "node:timers/promises";
 import { factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
-import type { Contender } from "../../../harness/rig/definition.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import {
-  bedFor,
-  bedsOf,
-  hasCapability,
-  loadSystem,
-  SYSTEMS,
-  systemOf,
-} from "../../../harness/systems/registry.ts";
-import { requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import {
   type ComparedSystem,
   type SystemComparison,
   sampleOf,
 } from "../../../reports/compare/comparison.ts";
 import { renderCompareMarkdown } from "../../../reports/compare/text.ts";
-import { span } from "../../faults/fault.ts";
-import { faultOf } from "../../faults/registry.ts";
-import type { BedName } from "../../plan/choices.ts";
 import { planRun } from "../../plan/plan.ts";
-import { didYouMean } from "../../plan/problems.ts";
-import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
 import { parseSites } from "../../plan/sites.ts";
 import type { RunOutcome } from "../../run/run.ts";
 import { planRunner } from "../batch/plan-runs.ts";
 import type { Place } from "../batch/types.ts";
+import { type Conditions, type Entrant, entrantsOf } from "./contenders.ts";
 
 export const COMPARE_FILES = {
   json: "compare.json",
@@ -158,125 +144,4 @@ async function writeReports(
   );
   write(COMPARE_FILES.chart, renderCompareChart(comparison));
   write(COMPARE_FILES.page, renderComparePage(comparison));
-}
-
-interface Conditions {
-  readonly fault: string;
-  readonly on: string;
-  /** Milliseconds until the fault is healed. Default: it lasts. */
-  readonly for?: number;
-  readonly bed: BedName;
-  /** What the systems with a VM run, as `loadGuest` returned it. */
-  readonly guest?: string | undefined;
-  readonly rtt?: string;
-  readonly distance?: string;
-  /** Values by `<system>.<option>`. */
-  readonly option?: Readonly<Record<string, string>>;
-}
-
-interface Entrant {
-  readonly name: string;
-  /** An adapter file, which a replay has to name. */
-  readonly file: string | undefined;
-  readonly scenario: Scenario;
-}
-
-interface Offer {
-  readonly name: string;
-  readonly system: string;
-  readonly contender: Contender;
-}
-
-/** Checks every argument and installed server, so that no mistake costs a finished run. */
-async function entrantsOf(
-  names: readonly string[],
-  conditions: Conditions,
-  { cwd, env }: Place,
-): Promise<readonly Entrant[]> {
-  const entrants: Entrant[] = [];
-  for (const given of names) {
-    const offer = await offerOf(given, cwd);
-    const { name } = offer;
-    const system = systemOf(offer);
-    if (entrants.some((it) => it.name === name))
-      throw new UsageError(`${name} is named twice`, "Name each system once.");
-    if (!bedsOf(system).includes(bedFor(offer, conditions.bed))) {
-      throw new UsageError(
-        `${name} does not run in bed ${conditions.bed}`,
-        `Use --bed ${bedsOf(system).join(" or --bed ")}.`,
-      );
-    }
-    const scenario = scenarioOf(offer, conditions);
-    requireGuestBed(scenario, conditions.bed);
-    await system.servers?.installed?.(env);
-    entrants.push({ name, scenario, file: isModulePath(given) ? given : undefined });
-  }
-  if (
-    conditions.guest !== undefined &&
-    !entrants.some(({ scenario }) => hasCapability(scenario, "vm"))
-  ) {
-    throw new UsageError("--guest needs a system with a VM", "Compare level2 or level3 too.");
-  }
-  for (const key of Object.keys(conditions.option ?? {})) {
-    if (entrants.some(({ name }) => key.startsWith(`${name}.`))) continue;
-    throw new UsageError(
-      `--option ${key} names none of the compared systems`,
-      "Example: --option etcd.electionMs=500",
-    );
-  }
-  return entrants;
-}
-
-async function offerOf(given: string, cwd: string): Promise<Offer> {
-  const isFile = isModulePath(given);
-  const systems = isFile ? [await loadSystem(given, cwd)] : SYSTEMS.map(({ name }) => name);
-  const offers = systems.flatMap((system) =>
-    Object.entries(systemOf({ system }).contenders ?? {}).map(([name, contender]) => ({
-      name,
-      system,
-      contender,
-    })),
-  );
-  const found = offers.find(({ name }) => isFile || name === given);
-  if (found !== undefined) return found;
-  const names = offers.map(({ name }) => name);
-  throw new UsageError(
-    `cannot compare "${given}"${didYouMean(given, names)}`,
-    `Use ${names.join(", ")} or the path of an adapter file.`,
-  );
-}
-
-function scenarioOf({ name, system, contender }: Offer, conditions: Conditions): Scenario {
-  const { fault, on, for: forMs, rtt, distance, option = {} } = conditions;
-  const { targets = { on }, fields: own = {} } = faultOf(fault) ?? {};
-  const [aimed = "on"] = Object.keys(targets);
-  // Required durations other than `forMs` have no flag here.
-  const spans = Object.keys(own).filter((field) => own[field] === span && field !== "forMs");
-  const target = { [aimed]: on, ...Object.fromEntries(spans.map((field) => [field, 0])) };
-  // A random start keeps the fault from always falling at the same point between two heartbeats.
-  const fields = contender({
-    atMs: { from: 0, to: 500 },
-    fault,
-    ...target,
-    ...(forMs === undefined ? {} : { forMs }),
-  });
-  const options = Object.entries(option).flatMap(([key, value]) =>
-    key.startsWith(`${name}.`) ? [[key.slice(name.length + 1), value] as const] : [],
-  );
-  try {
-    return scenarioFrom(`compare/${name}`, {
-      system,
-      guest: hasCapability({ system }, "vm") ? conditions.guest : undefined,
-      workload: "probe",
-      ...fields,
-      options: { ...(fields["options"] as object), ...Object.fromEntries(options) },
-      topology: { preferred: "a", rtt, distance, ...(fields["topology"] as object) },
-    });
-  } catch (error: unknown) {
-    if (!(error instanceof HarnessError)) throw error;
-    const why = error.message
-      .replaceAll(/^(steps\S*\.|topology\.)/gm, "--")
-      .replace("--forMs", "--for");
-    throw new UsageError(`${name}: ${why}`, "See docs/reference/compare.md.");
-  }
 }

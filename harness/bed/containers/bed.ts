@@ -18,8 +18,9 @@ import type { Deployment, Env } from "./deployment.ts";
 import { Containers } from "./engine/containers.ts";
 import { RunProject } from "./engine/project.ts";
 import type { StampedLine } from "./engine/saved-log.ts";
+import { flowsBetween } from "./network/flows.ts";
 import { HolderLinks } from "./network/links.ts";
-import { flowsBetween, HolderNetwork } from "./network/network.ts";
+import { HolderNetwork } from "./network/network.ts";
 
 export interface ContainerSetup {
   readonly deployment: Deployment;

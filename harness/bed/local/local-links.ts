@@ -7,7 +7,8 @@ import { type Delays, type Link, type LinkHost, LinkTable, NO_DELAY } from "../p
 import type { ProxyLink, ProxyLinks } from "../proxy/proxy-links.ts";
 import type { AddressPlan, LinkPlan } from "./address-plan.ts";
 import { proxyNameOf } from "./link-names.ts";
-import { measureRoundTrips, onlyGreets, type ProbeResult, probeLink } from "./link-probe.ts";
+import { onlyGreets, type ProbeResult, probeLink } from "./link-probe.ts";
+import { measureRoundTrips } from "./round-trips.ts";
 
 /** Ten round trips through a proxy take 5 ms. */
 const SILENT_AFTER_MS = 200;

@@ -10,7 +10,7 @@ import { unreachable } from "../../support/errors.ts";
 import type { Operation } from "../operations.ts";
 import { textOfId } from "../values.ts";
 import { counted } from "../wording.ts";
-import { listModel, listValue, registerModel, registerValue } from "./models.ts";
+import { listModel, registerModel } from "./models.ts";
 import {
   type Conflict,
   explainDuplicate,
@@ -18,6 +18,7 @@ import {
   explainRegister,
   explainSearch,
 } from "./reasons.ts";
+import { isPlainlyLinearizable } from "./replay.ts";
 import { search } from "./search.ts";
 import { stringModel } from "./string-model.ts";
 
@@ -196,51 +197,4 @@ function summarize(figures: Omit<LinearizabilityFigures, "check">, failed: numbe
   if (operations === 0)
     return { name, verdict: "unknown", why: "the history has no operations to check" };
   return { name, verdict: "pass", why: `${looked}: every key has a valid order` };
-}
-
-/**
- * A fast path for keys without concurrent operations, which have only one possible order. True if
- * the operations are sequential and consistent. False means the search must decide.
- */
-function isPlainlyLinearizable(operations: readonly Operation[]): boolean {
-  let register: string | null = null;
-  let list: string[] = [];
-  let last = Number.NEGATIVE_INFINITY;
-  for (const operation of operations) {
-    const { f, end, invokedAt, value, expected } = operation;
-    if (end.kind === "fail") continue;
-    if (end.kind === "info" || invokedAt <= last) return false;
-    last = end.at;
-    switch (f) {
-      case "write":
-        register = value;
-        break;
-      case "cas":
-        if (register !== expected) return false;
-        register = value;
-        break;
-      case "append":
-        list.push(value ?? "");
-        break;
-      case "delete":
-        register = null;
-        list = [];
-        break;
-      case "read":
-        if (registerValue(operation) !== register) return false;
-        break;
-      case "list":
-        if (!isSame(listValue(operation), list)) return false;
-        break;
-      case "ping":
-        break;
-      default:
-        return unreachable(f);
-    }
-  }
-  return true;
-}
-
-function isSame(left: readonly string[], right: readonly string[]): boolean {
-  return left.length === right.length && left.every((text, index) => text === right[index]);
 }

@@ -31,20 +31,13 @@ import type { Clocks } from "./clocks.ts";
 import { dataFilesOf } from "./damage.ts";
 import type { Devices } from "./devices/devices.ts";
 import { causeIn, LogTail } from "./logs.ts";
-import {
-  clientPortOf,
-  clientsAt,
-  failoverMsOfAdapter,
-  membersOfAdapter,
-  operationsOfAdapter,
-  servedByOf,
-  startMsOf,
-} from "./members.ts";
+import { clientsAt, membersOfAdapter, operationsOfAdapter } from "./members.ts";
 import { NodeNetwork } from "./network.ts";
 import { adapterError, createNodes, inFolder } from "./nodes.ts";
 import { terminate } from "./process-tree.ts";
 import { pathOf } from "./programs.ts";
 import { roundTripsOf } from "./round-trips.ts";
+import { clientPortOf, failoverMsOfAdapter, servedByOf, startMsOf } from "./settings.ts";
 
 /** Sampling connections delays the clients, so it repeats only during their warm-up. */
 const SAMPLE_EVERY_MS = 100;

@@ -4,7 +4,6 @@ import { type HistoryLine, type Micros, RECORD_SCHEMA } from "../../record/types
 import {
   type Clock,
   type DialOptions,
-  type Ending,
   type Endpoint,
   type SessionDriver,
   type SystemSession,
@@ -17,6 +16,7 @@ import { DRIVER_PACE } from "../../workload/clients/guest-endpoint.ts";
 import { realClock } from "../../workload/real-clock.ts";
 import { createRecorder } from "../../workload/recorder.ts";
 import { READY_MS, RunningLoad } from "../../workload/workload.ts";
+import { StayingReader } from "./deposed.ts";
 import { examine } from "./examine.ts";
 import { type NodeClient, PROBE_PERIOD_MS } from "./protocols/contract.ts";
 import { redacted } from "./redacted.ts";
@@ -253,61 +253,5 @@ export class ExternalClients {
   #endHistory(): void {
     this.load?.close();
     this.#history?.close();
-  }
-}
-
-const READS = ["read", "list"];
-
-/**
- * Keeps a client's reads on a former primary for as long as that node claims the role.
- * Writes follow the new primary, or the harness itself would lose them. A read counts only if the
- * node still reports `primary` after it, since a standby may openly serve stale reads.
- */
-export class StayingReader implements SystemSession {
-  readonly #own: SystemSession;
-  readonly #deposed: () => SystemSession | undefined;
-
-  /** @param deposed an open connection to such a node, if there is one */
-  constructor(own: SystemSession, deposed: () => SystemSession | undefined) {
-    this.#own = own;
-    this.#deposed = deposed;
-  }
-
-  get node(): string | undefined {
-    return this.#own.node;
-  }
-
-  get connectError(): string | undefined {
-    return this.#own.connectError;
-  }
-
-  nodeFor(method: string): string | undefined {
-    return this.#sessionFor(method).node;
-  }
-
-  isOpen(): boolean {
-    return this.#own.isOpen();
-  }
-
-  invoke(method: string, args: readonly unknown[], done: (ending: Ending) => void): void {
-    const session = this.#sessionFor(method);
-    if (session === this.#own) session.invoke(method, args, done);
-    else {
-      session.invoke(method, args, (read) => {
-        if (read.kind !== "ok") return done(read);
-        session.invoke("role", [], (role) => {
-          const error = "NOT_PRIMARY: the node gave up its role during the read";
-          done(role.kind === "ok" && role.value === "primary" ? read : { kind: "fail", error });
-        });
-      });
-    }
-  }
-
-  close(): void {
-    this.#own.close();
-  }
-
-  #sessionFor(method: string): SystemSession {
-    return (READS.includes(method) ? this.#deposed() : undefined) ?? this.#own;
   }
 }

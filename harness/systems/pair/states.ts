@@ -1,10 +1,10 @@
 /** The pair's states that a plan can wait for, according to its hosts' reports. */
 import { ASKED } from "../../check/pair/choices.ts";
-import { isReplicating } from "../../record/dr.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
-import { type ClusterSpec, type HostView, has, type Rig, type RigWith } from "../../rig/rig.ts";
+import { has, type Rig, type RigWith } from "../../rig/rig.ts";
 import type { ConvergeWait, SystemStates, TriggerWait } from "../../rig/states.ts";
 import { eachVm } from "../vm/vm-view.ts";
+import { isPreElected, isUnprotected } from "./pair-state.ts";
 
 /** Time to detect a late bit flip. Under load, all memory is checksummed once a second. */
 const COMPARED_US = 2_000_000;
@@ -131,50 +131,4 @@ function isCopying(event: RunEvent, leastPercent: number): boolean {
   const { state, percent } = event;
   if (state !== "started" && state !== "progress") return false;
   return typeof percent === "number" && percent >= leastPercent;
-}
-
-type Topology = Pick<ClusterSpec, "quorum" | "peerLoss">;
-
-/** The VM is served and the pair is duplex, or pre-elected if it has no quorum service. */
-export function isRedundant(views: readonly HostView[], topology: Topology): boolean {
-  if (topology.quorum === "none" && topology.peerLoss === "preferred") return isPreElected(views);
-  return (
-    views.every(({ alive, derived, right }) => alive && derived === "duplex" && right === "open") &&
-    views.length >= 2 &&
-    isRunning(views)
-  );
-}
-
-/**
- * Redundant and serving without a quorum service: only one host may go standalone. This reads the
- * persisted rights, because the reported state changes before them.
- */
-function isPreElected(views: readonly HostView[]): boolean {
-  const rights = views.map(({ right }) => right);
-  return (
-    views.every(({ alive, derived }) => alive && derived === "pre-elected") &&
-    rights.includes("elected") &&
-    rights.includes("ceded") &&
-    isRunning(views)
-  );
-}
-
-/** The VM runs without a second copy, as its operator chose, and both hosts know it. */
-function isUnprotected(views: readonly HostView[]): boolean {
-  return views.every(({ derived }) => derived === "unprotected") && isRunning(views);
-}
-
-/** The VM, or else every VM, has the redundancy that its operator asked for. */
-export function hasWantedRedundancy(rig: Rig, topology: Topology, vm?: string): boolean {
-  const { vms } = rig.topology;
-  if (vm === undefined && vms !== undefined) {
-    return vms.every((each) => hasWantedRedundancy(rig, topology, each));
-  }
-  if (rig.drStatus !== undefined && !isReplicating(rig.drStatus())) return false;
-  const views = rig.hosts(vm);
-  return isRedundant(views, topology) || isUnprotected(views);
-}
-
-function isRunning(views: readonly HostView[]): boolean {
-  return views.some(({ alive, runs }) => alive && runs);
 }

@@ -4,8 +4,9 @@ import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Pool } from "pg";
-import type { Adapter, AdapterCluster, AdapterNode, NodeClient, Role } from "../adapter/adapter.ts";
+import type { Adapter, AdapterCluster, AdapterNode, Role } from "../adapter/adapter.ts";
 import { clientOf, postgresDialler, postgres as protocol } from "../external/protocols/postgres.ts";
+import { Backlog, NotSent } from "./backlog.ts";
 import { Failover } from "./failover.ts";
 
 const PORT = 7_482;
@@ -120,46 +121,4 @@ function releaseLocks({ dir }: AdapterNode, { hasDevices }: AdapterCluster): voi
   // A node on a device has an IPC namespace of its own, in which the same id means another segment.
   if (segment !== undefined && !hasDevices) spawnSync("ipcrm", ["-m", segment]);
   rmSync(file);
-}
-
-/** Half of `max_connections`. */
-const ABANDONED_MAX = 100;
-
-const WRITES = ["write", "cas", "append", "sql", "transaction"] as const;
-
-type Connections = Pick<Pool, "totalCount">;
-
-export class NotSent extends Error {}
-
-/**
- * A commit that waits for its standby holds a connection even after its client has timed out.
- * Without a limit these fill the server and lock out readers and the failover manager. Cancelling
- * them would not do, because that makes unreplicated commits visible.
- */
-export class Backlog {
-  /** By node: the pools of closed clients. They keep only their busy connections. */
-  readonly #closed = new Map<string, readonly Connections[]>();
-
-  /** The returned client refuses writes while its node has too many abandoned connections. */
-  limit(client: NodeClient, node: string, pool: Connections): NodeClient {
-    const busy = (): readonly Connections[] =>
-      (this.#closed.get(node) ?? []).filter(({ totalCount }) => totalCount > 0);
-    const isFull = (): boolean =>
-      busy().reduce((sum, { totalCount }) => sum + totalCount, 0) >= ABANDONED_MAX;
-    const limited = WRITES.map((name) => [
-      name,
-      (...args: readonly unknown[]): unknown =>
-        isFull()
-          ? Promise.reject(new NotSent("not sent: too many earlier writes are still blocked"))
-          : Reflect.apply(client[name] as () => unknown, client, args),
-    ]);
-    return {
-      ...client,
-      ...(Object.fromEntries(limited) as object),
-      close: () => {
-        this.#closed.set(node, [...busy(), pool]);
-        return client.close();
-      },
-    };
-  }
 }

@@ -12,10 +12,11 @@ import type { NodeClient, Observer, Protocol, Settings } from "../external/proto
 import { PROTOCOLS } from "../external/protocols/registry.ts";
 import type { Servers } from "../external/servers.ts";
 import type { RoleWatch } from "../external/watch.ts";
-import { contentOf } from "./file/secrets.ts";
+import { contentOf } from "./file/sources.ts";
 import { CLIENT_NODES, nodesNamed, type Stack, type StackNode } from "./file/stack.ts";
 import { startAfterJobs } from "./jobs.ts";
-import { type ClientUrl, operationsOfStack, optionsOf } from "./setup/options.ts";
+import { type ClientUrl } from "./setup/client-url.ts";
+import { operationsOfStack, optionsOf } from "./setup/options.ts";
 import { addressesOf, behindPublished } from "./setup/published.ts";
 import { requireNodes } from "./setup/topology.ts";
 

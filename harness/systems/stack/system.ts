@@ -5,7 +5,7 @@ import { type AddressInfo, createServer } from "node:net";
 import { ContainerBed } from "../../bed/containers/bed.ts";
 import { bringUp, notReady } from "../../bed/containers/bring-up.ts";
 import { networkOwner } from "../../bed/containers/deployment.ts";
-import { flowsBetween } from "../../bed/containers/network/network.ts";
+import { flowsBetween } from "../../bed/containers/network/flows.ts";
 import { makeFolder } from "../../record/make-folder.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Address } from "../../rig/connection.ts";

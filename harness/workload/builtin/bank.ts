@@ -1,5 +1,6 @@
 /** Transfers between accounts in SQL transactions. Every read must show the same total. */
-import { bankChecker, transfersChecker } from "../../check/transactions/bank.ts";
+import { bankChecker } from "../../check/transactions/bank.ts";
+import { transfersChecker } from "../../check/transactions/transfers.ts";
 import { type Call, type Isolation, OWN_SCHEMA, type WorkloadDefinition } from "../contract.ts";
 import { randomPause } from "./register.ts";
 

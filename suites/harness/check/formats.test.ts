@@ -1,8 +1,9 @@
 /** A history gets the same verdict in every format, and never passes when it is truncated. */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
-import { checkHistory, isObservation } from "../../../harness/check/history/check-history.ts";
+import { checkHistory } from "../../../harness/check/history/check-history.ts";
 import { parseHistory } from "../../../harness/check/history/formats.ts";
+import { isObservation } from "../../../harness/check/history/hints.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { type Operation, operationsOf } from "../../../harness/check/operations.ts";
 import { drawsFrom } from "./generated-history.ts";

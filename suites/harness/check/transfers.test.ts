@@ -1,6 +1,6 @@
 import t from "tap";
 import type { AnyOperation } from "../../../harness/check/operations.ts";
-import { transfersChecker } from "../../../harness/check/transactions/bank.ts";
+import { transfersChecker } from "../../../harness/check/transactions/transfers.ts";
 import type { Json } from "../../../harness/record/types.ts";
 
 function operation(f: string, value: Json, end: AnyOperation["end"]): AnyOperation {

@@ -16,11 +16,9 @@ import {
 import type { BlockKey } from "../../../harness/systems/pair/invariants/disk-image.ts";
 import {
   intakeHasRight,
-  oneGrant,
-  oneRight,
-  oneRunner,
   promiseCoversLease,
-} from "../../../harness/systems/pair/invariants/rights.ts";
+} from "../../../harness/systems/pair/invariants/intake.ts";
+import { oneGrant, oneRight, oneRunner } from "../../../harness/systems/pair/invariants/rights.ts";
 import { RULES } from "../../../harness/systems/pair/invariants/rules.ts";
 import { sessionTruth } from "../../../harness/systems/pair/invariants/session-truth.ts";
 import type { Right } from "../../../node/core/disk/page.ts";

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { readStack } from "../../../harness/systems/stack/file/stack.ts";
-import { parseClientUrl } from "../../../harness/systems/stack/setup/options.ts";
+import { parseClientUrl } from "../../../harness/systems/stack/setup/client-url.ts";
 import { topologyOf } from "../../../harness/systems/stack/setup/topology.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";

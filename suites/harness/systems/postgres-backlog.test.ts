@@ -1,6 +1,6 @@
 import t from "tap";
 import type { NodeClient } from "../../../harness/systems/adapter/adapter.ts";
-import { Backlog, NotSent } from "../../../harness/systems/postgres/postgres.ts";
+import { Backlog, NotSent } from "../../../harness/systems/postgres/backlog.ts";
 
 await t.test("blocked commits stop further writes to their node until they end", async (t) => {
   const sent: string[] = [];

@@ -4,7 +4,7 @@ import { VOLUME_BLOCKS } from "../../../chaos/plan/choices.ts";
 import { workloadFor } from "../../../chaos/plan/workloads.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import type { ClusterSpec, PairRig, WorkloadSpec } from "../../../harness/rig/rig.ts";
-import { isRedundant } from "../../../harness/systems/pair/states.ts";
+import { isRedundant } from "../../../harness/systems/pair/pair-state.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 export const REFERENCE: ClusterSpec = { ...BASE_SPEC, volumeBlocks: VOLUME_BLOCKS };

@@ -6,9 +6,10 @@ import type { LinkName } from "../../../rig/rig.ts";
 import { noProcess } from "../../../rig/targets.ts";
 import { pause } from "../../process/deadline.ts";
 import { type Deployment, networkOwner } from "../deployment.ts";
+import { flowsOf } from "./flows.ts";
 import { Gateway } from "./gateway.ts";
 import { Holder } from "./holder.ts";
-import { countersIn, OUTSIDE } from "./rules.ts";
+import { OUTSIDE } from "./rules.ts";
 
 const ANSWER_WITHIN_MS = 60_000;
 const RETRY_MS = 50;
@@ -143,45 +144,4 @@ export class HolderNetwork {
       }
     }
   }
-}
-
-/** Of IP and TCP with timestamps. */
-const HEADER_BYTES = 52;
-
-/** Totals since the holders started, for each pair of which the first has called the second. */
-async function flowsOf(holders: readonly Holder[]): Promise<readonly Flow[]> {
-  const ends = await Promise.all(
-    holders.map(async ({ name, calls }) => {
-      const saved = await calls.save();
-      return { name, packets: countersIn(saved), bytes: countersIn(saved, "bytes") };
-    }),
-  );
-  return ends.flatMap((from) =>
-    ends.flatMap((to) => {
-      const of = (unit: "packets" | "bytes"): readonly [calls: number, replies: number] => [
-        (to[unit].get(`call ${from.name}`) ?? 0) + (to[unit].get(`udp ${from.name}`) ?? 0),
-        from[unit].get(`reply ${to.name}`) ?? 0,
-      ];
-      const [[calls, replies], [sent, received]] = [of("packets"), of("bytes")];
-      const connections = to.packets.get(`proxied ${from.name}`) ?? 0;
-      const bytes = sent + received - HEADER_BYTES * (calls + replies);
-      const flow = { from: from.name, to: to.name, connections, calls, replies, bytes };
-      return connections + calls + replies === 0 ? [] : flow;
-    }),
-  );
-}
-
-/** What was added between two readings. */
-export function flowsBetween(before: readonly Flow[], after: readonly Flow[]): readonly Flow[] {
-  return after.map((flow) => {
-    const old = before.find(({ from, to }) => from === flow.from && to === flow.to);
-    if (old === undefined) return flow;
-    return {
-      ...flow,
-      connections: flow.connections - old.connections,
-      calls: flow.calls - old.calls,
-      replies: flow.replies - old.replies,
-      bytes: flow.bytes - old.bytes,
-    };
-  });
 }

@@ -22,19 +22,13 @@ import {
   peerCurrent,
 } from "./copies.ts";
 import { type BlockKey, DiskImage } from "./disk-image.ts";
+import { intakeHasRight, promiseCoversLease } from "./intake.ts";
 import { Ledger } from "./ledger.ts";
 import { LockstepWatch, outputRule } from "./lockstep.ts";
 import { closedLog, LogWatch, silentStandby } from "./log-watch.ts";
 import { MachineChecksums } from "./machine-checksums.ts";
 import { counterMonotone, lineage, singleArbiter, staleNeverBoots } from "./pages.ts";
-import {
-  intakeHasRight,
-  OrphanWatch,
-  oneGrant,
-  oneRight,
-  oneRunner,
-  promiseCoversLease,
-} from "./rights.ts";
+import { OrphanWatch, oneGrant, oneRight, oneRunner } from "./rights.ts";
 import { type RuleName, SPLIT_RULES } from "./rules.ts";
 import { type StaleViews, sessionTruth } from "./session-truth.ts";
 import { type Finding, type PairView, peerIn, rightIn } from "./view.ts";

@@ -5,34 +5,21 @@ import { mounterHere, withSystemFolders } from "../../../bed/process/mount-tools
 import type { RealBedName } from "../../../bed/registry.ts";
 import { nameOf } from "../../../check/events.ts";
 import { fsckCopy } from "../../../check/native/e2fsck.ts";
-import { vmName } from "../../../record/by-vm.ts";
 import type { RunEvent } from "../../../record/types.ts";
 import type { StartContext } from "../../../rig/definition.ts";
-import {
-  type ClusterSpec,
-  createRig,
-  type MachineFaults,
-  type PairRig,
-  type RealRig,
-} from "../../../rig/rig.ts";
-import { requireAlive } from "../../../rig/targets.ts";
+import { type ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { installedVersion } from "../../adapter/programs.ts";
 import { accelerator } from "../../vm/guests/image/qemu.ts";
 import type { NativeProgram } from "../../vm/guests/native/contract.ts";
 import { requireInstalled, START_TIMEOUT_MS } from "../../vm/guests/native/host-file.ts";
 import { configuredGuestOf, wasmOf } from "../../vm/guests/registry.ts";
-import type { Asked } from "../../vm/real/control-client.ts";
 import { withLinkLoops } from "../../vm/real/guest-route.ts";
 import type { Nodes } from "../../vm/real/nodes.ts";
-import { realSystemOf } from "../../vm/real/real-system.ts";
 import { type RealOptions, startNodes } from "../../vm/real/start-nodes.ts";
-import { vmsOf } from "../../vm/vms.ts";
-import { drStatusOf } from "../dr/dr-status.ts";
 import { pairMembersOf } from "../members.ts";
-import { hasWantedRedundancy } from "../states.ts";
 import { pairFileOf } from "./process-files.ts";
-import { REQUEST_DEADLINE_MS, realDisksOf, realHardwareOf } from "./real-hardware.ts";
+import { type RealPairRig, realRigOf } from "./real-rig.ts";
 
 export type LocalOptions = RealOptions & Pick<StartContext, "hostCommand">;
 
@@ -151,57 +138,4 @@ async function untilServing(
     ? `Raise topology.volumeBlocks, or give ${name} less data.`
     : `Its output is in ${log}.${/ within \d/.test(why) ? SLOW_IMAGE : ""}`;
   throw new HarnessError("GUEST_NOT_STARTED", why, { hint });
-}
-
-export type RealPairRig = PairRig & RealRig;
-
-function realRigOf(nodes: Nodes, spec: ClusterSpec, options: RealOptions): RealPairRig {
-  const { bed } = nodes;
-  const ask = (host: string, request: Asked): ReturnType<Nodes["ask"]> => {
-    bed.throwIfBroken();
-    requireAlive(bed, host);
-    return nodes.ask(host, request, REQUEST_DEADLINE_MS);
-  };
-  const pausedMachines = new Set<string>();
-  const machinesOf = (vm: string): MachineFaults => ({
-    async flip(host, at) {
-      const now = bed.now();
-      const answer = await ask(host, { kind: "flip", at, vm });
-      return answer["hasFlipped"] === true ? now : null;
-    },
-    async crash(host) {
-      const now = bed.now();
-      const answer = await ask(host, { kind: "crash-machine", vm });
-      return answer["hasCrashed"] === true ? now : null;
-    },
-    async pause(host) {
-      const now = bed.now();
-      const answer = await ask(host, { kind: "pause-machine", vm });
-      if (answer["isPaused"] === true) pausedMachines.add(`${host}/${vm}`);
-      return now;
-    },
-    async resume(host) {
-      const wasPaused = pausedMachines.delete(`${host}/${vm}`);
-      if (wasPaused && bed.alive(host)) await ask(host, { kind: "resume-machine", vm });
-    },
-    isPaused: (host) => pausedMachines.has(`${host}/${vm}`),
-  });
-  const rig: RealPairRig = createRig(bed, {
-    ...realSystemOf(nodes, { ...options, spec }),
-    ...realDisksOf(nodes),
-    real: bed.real,
-    hardware: realHardwareOf(nodes),
-    machines: machinesOf(vmName(0)),
-    machinesOf,
-    vmLevels: Object.fromEntries(vmsOf(spec).map(({ vm, level }) => [vm, level])),
-    drStatus: spec.dr === undefined ? undefined : () => drStatusOf(bed, nodes.unlogged),
-    isRedundant: (vm) => hasWantedRedundancy(rig, spec, vm),
-    async operator(host, given, vm) {
-      const at = bed.now();
-      const command = given.op === "force-boot" ? { ...given, wallMs: Date.now() } : given;
-      await ask(host, { kind: "operator", command, vm });
-      return at;
-    },
-  } satisfies Partial<RealPairRig>);
-  return rig;
 }

@@ -1,7 +1,7 @@
 /** What a local Dockerfile says about the image that a service builds. */
 import { resolve } from "node:path";
 import type { ServiceConfig } from "../../../bed/containers/deployment.ts";
-import { contentOf } from "./secrets.ts";
+import { contentOf } from "./sources.ts";
 
 export interface Built {
   /** The image at the root of the stage's ancestry. Empty if it is not known. */

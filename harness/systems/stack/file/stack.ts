@@ -1,17 +1,12 @@
 /** A stack: the services of a user's compose file, and the nodes that they become. */
 
-import type {
-  Config,
-  ContainerNode,
-  Deployment,
-  Env,
-  ServiceConfig,
-} from "../../../bed/containers/deployment.ts";
+import type { Config, ContainerNode, Deployment, Env } from "../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../support/errors.ts";
-import { escapeControls, escapeLines } from "../../../support/input/escape.ts";
+import { escapeLines } from "../../../support/input/escape.ts";
 import { hideSecrets } from "../../../support/secrets.ts";
 import { splitSystem } from "../../../support/system-flags.ts";
 import { composePaths, findComposeProgram, readConfig, withOverride } from "./config.ts";
+import { replicasOf, withoutIdle } from "./left-out.ts";
 import { refusalsOf } from "./refusals.ts";
 import { redactorOf } from "./secrets.ts";
 
@@ -142,55 +137,4 @@ export function unknownService({ nodes }: Pick<Stack, "nodes">, name: string): H
   }
   const hint = "A service with a profile exists only if COMPOSE_PROFILES names that profile.";
   return refusal(`there is no service "${name}"`, hint);
-}
-
-function replicasOf({ deploy, scale }: Pick<ServiceConfig, "deploy" | "scale">): number {
-  return deploy?.replicas ?? scale ?? 1;
-}
-
-/**
- * Removes the services that a run does not start: those of `--without`, and those scaled to 0.
- * Of such a service only the build remains, and only if another service needs its image.
- * @throws HarnessError BAD_SCENARIO
- */
-function withoutIdle(config: Config, leftOut: readonly string[]): Config {
-  const all = Object.entries(config.services);
-  const unknown = leftOut.find((name) => !Object.hasOwn(config.services, name));
-  if (unknown !== undefined) {
-    const message = `--without: there is no service "${escapeControls(unknown)}"`;
-    const hint = `Use ${Object.keys(config.services).join(", ")}.`;
-    throw new HarnessError("BAD_SCENARIO", message, { hint });
-  }
-  const running = all.filter(([name, it]) => !leftOut.includes(name) && replicasOf(it) > 0);
-  const idle = all.filter((entry) => !running.includes(entry));
-  for (const [name, service] of running) {
-    const [host] = idle.find(([other]) => hostsOf(service).includes(other)) ?? [];
-    if (host === undefined) continue;
-    const message = `${name} shares the network, processes or volumes of ${host}, which does not run`;
-    throw new HarnessError("BAD_SCENARIO", message, { hint: `Add --without ${name}.` });
-  }
-  const needed = new Map(running);
-  // The loop also visits the bases that it adds.
-  for (const [, user] of needed) {
-    const contexts = Object.values(user.build?.additional_contexts ?? {});
-    for (const [name, { image, build }] of idle) {
-      const isImage = image !== undefined && image === user.image && user.build === undefined;
-      if (build !== undefined && (isImage || contexts.includes(`service:${name}`)))
-        needed.set(name, { ...NOTHING, ...(image && { image }), build, scale: 0 });
-    }
-  }
-  return { ...config, services: Object.fromEntries(needed) };
-}
-
-const NOTHING = {
-  ...{ environment: {}, labels: {}, networks: {}, depends_on: {}, sysctls: {} },
-  ...{ ports: [], expose: [], volumes: [] },
-};
-
-function hostsOf(service: ServiceConfig): readonly string[] {
-  const modes = [service.network_mode, service["pid"], service["ipc"]];
-  return [
-    ...modes.flatMap((it) => /(?<=^service:).*/.exec(String(it)) ?? []),
-    ...(service.volumes_from ?? []).map((it) => it.replace(/:r[ow]$/, "")),
-  ];
 }

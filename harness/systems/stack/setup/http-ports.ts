@@ -1,6 +1,6 @@
 /** Collects the evidence that a service answers HTTP on a port, for the URL that `init` suggests. */
 import { builtFrom } from "../file/dockerfile.ts";
-import { contentOf } from "../file/secrets.ts";
+import { contentOf } from "../file/sources.ts";
 import { nodesNamed, type StackNode } from "../file/stack.ts";
 import { commandOf, imageNameOf, kindOf, wordsIn } from "./kinds.ts";
 

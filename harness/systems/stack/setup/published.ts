@@ -5,7 +5,7 @@
 import type { Address } from "../../../rig/connection.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { nodesNamed, type Stack } from "../file/stack.ts";
-import type { ClientUrl } from "./options.ts";
+import type { ClientUrl } from "./client-url.ts";
 
 const THIS_MACHINE = /^(?:(?:.+\.)?localhost|127\.[\d.]+|0\.0\.0\.0|\[?::1\]?)$/i;
 

@@ -6,7 +6,7 @@ import type { ClusterSpec } from "../../../../rig/rig.ts";
 import { HarnessError } from "../../../../support/errors.ts";
 import { MIB } from "../../../../support/input/text-file.ts";
 import { PROTOCOLS } from "../../../external/protocols/registry.ts";
-import { type ClientUrl, parseClientUrl } from "../../../stack/setup/options.ts";
+import { type ClientUrl, parseClientUrl } from "../../../stack/setup/client-url.ts";
 import type { GuestDefinition } from "../guest.ts";
 import type { NativeProgram } from "../native/contract.ts";
 import { recordedNative } from "../native/definition.ts";

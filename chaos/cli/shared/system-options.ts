@@ -1,0 +1,47 @@
+/** The flags that qualify `--system`, on every command that can load a compose file. */
+
+import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
+import { joinSystem, type SystemParts } from "../../../harness/support/system-flags.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
+
+const COMMANDS = ["run", "sim", "up", "limits", "init", "list", "replay", "shrink"];
+
+/**
+ * The flags that qualify `--system`, on every command that can load a compose file.
+ * Call after adding all commands. Their actions get both flags as part of `system`.
+ */
+export function addSystemOptions(program: Command): void {
+  for (const command of program.commands.filter((it) => COMMANDS.includes(it.name()))) {
+    command
+      .option("--env-file <file>", "compose file: use this in place of .env", more)
+      .option("--without <services>", "compose file: leave these services out", more)
+      .hook("preAction", qualifySystem);
+  }
+}
+
+function more(text: string, earlier: readonly string[] | undefined): readonly string[] {
+  return [...(earlier ?? []), text];
+}
+
+/** @throws UsageError for a flag that the system cannot honour */
+async function qualifySystem(command: CommandUnknownOpts): Promise<void> {
+  const { system, envFile, without } = command.opts() as Partial<SystemParts> & { system?: string };
+  const isQualified = (envFile ?? without) !== undefined;
+  const hasLevel = system !== undefined && command.getOptionValueSource("level") === "cli";
+  if (!isQualified && !hasLevel) return;
+  const { systemOf } = await import("../../../harness/systems/registry.ts");
+  const { level, stack } = systemOf({ system });
+  if (hasLevel && level === 0)
+    throw new UsageError(
+      `${system} does not support --level`,
+      "Only the pair and the pool have levels.",
+    );
+  if (!isQualified) return;
+  if (system === undefined || stack === undefined) {
+    const flag = envFile === undefined ? "--without" : "--env-file";
+    throw new UsageError(`${flag} is for a compose file`, "Add --system ./docker-compose.yml.");
+  }
+  const services = without?.flatMap((list) => list.split(",").map((it) => it.trim()));
+  command.setOptionValue("system", joinSystem({ files: system, envFile, without: services }));
+  for (const name of ["envFile", "without"]) command.setOptionValue(name, undefined);
+}

@@ -1,0 +1,80 @@
+/** Finds where a forced promotion cut the history, from what clients read afterwards. */
+
+import type { Micros } from "../../record/types.ts";
+import type { Operation } from "../operations.ts";
+
+export interface Cut {
+  /** The operations before the cut. Writes that could be on either side are indeterminate. */
+  readonly prefix: readonly Operation[];
+  /** Why no cut explains the reads. Null: one does. */
+  readonly problem: string | null;
+  /** A later read showed that some write was kept or lost. */
+  readonly hasEvidence: boolean;
+}
+
+export interface CutEvidence {
+  /** What the promoted copy and its descendants answered. */
+  readonly later: readonly Operation[];
+  /** When the first delete of each key was invoked. From then on its absence proves nothing. */
+  readonly deletedAt: ReadonlyMap<string, Micros>;
+  /** The system reported that writes acknowledged before this were replicated. */
+  readonly confirmedUntil: Micros;
+}
+
+/** Finds where a forced promotion cut the history, from what clients read afterwards. */
+export const isUpdate = ({ f }: Operation): boolean => f !== "read" && f !== "list" && f !== "ping";
+export const ackedAt = ({ end }: Operation): Micros =>
+  end.kind === "ok" ? end.at : Number.POSITIVE_INFINITY;
+
+/**
+ * In a prefix, everything acknowledged before a kept write began is kept too. Everything that began
+ * after a lost write was acknowledged is lost too.
+ */
+export function findCut(history: readonly Operation[], evidence: CutEvidence): Cut {
+  const { kept, lost } = sortWrites(history, evidence);
+  const lastKept = [...kept].sort((a, b) => b.invokedAt - a.invokedAt)[0];
+  const firstLost = [...lost].sort((a, b) => ackedAt(a) - ackedAt(b))[0];
+  const keptUntil = Math.max(lastKept?.invokedAt ?? 0, evidence.confirmedUntil);
+  const lostFrom = firstLost === undefined ? Number.POSITIVE_INFINITY : ackedAt(firstLost);
+  const prefix = history.flatMap((operation): readonly Operation[] => {
+    if (kept.has(operation) || ackedAt(operation) < keptUntil) return [operation];
+    if (lost.has(operation) || operation.invokedAt > lostFrom || !isUpdate(operation)) return [];
+    return [{ ...operation, end: { kind: "info" } }];
+  });
+  const hasEvidence = kept.size + lost.size > 0;
+  if (firstLost === undefined || lostFrom >= keptUntil)
+    return { prefix, problem: null, hasEvidence };
+  const problem =
+    lastKept !== undefined && lostFrom < lastKept.invokedAt
+      ? `the copy has ${describe(lastKept)} but lacks the earlier ${describe(firstLost)}`
+      : `the copy lacks ${describe(firstLost)}, which the reported lag counted as replicated`;
+  return { prefix, problem, hasEvidence };
+}
+
+const describe = ({ op, key }: Operation): string => `write ${op} to ${JSON.stringify(key)}`;
+
+/** Relies on the workload never writing the same value to a key twice. */
+function sortWrites(
+  history: readonly Operation[],
+  { later, deletedAt }: CutEvidence,
+): { readonly kept: Set<Operation>; readonly lost: Set<Operation> } {
+  const reads = new Map<string, Operation[]>();
+  for (const read of later) {
+    if (isUpdate(read)) continue;
+    if (!reads.has(read.key)) reads.set(read.key, []);
+    reads.get(read.key)?.push(read);
+  }
+  const [kept, lost] = [new Set<Operation>(), new Set<Operation>()];
+  for (const write of history) {
+    if (!isUpdate(write) || write.value === null || write.end.kind !== "ok") continue;
+    for (const { end } of reads.get(write.key) ?? []) {
+      if (end.kind !== "ok") continue;
+      const isRegister = typeof end.value === "string";
+      const mayBeDeleted = end.at >= (deletedAt.get(write.key) ?? Number.POSITIVE_INFINITY);
+      if (isRegister ? end.value === write.value : end.value?.includes(write.value))
+        kept.add(write);
+      else if (!isRegister && !mayBeDeleted) lost.add(write);
+    }
+  }
+  return { kept, lost };
+}

@@ -1,0 +1,82 @@
+/**
+ * Computes how long a quorum grant forbids the other host to accept input. A host ignores a grant
+ * if it cancelled the claim (P10) or restarted. Once it has a session with its peer again, the peer
+ * may serve until they agree on a new generation. The grant applies again if a later claim wins it
+ * or the host uses it after all.
+ */
+
+import { type StoredEvent } from "../../record/events.ts";
+import type { Micros, RunEvent } from "../../record/types.ts";
+import { nameOf, numberField, textField } from "../events.ts";
+
+/** A host's right to run standalone. */
+export interface Right {
+  readonly gen: string;
+  readonly n: number;
+  readonly host: string;
+  readonly at: Micros;
+  /** From here on it forbids nothing; Infinity: for ever. */
+  readonly until: Micros;
+  readonly how: "granted" | "persisted";
+}
+
+/**
+ * Computes how long a quorum grant forbids the other host to accept input. A host ignores a grant
+ * if it cancelled the claim (P10) or restarted. Once it has a session with its peer again, the peer
+ * may serve until they agree on a new generation. The grant applies again if a later claim wins it
+ * or the host uses it after all. In the order of the events.
+ */
+export function grantedRights(events: readonly RunEvent[]): readonly Right[] {
+  return events.flatMap((event): readonly Right[] => {
+    if (nameOf(event.source, "quorum") === null || event.what !== "granted") return [];
+    const right = {
+      gen: textField(event, "gen"),
+      n: numberField(event, "n"),
+      host: textField(event, "holder"),
+      at: event.at,
+      until: Number.POSITIVE_INFINITY,
+      how: "granted",
+    } as const;
+    return spansOf(right, events);
+  });
+}
+
+function spansOf(right: Right, events: readonly RunEvent[]): readonly Right[] {
+  const { host, gen } = right;
+  const own = events.filter(
+    ({ source, what, process }) =>
+      source === `host ${host}` || (source === "harness" && what === "exit" && process === host),
+  );
+  const sentAt = own.findIndex((event) => isClaim(event, "sent") && event.gen === gen);
+  // A host that died while claiming may have logged nothing but its exit.
+  const diedAt = own.findLastIndex(({ what, at }) => what === "exit" && at <= right.at);
+  const afterwards = sentAt >= 0 ? own.slice(sentAt + 1) : diedAt >= 0 ? own.slice(diedAt) : [];
+  const endAt = afterwards.findIndex(
+    (event) => event.what === "exit" || (isClaim(event, "cancelled") && event.gen === gen),
+  );
+  // Receiving a grant is not using it: the disk may fail before it is persisted.
+  const usedAt = afterwards.findIndex((event) => isSolePage(event) && event.gen === gen);
+  if (endAt < 0 || (usedAt >= 0 && usedAt < endAt)) return [right];
+  const later = afterwards.slice(endAt + 1);
+  const met = later.find(({ what, state }) => what === "session" && state === "open");
+  const use = later.find(
+    (event) => (isClaim(event, "granted") || isSolePage(event)) && event.gen === gen,
+  );
+  if (met === undefined) return [right];
+  const first = { ...right, until: met.at };
+  if (use === undefined) return [first];
+  // A grant that no later claim asked for was taken all the same.
+  const isAskedAgain = later.some((event) => isClaim(event, "sent") && event.at <= use.at);
+  return isAskedAgain && use.what === "claim" ? [first, { ...right, at: use.at }] : [right];
+}
+
+function isSolePage(event: RunEvent): event is StoredEvent<"page"> & { right: "sole" } {
+  return event.what === "page" && event.right === "sole";
+}
+
+function isClaim<State extends string>(
+  event: RunEvent,
+  state: State,
+): event is StoredEvent<"claim"> & { state: State } {
+  return event.what === "claim" && event.state === state;
+}

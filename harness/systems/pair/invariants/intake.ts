@@ -1,0 +1,72 @@
+/**
+ * intake-has-right and promise-covers-lease: a host accepts input only with the right to (P2), and
+ * its peer waits out every lease that it granted (P4). Both are recomputed from the durable
+ * metadata page and true time, independently of the host.
+ */
+
+import { unreachable } from "../../../../node/core/invariant.ts";
+import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
+import { type Finding, type HostView, type PairView, peerIn } from "./view.ts";
+
+/**
+ * intake-has-right and promise-covers-lease: a host accepts input only with the right to (P2), and
+ * its peer waits out every lease that it granted (P4). Both are recomputed from the durable
+ * metadata page and true time, independently of the host. Input counts as accepted when its entries
+ * are passed to the machine.
+ */
+export function intakeHasRight(view: PairView, name: string, effect: HostEffect): Finding {
+  if (effect.kind !== "machine-run") return null;
+  const host = view.hosts.find((candidate) => candidate.name === name);
+  // A standby only replays input that the active host accepted.
+  if (host?.peek?.lockstep?.role === "standby") return null;
+  // A redirected VM keeps running, under a lease, while its host's disk is swapped for a blank one.
+  const page = host?.image.page() ?? (host?.isUntrusted === true ? host.peek?.page : null);
+  if (host?.peek === null || host === undefined || page === null || page === undefined) {
+    return `${name} runs its machine without a metadata page`;
+  }
+  const isCurrent = page.copy === "in-sync" || page.copy === "ahead";
+  if (!isCurrent) return `${name} accepts input on a copy that is ${page.copy}`;
+  switch (page.right) {
+    case "sole":
+    case "elected":
+      return null;
+    case "open":
+    case "ceded":
+      return isLeased(host, view.now)
+        ? null
+        : `${name} (${page.right}) accepts input without a lease`;
+    case "none":
+      return `${name} accepts input with no right`;
+    default:
+      return unreachable(page.right);
+  }
+}
+
+function isLeased({ peek, clock }: HostView, now: number): boolean {
+  const until = peek?.leaseUntil ?? null;
+  return until !== null && now < clock.when(until);
+}
+
+/** Tolerance for floating-point error in clock readings, in microseconds. */
+const ROUNDING = 1e-3;
+
+/**
+ * With each lease, the peer promises not to take over. In true time, that promise must last at
+ * least as long as the lease, or both hosts could serve at once.
+ */
+export function promiseCoversLease(view: PairView): Finding {
+  for (const host of view.hosts) {
+    const until = host.peek?.leaseUntil ?? null;
+    if (until === null) continue;
+    const lease = host.clock.when(until);
+    if (view.now >= lease) continue;
+    const peer = peerIn(view, host.name);
+    const promise = peer?.peek?.promiseUntil;
+    if (peer === null || promise === undefined) continue;
+    const end = peer.clock.when(promise);
+    if (end + ROUNDING >= lease) continue;
+    const short = ((lease - end) / 1_000).toFixed(3);
+    return `the lease of ${host.name} outlives the promise of ${peer.name} by ${short} ms`;
+  }
+  return null;
+}

@@ -1,0 +1,80 @@
+/** The files from which Compose takes a stack's text and the values of its variables. */
+
+import { readFileSync, statSync } from "node:fs";
+import { dirname, resolve } from "node:path";
+import { parseEnv } from "node:util";
+import { parseDocument } from "yaml";
+import type { Env } from "../../../bed/containers/deployment.ts";
+
+export interface Given {
+  readonly files: readonly string[];
+  /** From `--env-file`. */
+  readonly envFile: readonly string[];
+}
+
+export type Variable = readonly [name: string, value: string | null | undefined];
+
+export interface Sources {
+  /** The compose files, with those that they include or extend. */
+  readonly text: string;
+  /** Of all env files that Compose may interpolate from. A name may occur several times. */
+  readonly variables: readonly Variable[];
+}
+
+const FILE_BYTES_MAX = 1_048_576;
+
+/** Empty if the file cannot be read. */
+export function contentOf(path: string | undefined): string {
+  try {
+    const stats = statSync(path ?? "");
+    return stats.isFile() && stats.size <= FILE_BYTES_MAX ? readFileSync(path ?? "", "utf8") : "";
+  } catch {
+    return "";
+  }
+}
+
+/**
+ * The files from which Compose takes a stack's text and the values of its variables. It misses a
+ * remote include, and one whose path has a variable.
+ */
+export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
+  const project = dirname(files[0] ?? "");
+  const named = [...envFile, ...(env["COMPOSE_ENV_FILES"]?.split(",") ?? [])];
+  const envFiles = new Set([...named, ".env", resolve(project, ".env")].map((it) => resolve(it)));
+  const texts = new Map<string, string>();
+  const visit = (file: string, folder: string): void => {
+    if (texts.has(file)) return;
+    texts.set(file, contentOf(file));
+    const paths = (value: unknown): readonly string[] =>
+      [value].flat().flatMap((it) => (typeof it === "string" ? resolve(folder, it) : []));
+    const { include, services } = fieldsOf(parsed(texts.get(file) ?? ""));
+    for (const entry of [include ?? []].flat()) {
+      const { path = entry, env_file: own, project_directory: given } = fieldsOf(entry);
+      const [inner = dirname(paths(path)[0] ?? file)] = paths(given);
+      for (const it of [...paths(own), resolve(inner, ".env")]) envFiles.add(it);
+      for (const it of paths(path)) visit(it, inner);
+    }
+    for (const service of Object.values(fieldsOf(services)))
+      for (const it of paths(fieldsOf(fieldsOf(service)["extends"])["file"]))
+        visit(it, dirname(it));
+  };
+  for (const file of files) visit(file, project);
+  // Compose also reads a byte order mark and `NAME: value`.
+  const read = (path: string) =>
+    parseEnv(contentOf(path).replace(/^\ufeff?[ \t]*([\w.-]+)[ \t]*(?:=|: )/gm, "$1="));
+  const variables = [...envFiles].flatMap((path) => Object.entries(read(path)));
+  return { text: [...texts.values()].join("\n"), variables };
+}
+
+function parsed(text: string): unknown {
+  try {
+    return parseDocument(text, { merge: true }).toJS({ maxAliasCount: -1 });
+  } catch {
+    // Compose reports the mistake.
+    return null;
+  }
+}
+
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === "object" ? { ...value } : {};
+}
