@@ -52,8 +52,10 @@ export function describeLoad(load: Load, plannedPeriodMs: number): string {
 function describeOperations({ name, spec, probePeriodMs }: Load): string {
   const { kind, clients, rate } = spec;
   const requests = perSecond(probePeriodMs);
-  if (traitsOf(name).requests?.hasRead()) return `${requests} writes a second`;
-  if (traitsOf(name).replacesProbe) return `${requests} requests a second; no data is checked`;
+  const plural = String(requests) === "1" ? "" : "s";
+  if (traitsOf(name).requests?.hasRead()) return `${requests} write${plural} a second`;
+  if (traitsOf(name).replacesProbe)
+    return `${requests} request${plural} a second; no data is checked`;
   if (rate !== undefined) return `the probe and ${rate} operations a second`;
   return kind === "reference"
     ? `the probe and ${clients} client${clients === 1 ? "" : "s"}`
