@@ -1,9 +1,11 @@
 /** Moves the sites of a running cluster. Link delays follow; the hosts keep their timeouts. */
+
 import * as v from "valibot";
 import { rttOfMiles } from "../../harness/record/fibre.ts";
-import { has, type Topology } from "../../harness/rig/rig.ts";
+import type { Topology } from "../../harness/rig/rig.ts";
 import { assumedDistance, siteOf } from "../../harness/rig/sites.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { vmsOfRig } from "../../harness/systems/vm/vm-view.ts";
 import type { Distance } from "../../reports/console/view.ts";
 import { refusalOf } from "../plan/sites.ts";
 import type { LiveContext } from "./context.ts";
@@ -18,7 +20,7 @@ export function hasTwoSites(topology: Topology): boolean {
 export function distanceNow({ rig, routeFactor, unit }: LiveContext): Distance | null {
   if (!hasTwoSites(rig.topology)) return null;
   const geography = rig.real.geography();
-  const assumedRttMs = has(rig, "vm") ? assumedDistance(geography).peer : null;
+  const assumedRttMs = vmsOfRig(rig).length > 0 ? assumedDistance(geography).peer : null;
   return { rttMs: 2 * geography.linkDelayMs, routeFactor, assumedRttMs, unit };
 }
 

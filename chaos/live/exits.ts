@@ -1,12 +1,14 @@
 /** Processes that have ended without a fault: why they ended, and how they come back. */
+
 import { join } from "node:path";
 import { lastLines } from "../../harness/bed/process/child.ts";
 import { hasDiskFailed, nameOfExit } from "../../harness/bed/process/ready.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import { isEvent } from "../../harness/record/events.ts";
 import type { Micros } from "../../harness/record/types.ts";
-import { has, type RealRig } from "../../harness/rig/rig.ts";
+import type { RealRig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
+import { vmsOfRig } from "../../harness/systems/vm/vm-view.ts";
 import type { FaultView } from "../run/timeline/by-hand.ts";
 import type { LiveContext } from "./context.ts";
 
@@ -49,15 +51,15 @@ export function unplannedExits(rig: RealRig): readonly Exit[] {
       // A process may exit before its last event is delivered.
       const stderr = wasKilled ? "" : lastLines(join(rig.real.runDir, `${process}.stderr`), 1);
       const words = (lastWords.get(process) ?? stderr).slice(0, 300);
-      return { ...exit, why: words === "" ? how : `${how}: ${words}` };
+      // Only the hosts of VMs report a failed disk by their exit status.
+      const isRetried = exit.isRetried && vmsOfRig(rig).length > 0;
+      return { ...exit, isRetried, why: words === "" ? how : `${how}: ${words}` };
     });
 }
 
 /** Starts the processes whose disk failed, once they have been down for a while. */
 export async function retryExited(context: LiveContext): Promise<void> {
   const { rig } = context;
-  // Another program's exit status means something else.
-  if (!has(rig, "vm")) return;
   const isDue = ({ isRetried, at }: Exit): boolean =>
     isRetried && rig.now() - at > RETRY_EVERY_S * 1e6;
   for (const exit of unplannedExits(rig).filter(isDue))

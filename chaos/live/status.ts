@@ -4,7 +4,7 @@ import { eventFold } from "../../harness/record/event-fold.ts";
 import { type HostView, has, type RealRig, type Rig } from "../../harness/rig/rig.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
 import type { Capacity } from "../../harness/rig/system.ts";
-import { onVm, vmsInTopology } from "../../harness/systems/vm/vm-view.ts";
+import { onVm, vmsOfRig } from "../../harness/systems/vm/vm-view.ts";
 import { type ComponentHealth, HINTS } from "../../node/core/pair/contract/health.ts";
 import { stateName } from "../../reports/trace/columns.ts";
 import { alertsOf } from "./alerts/alerts.ts";
@@ -53,7 +53,7 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     name,
     level: levelOf(vmName(0)),
     vm: rig.serviceName ?? vmName(0),
-    vms: (has(rig, "vm") ? vmsInTopology(topology) : []).map((vm) =>
+    vms: vmsOfRig(rig).map((vm) =>
       vmStatusOf(onVm(rig, vm), { vm, level: levelOf(vm), pool, dataDir: context.dataDir }),
     ),
     proxy: rig.proxy,

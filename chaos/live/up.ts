@@ -10,7 +10,7 @@ import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder } from "../../harness/record/run-folder.ts";
 import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
 import { HarnessError, messageOf } from "../../harness/support/errors.ts";
-import { hasCapability, levelOf, startSystem, systemOf } from "../../harness/systems/registry.ts";
+import { levelOf, startSystem, systemOf } from "../../harness/systems/registry.ts";
 import { configuredGuestOf } from "../../harness/systems/vm/guests/registry.ts";
 import {
   lockDataFolder,
@@ -183,7 +183,7 @@ async function runCluster(
       name,
       folder,
       level: levelOf(spec),
-      planRestart: controller || !hasCapability(spec, "vm") ? undefined : planRestart,
+      planRestart: controller || systemOf(spec).vms === undefined ? undefined : planRestart,
       dataDir: controller ? undefined : dataDir,
       known: faultsOf(spec),
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),

@@ -9,7 +9,7 @@ import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { MIB } from "../../harness/support/input/text-file.ts";
 import { isModulePath } from "../../harness/support/user-module.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
-import { hasCapability, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
+import { hostedGuestOf, operationsOfSystem, systemOf } from "../../harness/systems/registry.ts";
 import { configuredGuestOf, guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { operationsOfClient } from "../../harness/workload/clients/guest-endpoint.ts";
 import { hasOwnOperations } from "../../harness/workload/clients/own-operations.ts";
@@ -189,7 +189,7 @@ function problemOfBed(name: string, { bed }: Plan): Problem {
 
 function problemOfPlan(name: string, { topology, checks, workload: { spec } }: Plan): Problem {
   const { idleClients = 0, clients } = spec;
-  if (idleClients > 0 && (traitsOf(name).replacesProbe || !hasCapability(topology, "vm")))
+  if (idleClients > 0 && (traitsOf(name).replacesProbe || hostedGuestOf(topology) === undefined))
     return ["can have idle clients only on a VM's own connections", "Leave clients.idle out."];
   if (idleClients > 0 && clients + idleClients > CONNECTIONS_MAX)
     return [`has more than ${CONNECTIONS_MAX} connections`, "Lower clients.count or clients.idle."];

@@ -6,7 +6,7 @@ import type { SystemDefinition } from "../../harness/rig/definition.ts";
 import { CAPABILITIES, type Capability, type ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
-import { hasCapability, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
+import { hostedGuestOf, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import {
   type GuestChoice,
   guestOf,
@@ -73,7 +73,7 @@ export function parseSystem({ system, options = {}, guest }: SystemChoice): Syst
  */
 export function parseGuest({ system, guest }: SystemChoice): GuestChoice {
   if (guest === undefined) return {};
-  if (!hasCapability({ system }, "vm")) {
+  if (hostedGuestOf({ system }) === undefined) {
     const message = `${systemOf({ system }).name} has no VM, so it cannot run the guest ${guest}`;
     throw new HarnessError("BAD_SCENARIO", message, { hint: "Give only one of system and guest." });
   }

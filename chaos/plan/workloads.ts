@@ -1,6 +1,6 @@
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
-import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
+import { hostedGuestOf, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import { workloadOf } from "../../harness/workload/registry.ts";
@@ -68,7 +68,7 @@ interface Target {
 
 /** Other servers and native guests have caches, pools and timers that need the full times. */
 function isRealWasm(of: Target): boolean {
-  return !isSimulated(of.bed) && hasCapability(of, "vm") && guestOf(of).wasm !== undefined;
+  return !isSimulated(of.bed) && hostedGuestOf(of)?.wasm !== undefined;
 }
 
 /** Null if the workload's phases always last their full time. */
@@ -132,7 +132,7 @@ export function workloadFor(
   const isSeldom = of.swarm && isSimulated(of.bed);
   if (traits.probePeriodMs !== undefined)
     return { spec, afterServiceMs, probePeriodMs: traits.probePeriodMs };
-  if (of.swarm && !hasCapability(of, "vm"))
+  if (of.swarm && systemOf(of).servers !== undefined)
     return { spec, afterServiceMs, probePeriodMs: SERVER_SWARM_PROBE };
   return {
     spec,

@@ -1,7 +1,9 @@
 /**
- * Verdicts, summaries, sweeps and a cluster's status store level 0 for a system that runs no
- * Faultline VM. Code that has the system or its rig asks for the capability `vm` instead.
+ * The protection level in a verdict, summary, sweep or cluster status. These formats store 0 for a
+ * system that has no levels, such as etcd or a compose file.
+ *
+ * @returns null for such a system
  */
-export function isExternal(stored: { readonly level: number | null }): boolean {
-  return stored.level === 0;
+export function protectionLevelOf(stored: { readonly level: number | null }): number | null {
+  return stored.level === 0 ? null : stored.level;
 }

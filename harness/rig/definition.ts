@@ -86,6 +86,8 @@ export interface Timing {
 
 /** The part of a system whose hosts run guests in VMs: the pair and the pool. */
 export interface VmHosting {
+  /** How long a host may be silent before its VMs move. */
+  failureTimeoutMs(spec: ClusterSpec): number;
   /** Checks each VM's part of the record, before the shared checks read it. */
   check?(record: VmRecord): VmFindings;
   readonly states?: SystemStates;

@@ -27,7 +27,7 @@ import { redisSentinel } from "./redis-sentinel.ts";
 import { defineStack, recordedStack } from "./stack/definition.ts";
 import { composePaths, isComposeFile } from "./stack/file/config.ts";
 import { readStack } from "./stack/file/stack.ts";
-import { requireGuestBed, requireGuestLoaded } from "./vm/guests/registry.ts";
+import { guestOf, requireGuestBed, requireGuestLoaded } from "./vm/guests/registry.ts";
 
 export const SYSTEMS: readonly SystemDefinition[] = [
   pair,
@@ -69,6 +69,13 @@ export async function loadSystem(
 
 export function hasCapability(choice: Pick<ClusterSpec, "system">, need: Capability): boolean {
   return systemOf(choice).capabilities.includes(need);
+}
+
+/** The guest that the system's VMs run. Undefined for a system that hosts no VMs. */
+export function hostedGuestOf(
+  choice: Parameters<typeof guestOf>[0] & Pick<ClusterSpec, "system">,
+): ReturnType<typeof guestOf> | undefined {
+  return systemOf(choice).vms === undefined ? undefined : guestOf(choice);
 }
 
 /** @throws UsageError for a shorthand flag that the chosen system does not have */

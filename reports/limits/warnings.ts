@@ -1,5 +1,5 @@
 /** What a reader must know before trusting the answer of a sweep. */
-import { isExternal } from "../../harness/record/level.ts";
+import { protectionLevelOf } from "../../harness/record/level.ts";
 import { INITIAL_WINDOW, SEGMENT_BYTES } from "../../harness/record/tcp.ts";
 import { describeDistance } from "./answer.ts";
 import { type Curve, canSamplesHelp, crossesLink, type Findings, type Point } from "./curves.ts";
@@ -51,7 +51,7 @@ function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly 
   if (incomplete !== null) warnings.push(`${where}: ${incomplete}.`);
   if (falseFailovers > 0) {
     warnings.push(
-      `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer ${isExternal({ level }) ? "timeout in --option" : "--failure-timeout"}.`,
+      `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer ${protectionLevelOf({ level }) === null ? "timeout in --option" : "--failure-timeout"}.`,
     );
   }
   if (requestMs !== undefined && requestMs.failed > 0) {

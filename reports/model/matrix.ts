@@ -2,7 +2,7 @@
 
 import { type Summary, summarize } from "../../harness/check/stats.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
-import { isExternal } from "../../harness/record/level.ts";
+import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import { figuresOf } from "./figures.ts";
 import { groupBy } from "./lists.ts";
@@ -31,7 +31,7 @@ export interface Matrix {
  */
 export function matrixOf(runs: readonly VerdictDocument[]): Matrix {
   const columnOf = ({ level, bed, system }: VerdictDocument): string =>
-    `${isExternal({ level }) ? system?.name : `Level ${level}`} (${bed})`;
+    `${protectionLevelOf({ level }) === null ? system?.name : `Level ${level}`} (${bed})`;
   const columns = [...new Set(runs.map(columnOf))].sort();
   const groups = groupBy(runs, ({ scenario }) => scenario.replace(/^level\d\//, ""));
   const rows = [...groups].map(([name, group]) => ({

@@ -1,7 +1,7 @@
 /** A verdict in words. The terminal and the HTML report both render this, so they agree. */
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { usesServices } from "../../harness/record/beds.ts";
-import { isExternal } from "../../harness/record/level.ts";
+import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
@@ -94,7 +94,8 @@ export function summaryView(document: VerdictDocument): SummaryView {
 }
 
 function subjectOf({ level, system }: VerdictDocument): string {
-  if (isExternal({ level })) return `${system?.name} ${system?.version ?? ""}`.trim();
+  if (protectionLevelOf({ level }) === null)
+    return `${system?.name} ${system?.version ?? ""}`.trim();
   const guest = level > 1 && system?.version !== undefined ? `, ${system.version}` : "";
   return `level ${level}${guest}`;
 }
@@ -111,7 +112,7 @@ export function notJudgedOf(document: VerdictDocument): NonNullable<VerdictDocum
 }
 
 function differences(document: VerdictDocument): readonly Fact[] {
-  if (isExternal(document)) return hasCopies(document) ? [copies(document)] : [];
+  if (protectionLevelOf(document) === null) return hasCopies(document) ? [copies(document)] : [];
   return document.level < 2 ? [] : [divergence(document)];
 }
 

@@ -2,7 +2,7 @@
 
 import type { Summary } from "../../harness/check/stats.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
-import { isExternal } from "../../harness/record/level.ts";
+import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { BatchSummary, Timings } from "../model/batch.ts";
 import { clipped } from "../model/format.ts";
 import { stageKeys, stageLabel } from "../model/stages.ts";
@@ -38,7 +38,7 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
     ...remark(summary.unavailableByDesign, "unavailable by design for some time"),
     ...remark(summary.violatedAsExpected, "with a check that was violated as expected"),
     `  lost acknowledged writes: ${total(summary.lost, judged.lost)}`,
-    ...(isExternal(summary)
+    ...(protectionLevelOf(summary) === null
       ? [`  diverged keys or digests: ${total(summary.silentBlocks, judged.silentBlocks)}`]
       : [`  undetected block mismatches: ${total(summary.silentBlocks, judged.silentBlocks)}`]),
     `  proxy ${summary.proxy}, commit ${summary.commit}`,

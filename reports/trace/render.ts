@@ -1,5 +1,5 @@
 /** Renders a trace as a fixed-column table with one line per event. */
-import { isExternal } from "../../harness/record/level.ts";
+import { protectionLevelOf } from "../../harness/record/level.ts";
 import { type Paint, painter, type Screen, wrap } from "../support/screen.ts";
 import { HOST_STATES, type HostState, hasPointerColumns, type PointerCell } from "./columns.ts";
 import { BLOCK_LIMITS } from "./filter.ts";
@@ -151,7 +151,7 @@ function headLines(head: Head, { record, vm, vms }: Trace, pen: Pen): readonly s
   const known = [
     seed === null ? [] : `seed ${seed}`,
     bed === null ? [] : `bed ${bed}`,
-    level === null || isExternal({ level }) ? [] : `level ${level}`,
+    protectionLevelOf({ level }) === null ? [] : `level ${level}`,
   ].flat();
   const columns = vms.length > 1 ? [["VM", `${vm}; there are ${vms.join(", ")}`] as const] : [];
   return [

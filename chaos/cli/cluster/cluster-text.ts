@@ -1,6 +1,6 @@
 /** Renders a live cluster's status and usage hints. */
 import type { DrStatus } from "../../../harness/record/dr.ts";
-import { isExternal } from "../../../harness/record/level.ts";
+import { protectionLevelOf } from "../../../harness/record/level.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
 import { clientCommandOf, type GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
@@ -51,15 +51,15 @@ export function renderCluster(status: ClusterStatus, about: Banner, screen: Scre
     ],
   ] as const;
   const command = (words: string): string => commandAt(words, place);
+  const hasVms = protectionLevelOf({ level }) !== null;
   // The services of a compose file may have no primary.
-  const victim =
-    isExternal({ level }) && !hosts.some(({ runs }) => runs) ? hosts[0]?.host : "active";
+  const victim = !hasVms && !hosts.some(({ runs }) => runs) ? hosts[0]?.host : "active";
   const silence = `after ${failureTimeoutMs} ms of silence; --failure-timeout sets it`;
   const rows: readonly (readonly [string, string])[] = [
     ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
-    ...(isExternal({ level })
-      ? clients.map((it) => [`node ${it.site}`, `${it.address}:${it.port}`] as const)
-      : vmRows),
+    ...(hasVms
+      ? vmRows
+      : clients.map((it) => [`node ${it.site}`, `${it.address}:${it.port}`] as const)),
     ...(failureTimeoutMs === undefined ? [] : [["failover", silence] as const]),
     ["break it", command(`fault kill-host --on ${victim}`)],
     ["", command("fault list")],
@@ -70,7 +70,7 @@ export function renderCluster(status: ClusterStatus, about: Banner, screen: Scre
     ["files", runDir],
   ];
   const paint = painter(screen);
-  const head = `cluster ${name} is up: ${members}, ${isExternal({ level }) ? status.vm : `level ${level}`}, through ${proxy}`;
+  const head = `cluster ${name} is up: ${members}, ${hasVms ? `level ${level}` : status.vm}, through ${proxy}`;
   const width = Math.max(LABEL_WIDTH, ...rows.map(([label]) => label.length + 2));
   const lines = rows.map(([label, text]) => `  ${paint("dim", label.padEnd(width))}${text}`);
   return `${wrap(head, screen.width).join("\n")}\n\n${lines.join("\n")}\n\n`;
@@ -165,7 +165,7 @@ export function statusLines(
   });
   const time = `${(status.now / 1_000_000).toFixed(0)} s`;
   const head = clip(
-    `cluster ${status.name}, ${isExternal(status) ? status.vm : whatRuns(status)}, up for ${time}, ${status.proxy}`,
+    `cluster ${status.name}, ${protectionLevelOf(status) === null ? status.vm : whatRuns(status)}, up for ${time}, ${status.proxy}`,
   );
   const hasTable = vms.length > 1 || vms.some(({ resyncPercent }) => resyncPercent !== null);
   const table = hasTable ? vmTable(vms, paint) : [];
@@ -198,7 +198,7 @@ function stateOf({ host, alive, derived }: HostView, status: ClusterStatus): str
 }
 
 function runsVm({ host, alive, runs }: HostView, status: ClusterStatus): boolean {
-  const hasOneVm = status.pool === undefined && !isExternal(status);
+  const hasOneVm = status.pool === undefined && protectionLevelOf(status) !== null;
   return hasOneVm && runs && outageOf(host, alive, status) === null;
 }
 

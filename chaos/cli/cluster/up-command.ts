@@ -2,19 +2,13 @@
 
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import {
-  expandSystemFlags,
-  hasCapability,
-  loadSystem,
-  systemOf,
-} from "../../../harness/systems/registry.ts";
+import { expandSystemFlags, loadSystem, systemOf } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { withCommandsAt } from "../../live/commands.ts";
 import { startConsole } from "../../live/console/console.ts";
 import { probeClientOf } from "../../live/console/latency-probe.ts";
-import { failureTimeoutOf } from "../../live/patience.ts";
 import { type UpOptions, withCluster } from "../../live/up.ts";
 import { requireHostsOf } from "../../plan/load.ts";
 import { progressTo } from "../shared/progress.ts";
@@ -30,7 +24,7 @@ export async function upCommand(
   const given = expandSystemFlags(typed);
   const port = given.console === true ? 0 : given.console;
   const system = given.system === undefined ? undefined : await loadSystem(given.system, shell.cwd);
-  if (system !== undefined && hasCapability({ system }, "vm")) {
+  if (system !== undefined && systemOf({ system }).servers === undefined) {
     throw new UsageError(
       "up --system is for adapters",
       "Use --level 1 for a pool, and 2 or 3 for a pair.",
@@ -69,7 +63,7 @@ export async function upCommand(
         );
     }
     const runDir = shortPath(status.runDir, shell.cwd);
-    const failureTimeoutMs = hasCapability(spec, "vm") ? failureTimeoutOf(spec) : undefined;
+    const failureTimeoutMs = systemOf(spec).vms?.failureTimeoutMs(spec);
     const banner = {
       ...options,
       guest: service.guest,

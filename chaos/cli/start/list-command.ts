@@ -1,6 +1,6 @@
 /** `faultline list`: what can be run, broken and checked. */
 import { CHECKERS } from "../../../harness/check/registry.ts";
-import { isExternal } from "../../../harness/record/level.ts";
+import { protectionLevelOf } from "../../../harness/record/level.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { loadSystem, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
@@ -96,7 +96,9 @@ function stackSections(catalogue: Catalogue): Sections {
 
 function scenarioRow({ name, title, level, beds }: Catalogue["scenarios"][number]): Row {
   const isLevelPlain =
-    isExternal({ level }) || name.includes(`level${level}`) || name.startsWith("any/");
+    protectionLevelOf({ level }) === null ||
+    name.includes(`level${level}`) ||
+    name.startsWith("any/");
   const notes = [
     ...(isLevelPlain ? [] : [`Level ${level}`]),
     ...(beds.length === 1 ? [`${beds[0]} only`] : []),

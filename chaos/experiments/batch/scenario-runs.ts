@@ -14,7 +14,7 @@ import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-l
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
-import { bedFor, hasCapability, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
+import { bedFor, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { applyGates, applyToRandomPlan, onGuest, onSystem } from "../../plan/apply-settings.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
@@ -143,7 +143,7 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
   const system = SYSTEMS.find(
     (it) => name === `swarm/${it.name}` && it.random?.scenario !== undefined,
   );
-  if (system !== undefined || (profile !== null && hasCapability(choice, "vm")))
+  if (system !== undefined || (profile !== null && systemOf(choice).servers === undefined))
     return builtInProfile(asked, system);
   const scenario =
     profile === null ? scenarioFor(name, choice, cwd) : randomScenarioFor(profile, choice, 1);

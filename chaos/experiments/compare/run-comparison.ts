@@ -102,7 +102,7 @@ function resultOf(
   const { topology } = planRun(scenario, { seed, bed });
   const system = systemOf(topology);
   const facts = outcomes.find(({ verdict }) => verdict.broken === null)?.verdict.system;
-  const isOwn = system.capabilities.includes("vm");
+  const isOwn = system.servers === undefined;
   return {
     name,
     hasOwnFault: !scenario.steps.some((step) => "fault" in step && step.fault === fault),

@@ -5,7 +5,7 @@ import { makeFolder } from "../../../harness/record/make-folder.ts";
 import type { ClusterSpec, DiskSource } from "../../../harness/rig/rig.ts";
 import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
 import { systemWords } from "../../../harness/support/system-flags.ts";
-import { hasCapability } from "../../../harness/systems/registry.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import { AXES, flagOf, type SweepFlags } from "./flags.ts";
 
 /** The start of a point's replay command. Its plan cannot express the experiment. */
@@ -29,7 +29,7 @@ const ZEROS = Buffer.alloc(CHUNK);
 export function pointReplay(typed: SweepFlags, spec: ClusterSpec): string {
   const { option = {}, workloadOption = {}, system, ...rest } = typed;
   const words = ["--rtt", `${spec.dr ?? 2 * spec.linkDelayMs}ms`];
-  if (hasCapability(spec, "vm")) words.push("--level", String(spec.level));
+  if (systemOf(spec).vms !== undefined) words.push("--level", String(spec.level));
   if (spec.dr !== undefined) words.push("--with-dr");
   if (system !== undefined) words.push(...systemWords(system));
   for (const entry of Object.entries(option)) words.push("--option", entry.join("="));

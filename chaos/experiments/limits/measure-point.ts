@@ -2,7 +2,7 @@
 import { median } from "simple-statistics";
 import { isEmbeddedProxy } from "../../../harness/bed/proxy/toxics.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
-import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
+import { hostedGuestOf, systemOf } from "../../../harness/systems/registry.ts";
 import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
 import { applyFlushTimes, impaired } from "./conditions.ts";
@@ -26,7 +26,7 @@ const THROUGHPUT = { inFlight: 32, rounds: 20, lossyRounds: 100, minMs: 1_000 } 
 export function emptyPoint(experiment: Experiment): Measurement {
   const spec = experiment.session.plan.topology;
   return {
-    level: hasCapability(spec, "vm") ? spec.level : 0,
+    level: hostedGuestOf(spec) === undefined ? 0 : spec.level,
     setRttMs: spec.dr ?? 2 * spec.linkDelayMs,
     rttBeforeMs: 0,
     rttAfterMs: 0,

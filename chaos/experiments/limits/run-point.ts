@@ -7,7 +7,7 @@ import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { openHistory } from "../../../harness/record/writer.ts";
 import { type ClusterSpec, has, type SiteName } from "../../../harness/rig/rig.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
-import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
+import { hostedGuestOf, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { DR_WRITES_PER_SECOND, type Measurement } from "../../../reports/limits/sweep.ts";
 import type { BedName } from "../../plan/choices.ts";
@@ -80,11 +80,7 @@ export async function runPoint(
     throw error;
   }
   const bed = { ...started, rig: session.rig };
-  const load = new Load(
-    bed,
-    job.valueBytes,
-    hasCapability(job.spec, "vm") && guestOf(job.spec) === guestOf({}),
-  );
+  const load = new Load(bed, job.valueBytes, hostedGuestOf(job.spec) === guestOf({}));
   const onStep = bed.isRealTime ? (context.onStep ?? context.onProgress) : undefined;
   const experiment = { ...job, session, bed, load, onStep, samplingEndsAt };
   const measurement = emptyPoint(experiment);
@@ -149,7 +145,7 @@ export function planOfPoint(
  * number.
  */
 function shortestPeriodMs(spec: ClusterSpec): number {
-  const isPipelined = hasCapability(spec, "vm") && guestOf(spec).wasm !== undefined;
+  const isPipelined = hostedGuestOf(spec)?.wasm !== undefined;
   return isPipelined ? 0 : Math.ceil((2 * spec.linkDelayMs) / 10);
 }
 

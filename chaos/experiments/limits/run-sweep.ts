@@ -5,7 +5,7 @@ import { setImmediate } from "node:timers/promises";
 import { isSimulated, usesContainers } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
 import { brokenRequirement, meets } from "../../../reports/limits/limit.ts";
 import { samplesNeeded } from "../../../reports/limits/objective.ts";
@@ -62,7 +62,7 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
     objectives: method.objectives.map(({ text }) => text),
     rttsMs: sites.map(({ linkDelayMs }) => 2 * linkDelayMs),
     measurements: [],
-    ...(hasCapability(system, "vm") ? {} : await describeSystem(run)),
+    ...(systemOf(system).vms !== undefined ? {} : await describeSystem(run)),
     isCutShort: true,
   };
   try {

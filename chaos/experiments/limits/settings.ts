@@ -149,9 +149,8 @@ function methodOf(
   const isAdaptive = flags.samples === undefined;
   const link = impairmentOf(flags);
   // A VM's links keep their connections, and its clients are at its site.
-  const impairment = hasCapability(flags, "vm")
-    ? link
-    : { ...NO_DELAY, ...link, hasHandshake: true };
+  const impairment =
+    systemOf(flags).vms !== undefined ? link : { ...NO_DELAY, ...link, hasHandshake: true };
   const valueBytes =
     flags.valueBytes === undefined ? undefined : read("valueBytes", flags.valueBytes);
   if (valueBytes !== undefined && traitsOf(workload?.name).replacesProbe)
@@ -172,7 +171,7 @@ function descriptionOf(
   const request = flags.request ?? flags.workload;
   const hasLoss = (impairment?.lossPercent ?? 0) > 0;
   const timeoutMs = readDuration(flags.failureTimeout ?? "0") ?? 0;
-  const isHasty = hasLoss && hasCapability(flags, "vm") && timeoutMs <= 2 * RTO_MIN_MS;
+  const isHasty = hasLoss && systemOf(flags).vms !== undefined && timeoutMs <= 2 * RTO_MIN_MS;
   const shown = ["ping", "rate", "bootMs", ...LINK_FLAGS, ...SITE_FLAGS] as const;
   const url = workload !== undefined && isUrl(workload.name) ? new URL(workload.name) : null;
   const given = flags.rtt === undefined ? "distance" : "rtt";
@@ -192,7 +191,7 @@ function descriptionOf(
       : { isExternal: true }),
     bootMs: Math.round(read("bootMs", flags.bootMs ?? "0")),
     isImpaired: hasLoss || (impairment?.jitterMs ?? 0) + (impairment?.spikes?.length ?? 0) > 0,
-    ...(hasCapability(flags, "vm") && {
+    ...(systemOf(flags).vms !== undefined && {
       guest: { name: guestOf(flags).name, isNative: guestOf(flags).program !== undefined },
     }),
     ...(method.flush && { flushes: summaryOf(method.flush) }),
@@ -282,13 +281,12 @@ function withTimeoutOption(flags: SweepFlags): SweepFlags {
 
 function systemFrom(flags: SweepFlags): SystemChoice {
   const choice = parseSystem({ system: flags.system, options: flags.option, guest: flags.guest });
-  const { name, capabilities } = systemOf(choice);
+  const { name, vms } = systemOf(choice);
   if (capabilities.includes("pair")) return choice;
   const example = "--system postgres --option promoteAfterMs=500";
   // Any distance needs two sites.
   systemOf(choice).stack?.validateRun?.({ ...choice, seed: 0, linkDelayMs: 1 }, { targets: [] });
-  if (capabilities.includes("vm"))
-    throw badFlag(`${name} has one site, so no distance to sweep`, example);
+  if (vms !== undefined) throw badFlag(`${name} has one site, so no distance to sweep`, example);
   const surplus = (["level", "bootMs", "flush", "dataSize", ...SITE_FLAGS] as const).find(
     (flag) => flag !== "quorumRtt" && flags[flag] !== undefined,
   );

@@ -1,7 +1,7 @@
 /** What needs an operator's attention, with its cause and the next command. Most urgent first. */
 import { serviceOf } from "../../../harness/bed/compose/layout.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
-import { has, type RealRig } from "../../../harness/rig/rig.ts";
+import type { RealRig } from "../../../harness/rig/rig.ts";
 import { STALE_LAG_MS } from "../../../node/core/dr/site.ts";
 import type { ClusterAlert, ClusterStatus, HostHealth, VmStatus } from "../control/control.ts";
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
@@ -39,10 +39,9 @@ function startCommand({ process, wasKilled }: Exit, rig: RealRig): string {
 function exitAlert(exit: Exit, rig: RealRig): ClusterAlert {
   const { process, why, isRetried } = exit;
   const repair = why.includes("ENOSPC") ? "Its disk is full: free some space" : "Repair its disk";
-  const hint =
-    isRetried && has(rig, "vm")
-      ? `${repair}. It is started again every ${RETRY_EVERY_S} s.`
-      : `Read \`faultline logs ${process}\`, and start it with ${startCommand(exit, rig)}.`;
+  const hint = isRetried
+    ? `${repair}. It is started again every ${RETRY_EVERY_S} s.`
+    : `Read \`faultline logs ${process}\`, and start it with ${startCommand(exit, rig)}.`;
   return { code: "process-down", details: [`${process} ended with ${why}`], hint };
 }
 

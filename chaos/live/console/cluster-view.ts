@@ -1,8 +1,10 @@
 /** Turns a live cluster's status into what the console shows. */
+
 import { percentile } from "../../../harness/check/stats.ts";
 import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";
-import { has, type RealRig } from "../../../harness/rig/rig.ts";
+import type { RealRig } from "../../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../../harness/rig/sites.ts";
+import { vmsOfRig } from "../../../harness/systems/vm/vm-view.ts";
 import type {
   Action,
   Alert,
@@ -39,7 +41,7 @@ export function clusterView(
   const past = status.alerts?.filter(({ isPast }) => isPast) ?? [];
   const request = faults.some(isActive) ? { op: "heal", id: null } : null;
   const { rig } = context;
-  const hasVms = has(rig, "vm");
+  const hasVms = vmsOfRig(rig).length > 0;
   const hasProblem = alerts.length > past.length || links.some(({ isDown }) => isDown);
   return {
     name,

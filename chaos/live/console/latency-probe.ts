@@ -3,16 +3,12 @@
  * writes again. If the reply is overdue it writes anyway, slowly and to another key: one hung
  * request must not hide a recovery, and writes to one row would queue for its lock.
  */
+
 import type { Endpoint, SystemSession } from "../../../harness/rig/connection.ts";
-import {
-  type ClusterSpec,
-  has,
-  type RealRig,
-  type Rig,
-  type SiteName,
-} from "../../../harness/rig/rig.ts";
+import type { ClusterSpec, RealRig, Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import { operationsOfSystem } from "../../../harness/systems/registry.ts";
+import { vmsOfRig } from "../../../harness/systems/vm/vm-view.ts";
 import { DRIVER_PACE } from "../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../harness/workload/clients/http.ts";
 import { startTimetable } from "../../../harness/workload/loops.ts";
@@ -39,7 +35,7 @@ export function probesFor(
   rig: RealRig,
   client: ProbeClient | undefined,
 ): LatencyProbe[] {
-  if (!has(rig, "vm")) {
+  if (vmsOfRig(rig).length === 0) {
     if (client === undefined) return [];
     const hasSites = hasTwoSites(rig.topology) && rig.topology.clientLinks !== undefined;
     return (hasSites ? (["a", "b"] as const) : (["a"] as const)).map((site) => {

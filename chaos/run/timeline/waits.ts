@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { isAnnouncement } from "../../../harness/check/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
-import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
+import { hostedGuestOf, systemOf } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { PlanStep } from "../../plan/steps.ts";
 import { isServed } from "./converge.ts";
@@ -48,7 +48,8 @@ export function createCondition(when: When, context: WaitContext): () => boolean
     case "recovering":
       // Only a server's restart is the start of its recovery. A host first has to boot the guest.
       return saw(
-        ({ what }) => what === (hasCapability(topology, "vm") ? "guest-mounted" : "started"),
+        ({ what }) =>
+          what === (hostedGuestOf(topology) === undefined ? "started" : "guest-mounted"),
       );
     case "rename":
       return watchRenames(rig, context.signal);

@@ -1,11 +1,11 @@
 /** What random plans may require of a server. */
-import { hasCapability } from "../../../harness/systems/registry.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { Evidence } from "./evidence.ts";
 
 /** Random faults on an adapter's system or a compose file. */
 export function isRandomOnServer({ swarm, topology }: Plan): boolean {
-  return swarm && !hasCapability(topology, "vm");
+  return swarm && systemOf(topology).servers !== undefined;
 }
 
 /** The run ended without recovery from a round that the system does not promise to survive. */

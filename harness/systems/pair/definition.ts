@@ -24,7 +24,7 @@ export const pair: SystemDefinition = {
       (await import("./real/start-real.ts")).startCompose(spec, context),
   },
   check: nativeFindings,
-  vms: { check: checkPair, states: pairStates },
+  vms: { failureTimeoutMs: (spec) => timingOf(spec).silence, check: checkPair, states: pairStates },
   random: { plan: randomPlan, coveragePoints: listedMarks },
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),

@@ -32,7 +32,10 @@ export const pool: SystemDefinition = {
   check,
   safetyChecks: ["one-instance", "fencing"],
   random: { scenario: randomScenario },
-  vms: { migration: { moveData: moveDisk, requireSameVm } },
+  vms: {
+    failureTimeoutMs: (spec) => poolTiming(poolConfigOf(spec).timeout).timeout,
+    migration: { moveData: moveDisk, requireSameVm },
+  },
   contenders: { level1: (step) => ({ steps: [step] }) },
   timing: {
     timeouts(spec) {

@@ -2,6 +2,7 @@
 
 import { followVm, vmName } from "../../record/by-vm.ts";
 import type { PairRig, Rig, Topology } from "../../rig/rig.ts";
+import { has } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 
 const viewsByRig = new WeakMap<Rig, readonly Rig[]>();
@@ -72,4 +73,9 @@ function createView(rig: Rig, vm: string): Rig {
   };
   origins.set(view, { rig, vm });
   return view;
+}
+
+/** The names of the VMs that the rig's hosts run. A system of servers has none. */
+export function vmsOfRig(rig: Rig): readonly string[] {
+  return has(rig, "vm") ? vmsInTopology(rig.topology) : [];
 }
