@@ -213,7 +213,8 @@ export const cutPower = defineFault({
       throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave `first` out." });
     }
     const others = hosts.filter((host) => host !== first);
-    const [startFirst, heal] = [returnOfAll([first], rig), returnOfAll([first, ...others], rig)];
+    const startFirst = returnOfAll([first], rig);
+    const heal = returnOfAll([first, ...others], rig);
     const { at, proof } = await killProcesses(hosts, rig, rig.cutPower);
     return {
       target: others.length === 0 ? first : `${hosts.join(" and ")}, ${first} first`,

@@ -34,7 +34,8 @@ const foldOf = eventFold(
     else if (event.what === "started") state.lastWords.delete(name);
     if (!isEvent(event, "exit")) return state;
     const { process, at, signal, expected } = event;
-    const [wasKilled, isRetried] = [signal === "SIGKILL", hasDiskFailed(event)];
+    const wasKilled = signal === "SIGKILL";
+    const isRetried = hasDiskFailed(event);
     if (expected) state.exits.delete(process);
     else state.exits.set(process, { process, at, how: nameOfExit(event), wasKilled, isRetried });
     return state;

@@ -108,7 +108,8 @@ function differ(copy: Copy, reference: Copy, written: WrittenKeys): Difference {
     if (own !== wanted)
       found[written.leadsTo(key, own, wanted, copy.newest) ? "behind" : "diverged"].push(key);
   }
-  const [own, wanted] = [copy.digest, reference.digest];
+  const own = copy.digest;
+  const wanted = reference.digest;
   if (own === null || wanted === null || own.hash === wanted.hash)
     return { copy, ...found, digest: "equal" };
   return { copy, ...found, digest: own.position < wanted.firstAt ? "behind" : "diverged" };
@@ -128,9 +129,11 @@ export function auditCopies(
   written: WrittenKeys,
   scope: Scope,
 ): readonly [divergence: AuditFields, catchUp: AuditFields] {
-  const [diverged, behind] = [others.filter(hasDiverged), others.filter(isBehind)];
+  const diverged = others.filter(hasDiverged);
+  const behind = others.filter(isBehind);
   const keysOf = (kind: "behind" | "diverged") => others.flatMap((it) => it[kind]);
-  const [silent, all] = [keysOf("diverged"), [...keysOf("diverged"), ...keysOf("behind")]];
+  const silent = keysOf("diverged");
+  const all = [...keysOf("diverged"), ...keysOf("behind")];
   const isByDigest = diverged.length + behind.length > 0 && silent.length === 0;
   const counts =
     isByDigest && (diverged.length > 0 || all.length === 0)
@@ -186,8 +189,10 @@ function shown(value: Value): string {
 
 /** The pair's block map, with a key in place of each block. */
 function mapOf({ copy, behind, diverged }: Difference, written: WrittenKeys, scope: Scope): object {
-  const [map, keys] = [new BlockMapBuilder(), written.keys()];
-  const [known, silent] = [new Set(behind), new Set(diverged)];
+  const map = new BlockMapBuilder();
+  const keys = written.keys();
+  const known = new Set(behind);
+  const silent = new Set(diverged);
   for (const [index, key] of keys.entries()) {
     if (scope.keys.has(key))
       map.add(index, silent.has(key) ? "silent" : known.has(key) ? "known" : "equal");

@@ -15,7 +15,8 @@ function atRank(sorted: Float64Array, share: number): number | null {
 export function median(values: readonly number[]): number | null {
   const sorted = values.toSorted((left, right) => left - right);
   const middle = (sorted.length - 1) / 2;
-  const [low, high] = [sorted[Math.floor(middle)], sorted[Math.ceil(middle)]];
+  const low = sorted[Math.floor(middle)];
+  const high = sorted[Math.ceil(middle)];
   return low === undefined || high === undefined ? null : (low + high) / 2;
 }
 
@@ -45,7 +46,8 @@ export function commonestFirst<Item>(items: readonly Item[]): readonly [Item, nu
 
 /** Binary search: the index of the first item for which `isBefore` is false. */
 export function partitionPoint<It>(sorted: readonly It[], isBefore: (item: It) => boolean): number {
-  let [low, high] = [0, sorted.length];
+  let low = 0;
+  let high = sorted.length;
   while (low < high) {
     const middle = (low + high) >>> 1;
     if (isBefore(sorted[middle] as It)) low = middle + 1;

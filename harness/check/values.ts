@@ -89,7 +89,8 @@ export const isNumber = (value: Json): boolean =>
 
 /** The exact sum of values that `isNumber` accepts. */
 export function sumOf(numbers: readonly Json[]): Json {
-  let [top, bottom] = [0n, 1n];
+  let top = 0n;
+  let bottom = 1n;
   for (const number of numbers) {
     const [over = 0n, under = 1n] = parseFraction(textOf(number)) ?? [];
     [top, bottom] = reduced(top * under + over * bottom, bottom * under);
@@ -105,12 +106,14 @@ function parseFraction(text: string): Fraction | null {
     return top === undefined ? null : reduced(BigInt(top), BigInt(bottom));
   }
   const shift = Number(exponent) - decimals.length;
-  const [top, scale] = [BigInt(digits + decimals), 10n ** BigInt(Math.abs(shift))];
+  const top = BigInt(digits + decimals);
+  const scale = 10n ** BigInt(Math.abs(shift));
   return shift < 0 ? reduced(top, scale) : [top * scale, 1n];
 }
 
 function reduced(top: bigint, bottom: bigint): Fraction {
-  let [divisor, rest] = [bottom, top < 0n ? -top : top];
+  let divisor = bottom;
+  let rest = top < 0n ? -top : top;
   while (rest !== 0n) [divisor, rest] = [rest, divisor % rest];
   return [top / divisor, bottom / divisor];
 }

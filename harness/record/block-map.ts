@@ -58,7 +58,8 @@ export class BlockMapBuilder {
   }
 
   #coarsen(): void {
-    const [rows, cellBlocks] = [this.#rows, this.#cellBlocks];
+    const rows = this.#rows;
+    const cellBlocks = this.#cellBlocks;
     this.#rows = new Map();
     this.#cellBlocks *= 2;
     for (const [first, row] of rows) {

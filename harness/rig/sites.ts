@@ -24,7 +24,8 @@ export function siteOf(process: string, places: Places): SiteName | null {
 
 /** True for a link between site a and site b. */
 export function isBetweenSites({ dialler, listener }: Ends, places: Places): boolean {
-  const [from, to] = [siteOf(dialler, places), siteOf(listener, places)];
+  const from = siteOf(dialler, places);
+  const to = siteOf(listener, places);
   return from !== null && to !== null && from !== to;
 }
 

@@ -53,7 +53,8 @@ export async function loadSystem(
   if (!isModulePath(system)) return systemOf({ system }).name;
   if (isComposeFile(system)) {
     const { files, envFile: typed, without } = splitSystem(system);
-    const [paths, envFile] = [composePaths(files, cwd), typed.map((it) => resolve(cwd, it))];
+    const paths = composePaths(files, cwd);
+    const envFile = typed.map((it) => resolve(cwd, it));
     const clients = paths.filter((path) => !isComposeFile(path));
     for (const path of clients) await loadProtocol(path);
     const nameOf = (all: readonly string[]): string =>

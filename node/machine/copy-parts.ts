@@ -137,7 +137,8 @@ export function readParts(parts: readonly Uint8Array[]): CopySource {
 function createFiller(
   parts: readonly Uint8Array[],
 ): <Target extends Uint8Array>(target: Target) => Target {
-  let [index, at] = [0, 0];
+  let index = 0;
+  let at = 0;
   return (target) => {
     for (let filled = 0; filled < target.length; ) {
       const part = parts[index];
@@ -146,7 +147,10 @@ function createFiller(
       target.set(fitting, filled);
       filled += fitting.length;
       at += fitting.length;
-      if (at === part.length) [index, at] = [index + 1, 0];
+      if (at === part.length) {
+        index = index + 1;
+        at = 0;
+      }
     }
     return target;
   };

@@ -29,7 +29,10 @@ export function createEntropy(from: EntropyState) {
     seed(bytes: Uint8Array): void {
       invariant(bytes.length === SEED_BYTES, "a seed has 32 bytes");
       const words = new DataView(bytes.buffer, bytes.byteOffset, SEED_BYTES);
-      [a, b, c, counter] = [0, 0, 0, 1];
+      a = 0;
+      b = 0;
+      c = 0;
+      counter = 1;
       for (let at = 0; at < SEED_BYTES; at += 8) {
         a ^= words.getUint32(at, true);
         b ^= words.getUint32(at + 4, true);

@@ -148,7 +148,8 @@ function machineOf(parts: Parts): Machine {
       }
       const { exec, timerAt, trap } = devices;
       if (!isSummed) chains.push({ i: exec, sum: chain.sum() });
-      const [writes, flushes] = [blocks.take(), blocks.flushes()];
+      const writes = blocks.take();
+      const flushes = blocks.flushes();
       const result = { exec, writes, flushes, ...outbox.take(), timerAt, trap, chains, pages };
       return Object.assign(result, parts.site.take(), takeBootLine(devices));
     },

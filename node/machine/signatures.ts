@@ -49,7 +49,9 @@ export function signaturesOf(wasm: Uint8Array): readonly Signature[] {
     },
     [SECTION.function]: () => functions.push(types[reader.number()]) > 0,
     [SECTION.export]() {
-      const [name, kind, index] = [reader.text(), reader.number(), reader.number()];
+      const name = reader.text();
+      const kind = reader.number();
+      const index = reader.number();
       if (kind === FUNCTION) add("exports", name, functions[index]);
       return true;
     },

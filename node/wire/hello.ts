@@ -82,6 +82,7 @@ export function parseOwnHello(text: string, self: Omit<Hello, "path">): Parsed<H
 
 /** Constant-time comparison. */
 export function isSameSecret(left: string, right: string): boolean {
-  const [one, other] = [Buffer.from(left), Buffer.from(right)];
+  const one = Buffer.from(left);
+  const other = Buffer.from(right);
   return one.length === other.length && timingSafeEqual(one, other);
 }

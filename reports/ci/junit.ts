@@ -71,7 +71,8 @@ function testCase(test: TestCase): readonly string[] {
   }
   if (run !== undefined) {
     const { downtimeMs, caveats } = figuresOf(run.verdict);
-    const [tested, failed] = [run.verdict.tested?.summary, failuresOf(run.verdict)?.join(", ")];
+    const tested = run.verdict.tested?.summary;
+    const failed = failuresOf(run.verdict)?.join(", ");
     const own = [tested && `exercised: ${tested}`, failed && `failed requests: ${failed}`].flatMap(
       (it) => it || [],
     );

@@ -54,7 +54,8 @@ export class LatencySeries {
 
   acknowledge(sentAt: number, now: number): void {
     const from = this.#acknowledgedAt;
-    const [hasFailure, resolutionMs] = [this.#hasFailure, this.#resolutionMs];
+    const hasFailure = this.#hasFailure;
+    const resolutionMs = this.#resolutionMs;
     if (from !== null) this.#gaps.push({ from, to: now, hasFailure, resolutionMs });
     const latencyMs = 1_000 * (now - sentAt);
     const periods = Math.ceil(Math.min(latencyMs, PROBE_OVERDUE_MS) / this.periodMs);
@@ -71,7 +72,8 @@ export class LatencySeries {
   /** Ends the current point of the chart. `faults` are in the order of their injection. */
   advance(now: number, faults: readonly FaultSpan[]): Pick<ChartView, "points" | "facts"> {
     const latencies = this.#latencies.splice(0);
-    const [writeP50Ms, writeMaxMs] = [percentile(latencies, 0.5), percentile(latencies, 1)];
+    const writeP50Ms = percentile(latencies, 0.5);
+    const writeMaxMs = percentile(latencies, 1);
     const kept = this.#points.filter(({ to }) => to > now - CHART_SECONDS);
     this.#points = [...kept, { to: now, writeP50Ms, writeMaxMs }];
     const observed = faults.filter(({ from }) => from >= this.#startedAt);

@@ -85,9 +85,12 @@ function drawing(calls: readonly Call[]): Html {
   const reachOf = ({ from, to }: Call): number =>
     (lane * Math.abs(yOf(to) - yOf(from))) / line + (yOf(to) < yOf(from) ? 0.7 * lane : 0);
   const arrows = calls.map((call) => {
-    const [from, to, x] = [yOf(call.from), yOf(call.to), nodeWidth + reachOf(call)];
+    const from = yOf(call.from);
+    const to = yOf(call.to);
+    const x = nodeWidth + reachOf(call);
     const shift = 6 * Math.sign(to - from);
-    const [start, end] = [from + shift, to - shift];
+    const start = from + shift;
+    const end = to - shift;
     return html`<g class="${call.isExercised ? "used" : "idle"}">
 <path d="M${nodeWidth + 1},${start} C${x},${start} ${x},${end} ${nodeWidth + 9},${end}"/>
 <polygon points="${nodeWidth + 2},${end} ${nodeWidth + 11},${end - 4} ${nodeWidth + 11},${end + 4}"/>

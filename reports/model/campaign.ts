@@ -92,7 +92,9 @@ export function summarizeCampaign(
   const marksMissed = by.listed.filter((mark) => marks[mark] === 0);
   const mustReachAll = by.isShard !== true && needsFullCoverage(state, by.requireMarks);
   const isUncovered = mustReachAll && marksMissed.length > 0;
-  const [failed, broken, unknown] = [of("fail"), of("broken"), of("unknown")];
+  const failed = of("fail");
+  const broken = of("broken");
+  const unknown = of("unknown");
   const isUnknown = unknown.length > 0 || isUncovered || done === 0 || by.isInterrupted === true;
   return {
     schema: RECORD_SCHEMA,

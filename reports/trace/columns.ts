@@ -90,7 +90,9 @@ const POINTERS_MAX = 4;
 
 /** Every process that emitted an event, and every host that an event names. */
 export function processesIn(events: readonly RunEvent[]): Processes {
-  const [hosts, services, switches] = [new Set<string>(), new Set<string>(), new Set<string>()];
+  const hosts = new Set<string>();
+  const services = new Set<string>();
+  const switches = new Set<string>();
   for (const { source, ...event } of events) {
     const host = nameOf(source, "host") ?? textIn(event, "host");
     const service = nameOf(source, "quorum");

@@ -23,7 +23,9 @@ export interface Head {
 export function headOf({ plan, verdict, folder, gaps }: Recorded): Head {
   const text = (name: string): string | null => textIn(verdict, name) ?? textIn(plan, name);
   const number = (name: string): number | null => numberIn(verdict, name) ?? numberIn(plan, name);
-  const [scenario, seed, bed] = [text("scenario"), number("seed"), text("bed")];
+  const scenario = text("scenario");
+  const seed = number("seed");
+  const bed = text("bed");
   return {
     verdict: WORST_FIRST.find((word) => word === verdict?.["verdict"]) ?? null,
     scenario,

@@ -103,7 +103,8 @@ interface Acks {
 
 /** Uses all acknowledgements, whereas the verdict counts only the writes that were read back. */
 function probeEntries(lines: readonly HistoryLine[], until: Micros): readonly HistoryEntry[] {
-  const [calm, fault] = [phaseStart(lines, "calm"), phaseStart(lines, "fault")];
+  const calm = phaseStart(lines, "calm");
+  const fault = phaseStart(lines, "fault");
   return [...probesIn(lines)].flatMap(([site, { acks, lastAt }]) => {
     const isCalm = (at: Micros): boolean => calm !== null && at >= calm && at < (fault ?? lastAt);
     const gaps = acks.flatMap((from, index) => {

@@ -66,7 +66,8 @@ function byState(phrases: Phrases): Teller {
 }
 
 function tellFault(event: RunEvent): string | undefined {
-  const [fault, target] = [wordOf(event["fault"]), wordOf(event["target"])];
+  const fault = wordOf(event["fault"]);
+  const target = wordOf(event["target"]);
   const isHealed = event["state"] === "healed";
   if (isCommand(event)) return isHealed ? undefined : `The command ${fault} is sent to ${target}`;
   if (isHealed) return `Healed: ${fault} of ${target}`;

@@ -92,6 +92,7 @@ function isOwn({ headers: { host = "", origin } }: IncomingMessage): boolean {
 
 function hasToken({ headers }: IncomingMessage, token: string): boolean {
   const [, offered = ""] = (headers["sec-websocket-protocol"] ?? "").split(",");
-  const [given, expected] = [Buffer.from(offered.trim()), Buffer.from(token)];
+  const given = Buffer.from(offered.trim());
+  const expected = Buffer.from(token);
   return given.length === expected.length && timingSafeEqual(given, expected);
 }

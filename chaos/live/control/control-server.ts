@@ -62,7 +62,8 @@ export async function startControlServer(
 function isTrusted({ method, headers }: IncomingMessage, secret: string): boolean {
   const given = headers[SECRET_HEADER];
   if (method !== "POST" || headers.origin !== undefined || typeof given !== "string") return false;
-  const [one, other] = [Buffer.from(given), Buffer.from(secret)];
+  const one = Buffer.from(given);
+  const other = Buffer.from(secret);
   return one.length === other.length && timingSafeEqual(one, other);
 }
 

@@ -92,7 +92,8 @@ function injectedIn(plan: Plan, events: readonly RunEvent[]): readonly InjectedF
     .filter(({ state }) => state === "injected")
     .flatMap((event): readonly InjectedFault[] => {
       const step = plan.steps[numberField(event, "step") - 1];
-      const [fault, target] = [textField(event, "fault"), textField(event, "target")];
+      const fault = textField(event, "fault");
+      const target = textField(event, "target");
       const at = numberField(event, "atInjectUs");
       const proof = proofs.find(
         (one) =>

@@ -157,7 +157,8 @@ function isLossKnown({ checks }: GatedFigures): boolean {
 
 function downtimeBounds(recovery: Recovery): Bounds {
   const { interruptionMs, measuredMs, resolutionMs, silentMs = 0 } = recovery;
-  const [measured, error] = [measuredMs ?? 0, resolutionMs ?? 0];
+  const measured = measuredMs ?? 0;
+  const error = resolutionMs ?? 0;
   if (interruptionMs !== null && error <= RESOLUTION_MAX_MS) {
     return { atLeast: interruptionMs, atMost: interruptionMs };
   }

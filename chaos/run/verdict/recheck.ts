@@ -119,16 +119,19 @@ function differencesOf(stored: unknown, fresh: unknown, path = ""): readonly str
       differencesOf(stored[name], fresh[name], `${path}.${name}`),
     );
   }
-  const [before, after] = [canonicalJson(stored ?? null), canonicalJson(fresh ?? null)];
+  const before = canonicalJson(stored ?? null);
+  const after = canonicalJson(fresh ?? null);
   if (before === after) return [];
   return [`${path}: stored ${clipped(before, 120)}, now ${clipped(after, 120)}`];
 }
 
 function differentChecks(stored: unknown, judged: unknown, skipped: unknown): readonly string[] {
-  const [before, after] = [checksByName(stored), checksByName(judged)];
+  const before = checksByName(stored);
+  const after = checksByName(judged);
   const names = [...new Set([...before.keys(), ...after.keys()])];
   return names.flatMap((name) => {
-    const [old, fresh] = [before.get(name) ?? "nothing", after.get(name) ?? "nothing"];
+    const old = before.get(name) ?? "nothing";
+    const fresh = after.get(name) ?? "nothing";
     // Version 0.1.0 did not have this check.
     if (name === "liveness" && old === "nothing" && fresh === "pass") return [];
     // Earlier versions stored a check that judged nothing as passed.

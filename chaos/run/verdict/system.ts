@@ -28,7 +28,8 @@ export function checkSystem(
 ): Pick<VerdictDocument, "checks" | "system" | "unavailableByDesign"> {
   if (vm !== undefined) return { checks: [] };
   const { topology: spec, bed } = plan;
-  const [system, guest] = [systemOf(spec), guestOf(spec)];
+  const system = systemOf(spec);
+  const guest = guestOf(spec);
   const { name, safetyChecks = [] } = system;
   const record = { spec, lines, operations, events, isSimulated: isSimulated(bed), disruptionOf };
   const ofGuest = isUnfinished ? [] : runGuarded(guest.name, () => guest.check?.(record) ?? []);

@@ -113,7 +113,8 @@ export class ContainerBed extends RealTime implements Bed {
 
   /** Call it before any client starts. */
   async measureIdle(): Promise<void> {
-    const [before, from] = [await this.network.flows(), this.now()];
+    const before = await this.network.flows();
+    const from = this.now();
     await this.until(from + IDLE_US);
     const idle = flowsBetween(before, await this.network.flows());
     this.idle = { idle, idleUs: this.now() - from };

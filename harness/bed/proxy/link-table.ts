@@ -158,7 +158,8 @@ export abstract class LinkTable<Name extends LinkName = LinkName> {
   protected async applyDelays(links: readonly Link<Name>[]): Promise<void> {
     const applying = links.map((link) => {
       const withOwn = (by = NO_DELAY) => ({ ...by, latencyMs: link.setMs + by.latencyMs });
-      const [forward, backward] = [withOwn(link.added?.forward), withOwn(link.added?.backward)];
+      const forward = withOwn(link.added?.forward);
+      const backward = withOwn(link.added?.backward);
       return this.setDelays(link, { forward, backward });
     });
     await Promise.all(applying);

@@ -92,7 +92,8 @@ export class ToxicChain {
       if (cut !== undefined) await this.#set(cut, true);
       if (oldCut !== undefined) await this.#set(oldCut, false);
     }
-    const [old, wanted] = [own(this.#applied.values()), own(this.#wanted.delays)];
+    const old = own(this.#applied.values());
+    const wanted = own(this.#wanted.delays);
     if (cut !== undefined || isDeepStrictEqual(new Set(old), new Set(wanted))) return;
     const limits = old.filter(({ type }) => type === "bandwidth");
     const surplus = old.filter(({ name }) => !wanted.some((toxic) => toxic.name === name));

@@ -68,7 +68,8 @@ function streamToxics(stream: Stream, delay: LinkDelay, isEmbedded: boolean): re
   if (latency + jitterMs + spikes.length > 0)
     add("latency", "latency", { latency, jitter: Math.ceil(jitterMs) });
   for (const [index, { percent, minMs = 0, maxMs }] of spikes.entries()) {
-    const [min, max] = [Math.round(minMs), Math.round(maxMs)];
+    const min = Math.round(minMs);
+    const max = Math.round(maxMs);
     // Each chunk waits latency ± jitter, and not at all where that is negative. With this
     // negative mean, `percent` of the draws are positive. They start at 0, so only their mean fits.
     const jitter = Math.round((50 * (minMs + maxMs)) / Math.max(percent, 1e-6));

@@ -148,7 +148,9 @@ export function createLane<Frame>(options: LaneOptions<Frame>) {
     reschedule(): void {
       if (sentAt <= clock.now()) return;
       const waiting = queue;
-      [queue, lastAt, sentAt] = [[], 0, 0];
+      queue = [];
+      lastAt = 0;
+      sentAt = 0;
       for (const { item } of waiting) leave(item);
     },
     /** The receiver is gone: nothing arrives any more. */

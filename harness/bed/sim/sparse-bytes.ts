@@ -59,7 +59,8 @@ export class SparseBytes {
     const theirs = other.share();
     const all = new Set([...this.#chunks.keys(), ...theirs.keys()]);
     const isEqual = (index: number): boolean => {
-      const [mine, its] = [this.#chunks.get(index) ?? ZEROS, theirs.get(index) ?? ZEROS];
+      const mine = this.#chunks.get(index) ?? ZEROS;
+      const its = theirs.get(index) ?? ZEROS;
       return mine === its || Buffer.compare(mine, its) === 0;
     };
     return [...all].filter((index) => !isEqual(index)).length;

@@ -57,7 +57,8 @@ export class LossyConnection {
   #advance(now: number): void {
     while (this.#senders !== null) {
       const { forward, backward } = this.#senders;
-      const [first, second] = [forward.nextAt(), backward.nextAt()];
+      const first = forward.nextAt();
+      const second = backward.nextAt();
       if (Math.min(first, second) > now) return;
       (first <= second ? forward : backward).step(Math.min(first, second));
     }

@@ -90,7 +90,8 @@ export class Sender {
 
   /** The other side sent a segment at this time. */
   acknowledgeWith(at: number): void {
-    const [out, back] = [this.#wire.out().delayMs, this.#wire.back().delayMs];
+    const out = this.#wire.out().delayMs;
+    const back = this.#wire.back().delayMs;
     for (const segment of this.#segments) {
       if (segment.state !== "passed" || segment.sentAt + out > at) continue;
       segment.ackAt = Math.min(segment.ackAt, at + back);

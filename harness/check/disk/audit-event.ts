@@ -45,7 +45,8 @@ export function auditFields({ figures, check }: Guarded<DivergenceFigures>): Aud
 
 /** @throws HarnessError BAD_RECORD for an event without the fields it must have */
 export function auditOf(event: RunEvent): AuditFigures {
-  const [name, why] = [textField(event, "name"), textField(event, "why")];
+  const name = textField(event, "name");
+  const why = textField(event, "why");
   const verdict = wordOf(event["verdict"], ["pass", "fail", "unknown"]) ?? "unknown";
   const way = wordOf(event["way"], ["none", "one", "two"]);
   const check = event["isSkipped"] === true ? notJudged(name, why) : { name, verdict, why };

@@ -64,7 +64,8 @@ function sortWrites(
     if (!reads.has(read.key)) reads.set(read.key, []);
     reads.get(read.key)?.push(read);
   }
-  const [kept, lost] = [new Set<Operation>(), new Set<Operation>()];
+  const kept = new Set<Operation>();
+  const lost = new Set<Operation>();
   for (const write of history) {
     if (!isUpdate(write) || write.value === null || write.end.kind !== "ok") continue;
     for (const { end } of reads.get(write.key) ?? []) {

@@ -54,7 +54,8 @@ function promotionsIn(events: readonly RunEvent[]): ReadonlyMap<number, Epoch> {
     if (event.what !== "dr-role" || event.role !== "active") continue;
     const epoch = numberField(event, "epoch");
     if (epochs.has(epoch)) continue;
-    const [parent, site] = [numberField(event, "parentEpoch"), textField(event, "site")];
+    const parent = numberField(event, "parentEpoch");
+    const site = textField(event, "site");
     const isForced = event.isForced === true;
     epochs.set(epoch, { epoch, parent, site, isForced, at: event.at, answered: [] });
   }
@@ -66,7 +67,8 @@ function routesIn(events: readonly RunEvent[]): { routes: Route[]; problems: str
   const problems: string[] = [];
   for (const event of events) {
     if (event.what !== "announce" || event.state !== "accepted") continue;
-    const [name, epoch] = [nameOf(event.source, "switch"), numberField(event, "epoch")];
+    const name = nameOf(event.source, "switch");
+    const epoch = numberField(event, "epoch");
     const before = routes.findLast((route) => route.switch === name)?.epoch ?? 0;
     if (epoch < before) problems.push(`${name} sent clients back from epoch ${before} to ${epoch}`);
     if (epoch !== before) routes.push({ switch: name, at: event.at, epoch });

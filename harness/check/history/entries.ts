@@ -30,7 +30,8 @@ export function ednEntries(text: string, name: string): RecordFile<Entry> {
   const closer = { "[": "]", "(": ")" }[reader.peek()] ?? "";
   reader.offset += closer.length;
   const lines: Entry[] = [];
-  let [line, lineEnd] = [1, text.indexOf("\n")];
+  let line = 1;
+  let lineEnd = text.indexOf("\n");
   const nextCharacter = (): string => {
     const next = reader.peek();
     for (; next !== "" && lineEnd >= 0 && lineEnd < reader.offset; line += 1) {

@@ -58,7 +58,8 @@ function doubtAbout(invocation: Entry, completion: Entry, dialect: Dialect): str
   if (completion.value === null) return null;
   const payloadOf = ({ key = invocation.key ?? null, value }: Entry): readonly [Json, Json] =>
     dialect.hasTuples && isPair(value) ? value : [key, value];
-  const [[key, sent], [returnedKey, returned]] = [payloadOf(invocation), payloadOf(completion)];
+  const [key, sent] = payloadOf(invocation);
+  const [returnedKey, returned] = payloadOf(completion);
   if (textOf(key) !== textOf(returnedKey)) return "completes with another key";
   const f = FUNCTIONS.get(invocation.f);
   const isChanged = (): boolean => textOf(sent) !== textOf(returned);

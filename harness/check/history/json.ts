@@ -54,7 +54,8 @@ function parseExactly(text: string): ReturnType<typeof parseJson> {
 function parseArray(text: string, name: string): RecordFile<Json> {
   const json = parseExactly(text);
   if (json.ok) return { lines: json.value as Json[], truncated: null };
-  let [depth, end] = [0, 0];
+  let depth = 0;
+  let end = 0;
   for (const { 0: token, index } of text.matchAll(BRACKET)) {
     if (token === "[" || token === "{") depth += 1;
     if (token === "]" || token === "}") depth -= 1;

@@ -197,8 +197,10 @@ function outputsOf(events: readonly RunEvent[]): readonly Output[] {
   const found = new Map<string, Output & { readonly intakes: Output["intakes"][number][] }>();
   for (const event of events) {
     if (nameOf(event.source, "switch") === null || event.what !== "outputs") continue;
-    const [gen, n] = [textField(event, "gen"), numberField(event, "n")];
-    const [host, boot] = [textField(event, "host"), textField(event, "boot")];
+    const gen = textField(event, "gen");
+    const n = numberField(event, "n");
+    const host = textField(event, "host");
+    const boot = textField(event, "boot");
     const key = [event.source, boot, gen, host].join("\n");
     const output = found.get(key) ?? { boot, gen, n, host, intakes: [] };
     output.intakes.push({ at: numberField(event, "maxIntakeAtUs"), saidAt: event.at });

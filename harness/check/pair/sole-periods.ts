@@ -39,7 +39,8 @@ export function solePeriods(events: readonly RunEvent[]): readonly SolePeriod[] 
       open.delete(host);
     }
     if (!isSole || open.has(host)) continue;
-    const [gen, n] = [textField(event, "gen"), numberField(event, "n")];
+    const gen = textField(event, "gen");
+    const n = numberField(event, "n");
     const unended = { until: Number.POSITIVE_INFINITY, isGivenUp: false };
     open.set(host, { host, gen, n, from: event.at, ...unended });
   }

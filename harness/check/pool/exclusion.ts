@@ -74,7 +74,8 @@ export function checkFencing(events: readonly RunEvent[]): CheckResult {
     if (event.what !== "token") continue;
     if (event.state === "rejected") rejected += 1;
     if (event.state !== "wrote") continue;
-    const [vm, host] = [textField(event, "vm"), textField(event, "host")];
+    const vm = textField(event, "vm");
+    const host = textField(event, "host");
     const token = numberField(event, "token");
     const last = newest.get(vm) ?? { token, host };
     if (token < last.token || (token === last.token && host !== last.host)) {

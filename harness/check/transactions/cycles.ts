@@ -117,7 +117,8 @@ function stepsOf(cycle: Cycle, { operations }: Search): readonly Step[] {
   for (const edge of [...cycle.slice(start), ...cycle.slice(0, start)]) {
     first ??= edge;
     const { kind } = first;
-    const [from, to] = [operations[first.from], operations[edge.to]];
+    const from = operations[first.from];
+    const to = operations[edge.to];
     if (from === undefined || to === undefined) continue;
     const last = steps.at(-1);
     const isRun = (kind === EDGE.ww || kind === EDGE.rt) && last?.kind === kind;
@@ -156,7 +157,8 @@ function explain(steps: readonly Step[]): Omit<Anomaly, "name"> {
 }
 
 function explainStep({ from, to, kind, label: { key, append } }: Step): CycleStep {
-  const [first, second] = [`T${from.op}`, `T${to.op}`];
+  const first = `T${from.op}`;
+  const second = `T${to.op}`;
   const what = `append of ${append?.element} to key ${key}`;
   const step = { name: nameOf(from), detail: microOperationsOf(from).map(describe).join(", ") };
   if (kind === EDGE.rt)

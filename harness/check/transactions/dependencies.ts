@@ -113,7 +113,8 @@ function addObserved(graph: Graph<Evidence>, { key, order, reads }: Versions): v
   }
   for (const { by, elements, own } of reads) {
     if (own > 0) continue;
-    const [seen, next] = [labels[elements.length - 1], labels[elements.length]];
+    const seen = labels[elements.length - 1];
+    const next = labels[elements.length];
     if (seen !== undefined) graph.add({ from: seen.append.by, to: by, kind: EDGE.wr, label: seen });
     if (next !== undefined) graph.add({ from: by, to: next.append.by, kind: EDGE.rw, label: next });
   }

@@ -48,7 +48,8 @@ export class Graph<Label> {
     const visited = new Int32Array(size);
     const open: number[] = [];
     const path: { readonly node: number; next: number; low: number }[] = [];
-    let [visits, count] = [0, 0];
+    let visits = 0;
+    let count = 0;
     const visit = (node: number): void => {
       visits += 1;
       visited[node] = visits;

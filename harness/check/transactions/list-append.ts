@@ -91,7 +91,8 @@ function readsBeforeAppending(operation: AnyOperation): boolean {
 }
 
 function changedTypeIn(operations: readonly AnyOperation[]): string {
-  const [written, read] = [new Set<string>(), new Set<string>()];
+  const written = new Set<string>();
+  const read = new Set<string>();
   for (const [f, key, value] of operations.flatMap(microOperationsOf)) {
     if (f === "append") written.add(`${key} ${value}`);
     else for (const element of value ?? []) read.add(`${key} ${element}`);

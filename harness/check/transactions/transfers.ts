@@ -39,7 +39,8 @@ function unexplainedBalance(
 ): string | null {
   for (const [account, first] of opening.entries()) {
     const balance = final[account] ?? Number.NaN;
-    let [low, high] = [first, first];
+    let low = first;
+    let high = first;
     for (const { f, value, end } of operations) {
       if (f !== "transfer" || end.kind === "fail") continue;
       const { from, to, amount = 0 } = value as Readonly<Record<string, number>>;

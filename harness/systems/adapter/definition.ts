@@ -85,7 +85,8 @@ export function recordedSystem(path: string): SystemDefinition {
 
 function check({ events, lines }: SystemRecord): SystemFindings {
   const system = events.find((event) => event.what === "system");
-  const [name, version] = [system?.name, system?.version];
+  const name = system?.name;
+  const version = system?.version;
   const { changes, warning, hasPeers } = leadersIn(events, lines);
   const warnings = [
     ...(warning === undefined ? [] : [warning]),

@@ -46,7 +46,8 @@ export function membersOfAdapter(adapter: Adapter, geography: Geography, leader?
   const port = clientPortOf(adapter);
   const clientRoutes = SITES.flatMap((site) =>
     nodes.map((listener): Route => {
-      const [dialler, delayMs] = [clientsAt(site), delayOf(site, sites[listener])];
+      const dialler = clientsAt(site);
+      const delayMs = delayOf(site, sites[listener]);
       return { dialler, listener, channel: "lan", network: NETWORK, port, delayMs };
     }),
   );

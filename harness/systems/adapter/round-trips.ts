@@ -56,7 +56,8 @@ export async function tryPing(
 
 /** A link to an idle port gets no probe. Those between the same nodes prove a fault of all. */
 export function proofsWith(bed: RealBed): Pick<Bed, "stopped" | "delayed"> {
-  const [{ links }, idle] = [bed.plan, bed.links.idlePorts];
+  const { links } = bed.plan;
+  const idle = bed.links.idlePorts;
   const sum = (id: string, count: (link: string) => number): number => {
     const own = links.find((it) => it.id === id);
     if (own === undefined || !idle.includes(own.listen.port)) return count(id);

@@ -146,7 +146,9 @@ class CopyReader {
   /** Each batch spans the whole run, so that the first ones are a fair sample. */
   async #readKeys(): Promise<void> {
     const { written, nowMs, pause } = this.#request;
-    const [all, copies, startMs] = [this.#open, this.#copies, nowMs()];
+    const all = this.#open;
+    const copies = this.#copies;
+    const startMs = nowMs();
     const differing = new Map<string, readonly Value[]>();
     const batches = Math.ceil(all.length / BATCH_KEYS);
     const isFirst = this.#compared.size === 0;
@@ -235,7 +237,9 @@ class CopyReader {
   }
 
   #results(found: Comparison, areEqual: boolean): readonly AuditFields[] {
-    const [{ written, nowMs }, by, keys] = [this.#request, this.#by, this.#compared];
+    const { written, nowMs } = this.#request;
+    const by = this.#by;
+    const keys = this.#compared;
     const parts = [
       ...(keys.size === 0 ? [] : [counted(keys.size, "key")]),
       ...(by.digest ? ["the digests"] : []),

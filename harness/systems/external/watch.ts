@@ -166,7 +166,8 @@ export class RoleWatch {
       return value !== before;
     };
     for (const { host, alive, derived: state } of this.#system.hosts()) {
-      const [source, derived] = [`host ${host}`, state ?? "waiting"];
+      const source = `host ${host}`;
+      const derived = state ?? "waiting";
       if (isNew(source, alive && derived) && alive)
         bed.log.add({ at: bed.now(), source, what: "state", derived });
     }

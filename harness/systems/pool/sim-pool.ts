@@ -43,7 +43,8 @@ export function startSimPool(spec: ClusterSpec, context: StartContext): Rig {
   const timing = { redial: poolTiming(config.timeout).heartbeat };
   const makeLink = linkMaker(world, { spec, topology, timing });
   for (const name of topology.links) {
-    const [dialler, peer] = [nodes.get(name.dialler), nodes.get(name.listener)];
+    const dialler = nodes.get(name.dialler);
+    const peer = nodes.get(name.listener);
     const lan = switches.get(name.listener);
     invariant(dialler !== undefined, "only hosts dial");
     if (lan !== undefined) links.push(joinSwitch(world, makeLink(name), { dialler, lan }));

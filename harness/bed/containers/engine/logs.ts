@@ -15,7 +15,9 @@ export async function followLog(
   container: { readonly name: string; readonly lives: number },
   { file, isOpen }: { readonly file: string; readonly isOpen: () => boolean },
 ): Promise<void> {
-  let [seen, size, latest] = [0, 0, "1970-01-02T00:00:00Z"];
+  let seen = 0;
+  let size = 0;
+  let latest = "1970-01-02T00:00:00Z";
   const append = (line: string, since: string): void => {
     // These timestamps have a fixed width, so they sort as text.
     const [, time = "", text = ""] = /^(\d{4}-\S+Z) (.*)/s.exec(line) ?? [];

@@ -76,7 +76,8 @@ function serve(socket: Socket): void {
       const ports = listeningPorts();
       const { user, system } = process.cpuUsage(before);
       if (String(ports) !== known) await harness.listening(ports);
-      [seen, known] = [now, String(ports)];
+      seen = now;
+      known = String(ports);
       await sleep(Math.min(REST_MAX_MS, (user + system) / 1_000 / SCAN_SHARE));
     }
   };

@@ -21,7 +21,8 @@ export async function flowsOf(holders: readonly Holder[]): Promise<readonly Flow
         (to[unit].get(`call ${from.name}`) ?? 0) + (to[unit].get(`udp ${from.name}`) ?? 0),
         from[unit].get(`reply ${to.name}`) ?? 0,
       ];
-      const [[calls, replies], [sent, received]] = [of("packets"), of("bytes")];
+      const [calls, replies] = of("packets");
+      const [sent, received] = of("bytes");
       const connections = to.packets.get(`proxied ${from.name}`) ?? 0;
       const bytes = sent + received - HEADER_BYTES * (calls + replies);
       const flow = { from: from.name, to: to.name, connections, calls, replies, bytes };

@@ -127,7 +127,8 @@ export class HolderNetwork {
   }
 
   #way(from: string, to: string, port: number): readonly [holder: string, to: Address] {
-    const [holder, target] = [this.holderOf(from), this.holderOf(to)];
+    const holder = this.holderOf(from);
+    const target = this.holderOf(to);
     const [own = ""] = (holder.addresses.find((it) => !it.includes(":")) ?? "").split("/");
     const address = holder === target ? own : holder.addressOf(target.name);
     return [holder.name, { address, port }];

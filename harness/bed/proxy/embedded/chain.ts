@@ -116,7 +116,8 @@ export class Chain {
 
   remove(toxic: Toxic): void {
     const at = this.#places.findIndex((place) => place.toxic === toxic);
-    const [place, before] = [this.#places[at], this.#places[at - 1]];
+    const place = this.#places[at];
+    const before = this.#places[at - 1];
     if (place === undefined || before === undefined) return;
     place.stage.flush();
     this.#places.splice(at, 1);

@@ -53,7 +53,8 @@ export class LinkProxy {
   }
 
   isAt({ listen, upstream }: ProxySettings): boolean {
-    const [own, other] = [endpointOf(this.#settings.listen), endpointOf(listen)];
+    const own = endpointOf(this.#settings.listen);
+    const other = endpointOf(listen);
     const isSameListen = own.host === other.host && own.port === other.port;
     return isSameListen && upstream === this.#settings.upstream;
   }

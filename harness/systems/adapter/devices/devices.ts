@@ -147,7 +147,8 @@ export class Devices {
       },
       brokenDisks: {
         async set(host, fault) {
-          const [disk, at] = [diskOf(host), bed.now()];
+          const disk = diskOf(host);
+          const at = bed.now();
           // Exiting is a correct response to an I/O error.
           if (fault.kind === "error") bed.processes.child(host).expectEnd();
           await disk.setFault(fault);

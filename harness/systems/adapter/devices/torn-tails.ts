@@ -40,7 +40,8 @@ export async function tearTail(
 ): Promise<string | null> {
   if ((await inodeOf(join(dir, path))) !== ino) return null;
   return withFile(join(dir, path), "r", async (file) => {
-    const [from, durable] = [size - tail.length, (await file.stat()).size];
+    const from = size - tail.length;
+    const durable = (await file.stat()).size;
     const first = Math.floor(durable / SECTOR_BYTES) + 1;
     const boundaries = Math.ceil(size / SECTOR_BYTES) - first;
     if (durable < from || boundaries < 1) return null;

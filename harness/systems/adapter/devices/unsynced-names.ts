@@ -62,7 +62,8 @@ export class UnsyncedNames {
 
   /** Call it on the recovered file system. Says what it did. */
   async undo(volume: string): Promise<readonly string[]> {
-    const [undone, folders] = [new Set<string>(), new Set<string>()];
+    const undone = new Set<string>();
+    const folders = new Set<string>();
     const at = (path: string): string => join(volume, path);
     for (const { path, from, ino, replaced } of this.#changes.toReversed()) {
       // The journal may have lost the change already, or a later one may have superseded it.

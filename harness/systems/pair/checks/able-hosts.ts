@@ -97,7 +97,8 @@ export function wasServed(operations: readonly Operation[], from: Micros, to: Mi
 
 function apply(event: RunEvent, cluster: Cluster): void {
   const { what, source } = event;
-  const [host, service] = [nameOf(source, "host"), nameOf(source, "quorum")];
+  const host = nameOf(source, "host");
+  const service = nameOf(source, "quorum");
   if (what === "fault") {
     cluster.changedAt = event.at;
     cluster.blocker = null;

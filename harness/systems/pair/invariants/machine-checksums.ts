@@ -46,7 +46,8 @@ export class MachineChecksums {
   /** Compares this result with the other machine's for the same entries. */
   equalRule(view: PairView, name: string, { chains, pages }: MachineResult): Finding {
     const other = peerIn(view, name);
-    const [own, theirs] = [this.#machines.get(name), this.#machines.get(other?.name ?? "")];
+    const own = this.#machines.get(name);
+    const theirs = this.#machines.get(other?.name ?? "");
     if (own === undefined || theirs?.boot !== own.boot || !isInLockstep(view)) return null;
     const differs = chains.find(({ i, sum }) => (theirs.sums.get(i) ?? sum) !== sum);
     if (differs !== undefined) return `after entry ${differs.i} the machines differ`;
@@ -71,7 +72,8 @@ export class MachineChecksums {
     const other = this.#machines.get(standby?.name ?? "");
     if (standby?.peek?.lockstep?.role !== "standby" || other?.boot !== own?.boot) return null;
     const { cause } = output;
-    const [mine, theirs] = [own?.sums.get(cause), other?.sums.get(cause)];
+    const mine = own?.sums.get(cause);
+    const theirs = other?.sums.get(cause);
     if (mine === undefined || other === undefined) return null;
     if (other.last < cause)
       return `${name} releases output of entry ${cause}; its standby has executed ${other.last}`;

@@ -33,7 +33,8 @@ export function singleArbiter({ hosts }: PairView): Finding {
   if (hosts.some(({ isUntrusted }) => isUntrusted)) return null;
   const [low, high] = hosts.map(({ image }) => image.page());
   if (low?.right !== "open" || high?.right !== "open" || low.gen?.id !== high.gen?.id) return null;
-  const [one, other] = [low.arbiter, high.arbiter];
+  const one = low.arbiter;
+  const other = high.arbiter;
   if (one?.service === other?.service && one?.instance === other?.instance) return null;
   return `one generation has two quorum services: ${one?.service ?? "none"} and ${other?.service ?? "none"}`;
 }
@@ -44,7 +45,8 @@ export function singleArbiter({ hosts }: PairView): Finding {
  * @param before the host's previous page; null if it had none
  */
 export function counterMonotone(name: string, before: Page | null, after: Page | null): Finding {
-  const [old, now] = [before?.arbiter, after?.arbiter];
+  const old = before?.arbiter;
+  const now = after?.arbiter;
   if (old === null || old === undefined || now === null || now === undefined) return null;
   if (old.service !== now.service || old.instance !== now.instance) return null;
   if (now.counter >= old.counter) return null;

@@ -258,7 +258,8 @@ function joinHosts(
     close: (conn) => link.close("listener", conn),
   };
   const { channel } = by;
-  const [dialler, listener] = [hosts.get(by.dialler), hosts.get(by.listener)];
+  const dialler = hosts.get(by.dialler);
+  const listener = hosts.get(by.listener);
   invariant(dialler !== undefined && listener !== undefined, "a VM is on both hosts");
   link.attach(dialler.attachPath(channel, forward), listener.attachPath(channel, backward));
   return link;

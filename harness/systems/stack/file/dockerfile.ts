@@ -28,12 +28,15 @@ export function builtFrom({ build }: Pick<ServiceConfig, "build">): Built {
       (_, braced?: string, fallback?: string, bare?: string) =>
         variables.get(braced ?? bare ?? "") ?? fallback ?? "",
     );
-  let [name, stage] = ["", UNKNOWN];
+  let name = "";
+  let stage = UNKNOWN;
   for (const [, word = "", rest = ""] of lines.matchAll(/^\s*(\w+)[ \t]+(.*)/gm)) {
-    const [instruction, words] = [word.toUpperCase(), expand(rest).trim().split(/\s+/)];
+    const instruction = word.toUpperCase();
+    const words = expand(rest).trim().split(/\s+/);
     if (instruction === "FROM") {
       const [base = "", , alias = ""] = words.filter((it) => !it.startsWith("--"));
-      [name, stage] = [alias.toLowerCase(), stages.get(base.toLowerCase()) ?? { ...UNKNOWN, base }];
+      name = alias.toLowerCase();
+      stage = stages.get(base.toLowerCase()) ?? { ...UNKNOWN, base };
     } else if (instruction === "EXPOSE")
       stage = { ...stage, exposed: [...stage.exposed, ...words] };
     else if (["CMD", "ENTRYPOINT", "HEALTHCHECK"].includes(instruction))
