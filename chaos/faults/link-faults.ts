@@ -157,6 +157,8 @@ export const isolateHost = defineFault({
 function allButLan(on: string, { topology }: Places): LinkTargetSpec {
   return {
     on,
-    channels: topology.links.map(({ channel }) => channel).filter((it) => it !== "lan"),
+    channels: topology.links
+      .map(({ channel }) => channel)
+      .filter((channelName) => channelName !== "lan"),
   };
 }

@@ -111,7 +111,7 @@ export function itsLinks(spec: LinkTargetSpec, places: Places): readonly string[
 /** Empty unless `on` names clients. */
 function linksOfClients(on: string, { clientLinks }: Topology): readonly LinkName[] {
   if (!/^clients(-[ab])?$/.test(on)) return [];
-  if (clientLinks !== undefined) return clientLinks.filter((it) => it.dialler.startsWith(on));
+  if (clientLinks !== undefined) return clientLinks.filter((link) => link.dialler.startsWith(on));
   const message = `${on} have no links of their own here: an adapter needs \`clientProxies\`, and a VM has the channel lan`;
   throw new HarnessError("BAD_SCENARIO", message, { hint: "See docs/guides/adapters.md." });
 }

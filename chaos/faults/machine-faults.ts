@@ -148,7 +148,9 @@ export const memoryBitflip = defineFault({
       });
     }
     const alert = (): StoredEvent<"alert"> | undefined =>
-      eventsNamed(rig.events(), "alert").find((it) => it.at >= at && it.code === "machines-differ");
+      eventsNamed(rig.events(), "alert").find(
+        (event) => event.at >= at && event.code === "machines-differ",
+      );
     return {
       target,
       at,

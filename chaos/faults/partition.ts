@@ -30,7 +30,9 @@ export function reachOf(groups: Shape | Groups, nodes: readonly string[], way: W
   const [first = []] = lists;
   const isListed = (node: string): boolean => lists.some((group) => group.includes(node));
   const isApart = (from: string, to: string): boolean =>
-    isListed(from) && isListed(to) && !lists.some((it) => it.includes(from) && it.includes(to));
+    isListed(from) &&
+    isListed(to) &&
+    !lists.some((list) => list.includes(from) && list.includes(to));
   return {
     text: lists.map((group) => group.join(" ")).join(" | "),
     reaches: (from, to) =>
@@ -119,8 +121,13 @@ export const partition = defineFault({
   async inject(spec, rig) {
     const { name, links } = resolvePartition(spec, rig);
     const isSilent = (node: string): boolean => !rig.alive(node) || rig.isPaused(node);
-    const idle = rig.topology.links.filter((it) => isSilent(it.dialler) || isSilent(it.listener));
-    const marked = links.map((it) => ({ ...it, mayBeIdle: idle.some(({ id }) => id === it.id) }));
+    const idle = rig.topology.links.filter(
+      (link) => isSilent(link.dialler) || isSilent(link.listener),
+    );
+    const marked = links.map((link) => ({
+      ...link,
+      mayBeIdle: idle.some(({ id }) => id === link.id),
+    }));
     // With only idle links there would be nothing left to prove the cut.
     const isProvable = marked.some(({ mayBeIdle }) => !mayBeIdle);
     return cutLinks({ name, links: isProvable ? marked : links }, spec.cut, rig);

@@ -77,7 +77,9 @@ export const cutSitePower = defineFault({
     const { name: host } = site;
     const isSilent = (process: string): boolean =>
       site.hosts.includes(process) || !rig.alive(process);
-    const idle = rig.topology.links.filter((it) => isSilent(it.dialler) || isSilent(it.listener));
+    const idle = rig.topology.links.filter(
+      (link) => isSilent(link.dialler) || isSilent(link.listener),
+    );
     const links = site.links.map((link) => ({
       ...link,
       mayBeIdle: idle.some(({ id }) => id === link.id),
@@ -85,7 +87,7 @@ export const cutSitePower = defineFault({
     const cut = await cutLinks({ name: host, links }, "blackhole", rig);
     const powered = [...site.hosts, ...site.services].filter((process) => rig.alive(process));
     const restarts = powered.map((process) => returnOf(process, rig));
-    await Promise.all(site.hosts.filter((it) => rig.alive(it)).map((it) => rig.pause(it)));
+    await Promise.all(site.hosts.filter((host) => rig.alive(host)).map((host) => rig.pause(host)));
     let isHealed = false;
     return {
       ...cut,

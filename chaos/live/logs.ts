@@ -39,7 +39,7 @@ export function keepLogs(rig: Pick<Rig, "events">, runDir: string): () => void {
  */
 export function rotateLogs(runDir: string): void {
   attempt(() => {
-    for (const name of readdirSync(runDir).filter((it) => LOG_NAME.test(it))) {
+    for (const name of readdirSync(runDir).filter((file) => LOG_NAME.test(file))) {
       const path = join(runDir, name);
       if (statSync(path).size <= LOG_BYTES_MAX) continue;
       attempt(() => copyFileSync(path, `${path}.1`));

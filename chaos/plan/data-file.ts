@@ -66,7 +66,9 @@ export function parseDataFile<Schema extends v.GenericSchema>(
   const parsed = v.safeParse(schema, complete(contentOf(document, path)));
   if (parsed.success) return parsed.output;
   const problems = problemsOf(schema, parsed.issues);
-  throw badFile(problems.map((it) => `${place(offsetOf(document, it.keys))}: ${it.text}`));
+  throw badFile(
+    problems.map((problem) => `${place(offsetOf(document, problem.keys))}: ${problem.text}`),
+  );
 }
 
 /** The first field that is given twice, or alias that is part of its own value. */
@@ -77,7 +79,7 @@ function flawIn(document: Document): { readonly offset: number; readonly why: st
     Node(_key, node, ancestors) {
       if (isAlias(node)) {
         const target = anchored.get(node.source);
-        if (ancestors.some((it) => it === target))
+        if (ancestors.some((ancestor) => ancestor === target))
           flaws.push({ offset: node.range?.[0] ?? 0, why: `*${node.source} refers to itself` });
       } else if (node.anchor !== undefined) anchored.set(node.anchor, node);
       const seen = new Set<unknown>();

@@ -98,7 +98,9 @@ type Entries = NonNullable<Nested["entries"]>;
 
 function suggestField(name: string, allowed: Entries): string {
   const names = Object.keys(allowed);
-  const section = names.find((it) => Object.hasOwn(allowed[it]?.wrapped?.entries ?? {}, name));
+  const section = names.find((other) =>
+    Object.hasOwn(allowed[other]?.wrapped?.entries ?? {}, name),
+  );
   return section === undefined ? didYouMean(name, names) : `; it belongs under "${section}"`;
 }
 
@@ -109,7 +111,9 @@ function entriesAt(schema: Nested | undefined, path: Path): Entries {
   const { wrapped, getter, options, key = "", item, entries = {} } = schema;
   const input = first.input as Readonly<Record<string, unknown>>;
   const inner =
-    wrapped ?? getter?.(input) ?? options?.find((it) => it.entries?.[key]?.literal === input[key]);
+    wrapped ??
+    getter?.(input) ??
+    options?.find((nested) => nested.entries?.[key]?.literal === input[key]);
   if (inner !== undefined) return entriesAt(inner, path);
   return rest.length === 0 ? entries : entriesAt(item ?? entries[String(first.key)], rest);
 }

@@ -219,7 +219,9 @@ export function givenIn(values: RunSettings): (Setting & { name: Name; value: un
 /** The given load fields or gates, by their names in a plan. */
 export function fieldsOf(values: RunSettings, kind: "load" | "gate"): object {
   return Object.fromEntries(
-    givenIn(values).flatMap((it) => (it[kind] === undefined ? [] : [[it[kind], it.value]])),
+    givenIn(values).flatMap((setting) =>
+      setting[kind] === undefined ? [] : [[setting[kind], setting.value]],
+    ),
   );
 }
 

@@ -187,7 +187,9 @@ function refusedViolations(
 ): readonly Refusal[] {
   const allowed = [...MAY_BE_VIOLATED, ...(hasServers(system) ? ["divergence"] : [])];
   const keys = ["expect", "violations"];
-  const names = [expect, ...Object.values(expect.vms ?? {})].flatMap((it) => it.violations ?? []);
+  const names = [expect, ...Object.values(expect.vms ?? {})].flatMap(
+    (expectations) => expectations.violations ?? [],
+  );
   return names.flatMap((name) => {
     if (!checks.includes(name)) return { keys, why: `${name} must be among the checks` };
     if (checkerOf(name) === undefined || allowed.includes(name)) return [];

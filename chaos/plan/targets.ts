@@ -53,11 +53,16 @@ interface Lookup {
 function lookups(step: ScenarioStep, faults: readonly AnyFault[]): readonly Lookup[] {
   const scope = "operator" in step ? scopeOfCommand(step.operator) : faultOf(step.fault, faults);
   if (scope === undefined) return [];
-  const vm: Lookup = { field: "vm", look: (it) => checkVmTarget(scope, step.vm, it.topology) };
+  const vm: Lookup = {
+    field: "vm",
+    look: (places) => checkVmTarget(scope, step.vm, places.topology),
+  };
   if ("fault" in step) {
     const own = Object.entries(faultOf(step.fault, faults)?.targets ?? {});
     return [
-      ...own.map(([field, resolve]): Lookup => ({ field, look: (it) => resolve(step, it) })),
+      ...own.map(
+        ([field, resolve]): Lookup => ({ field, look: (places) => resolve(step, places) }),
+      ),
       vm,
     ];
   }

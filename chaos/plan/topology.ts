@@ -142,7 +142,7 @@ export function parseClusterSpec(options: object, run: Run): ClusterSpec {
   const schema = v.pipe(
     v.object(topologyEntries),
     v.check(
-      (it) => switches === undefined || it.switches === switches,
+      (fields) => switches === undefined || fields.switches === switches,
       "sites and switches differ",
     ),
     resolveSites(),
@@ -164,7 +164,7 @@ function refuseOtherSettings(fields: object, { name, settings }: SystemDefinitio
     level: 2,
   };
   const surplus = Object.entries(fields).filter(([field, value]) => {
-    if (value === undefined || settings.some((it) => it === field)) return false;
+    if (value === undefined || settings.some((setting) => setting === field)) return false;
     return field === "preferred" ? value === "b" : !isDeepStrictEqual(value, defaults[field]);
   });
   if (surplus.length === 0) return;

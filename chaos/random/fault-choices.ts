@@ -49,18 +49,18 @@ export function host(choices: FaultChoices): string {
 
 /** A fault on one host, with no other field. */
 export function onHost(fault: string): DrawFault {
-  return (it) => ({ fault, on: host(it), forMs: span(it) });
+  return (choices) => ({ fault, on: host(choices), forMs: span(choices) });
 }
 
 /** @param sign negative sets the clock back */
-export function jumpClock(it: FaultChoices, sign = it.draws.pick([-1, 1])): RandomFault {
-  return { ...onHost("jump-clock")(it), byMs: sign * shareOf(it, 300, 3_000) };
+export function jumpClock(choices: FaultChoices, sign = choices.draws.pick([-1, 1])): RandomFault {
+  return { ...onHost("jump-clock")(choices), byMs: sign * shareOf(choices, 300, 3_000) };
 }
 
-export const cutPower: DrawFault = (it) => ({
+export const cutPower: DrawFault = (choices) => ({
   fault: "cut-power",
-  first: oneOf(it, it.topology.hosts),
+  first: oneOf(choices, choices.topology.hosts),
   during: "unfinished-write",
-  forMs: brief(it),
-  secondAfterMs: brief(it),
+  forMs: brief(choices),
+  secondAfterMs: brief(choices),
 });

@@ -27,100 +27,124 @@ function outage(choices: FaultChoices): number {
   return choices.draws.chance(300) ? long(choices) : brief(choices);
 }
 
-const delay = (it: FaultChoices): number => Math.min(DELAY_MAX_MS, shareOf(it, 1, 15));
+const delay = (choices: FaultChoices): number => Math.min(DELAY_MAX_MS, shareOf(choices, 1, 15));
 
-const restart: DrawFault = (it) => ({
+const restart: DrawFault = (choices) => ({
   fault: "restart-host",
-  on: host(it),
+  on: host(choices),
   during: "unfinished-write",
-  forMs: outage(it),
+  forMs: outage(choices),
 });
 
-const stop: DrawFault = (it) => ({
+const stop: DrawFault = (choices) => ({
   fault: "stop-host",
-  on: it.draws.chance(300) ? "all" : host(it),
-  forMs: brief(it),
-  graceMs: long(it),
+  on: choices.draws.chance(300) ? "all" : host(choices),
+  forMs: brief(choices),
+  graceMs: long(choices),
 });
 
-const cutOnePower: DrawFault = (it) => {
-  const on = oneOf(it, it.topology.hosts);
-  return { ...cutPower(it), on, first: on };
+const cutOnePower: DrawFault = (choices) => {
+  const on = oneOf(choices, choices.topology.hosts);
+  return { ...cutPower(choices), on, first: on };
 };
 
-const partition: DrawFault = (it) => {
-  const groups = it.draws.pick(SHAPES);
-  return { fault: "partition", on: host(it), groups, cut: it.draws.pick(CUTS), forMs: span(it) };
+const partition: DrawFault = (choices) => {
+  const groups = choices.draws.pick(SHAPES);
+  return {
+    fault: "partition",
+    on: host(choices),
+    groups,
+    cut: choices.draws.pick(CUTS),
+    forMs: span(choices),
+  };
 };
 
-const oneWay: DrawFault = (it) => ({ ...onHost("partition")(it), way: it.draws.pick(ONE_WAY) });
+const oneWay: DrawFault = (choices) => ({
+  ...onHost("partition")(choices),
+  way: choices.draws.pick(ONE_WAY),
+});
 
-const isolate: DrawFault = (it) => ({ ...onHost("isolate-host")(it), cut: it.draws.pick(CUTS) });
+const isolate: DrawFault = (choices) => ({
+  ...onHost("isolate-host")(choices),
+  cut: choices.draws.pick(CUTS),
+});
 
 function cutLink(cut: string): DrawFault {
-  return (it) => {
-    const links = it.topology.links.map(({ id }) => id);
-    return { fault: `${cut}-link`, on: oneOf(it, links), forMs: span(it) };
+  return (choices) => {
+    const links = choices.topology.links.map(({ id }) => id);
+    return { fault: `${cut}-link`, on: oneOf(choices, links), forMs: span(choices) };
   };
 }
 
 /** With `in`, requests arrive and only their replies are lost. */
-const cutClients: DrawFault = (it) => ({
+const cutClients: DrawFault = (choices) => ({
   fault: "blackhole-link",
   on: "clients",
-  way: it.draws.pick(["both", "in"]),
-  forMs: span(it),
+  way: choices.draws.pick(["both", "in"]),
+  forMs: span(choices),
 });
 
-const slowLinks: DrawFault = (it) => {
-  const latencyMs = delay(it);
+const slowLinks: DrawFault = (choices) => {
+  const latencyMs = delay(choices);
   return {
-    ...onHost("delay-link")(it),
+    ...onHost("delay-link")(choices),
     latencyMs,
-    jitterMs: it.draws.between(0, latencyMs),
-    ...(it.draws.chance(300) ? { lossPercent: it.draws.between(1, 5) } : {}),
+    jitterMs: choices.draws.between(0, latencyMs),
+    ...(choices.draws.chance(300) ? { lossPercent: choices.draws.between(1, 5) } : {}),
   };
 };
 
-const slowClients: DrawFault = (it) => ({ ...slowLinks(it), on: "clients" });
+const slowClients: DrawFault = (choices) => ({ ...slowLinks(choices), on: "clients" });
 
-const flap: DrawFault = (it) => ({
-  ...onHost("flap-link")(it),
-  downMs: Math.max(50, shareOf(it, 10, 40)),
-  upMs: Math.max(50, shareOf(it, 5, 20)),
+const flap: DrawFault = (choices) => ({
+  ...onHost("flap-link")(choices),
+  downMs: Math.max(50, shareOf(choices, 10, 40)),
+  upMs: Math.max(50, shareOf(choices, 5, 20)),
 });
 
-const killWitness: DrawFault = (it) => ({
+const killWitness: DrawFault = (choices) => ({
   fault: "kill-quorum",
-  on: oneOf(it, it.topology.services),
-  forMs: outage(it),
+  on: oneOf(choices, choices.topology.services),
+  forMs: outage(choices),
 });
 
 /** An adapter's nodes change sites with their first leader. A stack's services stay where they are. */
-const site = (it: FaultChoices): string =>
-  oneOf(it, it.hasPrimary ? ["site-a", "site-b"] : it.topology.hosts);
+const site = (choices: FaultChoices): string =>
+  oneOf(choices, choices.hasPrimary ? ["site-a", "site-b"] : choices.topology.hosts);
 
-const isolateSite: DrawFault = (it) => ({ fault: "isolate-site", on: site(it), forMs: span(it) });
-
-const siteLoss: DrawFault = (it) => ({ fault: "cut-site-power", on: site(it), forMs: long(it) });
-
-const slowDisk: DrawFault = (it) => ({
-  ...onHost("break-disk")(it),
-  ...(it.draws.chance(500) ? { how: "stall" } : { how: "slow", slowMs: delay(it) }),
+const isolateSite: DrawFault = (choices) => ({
+  fault: "isolate-site",
+  on: site(choices),
+  forMs: span(choices),
 });
 
-const failedDisk: DrawFault = (it) => ({
-  ...onHost("break-disk")(it),
-  how: it.draws.pick(DISK_ERRORS),
+const siteLoss: DrawFault = (choices) => ({
+  fault: "cut-site-power",
+  on: site(choices),
+  forMs: long(choices),
+});
+
+const slowDisk: DrawFault = (choices) => ({
+  ...onHost("break-disk")(choices),
+  ...(choices.draws.chance(500) ? { how: "stall" } : { how: "slow", slowMs: delay(choices) }),
+});
+
+const failedDisk: DrawFault = (choices) => ({
+  ...onHost("break-disk")(choices),
+  how: choices.draws.pick(DISK_ERRORS),
   restart: true,
 });
 
-const blankDisk: DrawFault = (it) => ({ fault: "blank-disk", on: host(it), forMs: outage(it) });
+const blankDisk: DrawFault = (choices) => ({
+  fault: "blank-disk",
+  on: host(choices),
+  forMs: outage(choices),
+});
 
 function damage(how: string): DrawFault {
-  return (it) => {
-    const place = it.draws.between(0, 999);
-    return { fault: "damage-disk", on: host(it), how, place, forMs: brief(it) };
+  return (choices) => {
+    const place = choices.draws.between(0, 999);
+    return { fault: "damage-disk", on: host(choices), how, place, forMs: brief(choices) };
   };
 }
 

@@ -63,7 +63,7 @@ export function randomScenarioFor(
   const offered = menu.offered.filter(({ fault }) => menu.isTolerated(fault));
   if (offered.length === 0) refuseProfile(profile, system);
   const isAllowed = (fault: RandomFault): boolean =>
-    offered.some((it) => it.fault === fault.fault) &&
+    offered.some((offer) => offer.fault === fault.fault) &&
     (overlap !== false || (fault.when?.after ?? "recovered") === "recovered") &&
     menu.isSupported(fault);
   const recipes = (profile === "grey" ? [] : RECIPES)
@@ -144,18 +144,18 @@ function faultsOfProfile(profile: ProfileName, system: SystemDefinition): readon
   if (profile === "grey") return GREY_FAULTS;
   const { families } = PROFILE_TABLE[profile];
   return [
-    ...FAMILIES.flatMap((it) => (it in families ? (FAULTS_BY_FAMILY[it] ?? []) : [])),
+    ...FAMILIES.flatMap((family) => (family in families ? (FAULTS_BY_FAMILY[family] ?? []) : [])),
     ...(profile === "everything" ? (system.faults ?? []).map(ownFault) : []),
   ];
 }
 
 /** A field with a list of values takes any of them, unless the fault chooses it. */
 function ownFault(own: CustomFault): DrawFault {
-  return (it) => {
+  return (choices) => {
     const picked = Object.entries(own.fields ?? {}).flatMap(([field, values]) =>
-      typeof values === "object" ? [[field, oneOf(it, values)] as const] : [],
+      typeof values === "object" ? [[field, oneOf(choices, values)] as const] : [],
     );
-    return { ...onHost(own.name)(it), ...Object.fromEntries(picked) };
+    return { ...onHost(own.name)(choices), ...Object.fromEntries(picked) };
   };
 }
 
@@ -171,46 +171,52 @@ interface Deck {
  * consecutive seeds therefore have every kind. The rare kinds come early, since a time limit cuts
  * off a plan's end.
  */
-function drawRounds({ recipes, offered, isAllowed, seed }: Deck, it: FaultChoices): Sequence[] {
+function drawRounds(
+  { recipes, offered, isAllowed, seed }: Deck,
+  choices: FaultChoices,
+): Sequence[] {
   const used = recipes.flat().filter(isAllowed);
   const intact = offered.filter(({ fault }) => !damagesData(fault));
   const rare = [...new Set(intact.map(({ fault }) => fault))]
     .filter((kind) => !used.some(({ fault }) => fault === kind))
     .filter((_, index) => (index + seed) % 2 === 0)
-    .flatMap((kind) => shuffled(intact, it.draws).find(({ fault }) => fault === kind) ?? []);
-  const singles = shuffled(rare, it.draws).map((offer) => roundOf(offer, isAllowed, it));
-  const rounds = shuffled(recipes, it.draws).flatMap((round) => [round, ...singles.splice(0, 1)]);
+    .flatMap((kind) => shuffled(intact, choices.draws).find(({ fault }) => fault === kind) ?? []);
+  const singles = shuffled(rare, choices.draws).map((offer) => roundOf(offer, isAllowed, choices));
+  const rounds = shuffled(recipes, choices.draws).flatMap((round) => [
+    round,
+    ...singles.splice(0, 1),
+  ]);
   // A recipe has only one form of its faults. Seeds take the others in turn, two at a time.
   const forms = intact.filter((offer) => used.some(({ fault }) => fault === offer.fault));
   const due = [0, 1].flatMap((next) => forms[Math.abs(2 * seed + next) % forms.length] ?? []);
-  rounds.push(...singles, ...due.map((offer) => roundOf(offer, isAllowed, it)));
-  for (const offer of Array.from({ length: 10 }, () => shuffled(intact, it.draws)).flat()) {
-    if (lengthOf(rounds, it) < LENGTH_MS) rounds.push(roundOf(offer, isAllowed, it));
+  rounds.push(...singles, ...due.map((offer) => roundOf(offer, isAllowed, choices)));
+  for (const offer of Array.from({ length: 10 }, () => shuffled(intact, choices.draws)).flat()) {
+    if (lengthOf(rounds, choices) < LENGTH_MS) rounds.push(roundOf(offer, isAllowed, choices));
   }
   // Damage comes late, when there is data to damage, and always to the same minority: a node's role
   // does not show whether it has repaired its copy.
-  const on = oneOf(it, it.topology.hosts);
+  const on = oneOf(choices, choices.topology.hosts);
   for (const { draw } of offered.filter(({ fault }) => damagesData(fault))) {
-    const early = rounds.filter((_, end) => lengthOf(rounds.slice(0, end), it) < DAMAGE_BY_MS);
-    const place = Math.floor((early.length * it.draws.between(40, 70)) / 100);
+    const early = rounds.filter((_, end) => lengthOf(rounds.slice(0, end), choices) < DAMAGE_BY_MS);
+    const place = Math.floor((early.length * choices.draws.between(40, 70)) / 100);
     const [first, ...rest] = rounds[place] ?? [];
-    const rested = first === undefined ? [] : [afterRecovery(first, it.failoverMs), ...rest];
-    rounds.splice(place, 1, [{ ...draw(it), on }], rested);
+    const rested = first === undefined ? [] : [afterRecovery(first, choices.failoverMs), ...rest];
+    rounds.splice(place, 1, [{ ...draw(choices), on }], rested);
   }
   return rounds;
 }
 
-function roundOf({ draw }: Offer, isAllowed: Deck["isAllowed"], it: FaultChoices): Sequence {
-  const first = Array.from({ length: TRIES }, () => draw(it)).find(isAllowed);
+function roundOf({ draw }: Offer, isAllowed: Deck["isAllowed"], choices: FaultChoices): Sequence {
+  const first = Array.from({ length: TRIES }, () => draw(choices)).find(isAllowed);
   if (first === undefined) return [];
-  const [second] = shuffled(SECOND_FAULTS, it.draws);
-  if (second === undefined || !it.draws.chance(OVERLAPPING)) return [first];
-  const isLong = first.forMs >= it.failoverMs;
+  const [second] = shuffled(SECOND_FAULTS, choices.draws);
+  if (second === undefined || !choices.draws.chance(OVERLAPPING)) return [first];
+  const isLong = first.forMs >= choices.failoverMs;
   return [
     first,
     isLong
-      ? atEvent(it.draws.pick(["election", "takeover"]), second(it), it)
-      : during(second(it), it.draws.between(Math.floor(first.forMs / 3), first.forMs)),
+      ? atEvent(choices.draws.pick(["election", "takeover"]), second(choices), choices)
+      : during(second(choices), choices.draws.between(Math.floor(first.forMs / 3), first.forMs)),
   ];
 }
 

@@ -29,9 +29,9 @@ export function afterRecovery(fault: RandomFault, restMs: number): RandomFault {
 }
 
 /** Not every system shows every event, so the fault follows anyway once the event is overdue. */
-export function atEvent(after: string, fault: RandomFault, it: FaultChoices): RandomFault {
-  const plusMs = shareOf(it, 0, after === "recovering" ? 20 : 2);
-  return { ...fault, when: { after, plusMs, withinMs: shareOf(it, 60, 90) } };
+export function atEvent(after: string, fault: RandomFault, choices: FaultChoices): RandomFault {
+  const plusMs = shareOf(choices, 0, after === "recovering" ? 20 : 2);
+  return { ...fault, when: { after, plusMs, withinMs: shareOf(choices, 60, 90) } };
 }
 
 export function during(fault: RandomFault, plusMs = 0): RandomFault {
@@ -45,22 +45,22 @@ function onEveryDisk({ topology }: FaultChoices, fields: { readonly forMs: numbe
   });
 }
 
-const crash = (it: FaultChoices, on: string): RandomFault => ({
+const crash = (choices: FaultChoices, on: string): RandomFault => ({
   fault: "restart-host",
   on,
   during: "unfinished-write",
-  forMs: brief(it),
+  forMs: brief(choices),
 });
 
 /** Long enough for a successor to take writes while the old primary still has its clients. */
-const depose = (it: FaultChoices, fault: string): RandomFault => ({
+const depose = (choices: FaultChoices, fault: string): RandomFault => ({
   fault,
-  on: primary(it),
+  on: primary(choices),
   during: "unfinished-write",
-  forMs: shareOf(it, 125, 150),
+  forMs: shareOf(choices, 125, 150),
 });
 
-const anyHost = (it: FaultChoices): string => oneOf(it, it.topology.hosts);
+const anyHost = (choices: FaultChoices): string => oneOf(choices, choices.topology.hosts);
 
 /**
  * Sequences of faults that expose the classic bugs of replicated servers. Every random plan has
@@ -68,63 +68,85 @@ const anyHost = (it: FaultChoices): string => oneOf(it, it.topology.hosts);
  */
 export const RECIPES: readonly Recipe[] = [
   // What a node writes after it has repaired a torn log shows only at its next start.
-  { draw: (it) => [cutPower(it), afterRecovery(crash(it, "all"), shareOf(it, 10, 30))] },
+  {
+    draw: (choices) => [
+      cutPower(choices),
+      afterRecovery(crash(choices, "all"), shareOf(choices, 10, 30)),
+    ],
+  },
   // A slight delay leaves the load at full speed, until a node compacts its log.
   {
-    draw(it) {
-      const forMs = shareOf(it, 125, 175);
+    draw(choices) {
+      const forMs = shareOf(choices, 125, 175);
       return [
-        { fault: "delay-link", on: anyHost(it), latencyMs: it.draws.between(1, 3), forMs },
-        { ...cutPower(it), when: { after: "rename", plusMs: shareOf(it, 2, 15), withinMs: forMs } },
-        afterRecovery(cutPower(it), shareOf(it, 10, 30)),
+        {
+          fault: "delay-link",
+          on: anyHost(choices),
+          latencyMs: choices.draws.between(1, 3),
+          forMs,
+        },
+        {
+          ...cutPower(choices),
+          when: { after: "rename", plusMs: shareOf(choices, 2, 15), withinMs: forMs },
+        },
+        afterRecovery(cutPower(choices), shareOf(choices, 10, 30)),
       ];
     },
   },
   // Slow flushes widen the time in which a rename or a write is visible but not durable.
   {
-    draw(it) {
-      const slow = { how: "slow", slowMs: it.draws.between(10, 40), forMs: shareOf(it, 90, 100) };
-      return [...onEveryDisk(it, slow), atEvent("rename", cutPower(it), it)];
+    draw(choices) {
+      const slow = {
+        how: "slow",
+        slowMs: choices.draws.between(10, 40),
+        forMs: shareOf(choices, 90, 100),
+      };
+      return [...onEveryDisk(choices, slow), atEvent("rename", cutPower(choices), choices)];
     },
   },
   // One node's ignored write error is hidden by the copies of the others, and by its own memory.
   {
     implies: "cut-power",
-    draw(it) {
-      const forMs = shareOf(it, 40, 60);
-      const failing = { how: it.draws.pick(["write-error", "full"]), forMs, restart: true };
+    draw(choices) {
+      const forMs = shareOf(choices, 40, 60);
+      const failing = { how: choices.draws.pick(["write-error", "full"]), forMs, restart: true };
       const kill = { fault: "restart-host", on: "all", forMs };
-      return [...onEveryDisk(it, failing), during(kill, Math.round(0.6 * forMs))];
+      return [...onEveryDisk(choices, failing), during(kill, Math.round(0.6 * forMs))];
     },
   },
   // The primary first loses only the replies, so its last writes are replicated but unconfirmed.
   {
-    draw(it) {
-      const cut = depose(it, "isolate-host");
-      const forMs = shareOf(it, 40, 50);
+    draw(choices) {
+      const cut = depose(choices, "isolate-host");
+      const forMs = shareOf(choices, 40, 50);
       const deaf = { fault: "blackhole-link", on: cut["on"], way: "in", forMs };
-      return [deaf, during(cut, shareOf(it, 2, 8))];
+      return [deaf, during(cut, shareOf(choices, 2, 8))];
     },
   },
   // A lease is renewed until the cut, so only a jump after the cut can prolong it.
   {
-    draw(it) {
-      const cut = depose(it, "isolate-host");
-      return [cut, during({ ...jumpClock(it, -1), on: "same", forMs: cut.forMs })];
+    draw(choices) {
+      const cut = depose(choices, "isolate-host");
+      return [cut, during({ ...jumpClock(choices, -1), on: "same", forMs: cut.forMs })];
     },
   },
-  { draw: (it) => [depose(it, "pause-host"), atEvent("takeover", crash(it, primary(it)), it)] },
   {
-    draw: (it) => [
-      { ...crash(it, primary(it)), forMs: long(it) },
-      atEvent("election", crash(it, anyHost(it)), it),
+    draw: (choices) => [
+      depose(choices, "pause-host"),
+      atEvent("takeover", crash(choices, primary(choices)), choices),
     ],
   },
   {
-    draw: (it) => [
-      crash(it, "all"),
-      atEvent("recovering", crash(it, it.draws.pick(["all", anyHost(it)])), it),
-      atEvent("takeover", crash(it, primary(it)), it),
+    draw: (choices) => [
+      { ...crash(choices, primary(choices)), forMs: long(choices) },
+      atEvent("election", crash(choices, anyHost(choices)), choices),
+    ],
+  },
+  {
+    draw: (choices) => [
+      crash(choices, "all"),
+      atEvent("recovering", crash(choices, choices.draws.pick(["all", anyHost(choices)])), choices),
+      atEvent("takeover", crash(choices, primary(choices)), choices),
     ],
   },
 ];

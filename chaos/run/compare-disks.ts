@@ -84,7 +84,7 @@ export async function examineNodes(
   const checkers = [
     ...selectable.filter(({ name }) => checks.includes(name)),
     ...(findWorkload(workload.spec.workload ?? "")?.checkers ?? []),
-  ].filter((it) => it.ask !== undefined);
+  ].filter((checker) => checker.ask !== undefined);
   const demand = converge === "safety-only" ? "consistent" : "equal";
   const copies = checks.includes("divergence") ? demand : undefined;
   await rig.examine?.({ copies, checkers, dirOf: (name) => rig.node?.(name).dir });

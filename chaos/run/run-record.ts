@@ -72,7 +72,7 @@ export function recordIn(folder: string, options: RecordOptions): RunRecord {
 
 /** An application may log the password or token that a workload sent it. */
 function hideSecretsInLogs(folder: string): void {
-  for (const name of readdirSync(folder).filter((it) => /\.(log|stderr)$/.test(it))) {
+  for (const name of readdirSync(folder).filter((file) => /\.(log|stderr)$/.test(file))) {
     const text = readFileSync(join(folder, name), "utf8");
     const hidden = hideSecrets(text);
     if (hidden !== text) writeFileSync(join(folder, name), hidden);

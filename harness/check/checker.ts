@@ -69,7 +69,7 @@ export const checkerSchema = v.strictObject({
 /** Calls `check`, with the recorded answers if the checker asks for any. */
 export function findingOf(checker: Checker, input: CheckerInput): Finding {
   if (checker.ask === undefined) return checker.check(input);
-  const all = eventsNamed(input.events, "answer").filter((it) => it.checker === checker.name);
+  const all = eventsNamed(input.events, "answer").filter((event) => event.checker === checker.name);
   const errors = all.flatMap(({ node, error }) => (error === undefined ? [] : `${node}: ${error}`));
   const why = all.length === 0 ? "no node could be asked" : `ask() threw on ${errors.join("; ")}`;
   if (errors.length === all.length) return { verdict: "unknown", why };

@@ -53,7 +53,7 @@ export class WrittenKeys {
 
   #writersOf(key: string, value: Value): readonly Operation[] {
     const last = this.isList(key) && value !== null ? value.split("\n").at(-1) : value;
-    return this.#updates.get(key)?.filter((it) => it.value === last) ?? [];
+    return this.#updates.get(key)?.filter((operation) => operation.value === last) ?? [];
   }
 }
 
@@ -84,21 +84,26 @@ export function hasDiverged({ diverged, digest }: Difference): boolean {
   return diverged.length > 0 || digest === "diverged";
 }
 
-export function isBehind(it: Difference): boolean {
-  return !hasDiverged(it) && (it.behind.length > 0 || it.digest === "behind");
+export function isBehind(difference: Difference): boolean {
+  return (
+    !hasDiverged(difference) && (difference.behind.length > 0 || difference.digest === "behind")
+  );
 }
 
 /** The reference is the copy from which the others diverge least. Of equals it is the first. */
 export function compare(copies: readonly Copy[], written: WrittenKeys): Comparison {
   const candidates = copies.map((reference) => {
-    const others = copies.flatMap((it) => (it === reference ? [] : differ(it, reference, written)));
+    const others = copies.flatMap((copy) =>
+      copy === reference ? [] : differ(copy, reference, written),
+    );
     const cost = others.reduce(
-      (sum, it) => sum + it.diverged.length + Number(it.digest === "diverged"),
+      (sum, difference) =>
+        sum + difference.diverged.length + Number(difference.digest === "diverged"),
       0,
     );
     return { reference, others, cost };
   });
-  return candidates.reduce((best, it) => (it.cost < best.cost ? it : best));
+  return candidates.reduce((best, candidate) => (candidate.cost < best.cost ? candidate : best));
 }
 
 function differ(copy: Copy, reference: Copy, written: WrittenKeys): Difference {
@@ -131,7 +136,7 @@ export function auditCopies(
 ): readonly [divergence: AuditFields, catchUp: AuditFields] {
   const diverged = others.filter(hasDiverged);
   const behind = others.filter(isBehind);
-  const keysOf = (kind: "behind" | "diverged") => others.flatMap((it) => it[kind]);
+  const keysOf = (kind: "behind" | "diverged") => others.flatMap((difference) => difference[kind]);
   const silent = keysOf("diverged");
   const all = [...keysOf("diverged"), ...keysOf("behind")];
   const isByDigest = diverged.length + behind.length > 0 && silent.length === 0;
@@ -145,12 +150,13 @@ export function auditCopies(
         } as const);
   const after = `after ${(scope.waitedMs / 1_000).toFixed(0)} s without load`;
   const result = (name: string, bad: readonly Difference[], good: string) => {
-    const findings = bad.map((it) => describe(it, reference)).join("; ");
+    const findings = bad.map((difference) => describe(difference, reference)).join("; ");
     return bad.length === 0
       ? { name, verdict: "pass", why: good }
       : { name, verdict: "fail", why: `${findings}, ${after}; ${scope.text}` };
   };
-  const maps = scope.keys.size === 0 ? [] : others.map((it) => mapOf(it, written, scope));
+  const maps =
+    scope.keys.size === 0 ? [] : others.map((difference) => mapOf(difference, written, scope));
   const way = diverged.length > 0 ? "two" : behind.length > 0 ? "one" : "none";
   return [
     {
@@ -169,8 +175,8 @@ function describe(found: Difference, reference: Copy): string {
   const keys = hasDiverged(found) ? diverged : behind;
   const verb = hasDiverged(found) ? "has diverged from" : "is still behind";
   const head = `${copy.node} ${verb} ${reference.node}`;
-  const both = (textOf: (it: Copy) => string): string =>
-    [copy, reference].map((it) => `${it.node} has ${textOf(it)}`).join(", ");
+  const both = (textOf: (copy: Copy) => string): string =>
+    [copy, reference].map((copy) => `${copy.node} has ${textOf(copy)}`).join(", ");
   const [key] = keys;
   if (key === undefined)
     return `${head}: ${both(({ digest }) => `"${digest?.hash}" at position ${digest?.position}`)}`;

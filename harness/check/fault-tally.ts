@@ -19,7 +19,7 @@ export function tallyFaults(events: readonly RunEvent[]): FaultTally {
 /** A count replaces any reason, and a later reason an earlier one. */
 export function sumOfTallies(tallies: readonly FaultTally[]): FaultTally {
   const sum = new Map<string, number | string>();
-  for (const [fault, entry] of tallies.flatMap((it) => Object.entries(it))) {
+  for (const [fault, entry] of tallies.flatMap((tally) => Object.entries(tally))) {
     const before = sum.get(fault);
     if (typeof before !== "number") sum.set(fault, entry);
     else if (typeof entry === "number") sum.set(fault, before + entry);

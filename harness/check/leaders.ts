@@ -24,7 +24,8 @@ export function leadersIn(events: readonly RunEvent[], lines: readonly HistoryLi
   ).length;
   const hit = faultsOf(events).find(
     ({ at, fault, target }) =>
-      fault !== "jump-clock" && target === promotions.findLast((it) => it.at <= at)?.host,
+      fault !== "jump-clock" &&
+      target === promotions.findLast((promotion) => promotion.at <= at)?.host,
   );
   if (hit === undefined || promotions.some(({ at }) => at > hit.at)) return { changes };
   const warning = `no other node took over after ${hit.fault} of the primary, so the run does not show that a failover is safe`;

@@ -13,6 +13,6 @@ export interface Cell {
 
 export function cellOf({ scenario, bed }: { scenario: string; bed: string }): Cell | null {
   const [first, row, ...rest] = scenario.split("/");
-  const fault = CELL_FAULTS.find((it) => it === first);
+  const fault = CELL_FAULTS.find((fault) => fault === first);
   return fault && row && rest.length === 0 && usesServices(bed) ? { fault, row } : null;
 }

@@ -16,7 +16,11 @@ export function addSecret(secret: string): void {
   if (secret.length < LENGTH_MIN || patterns.has(secret)) return;
   const source = Array.from(secret)
     .slice(0, PATTERN_LENGTH_MAX)
-    .map((it) => (/\w/.test(it) ? it : `(?:${ESCAPED}|\\u{${it.codePointAt(0)?.toString(16)}})`))
+    .map((character) =>
+      /\w/.test(character)
+        ? character
+        : `(?:${ESCAPED}|\\u{${character.codePointAt(0)?.toString(16)}})`,
+    )
     .join("");
   const rest = secret.length > PATTERN_LENGTH_MAX ? String.raw`[^\s"']*` : "";
   const alone = String.raw`(?<![a-z\d])${source}(?![a-z\d])`;

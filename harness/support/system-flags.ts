@@ -11,14 +11,14 @@ export interface SystemParts {
 }
 
 export function joinSystem({ files, envFile = [], without = [] }: SystemParts): string {
-  const services = [...new Set(without)].sort().map((it) => `--without=${it}`);
-  return [files, ...envFile.map((it) => `--env-file=${it}`), ...services].join(",");
+  const services = [...new Set(without)].sort().map((service) => `--without=${service}`);
+  return [files, ...envFile.map((path) => `--env-file=${path}`), ...services].join(",");
 }
 
 export function splitSystem(system: string) {
   const [files = "", ...flags] = system.split(/,(?=--(?:env-file|without)=)/);
   const valuesOf = (flag: string): readonly string[] =>
-    flags.flatMap((it) => (it.startsWith(flag) ? it.slice(flag.length) : []));
+    flags.flatMap((other) => (other.startsWith(flag) ? other.slice(flag.length) : []));
   return { files, envFile: valuesOf("--env-file="), without: valuesOf("--without=") };
 }
 

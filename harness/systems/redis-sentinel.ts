@@ -58,7 +58,7 @@ export const redisSentinel: Adapter = {
         const monitor = await sentinel.monitor({ address, port: PORT });
         const primary = async (): Promise<string | null> => {
           const [named] = await monitor.servers();
-          return cluster.nodes.find((it) => it.advertised === named?.address)?.name ?? null;
+          return cluster.nodes.find((node) => node.advertised === named?.address)?.name ?? null;
         };
         return { ...monitor, primary };
       },

@@ -54,7 +54,7 @@ export async function loadSystem(
   if (isComposeFile(system)) {
     const { files, envFile: typed, without } = splitSystem(system);
     const paths = composePaths(files, cwd);
-    const envFile = typed.map((it) => resolve(cwd, it));
+    const envFile = typed.map((path) => resolve(cwd, path));
     const clients = paths.filter((path) => !isComposeFile(path));
     for (const path of clients) await loadProtocol(path);
     const nameOf = (all: readonly string[]): string =>
@@ -89,7 +89,7 @@ export function expandSystemFlags<Given extends SystemFlags>(given: Given): Give
 
 /** The coverage points that a campaign at this level must reach. The level selects the system. */
 export function coveragePointsAt(level: number): readonly string[] {
-  const system = SYSTEMS.find((it) => it.level === level) ?? pair;
+  const system = SYSTEMS.find((system) => system.level === level) ?? pair;
   return system.random?.coveragePoints?.(level) ?? [];
 }
 

@@ -58,7 +58,10 @@ export function argumentsOf(choice: KeyValueChoice): readonly unknown[] {
 /** @throws TypeError naming the first argument that a method of `SystemClient` cannot take */
 export function checkArguments(method: string, args: readonly unknown[]): void {
   const [first] = args;
-  if (method === "sql" && !(Array.isArray(first) && first.every((it) => typeof it === "string")))
+  if (
+    method === "sql" &&
+    !(Array.isArray(first) && first.every((item) => typeof item === "string"))
+  )
     throw new TypeError(`sql() takes an array of statements, got ${inspect(first)}`);
   if (method === "execute" && typeof first !== "string")
     throw new TypeError(`execute() takes a string of SQL, got ${inspect(first)}`);

@@ -42,7 +42,8 @@ export function startClosedLoop(clock: Clock, seat: Seat, script: Script): Loop 
   function go(): void {
     isWaiting = !session.isOpen();
     const choice = isStopped || isWaiting ? null : script.next();
-    if (choice !== null) slot.start(choice, session, (it) => clock.after(script.ended(it), go));
+    if (choice !== null)
+      slot.start(choice, session, (ending) => clock.after(script.ended(ending), go));
   }
   return {
     stop() {

@@ -154,9 +154,9 @@ async function startLoad(
   try {
     // The harness wrote the file, and has checked that the user named this workload.
     await loadWorkload(spec.workload, process.cwd());
-    const endpoints = targets.map((it) => ({
-      ...it,
-      target: guestEndpoint(it.target, client, by.onError),
+    const endpoints = targets.map((target) => ({
+      ...target,
+      target: guestEndpoint(target.target, client, by.onError),
     }));
     const load = new RunningLoad({ ...by, spec, targets: endpoints });
     await load.start();

@@ -38,13 +38,15 @@ export class Scripts {
   }
 
   setUp(): readonly Choice[] {
-    return this.#attempt("setUp", (it) => this.#choices(it.setUp?.(), "load")) ?? [];
+    return this.#attempt("setUp", (generator) => this.#choices(generator.setUp?.(), "load")) ?? [];
   }
 
   /** Call it only when no operation is in flight. */
   finalReads(): readonly Choice[] {
     this.#finalReads ??=
-      this.#attempt("finalReads", (it) => this.#choices(it.finalReads?.(), "readback")) ?? [];
+      this.#attempt("finalReads", (generator) =>
+        this.#choices(generator.finalReads?.(), "readback"),
+      ) ?? [];
     return this.#finalReads;
   }
 
@@ -59,8 +61,11 @@ export class Scripts {
     return {
       next: () => this.#attempt("next", next),
       ended: (ending) => {
-        this.#attempt("ended", (it) => it.ended?.(client, ending));
-        return 1_000 * (this.#attempt("pauseMs", (it) => it.pauseMs?.(client, thinkMs)) ?? thinkMs);
+        this.#attempt("ended", (generator) => generator.ended?.(client, ending));
+        return (
+          1_000 *
+          (this.#attempt("pauseMs", (generator) => generator.pauseMs?.(client, thinkMs)) ?? thinkMs)
+        );
       },
     };
   }

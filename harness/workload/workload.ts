@@ -132,7 +132,7 @@ export class RunningLoad implements Workload {
     if (isClosed()) return;
     recorder.phase("warm-up");
     if (clock.isReal) this.#lag = startLagMeter(clock.now, (lagUs) => recorder.lag(lagUs));
-    if (this.#spaces.length === 0) this.#spaces = spaces.map((it) => this.#withScripts(it));
+    if (this.#spaces.length === 0) this.#spaces = spaces.map((space) => this.#withScripts(space));
     for (const space of this.#spaces) await this.#setUp(space, readyMs);
     if (isClosed()) return;
     this.lastAckAt = clock.now();
@@ -198,7 +198,10 @@ export class RunningLoad implements Workload {
       await (replicas ? readFromReplicas(clock, replicas, { read, isClosed }) : read());
     if (isClosed()) return;
     for (const client of this.#idle) client.wake();
-    await clock.until(() => isClosed() || this.#idle.every((it) => it.hasReplied()), renewed);
+    await clock.until(
+      () => isClosed() || this.#idle.every((client) => client.hasReplied()),
+      renewed,
+    );
     this.close();
   }
 

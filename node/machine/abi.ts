@@ -67,7 +67,7 @@ export function compileGuest(wasm: Uint8Array): WebAssembly.Module {
   }
   const offered = WebAssembly.Module.exports(module).filter(({ kind }) => kind === "function");
   for (const name of Object.keys(EXPORTS)) {
-    if (!offered.some((it) => it.name === name)) throw noExport(name);
+    if (!offered.some((entry) => entry.name === name)) throw noExport(name);
   }
   checkTypes(wasm);
   return module;
@@ -132,7 +132,7 @@ function compile(wasm: Uint8Array): WebAssembly.Module {
 
 const isAllowed = (from: string, name: string): boolean =>
   from === "env"
-    ? ENV.some((it) => it === name)
+    ? ENV.some((known) => known === name)
     : from === "faultline" && Object.hasOwn(IMPORTS, name);
 
 const isGuestFunction = (value: unknown): value is GuestFunction => typeof value === "function";

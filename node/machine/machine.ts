@@ -213,7 +213,10 @@ function stateOf({ exec, time, timerAt, blocks, nic }: Devices): RestoredMachine
   const { written: lastWrite, flushes } = blocks.registers();
   const { sessions } = nic.copy();
   const outputs = untaken(sessions, { cause: exec, barrier: flushes });
-  const receives = sessions.map((it) => ({ session: it.id, position: it.nextReceive }));
+  const receives = sessions.map((session) => ({
+    session: session.id,
+    position: session.nextReceive,
+  }));
   return { exec, time, lastWrite, flushes, timerAt, outputs, receives };
 }
 

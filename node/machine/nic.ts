@@ -110,7 +110,7 @@ export function createNic(outbox: Outbox, from: NicCopy) {
     takeDropped: (): readonly SessionId[] => dropped.splice(0),
     /** A snapshot of the device, unaffected by later changes. */
     copy: (): NicCopy => ({
-      sessions: [...sessions.values()].map((it) => ({ ...it, kept: [...it.kept] })),
+      sessions: [...sessions.values()].map((session) => ({ ...session, kept: [...session.kept] })),
       dropped: [...dropped],
     }),
     /** Feeds the device's whole state to `update`, in a deterministic order. */
@@ -128,7 +128,7 @@ export function untaken(
     const empty = { session, bytes: NOTHING, ...stamp };
     if (sentThrough === 0) outputs.push({ ...empty, what: "accept", position: 0 });
     const position = kept[0]?.position;
-    const bytes = joined(kept.map((it) => it.bytes));
+    const bytes = joined(kept.map((bytes) => bytes.bytes));
     if (position !== undefined) outputs.push({ ...empty, what: "data", position, bytes });
     if (isSendFinished && sentThrough < nextSend)
       outputs.push({ ...empty, what: "fin", position: nextSend - 1 });

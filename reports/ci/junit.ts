@@ -74,7 +74,7 @@ function testCase(test: TestCase): readonly string[] {
     const tested = run.verdict.tested?.summary;
     const failed = failuresOf(run.verdict)?.join(", ");
     const own = [tested && `exercised: ${tested}`, failed && `failed requests: ${failed}`].flatMap(
-      (it) => it || [],
+      (line) => line || [],
     );
     const downtime = `downtime: ${formatMs(downtimeMs)}`;
     const text = [

@@ -73,7 +73,7 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
   const runsWith = (kind: Caveat["kind"]): readonly VerdictDocument[] =>
     shown.filter((run) => hasCaveat(figuresOf(run), kind));
   const names = (kind: Caveat["kind"]): readonly string[] =>
-    runsWith(kind).map((it) => it.scenario);
+    runsWith(kind).map((verdict) => verdict.scenario);
   const tested =
     summary.verdict === "pass" ? testedByAll(runs.map(({ verdict }) => verdict)) : null;
   const last = [

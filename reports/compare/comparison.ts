@@ -56,7 +56,7 @@ export function sampleOf(run: VerdictDocument, record: string): Sample {
   const { seed, verdict, checks } = run;
   const figures = figuresOf(run);
   const resultOf = (name: string): string | undefined =>
-    checks.find((it) => it.name === name)?.verdict;
+    checks.find((check) => check.name === name)?.verdict;
   const isValid = resultOf("faults") === "pass" && resultOf("proxied") !== "unknown";
   const downtime = isValid ? figures.downtimeMs : null;
   return {
@@ -74,8 +74,8 @@ export function sampleOf(run: VerdictDocument, record: string): Sample {
 
 /** A run that never recovered has an infinite downtime, so that it cannot improve a median. */
 export function valuesOf({ samples }: ComparedSystem, key: Measure): readonly number[] {
-  return samples.flatMap((it) =>
-    key === "downtimeMs" && it.neverRecovered ? Infinity : (it[key] ?? []),
+  return samples.flatMap((sample) =>
+    key === "downtimeMs" && sample.neverRecovered ? Infinity : (sample[key] ?? []),
   );
 }
 
@@ -101,7 +101,9 @@ export function tableOf({ systems }: SystemComparison): readonly (readonly strin
     const cells = MEASURES.map(({ key }) => {
       const values = valuesOf(system, key);
       if (values.length === 0) return "unknown";
-      const [low, high] = [Math.min(...values), Math.max(...values)].map((it) => figure(it, key));
+      const [low, high] = [Math.min(...values), Math.max(...values)].map((bound) =>
+        figure(bound, key),
+      );
       const spread = low === high ? "" : ` (${low} to ${high})`;
       const count = values.length < system.samples.length ? ` n=${values.length}` : "";
       return figure(median(values), key) + spread + count;
@@ -122,15 +124,17 @@ export function settingsOf({ systems }: SystemComparison): readonly string[] {
     ];
     return `${name} (${version}): ${parts.join(", ") || "no timeouts given"}.`;
   });
-  const notes = [...new Set(systems.flatMap((it) => it.notes))].map((note) => {
-    const names = systems.filter((it) => it.notes.includes(note)).map(labelOf);
+  const notes = [...new Set(systems.flatMap((system) => system.notes))].map((note) => {
+    const names = systems.filter((system) => system.notes.includes(note)).map(labelOf);
     return `${names.join(", ")}: ${note}`;
   });
   return [...settings, ...notes];
 }
 
 export function warningsOf({ systems }: SystemComparison): readonly string[] {
-  const busy = systems.flatMap(({ samples }) => samples).filter((it) => it.isOverloaded).length;
+  const busy = systems
+    .flatMap(({ samples }) => samples)
+    .filter((sample) => sample.isOverloaded).length;
   const problems = systems.flatMap(({ name, samples }) => {
     const others = samples.filter(({ verdict }) => verdict !== "pass");
     const [first] = others;

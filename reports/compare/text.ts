@@ -39,7 +39,9 @@ export function renderCompareMarkdown(comparison: SystemComparison): string {
     "",
     ...[head, head.map(() => "---"), ...rows].map((row) => `| ${row.join(" | ")} |`),
     "",
-    ...[...settingsOf(comparison), ...warningsOf(comparison)].map((it) => `- ${markdownText(it)}`),
+    ...[...settingsOf(comparison), ...warningsOf(comparison)].map(
+      (note) => `- ${markdownText(note)}`,
+    ),
     "",
   ].join("\n");
 }

@@ -21,8 +21,8 @@ export function testedLine({ exercised, checked }: TestedLists, operations?: num
 export function joinTested(all: readonly (TestedLists | undefined)[]) {
   const sorted = (names: readonly string[]): string[] => [...new Set(names)].sort();
   return {
-    exercised: sorted(all.flatMap((it) => it?.exercised.map(kindOf) ?? [])),
-    checked: sorted(all.flatMap((it) => it?.checked ?? [])),
+    exercised: sorted(all.flatMap((lists) => lists?.exercised.map(kindOf) ?? [])),
+    checked: sorted(all.flatMap((lists) => lists?.checked ?? [])),
   };
 }
 

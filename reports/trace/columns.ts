@@ -131,8 +131,8 @@ export function createColumns(processes: Processes, vm: string | null): Columns 
     snapshot() {
       shown ??= {
         hosts: [...hosts.values()].map(cellOf),
-        services: [...services.values()].map((it) => ({ ...it })),
-        switches: [...switches.values()].map((it) => ({ ...it })),
+        services: [...services.values()].map((service) => ({ ...service })),
+        switches: [...switches.values()].map((pointer) => ({ ...pointer })),
       };
       return shown;
     },

@@ -95,9 +95,9 @@ function windowOf(
 ): Pick<Trace, "rows" | "target"> {
   // If the event is filtered out, use the position that it would have had.
   const earlier = new Set(
-    row === null ? all.filter((it) => it.at < at) : all.slice(0, all.indexOf(row)),
+    row === null ? all.filter((row) => row.at < at) : all.slice(0, all.indexOf(row)),
   );
-  const before = kept.filter((it) => earlier.has(it)).length;
+  const before = kept.filter((row) => earlier.has(row)).length;
   const target = row !== null && kept.includes(row) ? row.id : null;
   const next = target === null ? before : before + 1;
   return { rows: kept.slice(Math.max(0, before - lines), next + lines), target };

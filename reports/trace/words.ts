@@ -77,28 +77,28 @@ function because(event: RunEvent, none = ""): string {
 
 /** Events common to all processes. */
 const PROCESS: readonly (readonly [string, Describer])[] = [
-  ["started", (it) => `process ${wordOf(it["pid"])} is up, node ${wordOf(it["node"])}`],
-  ["mark", (it) => `coverage point ${wordOf(it["mark"])}`],
-  ["invariant", (it) => trouble(`RULE BROKEN ${wordOf(it["rule"])}`)],
+  ["started", (event) => `process ${wordOf(event["pid"])} is up, node ${wordOf(event["node"])}`],
+  ["mark", (event) => `coverage point ${wordOf(event["mark"])}`],
+  ["invariant", (event) => trouble(`RULE BROKEN ${wordOf(event["rule"])}`)],
   [
     "ended",
-    (it) => {
-      const text = `exits (${wordOf(it["exit"])})${because(it)}`;
-      return it["exit"] === "asked" ? text : trouble(text);
+    (event) => {
+      const text = `exits (${wordOf(event["exit"])})${because(event)}`;
+      return event["exit"] === "asked" ? text : trouble(text);
     },
   ],
-  ["failed", (it) => trouble(`failed with ${wordOf(it["code"])}${because(it)}`)],
+  ["failed", (event) => trouble(`failed with ${wordOf(event["code"])}${because(event)}`)],
 ];
 
 const HOST: Describers = new Map<string, Describer>([
   ...PROCESS,
   [
     "page",
-    (it, names) => {
-      const page = `page ${wordOf(it["right"])}/${wordOf(it["copy"])}`;
+    (event, names) => {
+      const page = `page ${wordOf(event["right"])}/${wordOf(event["copy"])}`;
       // `say-…` names the internal step that follows the write, and is no reason.
-      const why = wordOf(it["why"]).startsWith("say-") ? "" : because(it, "nothing");
-      return `${page}, ${names.gen(it["gen"])}${why}`;
+      const why = wordOf(event["why"]).startsWith("say-") ? "" : because(event, "nothing");
+      return `${page}, ${names.gen(event["gen"])}${why}`;
     },
   ],
   [
@@ -110,46 +110,46 @@ const HOST: Describers = new Map<string, Describer>([
   ],
   [
     "session",
-    (it) => {
-      const row = textIn(it, "verdict");
-      if (it["state"] === "open") return `session open: ${row ?? "?"} ${wordOf(it["why"])}`;
-      return `session ${wordOf(it["state"])}${row === null ? "" : ` (${row})`}${because(it)}`;
+    (event) => {
+      const row = textIn(event, "verdict");
+      if (event["state"] === "open") return `session open: ${row ?? "?"} ${wordOf(event["why"])}`;
+      return `session ${wordOf(event["state"])}${row === null ? "" : ` (${row})`}${because(event)}`;
     },
   ],
   [
     "pool",
-    (it) =>
-      `pool of ${[it["members"]].flat().map(wordOf).join(" ")}; failures tolerated: ${wordOf(it["tolerates"])}`,
+    (event) =>
+      `pool of ${[event["members"]].flat().map(wordOf).join(" ")}; failures tolerated: ${wordOf(event["tolerates"])}`,
   ],
   [
     "token",
-    (it) =>
-      `fencing token ${wordOf(it["token"])} of host ${wordOf(it["host"])} ${wordOf(it["state"])}`,
+    (event) =>
+      `fencing token ${wordOf(event["token"])} of host ${wordOf(event["host"])} ${wordOf(event["state"])}`,
   ],
-  ["suspect", (it) => `suspects its peer${because(it)}`],
+  ["suspect", (event) => `suspects its peer${because(event)}`],
   [
     "claim",
-    (it, names) => {
-      const gen = names.gen(it["gen"]);
-      const from = wordOf(it["from"]);
-      if (it["state"] === "cancelled") return `claim of ${gen} cancelled: ${from}`;
-      const after = "from" in it ? ` after ${names.gen(from)}` : "";
-      return `claim ${wordOf(it["state"])}: ${gen}${after}`;
+    (event, names) => {
+      const gen = names.gen(event["gen"]);
+      const from = wordOf(event["from"]);
+      if (event["state"] === "cancelled") return `claim of ${gen} cancelled: ${from}`;
+      const after = "from" in event ? ` after ${names.gen(from)}` : "";
+      return `claim ${wordOf(event["state"])}: ${gen}${after}`;
     },
   ],
   [
     "vm",
-    (it, names) => {
-      const text = `VM ${wordOf(it["state"])}${because(it)}${bootIn(it, names)}`;
-      return it["state"] === "trapped" ? trouble(text) : text;
+    (event, names) => {
+      const text = `VM ${wordOf(event["state"])}${because(event)}${bootIn(event, names)}`;
+      return event["state"] === "trapped" ? trouble(text) : text;
     },
   ],
   [
     "resync",
-    (it) => {
-      const kind = it["isFull"] === true ? "full" : "delta";
-      const state = wordOf(it["state"]);
-      if (state === "progress") return `${kind} resync ${wordOf(it["percent"])} %`;
+    (event) => {
+      const kind = event["isFull"] === true ? "full" : "delta";
+      const state = wordOf(event["state"]);
+      if (state === "progress") return `${kind} resync ${wordOf(event["percent"])} %`;
       return state === "interrupted"
         ? trouble(`${kind} resync interrupted`)
         : `${kind} resync ${state}`;
@@ -157,27 +157,34 @@ const HOST: Describers = new Map<string, Describer>([
   ],
   [
     "lockstep",
-    (it) => `lockstep ${wordOf(it["state"])} at entry ${wordOf(it["entry"])}${because(it)}`,
+    (event) =>
+      `lockstep ${wordOf(event["state"])} at entry ${wordOf(event["entry"])}${because(event)}`,
   ],
   [
     "operator",
-    (it) => {
-      const text = `operator's ${wordOf(it["op"])} ${wordOf(it["state"])}${because(it)}`;
-      return it["state"] === "refused" ? trouble(text) : text;
+    (event) => {
+      const text = `operator's ${wordOf(event["op"])} ${wordOf(event["state"])}${because(event)}`;
+      return event["state"] === "refused" ? trouble(text) : text;
     },
   ],
-  ["saved", (it) => `saved ${wordOf(it["blocks"])} discarded blocks: ${wordOf(it["file"])}`],
-  ["reattached", (it) => `reloaded its ${it["isBlank"] === true ? "blank" : "repaired"} disk`],
-  ["repaired", (it) => `repaired block ${wordOf(it["lba"])} from its peer`],
-  ["alert", (it) => trouble(`ALERT ${wordOf(it["code"])}: ${wordOf(it["detail"])}`)],
+  [
+    "saved",
+    (event) => `saved ${wordOf(event["blocks"])} discarded blocks: ${wordOf(event["file"])}`,
+  ],
+  [
+    "reattached",
+    (event) => `reloaded its ${event["isBlank"] === true ? "blank" : "repaired"} disk`,
+  ],
+  ["repaired", (event) => `repaired block ${wordOf(event["lba"])} from its peer`],
+  ["alert", (event) => trouble(`ALERT ${wordOf(event["code"])}: ${wordOf(event["detail"])}`)],
 ]);
 
 /** Describes a quorum service's record after the event. */
 function describeRecord(verb: string): Describer {
-  return (it, names) => {
-    const after = textIn(it, "from") === null ? "" : ` after ${names.gen(it["from"])}`;
-    const holder = textIn(it, "holder") ?? "no host";
-    return `${verb} ${names.gen(it["gen"])}${after}: asked by ${wordOf(it["host"])}, held by ${holder}`;
+  return (event, names) => {
+    const after = textIn(event, "from") === null ? "" : ` after ${names.gen(event["from"])}`;
+    const holder = textIn(event, "holder") ?? "no host";
+    return `${verb} ${names.gen(event["gen"])}${after}: asked by ${wordOf(event["host"])}, held by ${holder}`;
   };
 }
 
@@ -185,9 +192,9 @@ const QUORUM: Describers = new Map<string, Describer>([
   ...PROCESS,
   [
     "granted",
-    (it, names) => {
-      const after = textIn(it, "from") === null ? "" : ` after ${names.gen(it["from"])}`;
-      return `grants ${names.gen(it["gen"])} to ${wordOf(it["holder"])}${after}`;
+    (event, names) => {
+      const after = textIn(event, "from") === null ? "" : ` after ${names.gen(event["from"])}`;
+      return `grants ${names.gen(event["gen"])} to ${wordOf(event["holder"])}${after}`;
     },
   ],
   ["registered", describeRecord("registers")],
@@ -201,38 +208,41 @@ const SWITCH: Describers = new Map<string, Describer>([
   ...PROCESS,
   [
     "announce",
-    (it, names) => {
-      const verb = it["state"] === "accepted" ? "follows" : "ignores";
-      const via = textIn(it, "via") === null ? "" : ` by ${wordOf(it["via"])}`;
-      const whom = `${verb} ${wordOf(it["host"])}${via}, ${names.gen(it["gen"])}`;
-      return `${whom}${because(it)}${bootIn(it, names)}`;
+    (event, names) => {
+      const verb = event["state"] === "accepted" ? "follows" : "ignores";
+      const via = textIn(event, "via") === null ? "" : ` by ${wordOf(event["via"])}`;
+      const whom = `${verb} ${wordOf(event["host"])}${via}, ${names.gen(event["gen"])}`;
+      return `${whom}${because(event)}${bootIn(event, names)}`;
     },
   ],
-  ["way", (it) => `reaches ${wordOf(it["host"])} by ${wordOf(it["via"])} from now on`],
+  ["way", (event) => `reaches ${wordOf(event["host"])} by ${wordOf(event["via"])} from now on`],
   [
     "unfollowed",
-    (it, names) =>
-      `has no active host: ${wordOf(it["host"])} ${wordOf(it["why"])}${bootIn(it, names)}`,
+    (event, names) =>
+      `has no active host: ${wordOf(event["host"])} ${wordOf(event["why"])}${bootIn(event, names)}`,
   ],
   [
     "sessions-reset",
-    (it, names) => `resets ${wordOf(it["count"])} client sessions of ${names.boot(it["boot"])}`,
+    (event, names) =>
+      `resets ${wordOf(event["count"])} client sessions of ${names.boot(event["boot"])}`,
   ],
   [
     "outputs",
-    (it, names) => {
+    (event, names) => {
       const [first, last, intake] = ["firstAtUs", "lastAtUs", "maxIntakeAtUs"].map((field) => {
-        const us = numberIn(it, field);
+        const us = numberIn(event, field);
         return us === null ? "?" : ms(us);
       });
-      return `outputs of ${wordOf(it["host"])}, ${names.gen(it["gen"])}: ${first} to ${last}, taken in until ${intake}${bootIn(it, names)}`;
+      return `outputs of ${wordOf(event["host"])}, ${names.gen(event["gen"])}: ${first} to ${last}, taken in until ${intake}${bootIn(event, names)}`;
     },
   ],
   [
     "byte-conflict",
-    (it, names) => {
-      const place = `position ${wordOf(it["position"])} of session ${wordOf(it["session"])}`;
-      return trouble(`BYTE CONFLICT at ${place}: ${wordOf(it["host"])}, ${names.gen(it["gen"])}`);
+    (event, names) => {
+      const place = `position ${wordOf(event["position"])} of session ${wordOf(event["session"])}`;
+      return trouble(
+        `BYTE CONFLICT at ${place}: ${wordOf(event["host"])}, ${names.gen(event["gen"])}`,
+      );
     },
   ],
 ]);
@@ -275,68 +285,84 @@ function describeExit(event: RunEvent): Description {
 const HARNESS: Describers = new Map<string, Describer>([
   ["fault", describeFault],
   ["exit", describeExit],
-  ["started", (it) => `${wordOf(it["process"])} restarted (incarnation ${wordOf(it["life"])})`],
+  [
+    "started",
+    (event) => `${wordOf(event["process"])} restarted (incarnation ${wordOf(event["life"])})`,
+  ],
   [
     "proof",
-    (it) => {
-      const word = isCommand(it) ? "command" : "fault";
-      if (it["hasBitten"] === true) return `${word}${stepOf(it)} took effect${because(it)}`;
-      return trouble(`${word}${stepOf(it)} HAD NO EFFECT${because(it)}`);
+    (event) => {
+      const word = isCommand(event) ? "command" : "fault";
+      if (event["hasBitten"] === true)
+        return `${word}${stepOf(event)} took effect${because(event)}`;
+      return trouble(`${word}${stepOf(event)} HAD NO EFFECT${because(event)}`);
     },
   ],
-  ["promoted", (it) => `clients now use ${wordOf(it["host"])}`],
+  ["promoted", (event) => `clients now use ${wordOf(event["host"])}`],
   [
     "placed",
-    (it) => `${wordOf(it["leader"])} leads, so it changes sites with ${wordOf(it["first"])}`,
+    (event) =>
+      `${wordOf(event["leader"])} leads, so it changes sites with ${wordOf(event["first"])}`,
   ],
-  ["no-baseline", (it) => trouble(`NO BASELINE${because(it)}`)],
-  ["starved", (it) => trouble(`MACHINE STARVED${because(it)}`)],
-  ["re-elected", (it) => `${wordOf(it["host"])} is primary again`],
-  ["redundancy", (it) => (it["isRedundant"] === true ? "redundant" : "redundancy lost")],
+  ["no-baseline", (event) => trouble(`NO BASELINE${because(event)}`)],
+  ["starved", (event) => trouble(`MACHINE STARVED${because(event)}`)],
+  ["re-elected", (event) => `${wordOf(event["host"])} is primary again`],
+  ["redundancy", (event) => (event["isRedundant"] === true ? "redundant" : "redundancy lost")],
   [
     "converged",
-    (it) => `converged (${wordOf(it["converge"])}): ${plainHosts(wordOf(it["hosts"]))}`,
+    (event) => `converged (${wordOf(event["converge"])}): ${plainHosts(wordOf(event["hosts"]))}`,
   ],
   [
     "not-converged",
-    (it) =>
-      trouble(`NOT CONVERGED (${wordOf(it["converge"])}): ${plainHosts(wordOf(it["hosts"]))}`),
+    (event) =>
+      trouble(
+        `NOT CONVERGED (${wordOf(event["converge"])}): ${plainHosts(wordOf(event["hosts"]))}`,
+      ),
   ],
   [
     "not-redundant",
-    (it) =>
-      trouble(`NOT REDUNDANT when the first fault was due: ${plainHosts(wordOf(it["hosts"]))}`),
+    (event) =>
+      trouble(`NOT REDUNDANT when the first fault was due: ${plainHosts(wordOf(event["hosts"]))}`),
   ],
   [
     "not-reached",
-    (it) => {
-      const after = textIn(it, "after") ?? "its time";
-      return trouble(`STEP${stepOf(it)} NOT TAKEN: ${wordOf(it["name"])} waited for ${after}`);
+    (event) => {
+      const after = textIn(event, "after") ?? "its time";
+      return trouble(
+        `STEP${stepOf(event)} NOT TAKEN: ${wordOf(event["name"])} waited for ${after}`,
+      );
     },
   ],
   [
     "audit",
-    (it) => {
-      const result = it["isSkipped"] === true ? "not judged" : wordOf(it["verdict"]);
-      const text = `audit ${wordOf(it["name"])} ${result}${because(it)}`;
-      return it["verdict"] === "pass" ? text : trouble(text);
+    (event) => {
+      const result = event["isSkipped"] === true ? "not judged" : wordOf(event["verdict"]);
+      const text = `audit ${wordOf(event["name"])} ${result}${because(event)}`;
+      return event["verdict"] === "pass" ? text : trouble(text);
     },
   ],
   ["handed-over", () => "interactive from here on: later events are not checked"],
-  ["distance", (it) => ({ text: `sites moved ${distanceIn(it)} apart`, mark: "command" })],
+  ["distance", (event) => ({ text: `sites moved ${distanceIn(event)} apart`, mark: "command" })],
   ["teardown", () => "teardown started"],
   [
     "threw",
-    (it) => trouble(`${wordOf(it["process"])} THREW${because(it)}; ${wordOf(it["stack"])}`),
+    (event) =>
+      trouble(`${wordOf(event["process"])} THREW${because(event)}; ${wordOf(event["stack"])}`),
   ],
-  ["not-quiet", (it) => trouble(`not quiet within ${ms(numberIn(it, "withinUs") ?? 0)} ms`)],
-  ["stray-output", (it) => `stray output of ${wordOf(it["process"])}: ${wordOf(it["text"])}`],
+  ["not-quiet", (event) => trouble(`not quiet within ${ms(numberIn(event, "withinUs") ?? 0)} ms`)],
+  [
+    "stray-output",
+    (event) => `stray output of ${wordOf(event["process"])}: ${wordOf(event["text"])}`,
+  ],
 ]);
 
 const SERVER: Describers = new Map<string, Describer>([
-  ["log", (it) => `log: ${wordOf(it["line"])}`],
+  ["log", (event) => `log: ${wordOf(event["line"])}`],
 ]);
 
 const RULES: Describers = new Map<string, Describer>([
-  ["violation", (it) => trouble(`VIOLATION ${wordOf(it["name"])}: ${wordOf(it["detail"])}`)],
+  [
+    "violation",
+    (event) => trouble(`VIOLATION ${wordOf(event["name"])}: ${wordOf(event["detail"])}`),
+  ],
 ]);

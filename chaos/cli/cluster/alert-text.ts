@@ -17,8 +17,10 @@ export function alertLines(
   const width = screen.width - MARGIN.length;
   return [
     `  ${paint(isPast === true ? "yellow" : "red", `ALERT ${code}`)}`,
-    ...details.flatMap((detail) => wrap(escapeControls(detail), width)).map((it) => MARGIN + it),
-    ...hintLines(hint, width, place).map((it) => MARGIN + paint("dim", it)),
+    ...details
+      .flatMap((detail) => wrap(escapeControls(detail), width))
+      .map((line) => MARGIN + line),
+    ...hintLines(hint, width, place).map((line) => MARGIN + paint("dim", line)),
   ];
 }
 

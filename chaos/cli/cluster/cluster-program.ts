@@ -86,7 +86,7 @@ Examples:
  */
 export async function addFaultFlags(program: Command): Promise<void> {
   const { faultOptions } = await import("./fault-flags.ts");
-  const command = program.commands.find((it) => it.name() === "fault");
+  const command = program.commands.find((command) => command.name() === "fault");
   if (command === undefined) return;
   for (const option of faultOptions()) command.addOption(option);
   command.option("--option <name=value>", "a field of an adapter's fault; repeatable", addOption);

@@ -59,7 +59,9 @@ export function renderCluster(status: ClusterStatus, about: Banner, screen: Scre
     ...(consoleUrl === null ? [] : [["console", consoleUrl] as const]),
     ...(hasVms
       ? vmRows
-      : clients.map((it) => [`node ${it.site}`, `${it.address}:${it.port}`] as const)),
+      : clients.map(
+          (client) => [`node ${client.site}`, `${client.address}:${client.port}`] as const,
+        )),
     ...(failureTimeoutMs === undefined ? [] : [["failover", silence] as const]),
     ["break it", command(`fault kill-host --on ${victim}`)],
     ["", command("fault list")],
@@ -177,7 +179,7 @@ export function statusLines(
     ...(status.pool === undefined ? table : poolLines(status, status.pool, paint)),
     ...healthLines(status.vms ?? [], screen),
     ...(status.alerts ?? []).flatMap((alert) => [...alertLines(alert, screen, place), ""]),
-    ...status.faults.slice(-8).map((it) => clip(faultLine(it))),
+    ...status.faults.slice(-8).map((fault) => clip(faultLine(fault))),
   ];
 }
 

@@ -52,7 +52,10 @@ function listFaults({ json }: ClusterOptions, shell: Shell): void {
   for (const { fault, summary } of faults) {
     const flags = flagsOf(fault).join(" ");
     const [first = "", ...rest] = wrap(summary, shell.outScreen.width - margin.length);
-    const lines = [`  ${fault.padEnd(16)}${first}`, ...[...rest, flags].map((it) => margin + it)];
+    const lines = [
+      `  ${fault.padEnd(16)}${first}`,
+      ...[...rest, flags].map((line) => margin + line),
+    ];
     shell.out(`${lines.join("\n")}\n`);
   }
 }

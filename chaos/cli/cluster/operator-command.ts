@@ -47,7 +47,7 @@ export async function vmCommand(
 /** @throws UsageError for a VM that the cluster does not have */
 async function requireVm(vm: string, options: ClusterOptions, shell: Shell): Promise<void> {
   const status = await (await connect(options, shell)).ask("status", {});
-  const names = status.vms?.map((it) => it.vm) ?? [status.vm];
+  const names = status.vms?.map((vm) => vm.vm) ?? [status.vm];
   if (names.includes(vm)) return;
   const hint = `Its ${names.length === 1 ? "VM is" : "VMs are"} ${names.join(", ")}.`;
   throw new UsageError(`${status.name} has no VM "${vm}"`, hint);
@@ -111,7 +111,7 @@ async function followCopy(vm: string, options: ClusterOptions, shell: Shell): Pr
   while (!shell.signal.aborted) {
     // The hosts' own reports may trail the reply.
     await pause(POLL_MS);
-    const status = (await cluster.ask("status", {})).vms?.find((it) => it.vm === vm);
+    const status = (await cluster.ask("status", {})).vms?.find((status) => status.vm === vm);
     if (status === undefined) return EXIT_STATUS.fail;
     if (vmState(status) !== shown) onProgress(`${vm}: ${vmState(status)}`);
     shown = vmState(status);

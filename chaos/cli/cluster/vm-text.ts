@@ -47,7 +47,7 @@ export function poolLines(
   const rows = pool.vms.map(({ vm, priority, memoryMiB }, index) => {
     const { active = null, clients = [] } = vms[index] ?? {};
     const place = active === null ? paint("red", "down     ") : paint("green", `on host ${active}`);
-    const [address] = clients.map((it) => `${it.address}:${it.port}`);
+    const [address] = clients.map((client) => `${client.address}:${client.port}`);
     return `  ${vm.padEnd(12)}${place}      ${priority} priority, ${memoryMiB} MiB, ${address}`;
   });
   const style = pool.tolerates >= pool.required ? "green" : "red";
@@ -82,15 +82,19 @@ const distinct = <Value>(values: readonly Value[]): readonly Value[] => [...new 
 export function healthLines(vms: readonly VmStatus[], screen: Screen): readonly string[] {
   const paint = painter(screen);
   const findings = vms.flatMap(({ health = [] }) =>
-    health.flatMap(({ host, components }) => components.map((it) => ({ ...it, host }))),
+    health.flatMap(({ host, components }) =>
+      components.map((component) => ({ ...component, host })),
+    ),
   );
   if (findings.length === 0) return [];
   const hosts = distinct(findings.map(({ host }) => host));
-  const head = ["component", ...hosts.map((host) => `host ${host}`)].map((it) => it.padEnd(COLUMN));
+  const head = ["component", ...hosts.map((host) => `host ${host}`)].map((title) =>
+    title.padEnd(COLUMN),
+  );
   const rows = distinct(findings.map(({ name }) => name)).map((name) => {
     const cells = hosts.map((host) => {
-      const own = findings.filter((it) => it.name === name && it.host === host);
-      const worst = WORST_FIRST.find((state) => own.some((it) => it.state === state));
+      const own = findings.filter((finding) => finding.name === name && finding.host === host);
+      const worst = WORST_FIRST.find((state) => own.some((copy) => copy.state === state));
       return worst === undefined ? "-".padEnd(COLUMN) : paint(STYLES[worst], worst.padEnd(COLUMN));
     });
     return `  ${name.padEnd(COLUMN)}${cells.join("")}`.trimEnd();

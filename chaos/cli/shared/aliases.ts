@@ -41,7 +41,7 @@ export const ALIASES: readonly Alias[] = [
 /** Call after adding all commands. */
 export function addAliases(program: Command): void {
   for (const { commands, released, sets, parse, choices } of ALIASES) {
-    for (const command of program.commands.filter((it) => commands.includes(it.name()))) {
+    for (const command of program.commands.filter((command) => commands.includes(command.name()))) {
       const option: Option = new Option(released).hideHelp();
       if (sets !== undefined) option.attributeName = () => new Option(sets).attributeName();
       if (parse !== undefined) option.argParser(parse);

@@ -11,7 +11,7 @@ const COMMANDS = ["run", "sim", "up", "limits", "init", "list", "replay", "shrin
  * Call after adding all commands. Their actions get both flags as part of `system`.
  */
 export function addSystemOptions(program: Command): void {
-  for (const command of program.commands.filter((it) => COMMANDS.includes(it.name()))) {
+  for (const command of program.commands.filter((command) => COMMANDS.includes(command.name()))) {
     command
       .option("--env-file <file>", "compose file: use this in place of .env", more)
       .option("--without <services>", "compose file: leave these services out", more)
@@ -41,7 +41,7 @@ async function qualifySystem(command: CommandUnknownOpts): Promise<void> {
     const flag = envFile === undefined ? "--without" : "--env-file";
     throw new UsageError(`${flag} is for a compose file`, "Add --system ./docker-compose.yml.");
   }
-  const services = without?.flatMap((list) => list.split(",").map((it) => it.trim()));
+  const services = without?.flatMap((list) => list.split(",").map((service) => service.trim()));
   command.setOptionValue("system", joinSystem({ files: system, envFile, without: services }));
   for (const name of ["envFile", "without"]) command.setOptionValue(name, undefined);
 }

@@ -34,7 +34,7 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
         : await writeStackStarter(project, system, shell);
       const lines = [
         ...files.map(({ path, state }) => `${state.padEnd(8)}${path}`),
-        ...notes.flatMap((it) => ["", ...wrap(escapeControls(it), shell.outScreen.width)]),
+        ...notes.flatMap((note) => ["", ...wrap(escapeControls(note), shell.outScreen.width)]),
         "",
         "Add .faultline/ (run records) to .gitignore. Then try:",
         ...(folder === "." ? [] : [`  cd ${escapeControls(quoted(folder))}`]),

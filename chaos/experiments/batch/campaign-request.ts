@@ -43,7 +43,7 @@ export function openCampaign(scenario: ScenarioRuns, flags: RunFlags, { cwd }: P
     subject?.hash,
     files.length === 0
       ? undefined
-      : hashOf(files.map((it) => readFileSync(it, "hex"))).slice(0, 12),
+      : hashOf(files.map((file) => readFileSync(file, "hex"))).slice(0, 12),
     first,
     last,
   ].filter((word) => word !== undefined);
@@ -68,7 +68,7 @@ function scopeOf(scenario: ScenarioRuns, flags: RunFlags): CampaignScope {
     ...(guest === undefined ? {} : { guest }),
     ...(workload === undefined ? {} : { workload }),
   };
-  const others = givenIn(asked).filter((it) => !SPELLED_OUT.includes(it.name));
+  const others = givenIn(asked).filter((setting) => !SPELLED_OUT.includes(setting.name));
   if (asked.name === `swarm/${scope.profile}` && isSimulated(bed) && others.length === 0)
     return scope;
   const files =

@@ -89,7 +89,7 @@ export async function readRequest(
   const names = patterns.flatMap((pattern) => expandPattern(pattern, place.cwd, cells));
   if (options.all === true) names.push(...allScenarios(options.system));
   if (names.length === 0) names.push(...cells);
-  const isTable = names.every((it) => cells.includes(it));
+  const isTable = names.every((name) => cells.includes(name));
   const [name] = names;
   if (name === undefined) {
     throw new UsageError(
@@ -114,7 +114,8 @@ export async function readRequest(
   const baselineRate = rateOfBaseline(baseline);
   const settings = { ...options, ...words, baselineRate, bed, commit, isLean: isCampaign(options) };
   // What prevents one cell prevents all, and is an error rather than a reason to skip them.
-  const prepare = (it: string): ScenarioRuns => prepareRuns({ ...settings, name: it }, place);
+  const prepare = (scenarioName: string): ScenarioRuns =>
+    prepareRuns({ ...settings, name: scenarioName }, place);
   const selection =
     isSingle || isTable
       ? { scenarios: [...new Set(names)].sort().map(prepare), skipped: [] }
@@ -165,7 +166,7 @@ function refuseConflicts(options: RunFlags, isSingle: boolean): void {
     throw new UsageError("--seeds cannot be combined with --seed or --plan", "Give one of them.");
   }
   const held = givenIn({ ...options, bootMs: bootMs || undefined, option: undefined }).find(
-    (it) => !isBesidePlan(it) && it.gate === undefined,
+    (setting) => !isBesidePlan(setting) && setting.gate === undefined,
   );
   if (plan !== undefined && held !== undefined) {
     const [flag] = wordsOf(held);

@@ -141,7 +141,7 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
   const choice = { system: asked.system, options: asked.option, guest: asked.guest };
   const profile = profileNamed(name);
   const system = SYSTEMS.find(
-    (it) => name === `swarm/${it.name}` && it.random?.scenario !== undefined,
+    (system) => name === `swarm/${system.name}` && system.random?.scenario !== undefined,
   );
   if (system !== undefined || (profile !== null && systemOf(choice).servers === undefined))
     return builtInProfile(asked, system);
@@ -220,13 +220,14 @@ function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario 
 
 function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined): BedName {
   const { beds: guestBeds } = guestOf({ guest });
-  const asked = bed ?? beds.find((it) => guestBeds.includes(it)) ?? beds[0];
+  const asked = bed ?? beds.find((bed) => guestBeds.includes(bed)) ?? beds[0];
   const chosen = asked && bedFor({ system }, asked);
   const hint = `Use --bed ${guestBeds.join(" or --bed ")}.`;
   if (chosen !== undefined) orNotRunnable(name, () => requireGuestBed({ guest }, chosen), hint);
   // A scenario that is written for child processes runs in containers too.
   const isListed = beds.some(
-    (it) => bedFor({ system }, it) === chosen || (usesContainers(chosen) && usesChildProcesses(it)),
+    (bed) =>
+      bedFor({ system }, bed) === chosen || (usesContainers(chosen) && usesChildProcesses(bed)),
   );
   if (chosen !== undefined && isListed && chosen in systemOf({ system }).start) return chosen;
   throw new NotRunnable(
@@ -285,7 +286,7 @@ export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd:
       : [],
   );
   const settings = givenIn({ ...asked, ...Object.fromEntries(files), bed }).filter(
-    (it) => !isStored || isBesidePlan(it),
+    (setting) => !isStored || isBesidePlan(setting),
   );
   const words = ["run", asked.name, "--seed", String(seed), ...settings.flatMap(wordsOf)];
   if (isStored) words.push("--plan", `${shortPath(folder, cwd)}/plan.json`);

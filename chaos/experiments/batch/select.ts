@@ -24,7 +24,7 @@ export function expandPattern(
   const own = pattern.includes("/") ? minimatch.match([...cells], pattern) : [];
   const found = own.length > 0 ? own : matches(pattern, cwd);
   const [fault = ""] = pattern.split("/");
-  const alike = cells.filter((it) => it.startsWith(`${fault}/`));
+  const alike = cells.filter((cell) => cell.startsWith(`${fault}/`));
   if (alike.length > 0 && own.length === 0 && kindOf(resolve(cwd, fault)) === null)
     throw new UsageError(`there is no cell ${JSON.stringify(pattern)}`, `Use ${alike.join(", ")}.`);
   if (found.length > 0) return found;
@@ -36,8 +36,12 @@ export function expandPattern(
 
 /** The scenarios of `--all`. Those that need an external server run only with its `--system`. */
 export function allScenarios(system: string | undefined): readonly string[] {
-  const others = SYSTEMS.filter((it) => it.name !== system && it.servers?.installed !== undefined);
-  return scenarioNames().filter((it) => !others.some(({ name }) => it.startsWith(`${name}/`)));
+  const others = SYSTEMS.filter(
+    (definition) => definition.name !== system && definition.servers?.installed !== undefined,
+  );
+  return scenarioNames().filter(
+    (scenario) => !others.some(({ name }) => scenario.startsWith(`${name}/`)),
+  );
 }
 
 function matches(pattern: string, cwd: string): readonly string[] {

@@ -58,7 +58,7 @@ export async function entrantsOf(
     const offer = await offerOf(given, cwd);
     const { name } = offer;
     const system = systemOf(offer);
-    if (entrants.some((it) => it.name === name))
+    if (entrants.some((entrant) => entrant.name === name))
       throw new UsageError(`${name} is named twice`, "Name each system once.");
     if (!bedsOf(system).includes(bedFor(offer, conditions.bed))) {
       throw new UsageError(

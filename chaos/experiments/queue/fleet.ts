@@ -30,7 +30,9 @@ export class Fleet {
   update(members: readonly Member[], needed: readonly Lane[]): void {
     const workers = members.filter(({ role }) => role === "worker");
     const threadsOf = ({ build, lanes, threads }: Member, among = needed): number => {
-      const served = among.filter((it) => build === this.#build && lanes.includes(laneName(it)));
+      const served = among.filter(
+        (lane) => build === this.#build && lanes.includes(laneName(lane)),
+      );
       return Math.max(0, ...served.map(({ isReal }) => (isReal ? 1 : threads)));
     };
     const names = workers.map(({ name }) => name);
@@ -41,9 +43,11 @@ export class Fleet {
     this.threads = workers.reduce((sum, worker) => sum + threadsOf(worker), 0);
     this.peakThreads = Math.max(this.peakThreads, this.threads);
     if (this.threads > 0) this.#staffedAt = performance.now();
-    const unstaffed = needed.filter((lane) => workers.every((it) => threadsOf(it, [lane]) === 0));
+    const unstaffed = needed.filter((lane) =>
+      workers.every((worker) => threadsOf(worker, [lane]) === 0),
+    );
     const systems = [...new Set(unstaffed.map(({ system }) => system))];
-    for (const system of systems.filter((it) => !this.#unstaffed.includes(it)))
+    for (const system of systems.filter((system) => !this.#unstaffed.includes(system)))
       this.#say(`waiting for workers that run ${system}: see faultline worker --help`);
     this.#unstaffed = systems;
   }

@@ -102,7 +102,10 @@ async function coordinate(
       onResult(run, runs.set(one.job.id, run).size);
     }
   };
-  let open = backlogs.map((it) => ({ ...it, queue: new JobQueue<PlanJob>(server, it.lane) }));
+  let open = backlogs.map((backlog) => ({
+    ...backlog,
+    queue: new JobQueue<PlanJob>(server, backlog.lane),
+  }));
   for (let heartbeatAt = -Infinity; open.length > 0; await pause(POLL_MS)) {
     if (performance.now() - heartbeatAt >= HEARTBEAT_MS) {
       heartbeatAt = performance.now();

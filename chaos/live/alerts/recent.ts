@@ -102,7 +102,7 @@ function stallIn(event: RunEvent, { paired }: Folded): string | null {
 export function recentAlerts(rig: Pick<Rig, "events" | "now">): readonly ClusterAlert[] {
   const shown = [...foldOf(rig).raised.values()].filter(({ at }) => rig.now() - at < SHOWN_US);
   return [...new Set(shown.map(({ code }) => code))].map((code) => {
-    const own = shown.filter((it) => it.code === code);
+    const own = shown.filter((raised) => raised.code === code);
     const process = own[0]?.source.split(" ")[1];
     return {
       code,

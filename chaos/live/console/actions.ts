@@ -82,7 +82,9 @@ export function faultActions(
     return { label, title: `${label} ${label.endsWith("disk") ? "of " : ""}${name}` };
   };
   return buttons.map(({ fault, label, undo, warning, forMs = null }) => {
-    const id = faults.find((it) => isActive(it) && it.fault === fault && it.target === on)?.id;
+    const id = faults.find(
+      (view) => isActive(view) && view.fault === fault && view.target === on,
+    )?.id;
     if (id !== undefined) return { ...titled(undo), request: { op: "heal", id } };
     const request = { op: "fault", fields: { fault, on }, forMs };
     return { ...titled(label), warning, request: isUp ? request : null };

@@ -39,7 +39,7 @@ function hostNode({ host, alive }: HostView, status: ClusterStatus): NodeItem {
   const running = vms
     .filter(
       ({ active, hosts }) =>
-        active === host || hosts.some((it) => it.host === host && isStandalone(it)),
+        active === host || hosts.some((view) => view.host === host && isStandalone(view)),
     )
     .map(({ vm }) => vm);
   const outage = outageBadge(host, alive, status);
@@ -62,17 +62,18 @@ function hostState(views: readonly HostView[]): State {
   const states = views.map(({ derived }) => derived ?? "starting");
   const settled = ["duplex", "unprotected"];
   const label =
-    states.find((it) => !settled.includes(it)) ?? settled.find((it) => states.includes(it));
+    states.find((state) => !settled.includes(state)) ??
+    settled.find((candidate) => states.includes(candidate));
   return label === undefined ? good("up") : stateView(label);
 }
 
 /** Each component in the worst state that any VM reports for it. Colour is never the only sign. */
 function componentsOf(host: string, vms: readonly VmStatus[]): readonly State[] {
   const reports = vms.flatMap(
-    ({ health = [] }) => health.find((it) => it.host === host)?.components ?? [],
+    ({ health = [] }) => health.find((health) => health.host === host)?.components ?? [],
   );
   return [...new Set(reports.map(({ name }) => name))].map((name) => {
-    const states = reports.filter((it) => it.name === name).map(({ state }) => state);
+    const states = reports.filter((report) => report.name === name).map(({ state }) => state);
     if (states.includes("failed")) return bad(`${name} failed`);
     return states.includes("degraded") ? degraded(`${name} degraded`) : good(name);
   });

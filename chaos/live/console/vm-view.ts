@@ -25,7 +25,7 @@ export function vmItems(
       : /Level [13]/.test(label) && "level" in unsupported);
   return vms.map((status) => {
     const { vm, level, active, resyncPercent, clients } = status;
-    const priority = pool?.vms.find((it) => it.vm === vm)?.priority;
+    const priority = pool?.vms.find((other) => other.vm === vm)?.priority;
     const detail = [
       level === null ? "One copy" : `Level ${level} (${LEVELS[level]})`,
       ...(priority === undefined ? [] : [`${priority} priority`]),

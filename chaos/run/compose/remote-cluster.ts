@@ -32,7 +32,7 @@ export async function openRemoteCluster(
   const { scenario, seed, topology } = planOf(options);
   const { onProgress = () => undefined, out = env[OUT_VARIABLE] ?? ".faultline" } = options;
   const code = (["hostCommand", "faults", "checkers"] as const).find(
-    (it) => options[it] !== undefined,
+    (name) => options[name] !== undefined,
   );
   if (code !== undefined) {
     throw new HarnessError("BAD_SCENARIO", `${code} cannot run in a container`, {

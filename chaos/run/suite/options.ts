@@ -160,7 +160,7 @@ export function workloadOfSuite(
 function checksOf(given: v.InferOutput<typeof optionsSchema>, system: SystemDefinition): string[] {
   const { checks = defaultChecks(system), checkers = [] } = given;
   const ofSystem = system.checkers ?? [];
-  const twice = checkers.find(({ name }) => ofSystem.some((it) => it.name === name));
+  const twice = checkers.find(({ name }) => ofSystem.some((checker) => checker.name === name));
   const all = [...new Set([...checks, ...checkers.map(({ name }) => name)])];
   const schema = v.object({ checks: checksSchemaOf([...ofSystem, ...checkers]) });
   parseOptions(schema, { checks: all }, HINT);

@@ -97,8 +97,8 @@ export class HandFaults {
    * @throws HarnessError BAD_SCENARIO for an unknown id
    */
   async heal(id: number | null): Promise<readonly FaultView[]> {
-    const meant = this.#injections.all.filter((it) =>
-      id === null ? !it.isHealed : it.number === id,
+    const meant = this.#injections.all.filter((injection) =>
+      id === null ? !injection.isHealed : injection.number === id,
     );
     if (id !== null && meant.length === 0) {
       throw new HarnessError("BAD_SCENARIO", `no fault has the number ${id}`, {

@@ -84,7 +84,9 @@ export class Injections {
   async inject(step: PlanStep, options: InjectOptions = {}): Promise<Injection> {
     const { number, images = [], isTimed = true, seed = 1 } = options;
     // Steps of other kinds do not shift the stream, so a shrink can remove them.
-    const before = this.#entries.filter((it) => nameOfStep(it.step) === nameOfStep(step)).length;
+    const before = this.#entries.filter(
+      (entry) => nameOfStep(entry.step) === nameOfStep(step),
+    ).length;
     const random = forkRandom(seed, `${nameOfStep(step)} ${before}`);
     const active = isFaultStep(step)
       ? await inject(step, this.#rig, { images, random }, this.faults)

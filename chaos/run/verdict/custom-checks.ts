@@ -45,9 +45,9 @@ export function customChecksIn(
     .filter((name) => checkerOf(name) === undefined)
     .map((name) => {
       const event = events.findLast(
-        (it) => it.what === "check" && it.source === "harness" && it.name === name,
+        (event) => event.what === "check" && event.source === "harness" && event.name === name,
       );
-      const verdict = VERDICTS.find((it) => it === event?.["verdict"]);
+      const verdict = VERDICTS.find((verdict) => verdict === event?.["verdict"]);
       if (verdict !== undefined) return { name, verdict, why: String(event?.["why"]) };
       return { name, verdict: "unknown", why: "the record has no result of this checker" };
     });

@@ -102,7 +102,9 @@ function count(what: string, expected: Expectations["boots"], measure: () => num
 /** Boots first announced after the first fault. */
 function bootsIn(events: readonly RunEvent[], since: Micros): number {
   const boots = (isMeant: (at: Micros) => boolean): ReadonlySet<unknown> =>
-    new Set(events.filter((it) => isAnnouncement(it) && isMeant(it.at)).map(({ boot }) => boot));
+    new Set(
+      events.filter((event) => isAnnouncement(event) && isMeant(event.at)).map(({ boot }) => boot),
+    );
   const before = boots((at) => at < since);
   return [...boots((at) => at >= since)].filter((boot) => !before.has(boot)).length;
 }
@@ -157,7 +159,7 @@ function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found
 /** An interrupted full resync continues as a delta. */
 function isFullAtFirst(end: StoredEvent<"resync">, events: readonly RunEvent[]): boolean {
   if (end.isFull === true) return true;
-  const before = eventsNamed(events, "resync").filter((it) => it.source === end.source);
+  const before = eventsNamed(events, "resync").filter((event) => event.source === end.source);
   const earlier = before.slice(0, before.indexOf(end)).toReversed();
   const last = earlier.find(({ state }) => state === "done" || state === "interrupted");
   return last?.state === "interrupted" && isFullAtFirst(last, events);

@@ -72,7 +72,8 @@ function judgeByVm(evidence: Evidence): Judged {
 }
 
 function planOfVm(plan: Plan, vm: string): Plan {
-  const { level, preferred } = vmsOf(plan.topology).find((it) => it.vm === vm) ?? plan.topology;
+  const { level, preferred } =
+    vmsOf(plan.topology).find((other) => other.vm === vm) ?? plan.topology;
   const { vms, ...expect } = plan.expect;
   const topology = { ...plan.topology, level, preferred };
   return { ...plan, level, topology, expect: { ...expect, ...vms?.[vm] } };
@@ -119,7 +120,7 @@ function totalsOf(parts: readonly Part[]): Partial<Judged> {
     of: (part: Part) => readonly Item[] | undefined,
   ): Item[] =>
     parts.flatMap((part) =>
-      (of(part) ?? []).map((it) => ({ ...it, why: `${part.vm}: ${it.why}` })),
+      (of(part) ?? []).map((item) => ({ ...item, why: `${part.vm}: ${item.why}` })),
     );
   const gates = named((part) => part.gates);
   const unavailableByDesign = named((part) => part.unavailableByDesign);
@@ -148,7 +149,7 @@ function totalsOf(parts: readonly Part[]): Partial<Judged> {
 
 function summaryOf(part: Part, { topology }: Plan): VmVerdict {
   const { vm, checks, operations, lost, divergence, availability } = part;
-  const own = vmsOf(topology).find((it) => it.vm === vm);
+  const own = vmsOf(topology).find((other) => other.vm === vm);
   const level = systemOf(topology).level ?? (own?.startsUnprotected === false ? own.level : null);
   const verdict = composeVerdict(checks.filter(({ name }) => name !== "unfinished-write"));
   return { vm, level, verdict, operations, lost, divergence, availability };

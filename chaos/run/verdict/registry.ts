@@ -35,7 +35,9 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
   {
     name: "custom",
     check: ({ plan, events }) =>
-      customChecksIn(plan, events).map((it) => expectingViolation(it, plan.expect.violations)),
+      customChecksIn(plan, events).map((check) =>
+        expectingViolation(check, plan.expect.violations),
+      ),
   },
   {
     name: "divergence-at-end",
@@ -73,15 +75,18 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
 
 /** The registry with the system's checkers in their places, and only safety ones if unfinished. */
 export function checkersFor({ own, isUnfinished }: Facts): readonly RunChecker<CheckInput>[] {
-  const added = (own?.checkers ?? []).map((it) => ({ ...it, check: () => it.check() }));
+  const added = (own?.checkers ?? []).map((checker) => ({
+    ...checker,
+    check: () => checker.check(),
+  }));
   const placeOf = ({ before }: { readonly before: string }): number =>
     REGISTRY.findIndex(({ name }) => name === before);
   return [
     ...REGISTRY.flatMap((shared, index) => [
-      ...added.filter((it) => placeOf(it) === index),
+      ...added.filter((checker) => placeOf(checker) === index),
       shared,
     ]),
-    ...added.filter((it) => placeOf(it) === -1),
+    ...added.filter((checker) => placeOf(checker) === -1),
   ].filter(({ isSafety }) => !isUnfinished || isSafety === true);
 }
 
@@ -102,8 +107,8 @@ function checkSelected(facts: Facts): readonly CheckResult[] {
     .flatMap(({ name, check: shared }) => {
       const missing = { name, verdict: "unknown", why: "the system has no such checker" } as const;
       const check = own?.selectable[name] ?? (() => shared?.(facts) ?? missing);
-      return runGuarded(name, check).map((it) =>
-        withCause(unlessWithoutData(plan, seen, { ...it, name }), facts),
+      return runGuarded(name, check).map((check) =>
+        withCause(unlessWithoutData(plan, seen, { ...check, name }), facts),
       );
     })
     .flatMap((found) => {

@@ -40,7 +40,7 @@ export function checkSystem(
   if (figures === null) return { checks: [...ofGuest, check] };
   if (figures.findings === undefined) return { checks: ofGuest };
   const { checks, unavailableByDesign = [], ...facts } = figures.findings;
-  const own = checks.filter((it) => !isUnfinished || safetyChecks.includes(it.name));
+  const own = checks.filter((check) => !isUnfinished || safetyChecks.includes(check.name));
   const outages = unavailableByDesign.length === 0 ? {} : { unavailableByDesign };
   const { ran, missed } = describeTally(tallyFaults(events));
   const tally = `Of the random faults, ${ran}.${missed && ` Never ran: ${missed}.`}`;

@@ -137,7 +137,7 @@ async function untilHealthy(
   const hasFailed = ({ health, status, isRunning, isRestarted }: Container): boolean =>
     health === "unhealthy" || (!isRunning && !isRestarted && (status ?? 0) !== 0);
   const isReady = (): boolean =>
-    compose.hasEnded && containers.all.every((it) => containers.isReady(it));
+    compose.hasEnded && containers.all.every((container) => containers.isReady(container));
   await bed.waitFor(
     () => isReady() || compose.failure !== null || containers.all.some(hasFailed),
     deadline,
@@ -146,8 +146,10 @@ async function untilHealthy(
   if (compose.failure !== null)
     await bed.waitFor(() => containers.all.some(hasFailed), bed.now() + 500_000);
   if (compose.failure === null && isReady()) return;
-  const isAtFault = (it: Container): boolean =>
-    compose.failure === null ? it.lives > 0 && !containers.isReady(it) : (it.status ?? 0) !== 0;
+  const isAtFault = (container: Container): boolean =>
+    compose.failure === null
+      ? container.lives > 0 && !containers.isReady(container)
+      : (container.status ?? 0) !== 0;
   const culprit = containers.all.find(hasFailed) ?? containers.all.find(isAtFault);
   if (culprit !== undefined) throw await failureOf(culprit, bed);
   const hint = "Allow more time with --option startMs=5m.";

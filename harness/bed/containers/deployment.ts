@@ -19,12 +19,12 @@ const ulimits = v.optional(
 const size = v.optional(
   v.pipe(
     v.unknown(),
-    v.transform((it) => (it === "-1" ? -1 : it)),
+    v.transform((limit) => (limit === "-1" ? -1 : limit)),
   ),
 );
 const sshKey = v.pipe(
   v.string(),
-  v.transform((it) => it.replace(/^([^=:]+): /, "$1=")),
+  v.transform((entry) => entry.replace(/^([^=:]+): /, "$1=")),
 );
 
 const buildSchema = v.looseObject({

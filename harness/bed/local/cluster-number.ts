@@ -48,7 +48,7 @@ export async function reserveClusterNumber(
     const plan = await withClientPorts(planAddresses(number, members), port);
     const endpoints = boundEndpoints(plan);
     const taken = await firstTaken(
-      isProxyShared ? endpoints.filter((it) => it !== plan.proxyApi) : endpoints,
+      isProxyShared ? endpoints.filter((endpoint) => endpoint !== plan.proxyApi) : endpoints,
     );
     if (taken === null) return { plan, release: () => close(reservation) };
     await close(reservation);

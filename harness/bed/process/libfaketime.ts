@@ -8,7 +8,9 @@ import { HarnessError } from "../../support/errors.ts";
  */
 export function findLibfaketime(): string {
   const folders = [`lib/${machine()}-linux-gnu`, "lib64", "lib", "local/lib"];
-  const found = folders.map((it) => `/usr/${it}/faketime/libfaketimeMT.so.1`).find(existsSync);
+  const found = folders
+    .map((folder) => `/usr/${folder}/faketime/libfaketimeMT.so.1`)
+    .find(existsSync);
   if (found !== undefined) return found;
   const hint = "Run apt install libfaketime.";
   throw new HarnessError("SERVER_NOT_FOUND", "libfaketime is not installed", { hint });

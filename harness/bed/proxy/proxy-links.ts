@@ -83,7 +83,9 @@ export function createProxyLinks(url: string, logFile?: string): ProxyLinks {
   const isEmbedded = async (): Promise<boolean> => isEmbeddedProxy(await readProxyVersion(url));
   // Toxiproxy answers an empty list with null, which its client cannot read.
   const populate = async (links: readonly ProxyLink[]): Promise<Proxies> =>
-    links.length === 0 ? {} : server.populate(links.map((it) => bodyOf(it, it.delayMs === 0)));
+    links.length === 0
+      ? {}
+      : server.populate(links.map((link) => bodyOf(link, link.delayMs === 0)));
   const manage = (links: readonly ProxyLink[], proxies: Proxies, areOld = false) =>
     Promise.all(
       links.map(async ({ name, delayMs }) => {

@@ -72,7 +72,9 @@ export class ToxicChain {
   async #apply(change: Partial<Wanted>): Promise<void> {
     this.#wanted = { ...this.#wanted, ...change };
     if (!this.#wanted.isEnabled) await this.#enable(false);
-    const results = await Promise.allSettled(STREAMS.both.map((it) => this.#reconcile(it)));
+    const results = await Promise.allSettled(
+      STREAMS.both.map((direction) => this.#reconcile(direction)),
+    );
     // If the server itself has failed, this reports it.
     if (results.some(({ status }) => status === "rejected")) await this.#recreate();
     await this.#enable(this.#wanted.isEnabled);

@@ -104,7 +104,7 @@ function doubtsAbout(found: FoundDisk, { bad, compared }: DivergenceFigures): st
     }
   }
   // The intent log often covers all written data, so it would excuse even an overwritten file.
-  const torn = bad.find((it) => it.side === side && it.isTorn);
+  const torn = bad.find((block) => block.side === side && block.isTorn);
   if (torn !== undefined) doubts.push(`block ${torn.lba} is either torn or corrupt`);
   return doubts.map((doubt) => `${side} disk: ${doubt}`);
 }

@@ -115,7 +115,7 @@ function compareDisks(left: ReadDisk, right: ReadDisk): readonly VolumeFigures[]
 
 /** A blank disk has an empty copy of every VM. */
 function copyOn({ disk, image }: ReadDisk, wanted: VmImage): OnDisk {
-  const vm = image.kind === "blank" ? undefined : image.vms.find((it) => it.vm === wanted.vm);
+  const vm = image.kind === "blank" ? undefined : image.vms.find((vm) => vm.vm === wanted.vm);
   return vm === undefined ? { disk: NO_BYTES, vm: blankOf(wanted) } : { disk, vm };
 }
 

@@ -80,7 +80,7 @@ function rpoOf(
   after: readonly Operation[],
 ): Pick<Promotion, "rpoWrites" | "rpoMs"> {
   const present = new Set(after.map(({ op }) => op));
-  const writes = before.filter((it) => isUpdate(it) && it.end.kind === "ok");
+  const writes = before.filter((operation) => isUpdate(operation) && operation.end.kind === "ok");
   const lost = writes.filter(({ op }) => !present.has(op)).map(ackedAt);
   if (lost.length === 0) return { rpoWrites: 0, rpoMs: 0 };
   const first = lost.reduce((a, b) => Math.min(a, b));
@@ -91,7 +91,7 @@ function rpoOf(
 
 function firstAnswer({ at, answered, site }: Epoch, events: readonly RunEvent[]): number | null {
   const op = site === "recovery" ? "dr-failover" : "dr-failback";
-  const command = faultsOf(events).findLast((it) => it.fault === op && it.at <= at);
+  const command = faultsOf(events).findLast((fault) => fault.fault === op && fault.at <= at);
   if (command === undefined || answered.length === 0) return null;
   return (answered.map(ackedAt).reduce((a, b) => Math.min(a, b)) - command.at) / 1_000;
 }

@@ -40,7 +40,7 @@ export function splitEpochs(operations: readonly Operation[], events: readonly R
       unplaced.push(operation);
       continue;
     }
-    const route = routes.findLast((it) => it.switch === (site ?? "s1") && it.at <= end.at);
+    const route = routes.findLast((route) => route.switch === (site ?? "s1") && route.at <= end.at);
     const epoch = route !== undefined && route.at < invokedAt ? epochs.get(route.epoch) : undefined;
     if (epoch === undefined) unplaced.push({ ...operation, end: { kind: "info" } });
     else epoch.answered.push(operation);

@@ -42,7 +42,9 @@ export function hintFor(
   const operations = all.filter(({ key }) => key === violation.key);
   const entry = (key: string, id: string | null): readonly string[] =>
     id === null ? [] : [`${textOfId(key)} ${textOfId(id)}`];
-  const seen = operations.filter(isObservation).flatMap((it) => [seenValue(it), ...listValue(it)]);
+  const seen = operations
+    .filter(isObservation)
+    .flatMap((operation) => [seenValue(operation), ...listValue(operation)]);
   const retyped = changedType(
     all.flatMap(({ key, value }) => entry(key, value)),
     [...new Set(seen)].flatMap((id) => entry(violation.key, id)),

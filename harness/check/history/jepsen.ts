@@ -126,7 +126,9 @@ const MICRO_FUNCTIONS = ["r", "w", "read", "write", "append", "cas"];
 /** The functions of a transaction such as `[[:r 0 nil] [:w 1 2]]`, alone or under a key. */
 function microFunctionsOf(value: Json): readonly string[] {
   if (!isList(value)) return [];
-  const found = value.map((it) => (isList(it) && it.length === 3 ? (keywordOf(it[0]) ?? "") : ""));
+  const found = value.map((part) =>
+    isList(part) && part.length === 3 ? (keywordOf(part[0]) ?? "") : "",
+  );
   return found.every((f) => MICRO_FUNCTIONS.includes(f))
     ? found
     : microFunctionsOf(value[1] ?? null);

@@ -71,5 +71,5 @@ function parseArray(text: string, name: string): RecordFile<Json> {
 function isTooDeep(value: Json, depth: number): boolean {
   if (typeof value !== "object" || value === null) return false;
   const items: readonly Json[] = isList(value) ? value : Object.values(value);
-  return depth > DEPTH_MAX || items.some((it) => isTooDeep(it, depth + 1));
+  return depth > DEPTH_MAX || items.some((item) => isTooDeep(item, depth + 1));
 }

@@ -34,7 +34,7 @@ export function explainDuplicate(all: readonly Operation[]): Conflict | null {
   }
   for (const read of all.filter(({ f }) => f === "list")) {
     const seen = new Set<string>();
-    const twice = listValue(read).find((it) => seen.size === seen.add(it).size);
+    const twice = listValue(read).find((element) => seen.size === seen.add(element).size);
     if (twice === undefined) continue;
     const appends = all.filter(({ f, value }) => f === "append" && value === twice);
     const [append] = appends;

@@ -15,7 +15,7 @@ export interface Regression {
 /** @returns none if the key was deleted or a value written twice: a value then names no one write */
 export function regressionsOf(operations: readonly Operation[]): readonly Regression[] {
   const updates = operations.filter(({ f, end }) => f !== "read" && end.kind !== "fail");
-  const writes = new Map(updates.map((it) => [it.value, it]));
+  const writes = new Map(updates.map((read) => [read.value, read]));
   if (writes.size < updates.length || updates.some(({ f }) => f !== "write" && f !== "cas"))
     return [];
   const done = operations
@@ -35,9 +35,11 @@ export function regressionsOf(operations: readonly Operation[]): readonly Regres
   return reads.flatMap(({ operation: read, value, at }) => {
     for (let next = done[ended]; next && next.at < read.invokedAt; next = done[++ended]) {
       const all = [...latest, next].sort((a, b) => b.operation.invokedAt - a.operation.invokedAt);
-      latest = [all[0], all.find((it) => it.value !== all[0]?.value)].flatMap((it) => it ?? []);
+      latest = [all[0], all.find((read) => read.value !== all[0]?.value)].flatMap(
+        (read) => read ?? [],
+      );
     }
-    const newer = latest.find((it) => it.value !== value);
+    const newer = latest.find((read) => read.value !== value);
     const since = value === null ? -Infinity : (inPlaceAt.get(value) ?? Infinity);
     if (newer === undefined || newer.operation.invokedAt <= since) return [];
     const isTransient = (lastReadAt.get(newer.value) ?? -Infinity) > at;

@@ -61,5 +61,5 @@ function areLastFailing(operations: readonly Call[]): boolean {
   const writes = operations.filter(({ f }) => !READS.includes(f));
   const end = writes.reduce((last, { invokedAt }) => Math.max(last, invokedAt), 0);
   const last = writes.filter(({ invokedAt }) => invokedAt > end - LAST_WRITES);
-  return 2 * last.filter((it) => it.end.kind !== "ok").length > last.length;
+  return 2 * last.filter((call) => call.end.kind !== "ok").length > last.length;
 }

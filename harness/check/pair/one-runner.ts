@@ -107,7 +107,7 @@ function forbiddenIntake(
   const isHeld = wasInLockstep(output.host, at, events);
   const from = Math.max(at, exemptUntil);
   return output.intakes.find(
-    (it) => it.at > from && it.at < until && !(isHeld && it.saidAt > until),
+    (intake) => intake.at > from && intake.at < until && !(isHeld && intake.saidAt > until),
   )?.at;
 }
 
@@ -176,7 +176,9 @@ function passedOn(outputs: readonly Output[], events: readonly RunEvent[]): Chec
     return host === null ? [] : [{ host, boot, at }];
   });
   for (const { boot, host, at: from } of taken) {
-    const next = taken.filter((it) => it.boot === boot && it.at > from).map(({ at }) => at);
+    const next = taken
+      .filter((intake) => intake.boot === boot && intake.at > from)
+      .map(({ at }) => at);
     const until = Math.min(...next);
     const intakesOf = (isIts: boolean): Output["intakes"] =>
       outputs

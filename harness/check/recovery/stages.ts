@@ -45,7 +45,9 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
   const own = window.filter((event) => nameOf(event.source, "host") === survivor);
   const grant =
     own.find((event) => event.what === "page" && event.right === "sole") ??
-    window.find((it) => it.what === "token" && it.state === "granted" && it.host === survivor);
+    window.find(
+      (event) => event.what === "token" && event.state === "granted" && event.host === survivor,
+    );
   const right = grant?.at ?? null;
   const suspected = own.find(
     (event) => isSuspicion(event) && (right === null || event.at <= right),

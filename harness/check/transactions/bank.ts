@@ -34,7 +34,8 @@ export const bankChecker: Checker = {
     const invalid = reads.filter(({ total }) => total === null);
     const found = (some: typeof reads, what: string): readonly string[] =>
       some.slice(0, 1).map(({ read, balances, total }) => {
-        const shown = total ?? withType(textOf(balances.find((it) => !isNumber(it)) ?? null));
+        const shown =
+          total ?? withType(textOf(balances.find((balance) => !isNumber(balance)) ?? null));
         const count = `${grouped(some.length)} of ${counted(all.length, "read")}`;
         return `${count} showed ${what}; the first, ${nameOf(read)}, showed ${shown}`;
       });
@@ -73,7 +74,8 @@ function readsOf(
     f !== "transfer" || typeof namedField(value, "amount") === "string";
   if (!operations.every(isQuoted) || reads.some(({ balances }) => balances?.some(isNumber)))
     return reads;
-  const unquoted = (it: Json): Json => (typeof it === "string" ? (parseNumber(it) ?? it) : it);
+  const unquoted = (balance: Json): Json =>
+    typeof balance === "string" ? (parseNumber(balance) ?? balance) : balance;
   return reads.map(({ read, balances }) => ({ read, balances: balances?.map(unquoted) ?? null }));
 }
 

@@ -51,7 +51,7 @@ export function findCycles(dependencies: Dependencies, search: Search): boolean 
   if (!graver) {
     const forks = isComplete
       ? nonadjacent(graph, all, search)
-      : several.filter((it) => !isSkew(it));
+      : several.filter((cycle) => !isSkew(cycle));
     report("G-nonadjacent", forks, search);
   }
   report("G2-item", several.filter(isSkew), search);
@@ -138,7 +138,9 @@ function classOf(steps: readonly Step[]): "G0" | "G1c" | "G-single" | "G-nonadja
 }
 
 function shortest(cycles: readonly Cycle[], search: Search): readonly Step[] | undefined {
-  return cycles.map((it) => stepsOf(it, search)).sort((one, other) => one.length - other.length)[0];
+  return cycles
+    .map((cycle) => stepsOf(cycle, search))
+    .sort((one, other) => one.length - other.length)[0];
 }
 
 function report(name: AnomalyName, cycles: readonly Cycle[], search: Search): void {

@@ -17,7 +17,7 @@ export const transfersChecker: Checker = {
   summary: "the final balances follow from the committed transfers",
   check({ operations }) {
     const done = (f: string): readonly AnyOperation[] =>
-      operations.filter((it) => it.f === f && it.end.kind === "ok");
+      operations.filter((operation) => operation.f === f && operation.end.kind === "ok");
     const opening = balancesIn(done("open")[0]?.value);
     const last = done("read").findLast(({ role }) => role === "readback")?.end;
     const { length } = done("transfer");

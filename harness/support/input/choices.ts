@@ -11,5 +11,5 @@ const plain = (text: string): string =>
  */
 export function choiceNamed(text: string, choices: readonly string[]): string {
   const names = choices.includes(text) ? [] : [plain(text), SWITCH.get(plain(text))];
-  return names.flatMap((name) => choices.filter((it) => plain(it) === name))[0] ?? text;
+  return names.flatMap((name) => choices.filter((choice) => plain(choice) === name))[0] ?? text;
 }

@@ -14,8 +14,8 @@ const SPELLINGS: readonly (readonly [TimeUnit, string])[] = [
 
 /** A JSON Schema pattern has no flag for ignoring case. */
 const inAnyCase = (source: string): string =>
-  source.replace(/\[.*?\]|[a-z]/g, (it) =>
-    it.length === 1 ? `[${it}${it.toUpperCase()}]` : it.replace("u", "uU"),
+  source.replace(/\[.*?\]|[a-z]/g, (letters) =>
+    letters.length === 1 ? `[${letters}${letters.toUpperCase()}]` : letters.replace("u", "uU"),
   );
 
 const NUMBER = String.raw`(\d+(?:\.\d+)?|\.\d+)`;
@@ -52,6 +52,7 @@ export function formatDuration(amount: number, unit: TimeUnit = "ms"): string {
   if (amount === 0) return "0";
   const total = amount * MICROSECONDS[unit];
   const best =
-    (["h", "m", "s", "ms"] as const).find((it) => total % MICROSECONDS[it] === 0) ?? unit;
+    (["h", "m", "s", "ms"] as const).find((candidate) => total % MICROSECONDS[candidate] === 0) ??
+    unit;
   return `${total / MICROSECONDS[best]}${best}`;
 }

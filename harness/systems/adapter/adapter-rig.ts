@@ -220,7 +220,7 @@ export class AdapterSystem implements Launcher {
     const { links, topology } = this.#bed.plan;
     const reach = (site: SiteName | null, name: string): Address => {
       const from = site === null ? null : clientsAt(site);
-      const link = links.find((it) => it.dialler === from && it.listener === name);
+      const link = links.find((link) => link.dialler === from && link.listener === name);
       return { address: (link?.listen ?? this.#node(name)).address, port: clientPortOf(adapter) };
     };
     const delays = topology.clientLinks?.map(({ delayMs = 0 }) => delayMs) ?? [];
@@ -258,10 +258,10 @@ export class AdapterSystem implements Launcher {
   }
 
   async #roundTrips(id: string, count: number): Promise<readonly number[]> {
-    const link = this.#bed.plan.links.find((it) => it.id === id);
+    const link = this.#bed.plan.links.find((link) => link.id === id);
     invariant(link !== undefined, "round trips are measured on a link of the cluster");
     const { linksAt, geography } = this.#bed.links;
-    const { delayMs = 0 } = linksAt(geography).find((it) => it.id === id) ?? link;
+    const { delayMs = 0 } = linksAt(geography).find((link) => link.id === id) ?? link;
     return roundTripsOf(link.listen, count, 2 * delayMs);
   }
 
@@ -290,7 +290,7 @@ export class AdapterSystem implements Launcher {
   }
 
   #node(name: string): AdapterNode {
-    const node = this.#nodes.find((it) => it.name === name);
+    const node = this.#nodes.find((node) => node.name === name);
     if (node === undefined) throw new Error(`there is no node "${name}"`);
     return node;
   }

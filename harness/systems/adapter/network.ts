@@ -43,7 +43,9 @@ export class NodeNetwork {
   async listen(ports: readonly number[]): Promise<void> {
     for (const node of this.#nodes) {
       for (const port of new Set(ports))
-        await this.#serve({ address: node.advertised, port }, (it) => this.#route(it, node, port));
+        await this.#serve({ address: node.advertised, port }, (socket) =>
+          this.#route(socket, node, port),
+        );
       for (const { dialler, relay, upstream } of this.#bed.plan.links) {
         if (dialler === node.name && relay !== undefined)
           await this.#serve(relay, async () => ({ ...upstream, from: node.advertised }));

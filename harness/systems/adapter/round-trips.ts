@@ -50,7 +50,7 @@ export async function tryPing(
   const all = await Promise.all(trials);
   const mute = all.filter(({ result }) => result !== "answered");
   const idle = mute.filter(({ result }) => result === "refused" && mute.length < all.length);
-  const silent = mute.filter((it) => !idle.includes(it));
+  const silent = mute.filter((probe) => !idle.includes(probe));
   return { silent: silent.map(({ port }) => port), idle: idle.map(({ port }) => port) };
 }
 
@@ -59,10 +59,12 @@ export function proofsWith(bed: RealBed): Pick<Bed, "stopped" | "delayed"> {
   const { links } = bed.plan;
   const idle = bed.links.idlePorts;
   const sum = (id: string, count: (link: string) => number): number => {
-    const own = links.find((it) => it.id === id);
+    const own = links.find((link) => link.id === id);
     if (own === undefined || !idle.includes(own.listen.port)) return count(id);
-    const beside = links.filter((it) => it.dialler === own.dialler && it.listener === own.listener);
-    return beside.reduce((total, it) => total + count(it.id), 0);
+    const beside = links.filter(
+      (link) => link.dialler === own.dialler && link.listener === own.listener,
+    );
+    return beside.reduce((total, plan) => total + count(plan.id), 0);
   };
   return {
     stopped: (id) => sum(id, (link) => bed.stopped(link)),

@@ -125,7 +125,7 @@ class CopyReader {
     try {
       const clients = await this.#onAll(async (client) => client);
       const [readCopy, digest] = (["readCopy", "digest"] as const).map((hook) =>
-        clients.every((it) => typeof it[hook] === "function"),
+        clients.every((client) => typeof client[hook] === "function"),
       ) as [boolean, boolean];
       this.#by = { readCopy, digest: digest && !this.#isDataChanging, read: !readCopy && !digest };
       if (readCopy || !digest) await this.#readKeys();
@@ -137,7 +137,7 @@ class CopyReader {
       // Many standbys refuse a plain read.
       if (!this.#by.read && nowMs() < this.#progressMs + patienceMs.diverged) return false;
       this.#isInDoubt ||= this.#by.readCopy || this.#by.digest;
-      this.#copies = this.#copies.filter((it) => it !== error.copy);
+      this.#copies = this.#copies.filter((copy) => copy !== error.copy);
       this.#leftOut.push(error.message);
       return false;
     }
@@ -157,10 +157,10 @@ class CopyReader {
       const keys: string[] = [];
       for (let at = batch; at < all.length; at += batches) keys.push(all[at] ?? "");
       const replies = await this.#onAll((client) => this.#valuesOf(client, keys));
-      for (const key of keys.filter((it) => replies.every((reply) => reply.has(it)))) {
+      for (const key of keys.filter((key) => replies.every((reply) => reply.has(key)))) {
         const values = replies.map((reply) => reply.get(key) ?? null);
-        if (values.some((it) => it !== null)) this.#compared.add(key);
-        if (values.some((it) => it !== values[0])) differing.set(key, values);
+        if (values.some((value) => value !== null)) this.#compared.add(key);
+        if (values.some((value) => value !== values[0])) differing.set(key, values);
         for (const [index, copy] of copies.entries())
           copy.newest = Math.max(copy.newest, written.since(key, values[index] ?? null));
       }
@@ -183,7 +183,7 @@ class CopyReader {
     const values = new Map<string, Value>();
     const own = this.#by.readCopy ? keys.filter((key) => !written.isList(key)) : [];
     const found: unknown = own.length === 0 ? [] : await client.readCopy?.(own);
-    const isValue = (it: unknown): it is Value => it === null || typeof it === "string";
+    const isValue = (value: unknown): value is Value => value === null || typeof value === "string";
     if (Array.isArray(found) && found.length === own.length && found.every(isValue))
       for (const [index, key] of own.entries()) values.set(key, found[index] ?? null);
     else onMisuse("readCopy() must return an array with a string or null for each key");

@@ -45,7 +45,7 @@ async function recordCopies(mustCatchUp: boolean, system: Examined): Promise<voi
   const lagMs = Number(options?.["copyLagMs"] ?? Math.max(COPY_LAG_MS, 3 * failoverMs));
   const results = await compareCopies({
     nodes: all.filter((node) => watch.isReady(node)),
-    leftOut: all.filter((node) => !watch.isReady(node)).map((it) => `${it} ${stateOf(it)}`),
+    leftOut: all.filter((node) => !watch.isReady(node)).map((node) => `${node} ${stateOf(node)}`),
     written,
     patienceMs: { behind: mustCatchUp ? lagMs : Math.min(lagMs, failoverMs), diverged: lagMs / 3 },
     open: (node) => watch.open(node),

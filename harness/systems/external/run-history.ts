@@ -50,7 +50,9 @@ export class RunHistory {
   /** The keys whose acknowledged writes the durability check would now call lost. */
   async missingKeys(): Promise<ReadonlySet<string>> {
     const writes = checkWrites(await this.operations());
-    return new Set(writes.flatMap((it) => (it.outcome.kind === "lost" ? it.operation.key : [])));
+    return new Set(
+      writes.flatMap((write) => (write.outcome.kind === "lost" ? write.operation.key : [])),
+    );
   }
 
   async commonestErrors(): Promise<string> {

@@ -164,10 +164,10 @@ function configOf(node: AdapterNode, { nodes, options }: AdapterCluster): string
     wsrep_sync_wait: options["syncWait"] === "on" ? 7 : 0,
     wsrep_node_name: node.name,
     wsrep_node_address: `${node.advertised}:${PORTS.group}`,
-    wsrep_cluster_address: `gcomm://${peers.map((it) => `${it.advertised}:${PORTS.group}`).join(",")}`,
+    wsrep_cluster_address: `gcomm://${peers.map((peer) => `${peer.advertised}:${PORTS.group}`).join(",")}`,
     wsrep_sst_receive_address: `${node.address}:${PORTS.sst}`,
     wsrep_provider_options: Object.entries(provider)
-      .map((it) => it.join("="))
+      .map((option) => option.join("="))
       .join(";"),
   };
   const lines = Object.entries(settings).map(([name, value]) => `${name}="${value}"`);

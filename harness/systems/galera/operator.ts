@@ -19,7 +19,7 @@ export type NodeState =
  * If every node runs, they are only partitioned, and restore the component when they meet.
  */
 export function nodeToBootstrap(states: readonly NodeState[]): number {
-  const known = states.flatMap((it) => ("position" in it ? it : []));
+  const known = states.flatMap((state) => ("position" in state ? state : []));
   if (known.length < states.length || known.every(({ kind }) => kind === "running")) return -1;
   // A tie goes to a running node, which may be about to restore the component with another.
   const ranks = known.map(({ kind, position }) => position + (kind === "running" ? 0.5 : 0));

@@ -27,7 +27,7 @@ export const pairStates: SystemStates = {
     resync: ({ saw, atPercent }) => saw((event) => isCopying(event, atPercent)),
     joining({ rig, spec, saw }) {
       const isJoining = saw(
-        (it) => isOfHost(it) && it.what === "lockstep" && it.state === "joining",
+        (event) => isOfHost(event) && event.what === "lockstep" && event.state === "joining",
       );
       // Until the pair is armed, only one host may go standalone. A fault then would not test the
       // join.

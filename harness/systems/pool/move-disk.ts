@@ -68,7 +68,7 @@ export function moveDisk(
     renameSync(draft, pathOf(target));
     syncFolder(folder);
     // A disk's record of a clean stop goes with it.
-    for (const file of [...old, ...old.map((it) => `${it}.stopped`).filter(existsSync)])
+    for (const file of [...old, ...old.map((path) => `${path}.stopped`).filter(existsSync)])
       renameSync(file, join(backup, basename(file)));
     syncFolder(folder);
     return backup;

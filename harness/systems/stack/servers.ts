@@ -98,16 +98,16 @@ export class StackServers implements Servers {
     const stack = this.#stack;
     const { network } = this.#bed;
     if (protocol === undefined) {
-      for (const node of stack.nodes.filter((it) => it.primaryCommand !== undefined))
+      for (const node of stack.nodes.filter((node) => node.primaryCommand !== undefined))
         this.#watch.add(node.name, { ...COMMAND_PACE, open: () => this.#commandObserver(node) });
       return;
     }
     const isMonitor = protocol.monitor !== undefined;
     // Two databases on one port may have nothing in common. Members and Sentinels usually do.
-    const held = stack.nodes.filter((it) => !it.isJob && it.networks.length > 0);
+    const held = stack.nodes.filter((node) => !node.isJob && node.networks.length > 0);
     const peers = (isMonitor || this.servedBy === "any" ? this.targets : []).flatMap(({ port }) =>
       held
-        .filter((it) => network.holderOf(it.name).ports.has(port))
+        .filter((node) => network.holderOf(node.name).ports.has(port))
         .map((node) => ({ node, port })),
     );
     for (const target of [...this.targets, ...peers]) this.#add(protocol, target, isMonitor);
@@ -191,7 +191,7 @@ export class StackServers implements Servers {
       return environment[variable] || contentOf(stack.config.secrets[secret]?.file).trim();
     };
     const firstIn = (nodes: readonly StackNode[], names: readonly string[]): string | undefined =>
-      nodes.flatMap((it) => names.map((variable) => variableOf(it, variable))).find(Boolean);
+      nodes.flatMap((node) => names.map((variable) => variableOf(node, variable))).find(Boolean);
     return this.protocol?.settingsOf?.({
       url,
       env: this.#env,

@@ -81,7 +81,8 @@ export class StackSystem {
     this.#named = primary === undefined ? null : (requireNodes(stack, primary)[0]?.name ?? null);
     this.#watch = new RoleWatch(bed, {
       hosts: () => this.#hosts(),
-      isHealthy: () => containers.all.every((it) => containers.isReady(it)) && !bed.links.hasCuts,
+      isHealthy: () =>
+        containers.all.every((container) => containers.isReady(container)) && !bed.links.hasCuts,
       onMisuse: (message) => this.#servers.onMisuse(message),
     });
     const deployment = { identity: bed.project, startCopy: () => this.#copy.start() };
@@ -190,7 +191,7 @@ export class StackSystem {
         !this.#watch.isRedundant() || this.#watch.roles.primary !== primary;
       if (!(await this.#bed.waitFor(isDisturbed, this.#bed.now() + STEADY_US))) return;
     }
-    const culprit = containers.all.find((it) => !containers.isReady(it));
+    const culprit = containers.all.find((container) => !containers.isReady(container));
     const lapse = culprit?.check === null ? "did not stay up" : "did not stay healthy";
     if (culprit !== undefined) throw await notReady(this.#bed, culprit, lapse);
     const message = `the services did not settle ${limit} on one primary with ready standbys (${this.#servers.redact(this.#watch.describe())})`;
@@ -204,7 +205,7 @@ export class StackSystem {
     const { roles } = this.#watch;
     const named = members.get(this.#named ?? "");
     if (named !== undefined && protocol?.promote !== undefined && roles.primary !== this.#named) {
-      const ordered = [named, ...[...members.values()].filter((it) => it !== named)];
+      const ordered = [named, ...[...members.values()].filter((member) => member !== named)];
       const all = ordered.map(({ node }) => this.#servers.reach(null, node.name));
       // If it fails, the verdict says that the named node was not the primary.
       await inTime(async () => protocol.promote?.(await Promise.all(all)), 10_000).catch(
@@ -227,7 +228,7 @@ export class StackSystem {
         : node.ports.map((port) => ({ node, port })),
     );
     const all = [...this.#servers.targets, ...declared];
-    const unique = new Map(all.map((it) => [`${it.node.name}:${it.port}`, it]));
+    const unique = new Map(all.map((target) => [`${target.node.name}:${target.port}`, target]));
     return Promise.all(
       [...unique.values()].map(async ({ node: { name }, port }) => ({
         ...(await network.forward(CLIENT_NODES.a, name, port)),
@@ -249,7 +250,7 @@ export class StackSystem {
     const topology = this.#topology;
     const { containers } = this.#bed;
     const { hosts, sites } = topology;
-    const finished = containers.finished.find((it) => target.split(/[>/]/, 2).includes(it));
+    const finished = containers.finished.find((job) => target.split(/[>/]/, 2).includes(job));
     if (finished !== undefined) {
       const message = `${finished} exited with status 0 before the first fault, so no fault can hit it`;
       throw new HarnessError("BAD_SCENARIO", message, { hint: JOB_HINT });
@@ -261,12 +262,12 @@ export class StackSystem {
       throw new HarnessError("BAD_SCENARIO", NO_PRIMARY, { hint: NO_PRIMARY_HINT });
     const { nodes, roles } = this.#watch;
     const meant = {
-      standby: (it: string) =>
-        it !== primary &&
-        ["standby", "peer"].includes(roles.of(it) ?? "") &&
-        !nodes.get(it)?.isWitness,
-      "site-a": (it: string) => sites?.[it] === "a",
-      "site-b": (it: string) => sites?.[it] === "b",
+      standby: (node: string) =>
+        node !== primary &&
+        ["standby", "peer"].includes(roles.of(node) ?? "") &&
+        !nodes.get(node)?.isWitness,
+      "site-a": (node: string) => sites?.[node] === "a",
+      "site-b": (node: string) => sites?.[node] === "b",
     }[target];
     const active = primary !== null && this.#bed.alive(primary) ? primary : null;
     if (meant === undefined) return resolveTarget(target, { topology, active, random });

@@ -67,7 +67,7 @@ class Churn implements OperationGenerator {
     const isFound = f === "read" && ending.kind === "ok" && ending.value !== null;
     if (isFound) this.#visible.push(key);
     if (isFound || (f === "write" && ending.kind !== "info"))
-      this.#unacknowledged = this.#unacknowledged.filter((it) => it !== key);
+      this.#unacknowledged = this.#unacknowledged.filter((other) => other !== key);
   }
 
   pauseMs({ random }: ClientState, usualMs: number): number {

@@ -108,8 +108,10 @@ async function rowsOfEach(
     );
   }
   // `sql` returns the rows of the last statement only, so that one does all the reads.
-  const appends = steps.flatMap((it) => (it[0] === "append" ? statementOf(it, "postgres") : []));
-  const read = `SELECT k, v FROM faultline_appends WHERE k IN (${steps.map((it) => it[1]).join(", ")})`;
+  const appends = steps.flatMap((step) =>
+    step[0] === "append" ? statementOf(step, "postgres") : [],
+  );
+  const read = `SELECT k, v FROM faultline_appends WHERE k IN (${steps.map((step) => step[1]).join(", ")})`;
   const rows = await client.sql([...appends, read], level, OWN_SCHEMA);
   return steps.map(() => rows);
 }

@@ -56,7 +56,7 @@ function moduleDriver(
     async connect(address) {
       driver ??= (await importFile(module))[name] as ClientDriver;
       const withinMs = Math.max(timeoutMs, TIMEOUT_MS);
-      return verified(driver.connect(address, settings), (it) => it.read("ping"), withinMs);
+      return verified(driver.connect(address, settings), (client) => client.read("ping"), withinMs);
     },
     isRefusal: (error) => driver?.isRefusal?.(error),
     onMisuse(message) {

@@ -134,9 +134,9 @@ export class Containers {
   }
 
   of(node: string): Container {
-    const found = this.all.find((it) => it.node.name === node);
+    const found = this.all.find((container) => container.node.name === node);
     if (found !== undefined) return found;
-    const known = this.all.map((it) => it.node.name);
+    const known = this.all.map((container) => container.node.name);
     throw noProcess(node, known);
   }
 
@@ -161,9 +161,13 @@ export class Containers {
 
   async kill(nodes: readonly string[]): Promise<void> {
     const running = nodes.map((node) => this.of(node)).filter(({ isRunning }) => isRunning);
-    this.stoppedLate.push(...running.flatMap((it) => (this.#stops.has(it) ? it.node.name : [])));
+    this.stoppedLate.push(
+      ...running.flatMap((container) => (this.#stops.has(container) ? container.node.name : [])),
+    );
     for (const it of running) Object.assign(it, { isKilled: true, isLeftToDocker: false });
-    await Promise.all(running.map((it) => this.#command("kill", it, () => !it.isRunning)));
+    await Promise.all(
+      running.map((container) => this.#command("kill", container, () => !container.isRunning)),
+    );
   }
 
   /** Sends the stop signal of the file or the image, and does not wait for the exit. */

@@ -44,11 +44,11 @@ export function newProjectName(): string {
  */
 function rootOf({ HOME: home, PATH: path = "", ...env }: Env): string {
   if (home === undefined || !existsSync(home)) return tmpdir();
-  const bin = path.split(delimiter).find((it) => existsSync(join(it, "docker"))) ?? "";
+  const bin = path.split(delimiter).find((folder) => existsSync(join(folder, "docker"))) ?? "";
   const isSnap = /\/snap\/bin\/?$/.test(bin);
   const hasVm =
     /lima/.test(`${env["DOCKER_HOST"]} ${env["DOCKER_CONTEXT"]}`) ||
-    [".colima", ".config/colima", ".lima"].some((it) => existsSync(join(home, it)));
+    [".colima", ".config/colima", ".lima"].some((folder) => existsSync(join(home, folder)));
   return isSnap || hasVm ? home : tmpdir();
 }
 

@@ -46,7 +46,7 @@ function without(fields: Fields, names: readonly string[]): Fields {
 
 function mapValues<From>(
   map: Readonly<Record<string, From>>,
-  to: (it: From, key: string) => unknown,
+  to: (item: From, key: string) => unknown,
 ) {
   return Object.fromEntries(Object.entries(map).map(([key, it]) => [key, to(it, key)]));
 }
@@ -57,7 +57,7 @@ function sysctlsOf({ sysctls }: ServiceConfig, ofNetwork: boolean): Fields {
 }
 
 export function hasFixedAddress({ config }: ContainerNode): boolean {
-  return Object.values(config.networks).some((it) => it?.ipv4_address !== undefined);
+  return Object.values(config.networks).some((network) => network?.ipv4_address !== undefined);
 }
 
 export function rewrite(rewriting: Rewriting): Fields {
@@ -85,8 +85,8 @@ export function rewrite(rewriting: Rewriting): Fields {
       [DOOR]: IPV4_ONLY,
     },
     volumes: Object.fromEntries(volumes.map((name) => [name, {}])),
-    secrets: mapValues(config.secrets, (it) => without(it, ["name"])),
-    configs: mapValues(config.configs, (it) => without(it, ["name"])),
+    secrets: mapValues(config.secrets, (entry) => without(entry, ["name"])),
+    configs: mapValues(config.configs, (entry) => without(entry, ["name"])),
   };
 }
 
@@ -95,7 +95,7 @@ function networkOf(name: string, config: Config, nodes: readonly ContainerNode[]
   const members = nodes.filter(({ networks }) => networks.includes(name));
   // A fixed subnet clashes with the running project, and that of a macvlan is the user's LAN.
   const isFixed =
-    driver === "bridge" && members.some((it) => it.config.networks[name]?.ipv4_address);
+    driver === "bridge" && members.some((member) => member.config.networks[name]?.ipv4_address);
   const subnets = ipam?.config?.filter(({ subnet }) => !subnet?.includes(":"));
   return {
     ...IPV4_ONLY,
@@ -111,7 +111,7 @@ function builtOf({ build }: ServiceConfig, name: string, project: Rewriting["pro
     const node = nodes.find(({ service }) => context === `service:${service}`);
     return node === undefined ? context : `service:${node.name}`;
   });
-  const names = [...nodes.map((it) => it.name), ...Object.keys(config.services)];
+  const names = [...nodes.map((node) => node.name), ...Object.keys(config.services)];
   return {
     build: { ...without(build ?? {}, ["tags", "cache_to", "pull"]), additional_contexts: contexts },
     image: `localhost/${project.name}-${names.indexOf(name)}`,
@@ -123,7 +123,7 @@ function serviceOf(node: ContainerNode, { project, copies }: Rewriting): Fields 
   const { config } = node;
   const owner = networkOwner(deployment, node);
   const services = Object.values(deployment.config.services);
-  const alike = services.filter((it) => it.image && it.image === node.image);
+  const alike = services.filter((service) => service.image && service.image === node.image);
   const builder = [config, ...alike].find(({ build }) => build !== undefined);
   const needed = deployment.nodes.filter(({ service }) => service in config.depends_on);
   const mountOf = (mount: ServiceConfig["volumes"][number]): Fields => {
@@ -141,7 +141,9 @@ function serviceOf(node: ContainerNode, { project, copies }: Rewriting): Fields 
     pull_policy: builder === undefined ? "missing" : "build",
     container_name: project.containerOf(node.name),
     network_mode: owner.networks.length === 0 ? "none" : `service:faultline-${owner.name}`,
-    depends_on: Object.fromEntries(needed.map((it) => [it.name, config.depends_on[it.service]])),
+    depends_on: Object.fromEntries(
+      needed.map((node) => [node.name, config.depends_on[node.service]]),
+    ),
     deploy: without(config.deploy ?? {}, ["replicas", "mode", "labels"]),
     volumes: config.volumes.map(mountOf),
     sysctls: sysctlsOf(config, false),
@@ -168,11 +170,13 @@ function nodeHolder(node: ContainerNode, rewriting: Rewriting): Fields {
   const { config } = node;
   return {
     ...holderOf(node.name, rewriting),
-    ...Object.fromEntries(MOVED.flatMap((it) => (it in config ? [[it, config[it]]] : []))),
+    ...Object.fromEntries(
+      MOVED.flatMap((field) => (field in config ? [[field, config[field]]] : [])),
+    ),
     sysctls: sysctlsOf(config, true),
-    networks: mapValues(config.networks, (it) => ({
-      aliases: [...new Set([...node.aliases, ...(it?.aliases ?? [])])],
-      ipv4_address: it?.ipv4_address,
+    networks: mapValues(config.networks, (network) => ({
+      aliases: [...new Set([...node.aliases, ...(network?.aliases ?? [])])],
+      ipv4_address: network?.ipv4_address,
     })),
   };
 }

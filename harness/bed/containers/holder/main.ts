@@ -93,7 +93,7 @@ function serve(socket: Socket): void {
     save: () => iptables("iptables-nft-save", ["-c", "-t", "filter"]),
     async blockIPv6() {
       await iptables("ip6tables-nft-restore", [], NO_IPV6).catch((error: unknown) => {
-        if (addresses().some((it) => it.includes(":"))) throw error;
+        if (addresses().some((address) => address.includes(":"))) throw error;
       });
     },
     knock: (holder, to) => knock(`${holder} ${name}`, to),

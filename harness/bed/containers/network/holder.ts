@@ -56,10 +56,12 @@ export class Holder {
   /** Installs the rules. Call it before the node starts: older connections would bypass them. */
   async wire(all: readonly Holder[], mayGoOutside: boolean): Promise<void> {
     const pairs = all.flatMap((peer) =>
-      peer === this ? [] : sharedAddresses(this, peer).map((it) => ({ ...it, peer: peer.name })),
+      peer === this
+        ? []
+        : sharedAddresses(this, peer).map((route) => ({ ...route, peer: peer.name })),
     );
-    this.routes = pairs.map((it, index) => ({
-      ...it,
+    this.routes = pairs.map((pair, index) => ({
+      ...pair,
       via: `127.77.${Math.floor(index / 250)}.${1 + (index % 250)}`,
     }));
     await this.#restore(baseRules(this.routes, mayGoOutside));
@@ -83,8 +85,8 @@ export class Holder {
 
   /** Sends a datagram on every path to a peer. */
   knock(peer: Holder): Promise<void> {
-    const shared = this.routes.flatMap((it) => (it.peer === peer.name ? it.from : []));
-    const ipv6 = peer.addresses.flatMap((it) => /^(?!fe80).*:.*(?=\/)/.exec(it) ?? []);
+    const shared = this.routes.flatMap((route) => (route.peer === peer.name ? route.from : []));
+    const ipv6 = peer.addresses.flatMap((address) => /^(?!fe80).*:.*(?=\/)/.exec(address) ?? []);
     return this.calls.knock(peer.name, [...ipv6, ...shared]);
   }
 
@@ -99,7 +101,7 @@ export class Holder {
     ]);
     return this.#inTurn(async () => {
       if (isLossChanged) await this.#restore(lossRules(this.routes, this.#losses));
-      await this.#applyDelays(this.#proxies.filter((it) => it.peer === peer));
+      await this.#applyDelays(this.#proxies.filter((proxy) => proxy.peer === peer));
     });
   }
 
@@ -178,7 +180,7 @@ function sharedAddresses(own: Holder, peer: Holder): readonly Pick<Route, "from"
     if (!isIPv4(to)) return [];
     const subnet = new BlockList();
     subnet.addSubnet(to, Number(length));
-    const theirs = peer.addresses.map((it) => it.split("/")[0] ?? "");
+    const theirs = peer.addresses.map((address) => address.split("/")[0] ?? "");
     return theirs.filter((from) => subnet.check(from)).map((from) => ({ from, to }));
   });
 }

@@ -31,7 +31,7 @@ export class HolderLinks extends LinkTable {
     super([...topology.links, ...(topology.clientLinks ?? [])], geography, bed, (link, at) => {
       const { linkDelayMs, quorumRtt = 2 * linkDelayMs } = at;
       const atThird = [link.dialler, link.listener].filter(
-        (it) => topology.sites?.[it] === "third",
+        (end) => topology.sites?.[end] === "third",
       );
       return [distanceOf(link, topology, at), quorumRtt / 2][atThird.length] ?? 0;
     });

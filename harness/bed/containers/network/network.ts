@@ -58,7 +58,7 @@ export class HolderNetwork {
   }
 
   holderOf(name: string): Holder {
-    const node = this.#deployment.nodes.find((it) => it.name === name);
+    const node = this.#deployment.nodes.find((node) => node.name === name);
     const holder = this.#holders.get(node ? networkOwner(this.#deployment, node).name : name);
     if (holder === undefined) throw noProcess(name, this.#holders.keys());
     return holder;
@@ -129,7 +129,9 @@ export class HolderNetwork {
   #way(from: string, to: string, port: number): readonly [holder: string, to: Address] {
     const holder = this.holderOf(from);
     const target = this.holderOf(to);
-    const [own = ""] = (holder.addresses.find((it) => !it.includes(":")) ?? "").split("/");
+    const [own = ""] = (holder.addresses.find((address) => !address.includes(":")) ?? "").split(
+      "/",
+    );
     const address = holder === target ? own : holder.addressOf(target.name);
     return [holder.name, { address, port }];
   }

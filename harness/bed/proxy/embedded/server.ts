@@ -90,7 +90,7 @@ async function route(
     case "POST populate":
       return populate(proxies, parse(v.array(v.unknown()), body()));
     case "POST burst":
-      return done(Math.max(0, ...[...proxies.values()].map((it) => it.takeLargestBurst())));
+      return done(Math.max(0, ...[...proxies.values()].map((proxy) => proxy.takeLargestBurst())));
     case "GET carried/{}":
       return done(find(proxies, name).carried);
     case "POST reset":
@@ -158,7 +158,7 @@ async function changeOne(proxy: LinkProxy, body: unknown): Promise<Answer> {
 
 /** Creates the proxies in order, and stops at the first failure. */
 async function populate(proxies: Proxies, list: readonly unknown[]): Promise<Answer> {
-  const given = list.map((it, index) => readProxy(it, ` at proxy ${index + 1}`));
+  const given = list.map((entry, index) => readProxy(entry, ` at proxy ${index + 1}`));
   const made: ProxySettings[] = [];
   try {
     for (const wanted of given) made.push((await put(proxies, wanted)).view());

@@ -59,7 +59,7 @@ export class Transport {
   }
 
   #attribute(stream: Stream, type: Toxic["type"], name: string): number {
-    const toxic = this.#toxics[stream].find((it) => it.type === type && it.toxicity > 0);
+    const toxic = this.#toxics[stream].find((toxic) => toxic.type === type && toxic.toxicity > 0);
     return toxic?.attributes[name] ?? 0;
   }
 

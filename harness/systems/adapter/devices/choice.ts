@@ -72,9 +72,9 @@ export function storageNotes(system: Partial<EventFields["system"]> = {}): reado
 /** Names what is most likely to explain a failure: a lost name, or else a torn file. */
 export function tearNotes(losses: readonly Partial<EventFields["torn"]>[]): readonly string[] {
   const all = losses.flatMap(({ process, changes = [] }) =>
-    changes.map((it) => `${process} ${it}`),
+    changes.map((change) => `${process} ${change}`),
   );
-  const example = all.findLast((it) => it.includes(" undid ")) ?? all.at(-1);
+  const example = all.findLast((note) => note.includes(" undid ")) ?? all.at(-1);
   if (example === undefined) return [];
   return [
     `Power losses tore or reordered writes ${counted(losses.length, "time")}; for example, the disk of ${example}.`,

@@ -170,7 +170,8 @@ export class Devices {
     const writing = names
       .flatMap((name) => (this.#tearsSectors && bed.alive(name) && this.#disks.get(name)) || [])
       .filter(({ fault }) => fault.kind === "none");
-    if (writing.length > 0) await Promise.race([pause(AIM_MS), ...writing.map((it) => it.aim())]);
+    if (writing.length > 0)
+      await Promise.race([pause(AIM_MS), ...writing.map((disk) => disk.aim())]);
     // The other nodes are about to write the same record.
     if (writing.length > 1) await pause(LAST_FLUSH_MS / 2);
     await Promise.all(disks.map((disk) => disk.hold()));

@@ -50,10 +50,12 @@ export class UnsyncedNames {
       this.#syncsFolders ||= kind === "folder";
       if (kind === "sync") changes = [];
       else if (kind === "folder")
-        changes = changes.filter((it) => ![it.path, it.from].map(dirname).includes(path));
+        changes = changes.filter(
+          (change) => ![change.path, change.from].map(dirname).includes(path),
+        );
       else if (Number(seconds) * 1_000 > Date.now() - WRITEBACK_MS) {
         const created = (): number | undefined =>
-          cached.find((it) => `/data/${it.path}` === path)?.ino;
+          cached.find((file) => `/data/${file.path}` === path)?.ino;
         changes.push({ path, from, ino: from === "" ? created() : Number(ino), replaced });
       }
     }
@@ -83,7 +85,7 @@ export class UnsyncedNames {
     }
     this.#changes = [];
     await rm(at("replaced"), { recursive: true, force: true });
-    for (const folder of folders) await withFile(folder, "r", (it) => it.sync());
+    for (const folder of folders) await withFile(folder, "r", (handle) => handle.sync());
     return [...undone];
   }
 }

@@ -250,5 +250,8 @@ async function digestOf(pool: MysqlPool): Promise<Digest> {
   const names = tables.map((name) => `${OWN_SCHEMA}.\`${name.replaceAll("`", "``")}\``);
   const sums = await pool.query(`CHECKSUM TABLE ${names.join(", ")}`);
   if ((await position()) !== before) return digestOf(pool);
-  return { position: before, hash: tables.map((it, at) => `${it} ${sums[at]?.[1]}`).join(", ") };
+  return {
+    position: before,
+    hash: tables.map((table, at) => `${table} ${sums[at]?.[1]}`).join(", "),
+  };
 }

@@ -164,7 +164,7 @@ async function roleOf(nc: NatsConnection, settings: Settings): Promise<Role> {
     await createStream(nc);
   if (reply === null || reply.error !== undefined) return "waiting";
   if (clusterName === undefined || reply.cluster?.leader === name) return "primary";
-  const own = reply.cluster?.replicas?.find((it) => it.name === name);
+  const own = reply.cluster?.replicas?.find((replica) => replica.name === name);
   if (own === undefined || reply.cluster?.leader === undefined) return "waiting";
   const isClose = own.active > 0 && own.active < READY.activeNs && (own.lag ?? 0) < READY.lag;
   return own.current || isClose ? "standby" : "waiting";

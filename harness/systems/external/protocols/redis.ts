@@ -69,7 +69,7 @@ export async function dialRedis(
   try {
     // A Sentinel often has no password, although its servers do.
     if (user !== undefined || (password !== undefined && (await isLocked(client))))
-      await client.call("AUTH", ...[user, password].filter((it) => it !== undefined));
+      await client.call("AUTH", ...[user, password].filter((part) => part !== undefined));
     if (database !== undefined) await client.select(database);
     return client;
   } catch (error: unknown) {
@@ -110,7 +110,8 @@ function clientOf(client: Redis): NodeClient & { touch(key: string): Promise<unk
 function monitorOf(client: Redis, name: string | undefined): Monitor {
   const ask = async (...words: string[]): Promise<readonly Map<string, string>[]> =>
     ((await client.call("SENTINEL", ...words)) as string[][]).map(
-      (list) => new Map(list.flatMap((it, at) => (at % 2 === 0 ? [[it, list[at + 1] ?? ""]] : []))),
+      (list) =>
+        new Map(list.flatMap((field, at) => (at % 2 === 0 ? [[field, list[at + 1] ?? ""]] : []))),
     );
   let group = "";
   let replicas: readonly Map<string, string>[] = [];
@@ -121,22 +122,24 @@ function monitorOf(client: Redis, name: string | undefined): Monitor {
     // later.
     async role() {
       const all = await ask("MASTERS");
-      const [primary, other] = all.filter((it) => (name ?? it.get("name")) === it.get("name"));
+      const [primary, other] = all.filter(
+        (group) => (name ?? group.get("name")) === group.get("name"),
+      );
       if (primary === undefined || other !== undefined) {
-        const names = all.map((it) => it.get("name")).join(" or /");
+        const names = all.map((group) => group.get("name")).join(" or /");
         throw new Error(`end the URL with a name that it monitors: /${names}`);
       }
       group = primary.get("name") ?? "";
       replicas = await ask("REPLICAS", group);
       const hasQuorum =
         Number(primary.get("num-other-sentinels")) + 1 >= Number(primary.get("quorum"));
-      const hasReplica = replicas.some((it) => it.get("flags") === "slave");
+      const hasReplica = replicas.some((group) => group.get("flags") === "slave");
       return hasQuorum && hasReplica ? "standby" : "waiting";
     },
     async servers() {
       // Unlike the list of primaries, this names the promoted replica during a failover.
       const named = (await client.call("SENTINEL", "GET-MASTER-ADDR-BY-NAME", group)) as string[];
-      const all = [named, ...replicas.map((it) => [it.get("ip"), it.get("port")])];
+      const all = [named, ...replicas.map((replica) => [replica.get("ip"), replica.get("port")])];
       return all.map(([address = "", port]) => ({ address, port: Number(port) }));
     },
   };

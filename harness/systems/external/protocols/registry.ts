@@ -16,7 +16,7 @@ const BUILT_IN: readonly Protocol[] = [etcd, redis, sentinel, postgres, mysql, n
 export const PLAIN_SCHEMES: Readonly<Record<string, number>> = { http: 80, https: 443, tcp: 0 };
 
 /** By the scheme of their URLs. */
-export const PROTOCOLS = new Map(BUILT_IN.map((it) => [it.name, it]));
+export const PROTOCOLS = new Map(BUILT_IN.map((protocol) => [protocol.name, protocol]));
 
 /** It allows other members, so that a native guest's file is a client too. */
 const schema = v.object({
@@ -36,7 +36,11 @@ export async function loadProtocol(path: string): Promise<void> {
   const kind = { noun: "client", schema, guide: "docs/guides/extending.md" };
   const client = await importUserModule<ProtocolClient>(path, kind);
   const { name, port, operations = [], servedBy = "primary" } = client;
-  const taken = ["postgresql", ...Object.keys(PLAIN_SCHEMES), ...BUILT_IN.map((it) => it.name)];
+  const taken = [
+    "postgresql",
+    ...Object.keys(PLAIN_SCHEMES),
+    ...BUILT_IN.map((protocol) => protocol.name),
+  ];
   if (taken.includes(name)) throw brokenModule(path, kind, `the scheme ${name} is built in`);
   const connect: Protocol["connect"] = (at) => client.connect(at);
   const isRefusal = (error: Error): boolean => client.isRefusal?.(error) === true;

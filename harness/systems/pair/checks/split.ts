@@ -25,7 +25,7 @@ export function checkUnexpectedSplit({
   const discarded = sides.find(({ isGivenUp }) => isGivenUp);
   const cost =
     discarded === undefined
-      ? `the split brain is unresolved, with ${sides.map((it) => `${it.acknowledged.length} acknowledged writes only on ${it.host}`).join(" and ")}`
+      ? `the split brain is unresolved, with ${sides.map((side) => `${side.acknowledged.length} acknowledged writes only on ${side.host}`).join(" and ")}`
       : `${discarded.acknowledged.length} writes that ${discarded.host} had acknowledged in the split brain were discarded`;
   const hosts = sides.map(({ host }) => host).join(" and ");
   const why = `hosts ${hosts} both ran the VM from ${(from / 1e6).toFixed(2)} s ${span}; ${cost}`;

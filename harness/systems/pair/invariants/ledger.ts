@@ -197,7 +197,7 @@ export class Ledger {
       const number = boot.count + 1;
       // In lockstep both machines make each write, and the former active host may lag far behind.
       const twin = known?.findLast(
-        (it) => it.sum === sum && it.cause === cause && isFromOtherFork(it, id),
+        (version) => version.sum === sum && version.cause === cause && isFromOtherFork(version, id),
       );
       const version: GuestVersion = { key, index, epoch, sum, boot: id, cause, number };
       // If this fork has since written the block, equal bytes are a new write, such as a retry.

@@ -86,7 +86,9 @@ function nativeOf(
 
 function wanOf(name: string, spec: ClusterSpec, links: readonly LinkPlan[]): HostFile["dr"] {
   const { dr } = drConfigOf(spec, name);
-  const link = links.find((it) => it.channel === "wan" && [it.dialler, it.listener].includes(name));
+  const link = links.find(
+    (link) => link.channel === "wan" && [link.dialler, link.listener].includes(name),
+  );
   if (dr === undefined || link === undefined) return undefined;
   const endpoint = link.dialler === name ? link.listen : link.upstream;
   return { ...dr, recoveryHost: link.listener, endpoint };

@@ -121,7 +121,7 @@ async function untilServing(
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const find = (...states: readonly string[]): RunEvent | undefined =>
-    rig.events().find((it) => it.what === "vm" && states.includes(it.state ?? ""));
+    rig.events().find((event) => event.what === "vm" && states.includes(event.state ?? ""));
   const until = (withinUs: number, ...states: readonly string[]): Promise<boolean> =>
     rig.waitFor(
       () => signal?.aborted === true || find(...states) !== undefined,

@@ -34,7 +34,7 @@ export function builtFrom({ build }: Pick<ServiceConfig, "build">): Built {
     const instruction = word.toUpperCase();
     const words = expand(rest).trim().split(/\s+/);
     if (instruction === "FROM") {
-      const [base = "", , alias = ""] = words.filter((it) => !it.startsWith("--"));
+      const [base = "", , alias = ""] = words.filter((word) => !word.startsWith("--"));
       name = alias.toLowerCase();
       stage = stages.get(base.toLowerCase()) ?? { ...UNKNOWN, base };
     } else if (instruction === "EXPOSE")
@@ -42,7 +42,7 @@ export function builtFrom({ build }: Pick<ServiceConfig, "build">): Built {
     else if (["CMD", "ENTRYPOINT", "HEALTHCHECK"].includes(instruction))
       stage = { ...stage, commands: { ...stage.commands, [instruction]: words.join(" ") } };
     else if (instruction === "ARG" || instruction === "ENV") {
-      const pairs = words[0]?.includes("=") ? words.map((it) => it.split("=")) : [words];
+      const pairs = words[0]?.includes("=") ? words.map((word) => word.split("=")) : [words];
       for (const [key = "", value] of pairs) {
         const given = (instruction === "ARG" ? build.args[key] : null) ?? value;
         if (given !== undefined) variables.set(key, given.replace(/["']/g, ""));

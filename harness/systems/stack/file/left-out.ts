@@ -50,7 +50,7 @@ const NOTHING = {
 function hostsOf(service: ServiceConfig): readonly string[] {
   const modes = [service.network_mode, service["pid"], service["ipc"]];
   return [
-    ...modes.flatMap((it) => /(?<=^service:).*/.exec(String(it)) ?? []),
-    ...(service.volumes_from ?? []).map((it) => it.replace(/:r[ow]$/, "")),
+    ...modes.flatMap((mode) => /(?<=^service:).*/.exec(String(mode)) ?? []),
+    ...(service.volumes_from ?? []).map((source) => source.replace(/:r[ow]$/, "")),
   ];
 }

@@ -74,10 +74,10 @@ export function redactorOf(given: Given, env: Env, config?: Config): (text: stri
   ]);
   const forms = secrets
     .filter(({ length }) => length >= LENGTH_MIN)
-    .flatMap((it) => [it, JSON.stringify(it).slice(1, -1), encoded(it)]);
+    .flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1), encoded(secret)]);
   const patterns = [...new Set(forms)]
     .sort((left, right) => right.length - left.length)
-    .map((it) => patternOf(it, COMMON.test(it) || names.includes(it)));
+    .map((secret) => patternOf(secret, COMMON.test(secret) || names.includes(secret)));
   if (patterns.length === 0) return (text) => text;
   const pattern = new RegExp(patterns.join("|"), "g");
   return (text) => text.replace(pattern, "[secret]");
@@ -91,8 +91,8 @@ function isSecretName(name: string): boolean {
 function variablesOf(config: Config | undefined): readonly Variable[] {
   const walk = (name: string, value: unknown): readonly Variable[] => {
     if (typeof value === "string") return [[name, value]];
-    if (Array.isArray(value) && value.every((it) => typeof it === "string"))
-      return [...value, value.join(" ")].map((it) => ["", it]);
+    if (Array.isArray(value) && value.every((item) => typeof item === "string"))
+      return [...value, value.join(" ")].map((item) => ["", item]);
     return Object.entries(value ?? {}).flatMap(([key, it]) => walk(key, it));
   };
   const fields = /^(environment|command|entrypoint|labels|(pre|post)_\w+)$/;
@@ -101,7 +101,7 @@ function variablesOf(config: Config | undefined): readonly Variable[] {
       ...Object.entries(service).flatMap(([key, it]) => (fields.test(key) ? walk("", it) : [])),
       ...walk("", [service.build?.args, service.healthcheck?.test]),
     ]),
-    ...Object.values(config?.configs ?? {}).flatMap((it) => walk("", it["content"])),
+    ...Object.values(config?.configs ?? {}).flatMap((entry) => walk("", entry["content"])),
   ];
 }
 
@@ -114,19 +114,19 @@ function secretsIn(name: string, value: string, source: string): readonly string
     [...value.matchAll(pattern)].map(([, ...groups]) => groups.join("")),
   );
   // A script's own `$PASSWORD` is no value.
-  const inner = [...pairs, ...passwords].flatMap((it) =>
-    it.startsWith("$") && source.includes(it) ? [] : [it, decoded(it)],
+  const inner = [...pairs, ...passwords].flatMap((word) =>
+    word.startsWith("$") && source.includes(word) ? [] : [word, decoded(word)],
   );
   // A log may show one part alone, such as the token of `Bearer <token>`.
-  const parts = value.split(/[\s,;:/]+/).filter((it) => it.length >= 8 && !ORDINARY.test(it));
-  const lines = value.split("\n").map((it) => it.trim());
+  const parts = value.split(/[\s,;:/]+/).filter((part) => part.length >= 8 && !ORDINARY.test(part));
+  const lines = value.split("\n").map((line) => line.trim());
   if (isSecretName(name)) return [...inner, value, ...lines, ...parts];
   const isForeign = (text: string): boolean => !ORDINARY.test(text) && !source.includes(text);
   const [url, user = "", rest = ""] = URL_PARTS.exec(value) ?? [];
   if (url !== undefined) {
     const isWords = (text: string): boolean => /^[a-z]{1,14}([_.-][a-z]{1,14})*$/.test(text);
     const fields = [user.replace(/:.*/, ""), ...rest.split(/[/?&=#;]/)];
-    return [...inner, ...fields.filter((it) => isForeign(it) && !isWords(it))];
+    return [...inner, ...fields.filter((field) => isForeign(field) && !isWords(field))];
   }
   if (name === "") {
     const words = value.split(/[\s"'=;,()]+/).filter(isForeign);

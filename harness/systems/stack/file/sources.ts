@@ -40,13 +40,15 @@ export function contentOf(path: string | undefined): string {
 export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
   const project = dirname(files[0] ?? "");
   const named = [...envFile, ...(env["COMPOSE_ENV_FILES"]?.split(",") ?? [])];
-  const envFiles = new Set([...named, ".env", resolve(project, ".env")].map((it) => resolve(it)));
+  const envFiles = new Set(
+    [...named, ".env", resolve(project, ".env")].map((path) => resolve(path)),
+  );
   const texts = new Map<string, string>();
   const visit = (file: string, folder: string): void => {
     if (texts.has(file)) return;
     texts.set(file, contentOf(file));
     const paths = (value: unknown): readonly string[] =>
-      [value].flat().flatMap((it) => (typeof it === "string" ? resolve(folder, it) : []));
+      [value].flat().flatMap((file) => (typeof file === "string" ? resolve(folder, file) : []));
     const { include, services } = fieldsOf(parsed(texts.get(file) ?? ""));
     for (const entry of [include ?? []].flat()) {
       const { path = entry, env_file: own, project_directory: given } = fieldsOf(entry);

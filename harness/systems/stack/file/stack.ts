@@ -49,11 +49,11 @@ export async function readStack(system: string, cwd: string, env: Env): Promise<
   const refusals = refusalsOf(config);
   const problems = [...refusals, ...problemsOf(nodes)];
   if (problems.length === 0) return { name: config.name, files, nodes, config, compose, redact };
-  const list = escapeLines(redact(problems.map((it) => `\n  ${it}`).join("")));
+  const list = escapeLines(redact(problems.map((problem) => `\n  ${problem}`).join("")));
   const refused = Object.keys(config.services).filter((name) =>
-    refusals.some((it) => it.startsWith(`${name}: `)),
+    refusals.some((refusal) => refusal.startsWith(`${name}: `)),
   );
-  const canLeaveOut = refused.length > 0 && nodes.some((it) => !refused.includes(it.service));
+  const canLeaveOut = refused.length > 0 && nodes.some((node) => !refused.includes(node.service));
   const hint = [
     ...(canLeaveOut ? [`If the test can do without: --without ${refused.join(",")}`] : []),
     "To change a service, add a second file: --system compose.yml,test.yml",
@@ -67,12 +67,12 @@ function problemsOf(nodes: readonly StackNode[]): readonly string[] {
   if (nodes.length > NODES_MAX) return [`it has more than ${NODES_MAX} containers`];
   return nodes.flatMap(({ name, service, config }, index) => {
     const label = Object.entries(config.labels).find(
-      (it) => it[0].startsWith("faultline.") && !LABELS.test(it.join("=")),
+      (label) => label[0].startsWith("faultline.") && !LABELS.test(label.join("=")),
     );
     if (label !== undefined)
       return `${service}: write faultline.primary, faultline.job: true or faultline.outside: allow, not ${label[0]}: ${label[1]}`;
     if (RESERVED.includes(name)) return `${service}: its name is a reserved word`;
-    const first = nodes.findIndex((it) => it.name === name);
+    const first = nodes.findIndex((node) => node.name === name);
     return first < index ? `${service}: a replica of another service is also named ${name}` : [];
   });
 }
@@ -87,12 +87,12 @@ export function nodesOf({ services }: Config): readonly StackNode[] {
       config.container_name,
       config.hostname,
       ...linked.map(([target, alias]) => (target === service ? alias : undefined)),
-    ].filter((it) => it !== undefined);
+    ].filter((name) => name !== undefined);
     const tcp = config.ports.filter(({ protocol = "tcp" }) => protocol === "tcp");
-    const exposed = config.expose.map((it) => Number(String(it).replace("/tcp", "")));
+    const exposed = config.expose.map((port) => Number(String(port).replace("/tcp", "")));
     const ports = [...tcp.map(({ target }) => target), ...exposed.filter(Number.isInteger)];
     const isAwaited = all.some(
-      (it) => it.depends_on[service]?.condition === "service_completed_successfully",
+      (dependant) => dependant.depends_on[service]?.condition === "service_completed_successfully",
     );
     return Array.from({ length: count }, (_, index): StackNode => {
       const name = count === 1 ? service : `${service}-${index + 1}`;
@@ -117,7 +117,10 @@ export function nodesOf({ services }: Config): readonly StackNode[] {
 export function nodesNamed({ nodes }: Pick<Stack, "nodes">, host: string): readonly StackNode[] {
   const isNamed = ({ aliases, config }: StackNode): boolean => {
     const networks = Object.values(config.networks);
-    const names = networks.flatMap((it) => [...(it?.aliases ?? []), it?.ipv4_address ?? ""]);
+    const names = networks.flatMap((network) => [
+      ...(network?.aliases ?? []),
+      network?.ipv4_address ?? "",
+    ]);
     return [...aliases, ...names].some((name) => name.toLowerCase() === host.toLowerCase());
   };
   return nodes.filter((node) => !node.isJob && isNamed(node));

@@ -32,7 +32,7 @@ export function parseClientUrl(text: string): ClientUrl | { readonly problem: st
     const schemes = [...PROTOCOLS.keys(), ...Object.keys(PLAIN_SCHEMES)].join(", ");
     return { problem: `must look like etcd://service:2379, with one of ${schemes}` };
   }
-  const pairs = list.split(",").map((it) => it.split(":"));
+  const pairs = list.split(",").map((host) => host.split(":"));
   const last = pairs.at(-1)?.[1] ?? protocol?.port ?? PLAIN_SCHEMES[scheme];
   const hosts = pairs.map(([host = "", port = last]) => ({ host, port: Number(port) }));
   if (hosts.some(({ port }) => port < 1 || port > 65_535))

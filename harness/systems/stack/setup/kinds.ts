@@ -46,7 +46,7 @@ export function kindOf(node: StackNode): Kind {
   const name = stemOf(node);
   // A service's name must match as a whole: `redis-api` may be the application.
   const named = kinds.find((kind) => KINDS[kind].exec(name)?.[0] === name);
-  const kind = named ?? kinds.find((it) => KINDS[it].test(image));
+  const kind = named ?? kinds.find((kind) => KINDS[kind].test(image));
   return kind ?? (STORE_NAME.test(name) && node.config.build === undefined ? "store" : "app");
 }
 
@@ -82,7 +82,7 @@ export function serversBehind(
 ): readonly StackNode[] | null {
   const isRelay = /\betcd (grpc-proxy|gateway)\b/.test(commandOf(node));
   if (protocolOf(node) === scheme && !isRelay) return null;
-  const servers = others.filter((it) => !isTask(it) && protocolOf(it) === scheme);
+  const servers = others.filter((node) => !isTask(node) && protocolOf(node) === scheme);
   return servers.length > 0 || kindOf(node) === "proxy" ? servers : null;
 }
 

@@ -34,7 +34,7 @@ function sitesOf(stack: Nodes, { siteA, siteB, siteThird }: StackOptions): Map<s
   const lists = { a: siteA, b: siteB, third: siteThird };
   for (const site of ["a", "b", "third"] as const) {
     const names = lists[site]?.split(",") ?? [];
-    for (const node of names.flatMap((it) => requireNodes(stack, it.trim()))) {
+    for (const node of names.flatMap((name) => requireNodes(stack, name.trim()))) {
       const { name } = networkOwner(stack, node);
       if ((sites.get(name) ?? site) !== site)
         refuse(`${name} cannot be at two sites`, "Name each service once.");
@@ -42,7 +42,7 @@ function sitesOf(stack: Nodes, { siteA, siteB, siteThird }: StackOptions): Map<s
     }
   }
   return new Map(
-    stack.nodes.map((it) => [it.name, sites.get(networkOwner(stack, it).name) ?? "a"]),
+    stack.nodes.map((node) => [node.name, sites.get(networkOwner(stack, node).name) ?? "a"]),
   );
 }
 
@@ -77,7 +77,10 @@ export function topologyOf(
     hosts: [...new Set([atA, atB, ...names])].filter((name) => name !== undefined),
     services: [],
     switches: [],
-    sites: Object.fromEntries([...sites, ...clients.map((it) => [CLIENT_NODES[it], it] as const)]),
+    sites: Object.fromEntries([
+      ...sites,
+      ...clients.map((client) => [CLIENT_NODES[client], client] as const),
+    ]),
     links,
     clientLinks: clients.flatMap((site) =>
       reachable.map(({ name }) => linkOf(CLIENT_NODES[site], name, "lan")),
@@ -92,7 +95,7 @@ export function validate(stack: Nodes, spec: SystemSpec): void {
   if (links.length + clientLinks.length === 0)
     refuse("no service has a network", "Give at least one service a network.");
   for (const { address: host } of addressesOf(stack, client)) {
-    if (requireNodes(stack, host).some((it) => networkOwner(stack, it).networks.length === 0))
+    if (requireNodes(stack, host).some((node) => networkOwner(stack, node).networks.length === 0))
       refuse(`${host} has no network, so clients cannot reach it`, "Name another service.");
   }
   const primaries = primary === undefined ? [] : requireNodes(stack, primary);
@@ -140,7 +143,7 @@ export function refuseProxyAsPrimary(
   const hasRoles = operationsOfStack(spec).includes("write") && client?.scheme !== "redis-sentinel";
   if (!targets.includes("active") || primary !== undefined || !hasRoles || client === null) return;
   const named = client.hosts.flatMap(({ host }) => nodesNamed(stack, host));
-  const others = stack.nodes.filter((it) => !named.includes(it));
+  const others = stack.nodes.filter((node) => !named.includes(node));
   for (const node of named) {
     const behind = serversBehind(node, client.scheme, others)?.map(({ name }) => name);
     if (behind === undefined) continue;
