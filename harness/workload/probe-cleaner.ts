@@ -4,9 +4,9 @@
  */
 
 import type { Clock, Pace } from "../rig/connection.ts";
-import { type AgedQueue } from "./aged-queue.ts";
+import type { AgedQueue } from "./aged-queue.ts";
 import { Bulk, inOrder } from "./bulk.ts";
-import { type Loop, type Seat } from "./loops.ts";
+import type { Loop, Seat } from "./loops.ts";
 
 export interface ProbeCleanerOptions {
   readonly seat: Seat;

@@ -1,6 +1,6 @@
 /** Options shared by the commands for a live cluster. */
 
-import { type Command, type OptionValues } from "@commander-js/extra-typings";
+import type { Command, OptionValues } from "@commander-js/extra-typings";
 import { JSON_ONLY, OUT_FOLDER } from "../shared/values.ts";
 import type { ClusterOptions } from "./cluster-commands.ts";
 

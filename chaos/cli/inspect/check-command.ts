@@ -1,8 +1,8 @@
 /** `faultline check`: prints the verdict of each history or stored run. */
 
-import {
-  type HistoryOptions,
-  type HistoryResult,
+import type {
+  HistoryOptions,
+  HistoryResult,
 } from "../../../harness/check/history/check-history.ts";
 import { parseNumber } from "../../../harness/check/values.ts";
 import { EXIT_STATUS, WORST_FIRST } from "../../../harness/check/verdict.ts";
@@ -13,10 +13,10 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Screen } from "../../../reports/support/screen.ts";
 import { renderVerdict } from "../../../reports/text/line.ts";
-import { checkPath, nameOf } from "../../experiments/replay/check-path.ts";
 import type { Recheck } from "../../run/verdict/recheck.ts";
 import { headline, type Row, renderRows } from "../shared/rows.ts";
 import type { Shell } from "../shared/shell.ts";
+import { checkPath, nameOf } from "./check-path.ts";
 
 export interface CheckCommandOptions extends HistoryOptions {
   readonly json: boolean;

@@ -1,6 +1,6 @@
 /** The flags that qualify `--system`, on every command that can load a compose file. */
 
-import { Command, type CommandUnknownOpts } from "@commander-js/extra-typings";
+import type { Command, CommandUnknownOpts } from "@commander-js/extra-typings";
 import { joinSystem, type SystemParts } from "../../../harness/support/system-flags.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 

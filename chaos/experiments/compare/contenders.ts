@@ -7,7 +7,7 @@ import { isModulePath } from "../../../harness/support/user-module.ts";
 import {
   bedFor,
   bedsOf,
-  hasCapability,
+  hostedGuestOf,
   loadSystem,
   SYSTEMS,
   systemOf,
@@ -73,7 +73,7 @@ export async function entrantsOf(
   }
   if (
     conditions.guest !== undefined &&
-    !entrants.some(({ scenario }) => hasCapability(scenario, "vm"))
+    entrants.every(({ scenario }) => hostedGuestOf(scenario) === undefined)
   ) {
     throw new UsageError("--guest needs a system with a VM", "Compare level2 or level3 too.");
   }
@@ -126,7 +126,7 @@ function scenarioOf({ name, system, contender }: Offer, conditions: Conditions):
   try {
     return scenarioFrom(`compare/${name}`, {
       system,
-      guest: hasCapability({ system }, "vm") ? conditions.guest : undefined,
+      guest: hostedGuestOf({ system }) === undefined ? undefined : conditions.guest,
       workload: "probe",
       ...fields,
       options: { ...(fields["options"] as object), ...Object.fromEntries(options) },

@@ -12,7 +12,8 @@ import type { Settings } from "./settings.ts";
 export function assumptionsOf(flags: SweepFlags, settings: Settings, bed: string): Assumption[] {
   const { method, system, description, timeoutMs } = settings;
   const of = (name: string, flag: keyof SweepFlags, usual: string, unit = ""): Assumption => {
-    const typed = flags[flag] === undefined ? undefined : [flags[flag]].flat().join(", ");
+    const given = flags[flag] as string | number | readonly string[] | undefined;
+    const typed = given === undefined ? undefined : [given].flat().join(", ");
     const isBare = /^[\d.]+$/.test(typed ?? "");
     const value = typed === undefined ? usual : typed + (isBare ? unit : "");
     return { name, value, flag: flagOf(flag), isDefault: typed === undefined };

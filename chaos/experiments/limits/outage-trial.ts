@@ -40,7 +40,8 @@ export async function replayOutages(
       try {
         await probe.runTo(1);
         const cutAt = await rig.cut(links, "jam", "both");
-        let lostAt: Micros | null = null;
+        // `watchUntil` assigns it, which the compiler would not follow from a plain null.
+        let lostAt = null as Micros | null;
         const isLost = (): boolean => countFailovers(rig, cutAt) > 0;
         const watchUntil = async (deadline: Micros): Promise<void> => {
           if (lostAt === null && (await rig.waitFor(isLost, deadline))) lostAt = rig.now();

@@ -281,7 +281,7 @@ function withTimeoutOption(flags: SweepFlags): SweepFlags {
 
 function systemFrom(flags: SweepFlags): SystemChoice {
   const choice = parseSystem({ system: flags.system, options: flags.option, guest: flags.guest });
-  const { name, vms } = systemOf(choice);
+  const { name, capabilities, vms } = systemOf(choice);
   if (capabilities.includes("pair")) return choice;
   const example = "--system postgres --option promoteAfterMs=500";
   // Any distance needs two sites.

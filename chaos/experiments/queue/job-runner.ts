@@ -108,7 +108,9 @@ function takeRecord(folder: string): readonly PackedFile[] {
   if (folder === "") return [];
   const files = packFiles(folder, "");
   rmSync(folder, { recursive: true });
-  const size = files.flatMap(({ pieces }) => pieces).reduce((sum, it) => sum + it[1].length, 0);
+  const size = files
+    .flatMap(({ pieces }) => pieces)
+    .reduce((sum, [, text]) => sum + text.length, 0);
   return size <= RECORD_MAX ? files : files.filter(({ path }) => !path.endsWith(".disk"));
 }
 

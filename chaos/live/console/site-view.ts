@@ -1,7 +1,7 @@
 /** Sites, with the hosts, switches and services in them, or the nodes of a system without VMs. */
 
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
-import { type HostView, type RealRig } from "../../../harness/rig/rig.ts";
+import type { HostView, RealRig } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import type { NodeItem, Site, State } from "../../../reports/console/view.ts";
 import type { Fact } from "../../../reports/model/fact.ts";

@@ -70,6 +70,7 @@ function createUnsent<Frame>(loss: LaneOptions<Frame>["loss"], leave: (item: Ite
   };
 }
 
+// biome-ignore lint/complexity/noExcessiveLinesPerFunction: its methods share the lane's state
 export function createLane<Frame>(options: LaneOptions<Frame>) {
   const { clock, draws, delay, sending, arrive, stopped } = options;
   let queue: Queued<Frame>[] = [];

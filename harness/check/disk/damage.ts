@@ -3,7 +3,7 @@
  * excuse any difference between the copies. An audit that finds damage therefore never passes.
  */
 
-import { type DiskImage, type VmImage } from "./disk-image.ts";
+import type { DiskImage, VmImage } from "./disk-image.ts";
 
 /**
  * Damage to a disk's metadata. Hosts react to it by resyncing everything it covers, which would

@@ -8,7 +8,7 @@ import {
 } from "../linearizability/linearizability.ts";
 import { listValue } from "../linearizability/models.ts";
 import { failedWriterOf, seenValue, subject } from "../linearizability/reasons.ts";
-import { type Operation } from "../operations.ts";
+import type { Operation } from "../operations.ts";
 import { changedType, idOf, isStringId, textOfId } from "../values.ts";
 import { parseEdn } from "./edn.ts";
 

@@ -5,7 +5,7 @@
  * or the host uses it after all.
  */
 
-import { type StoredEvent } from "../../record/events.ts";
+import type { StoredEvent } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
 

@@ -172,7 +172,8 @@ export class AdapterSystem implements Launcher {
   /** Site faults and sweeps expect the primary at site a, whichever node won the first election. */
   async placeLeader(): Promise<void> {
     const { adapter, spec } = this.#settings;
-    const [leader, first = ""] = [this.#watch.roles.primary, adapter.nodes[0]];
+    const leader = this.#watch.roles.primary;
+    const first = adapter.nodes[0] ?? "";
     if (this.#watch.roles.hasPeers) return;
     if (leader === null || leader === first || !adapter.nodes.includes(leader)) return;
     this.#firstLeader = leader;

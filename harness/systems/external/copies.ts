@@ -11,7 +11,7 @@ import {
   hasDiverged,
   isBehind,
   type Value,
-  WrittenKeys,
+  type WrittenKeys,
 } from "../../check/copies.ts";
 import { counted } from "../../check/wording.ts";
 import type { AuditFields } from "../../record/event-fields.ts";

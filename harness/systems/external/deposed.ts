@@ -1,6 +1,6 @@
 /** Keeps a client's reads on a former primary for as long as that node claims the role. */
 
-import { type Ending, type SystemSession } from "../../rig/connection.ts";
+import type { Ending, SystemSession } from "../../rig/connection.ts";
 
 const READS = ["read", "list"];
 

@@ -1,7 +1,7 @@
 /** Whether a pair is redundant, according to its hosts. */
 
 import { isReplicating } from "../../record/dr.ts";
-import { type ClusterSpec, type HostView, type Rig } from "../../rig/rig.ts";
+import type { ClusterSpec, HostView, Rig } from "../../rig/rig.ts";
 
 type Topology = Pick<ClusterSpec, "quorum" | "peerLoss">;
 

@@ -15,7 +15,7 @@ import type { RoleWatch } from "../external/watch.ts";
 import { contentOf } from "./file/sources.ts";
 import { CLIENT_NODES, nodesNamed, type Stack, type StackNode } from "./file/stack.ts";
 import { startAfterJobs } from "./jobs.ts";
-import { type ClientUrl } from "./setup/client-url.ts";
+import type { ClientUrl } from "./setup/client-url.ts";
 import { operationsOfStack, optionsOf } from "./setup/options.ts";
 import { addressesOf, behindPublished } from "./setup/published.ts";
 import { requireNodes } from "./setup/topology.ts";

@@ -34,8 +34,8 @@ const FORMS = {
 await t.test("every form of fio's output gives the same flush times", async (t) => {
   const dir = t.testdir(FORMS);
   for (const name of Object.keys(FORMS)) {
-    const [{ p50Ms = 0, p99Ms = 0 } = {}] = summaryOf(flushTimesOf([name], dir));
-    t.same([p50Ms.toFixed(1), p99Ms.toFixed(1)], ["2.0", "8.0"], name);
+    const [summary] = summaryOf(flushTimesOf([name], dir));
+    t.same([summary?.p50Ms.toFixed(1), summary?.p99Ms.toFixed(1)], ["2.0", "8.0"], name);
   }
 });
 

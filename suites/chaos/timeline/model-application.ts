@@ -176,8 +176,8 @@ async function startLoad(model: Model, application: Application, clock: Clock) {
       probe.phase(name);
       recorder.phase(name);
     },
-    inFlightWrites: recorder.inFlightWrites,
-    probeStatus: probe.status,
+    inFlightWrites: () => recorder.inFlightWrites(),
+    probeStatus: () => probe.status(),
     warmUpWithinMs: START_MS,
     slowDown: () => probe.setPeriod(1e6 / rateFor(Math.round(1e6 / probe.status().periodUs))),
     async finish(deadline) {
@@ -196,7 +196,12 @@ export async function runModel(model: Model) {
   const events: RunEvent[] = [];
   const report = (what: string, fields: object): void =>
     void events.push({ at: clock.now(), source: "harness", what, ...fields } as RunEvent);
-  const members = { now: clock.now, waitFor: clock.until, report, events: () => events };
+  const members = {
+    now: clock.now,
+    waitFor: clock.until.bind(clock),
+    report,
+    events: () => events,
+  };
   const state = { isRedundant: () => true, hosts: () => [], topology: { hosts: [] } };
   const rig = { ...members, ...state } as unknown as Rig;
   const { workload, lines, periodUs } = await startLoad(model, application, clock);

@@ -52,7 +52,7 @@ async function slowFailover() {
   await takeSteps(session, await session.startLoad());
   const standby = rig.topology.hosts.find((host) => rig.alive(host)) ?? "";
   await rig.pause(standby);
-  const release = rig.release;
+  const release = rig.release.bind(rig);
   Object.assign(rig, { release: () => rig.resume(standby).then(release) });
   await session.finish();
   await session.stop();

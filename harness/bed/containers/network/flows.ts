@@ -1,7 +1,7 @@
 /** Counts what each node sends to another, from the counters of the holders' firewalls. */
 
 import type { Flow } from "../../../record/event-fields.ts";
-import { Holder } from "./holder.ts";
+import type { Holder } from "./holder.ts";
 import { countersIn } from "./rules.ts";
 
 /** Of IP and TCP with timestamps. */

@@ -2,7 +2,7 @@
 
 import type { Pool } from "pg";
 import { OWN_SCHEMA } from "../../../workload/contract.ts";
-import { type NodeClient } from "./contract.ts";
+import type { NodeClient } from "./contract.ts";
 
 const POSITION = `SELECT pg_wal_lsn_diff(CASE WHEN pg_is_in_recovery()
   THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_lsn() END, '0/0') AS position`;

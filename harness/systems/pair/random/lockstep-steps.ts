@@ -1,6 +1,6 @@
 /** Adapts the steps of a random plan to Level 3. */
 
-import { type PlanDraws } from "../../../workload/plan-draws.ts";
+import type { PlanDraws } from "../../../workload/plan-draws.ts";
 import type { DrawnStep, Episode } from "./episode.ts";
 
 /** How often a bit flips in a page that the guest does not use; `never` if it has no such page. */

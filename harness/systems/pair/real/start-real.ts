@@ -7,7 +7,7 @@ import { nameOf } from "../../../check/events.ts";
 import { fsckCopy } from "../../../check/native/e2fsck.ts";
 import type { RunEvent } from "../../../record/types.ts";
 import type { StartContext } from "../../../rig/definition.ts";
-import { type ClusterSpec } from "../../../rig/rig.ts";
+import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { installedVersion } from "../../adapter/programs.ts";
 import { accelerator } from "../../vm/guests/image/qemu.ts";

@@ -12,8 +12,8 @@ import { maxHistoryBytes } from "../../../harness/check/history/size-limit.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { readText } from "../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import type { Shell } from "../../cli/shared/shell.ts";
 import type { Recheck } from "../../run/verdict/recheck.ts";
+import type { Shell } from "../shared/shell.ts";
 
 /** Checks a history file, standard input (`-`) or the folder of a recorded run. */
 export async function checkPath(
