@@ -5,30 +5,37 @@
  */
 import t from "tap";
 import { BLOCK_SIZE, type Lba } from "../../../../node/core/units.ts";
-import { answersOf, ask, die, FORCE, isDuplex, written } from "../support/courses.ts";
 import {
-  boot,
-  completeOf,
+  assertDuplex,
+  commandResultsOf,
+  crash,
+  FORCE,
+  pairWithWrites,
+  sendCommand,
+} from "../support/schedules.ts";
+import {
+  completedWritesOf,
   cutService,
   healService,
   inputEvery,
-  lackedBy,
-  openAll,
-  stand,
+  missingOn,
+  openLinks,
+  startHost,
+  statusOf,
 } from "../support/world.ts";
 import { at, HOSTS, type Host, runTo, type World } from "../support/world-state.ts";
 
 /** Corrupts the bytes of a block on `a`. */
 function corruptBlock({ hosts: { a } }: World, lba: Lba, byte = 0): void {
   a.disk.blocks.set(lba, new Uint8Array(BLOCK_SIZE).fill(byte));
-  a.disk.rotten.add(lba);
+  a.disk.corrupt.add(lba);
 }
 
 /** Corrupts a block's checksum entry, and leaves its bytes intact. */
 function corruptEntry({ hosts }: World, name: Host, lba: Lba): void {
   const { disk } = hosts[name];
   disk.table.delete(lba);
-  disk.rotten.add(lba);
+  disk.corrupt.add(lba);
 }
 
 /**
@@ -36,9 +43,9 @@ function corruptEntry({ hosts }: World, name: Host, lba: Lba): void {
  * and writes other blocks.
  */
 function alone(lbaOf = (number: number): Lba => number % 7): World {
-  const world = written();
+  const world = pairWithWrites();
   world.lbaOf = (number) => (number < 12 ? 128 + number : lbaOf(number));
-  at(world, 10_000, () => die(world, "b"));
+  at(world, 10_000, () => crash(world, "b"));
   inputEvery(world, 10_500, 11_000, 50);
   return world;
 }
@@ -46,16 +53,16 @@ function alone(lbaOf = (number: number): Lba => number % 7): World {
 /** Like `alone`. Then `a` loses power at 12,000, and its block 131 is corrupted. */
 function withCorruptBlock(): {
   readonly world: World;
-  readonly owed: Map<number, readonly [number, number]>;
+  readonly required: Map<number, readonly [number, number]>;
 } {
   const world = alone();
-  const owed = new Map<number, readonly [number, number]>();
+  const required = new Map<number, readonly [number, number]>();
   at(world, 12_000, () => {
-    for (const [lba, write] of completeOf(world, "a")) owed.set(lba, write);
-    die(world, "a");
+    for (const [lba, write] of completedWritesOf(world, "a")) required.set(lba, write);
+    crash(world, "a");
     corruptBlock(world, 131);
   });
-  return { world, owed };
+  return { world, required };
 }
 
 await t.test("a standalone host fetches a corrupt block from its returning peer", (t) => {
@@ -63,16 +70,16 @@ await t.test("a standalone host fetches a corrupt block from its returning peer"
   // boot.
   // Bug: it fetched blocks only from an in-sync peer, so it withdrew for ever although `b` had that
   // block.
-  const { world, owed } = withCorruptBlock();
+  const { world, required } = withCorruptBlock();
   at(world, 13_000, () => {
-    for (const host of HOSTS) boot(world, host);
+    for (const host of HOSTS) startHost(world, host);
   });
-  at(world, 13_005, () => openAll(world));
+  at(world, 13_005, () => openLinks(world));
   runTo(world, 25_000);
-  t.ok(owed.has(131), "the block was complete");
-  t.match(stand(world, "a"), { barred: null, running: true, intake: true }, "a serves");
-  for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `all of it is on ${host}`);
-  isDuplex(t, world, "a");
+  t.ok(required.has(131), "the block was complete");
+  t.match(statusOf(world, "a"), { barred: null, running: true, acceptsInput: true }, "a serves");
+  for (const host of HOSTS) t.same(missingOn(world, host, required), [], `all of it is on ${host}`);
+  assertDuplex(t, world, "a");
   t.end();
 });
 
@@ -80,13 +87,13 @@ await t.test("an operator can boot the only copy although it has a corrupt block
   // `b` is gone for good, and the block bars `a` until an operator decides.
   // Bug: every command was refused, because a standalone host "boots without force".
   const { world } = withCorruptBlock();
-  at(world, 13_000, () => boot(world, "a"));
+  at(world, 13_000, () => startHost(world, "a"));
   runTo(world, 14_000);
-  t.match(stand(world, "a"), { right: "sole", running: false });
-  at(world, 14_000, () => ask(world, "a", { op: "force-boot", damaged: true, wallMs: 1 }));
+  t.match(statusOf(world, "a"), { right: "sole", running: false });
+  at(world, 14_000, () => sendCommand(world, "a", { op: "force-boot", damaged: true, wallMs: 1 }));
   runTo(world, 16_000);
-  t.same(answersOf(world, "a").slice(0, 1), ["force-boot accepted"]);
-  t.match(stand(world, "a"), { running: true, intake: true }, "a serves");
+  t.same(commandResultsOf(world, "a").slice(0, 1), ["force-boot accepted"]);
+  t.match(statusOf(world, "a"), { running: true, acceptsInput: true }, "a serves");
   t.end();
 });
 
@@ -97,29 +104,29 @@ await t.test("a forced copy keeps new data in a block that was once corrupt", (t
   // Bug: the bytes from step 1 overwrote the new data, and the intact copy was marked damaged.
   const world = alone();
   at(world, 12_000, () => {
-    die(world, "a");
+    crash(world, "a");
     corruptBlock(world, 131);
   });
-  at(world, 13_000, () => boot(world, "a"));
+  at(world, 13_000, () => startHost(world, "a"));
   runTo(world, 13_900);
-  t.match(stand(world, "a"), { right: "sole", running: false, barred: "bad-block" });
-  at(world, 14_000, () => boot(world, "b"));
-  at(world, 14_005, () => openAll(world));
+  t.match(statusOf(world, "a"), { right: "sole", running: false, barred: "bad-block" });
+  at(world, 14_000, () => startHost(world, "b"));
+  at(world, 14_005, () => openLinks(world));
   runTo(world, 26_000);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   world.lbaOf = () => 131;
   inputEvery(world, 26_000, 26_200, 50);
   runTo(world, 26_500);
-  const owed = completeOf(world, "a");
-  t.ok(owed.has(131), "the block was rewritten");
+  const required = completedWritesOf(world, "a");
+  t.ok(required.has(131), "the block was rewritten");
   at(world, 26_500, () => {
     cutService(world);
-    die(world, "b");
+    crash(world, "b");
   });
-  at(world, 28_000, () => ask(world, "a", FORCE));
+  at(world, 28_000, () => sendCommand(world, "a", FORCE));
   runTo(world, 29_000);
-  t.match(stand(world, "a"), { right: "sole", running: true, intake: true });
-  t.same(lackedBy(world, "a", owed), [], "and is there");
+  t.match(statusOf(world, "a"), { right: "sole", running: true, acceptsInput: true });
+  t.same(missingOn(world, "a", required), [], "and is there");
   t.equal(world.hosts.a.disk.page?.gen?.kind, "forced", "nothing is damaged");
   t.end();
 });
@@ -132,40 +139,40 @@ await t.test("a block that the peer has is repaired, even if another needs a for
   // the only good one.
   const world = alone(() => 130);
   runTo(world, 13_000);
-  const owed = new Map([...completeOf(world, "a")].filter(([lba]) => lba === 131));
-  t.equal(owed.size, 1, "the block was complete on both");
-  die(world, "a");
+  const required = new Map([...completedWritesOf(world, "a")].filter(([lba]) => lba === 131));
+  t.equal(required.size, 1, "the block was complete on both");
+  crash(world, "a");
   for (const lba of [130, 131]) corruptBlock(world, lba);
   at(world, 14_000, () => {
-    for (const host of HOSTS) boot(world, host);
+    for (const host of HOSTS) startHost(world, host);
   });
-  at(world, 14_005, () => openAll(world));
+  at(world, 14_005, () => openLinks(world));
   runTo(world, 17_000);
-  t.match(stand(world, "a"), { right: "sole", running: false, barred: "bad-block" });
-  t.same(lackedBy(world, "b", owed), [], "b has it");
-  ask(world, "a", { op: "force-boot", damaged: true, wallMs: 1 });
+  t.match(statusOf(world, "a"), { right: "sole", running: false, barred: "bad-block" });
+  t.same(missingOn(world, "b", required), [], "b has it");
+  sendCommand(world, "a", { op: "force-boot", damaged: true, wallMs: 1 });
   runTo(world, 30_000);
-  t.match(stand(world, "a"), { running: true, intake: true });
-  for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `it is on ${host}`);
+  t.match(statusOf(world, "a"), { running: true, acceptsInput: true });
+  for (const host of HOSTS) t.same(missingOn(world, host, required), [], `it is on ${host}`);
   t.end();
 });
 
 await t.test("without a quorum service, a cold block of the elected host is corrupted", (t) => {
   // The intact copy is on the host that ceded, so the election moves to it without a service.
-  const world = written();
+  const world = pairWithWrites();
   at(world, 1_500, () => cutService(world));
   runTo(world, 9_990);
-  t.match(stand(world, "a"), { right: "elected", running: true });
-  const owed = completeOf(world, "a");
+  t.match(statusOf(world, "a"), { right: "elected", running: true });
+  const required = completedWritesOf(world, "a");
   at(world, 10_000, () => {
-    die(world, "a");
+    crash(world, "a");
     corruptBlock(world, 3, 7);
   });
-  at(world, 11_000, () => boot(world, "a"));
-  at(world, 11_005, () => openAll(world));
+  at(world, 11_000, () => startHost(world, "a"));
+  at(world, 11_005, () => openLinks(world));
   runTo(world, 20_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
-  for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `all of it is on ${host}`);
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
+  for (const host of HOSTS) t.same(missingOn(world, host, required), [], `all of it is on ${host}`);
   t.end();
 });
 
@@ -175,25 +182,25 @@ await t.test("without a quorum service, a checksum entry of the elected host is 
   // block from `b`.
   // Bug: with the expected checksum unknown, no reply was accepted. `a` withdrew for ever and `b`
   // had ceded, even after the service returned.
-  const world = written();
+  const world = pairWithWrites();
   at(world, 1_500, () => cutService(world));
   runTo(world, 9_990);
-  t.match(stand(world, "a"), { right: "elected", running: true });
-  const owed = completeOf(world, "a");
-  t.ok(owed.has(3), "the block was complete");
+  t.match(statusOf(world, "a"), { right: "elected", running: true });
+  const required = completedWritesOf(world, "a");
+  t.ok(required.has(3), "the block was complete");
   at(world, 10_000, () => {
-    for (const host of HOSTS) die(world, host);
+    for (const host of HOSTS) crash(world, host);
     corruptEntry(world, "a", 3);
   });
   at(world, 11_000, () => {
-    for (const host of HOSTS) boot(world, host);
+    for (const host of HOSTS) startHost(world, host);
   });
-  at(world, 11_005, () => openAll(world));
+  at(world, 11_005, () => openLinks(world));
   at(world, 13_000, () => healService(world));
   runTo(world, 20_000);
-  isDuplex(t, world, "a");
-  for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `all of it is on ${host}`);
-  t.notOk(world.hosts.a.disk.rotten.has(3), "the entry is repaired");
+  assertDuplex(t, world, "a");
+  for (const host of HOSTS) t.same(missingOn(world, host, required), [], `all of it is on ${host}`);
+  t.notOk(world.hosts.a.disk.corrupt.has(3), "the entry is repaired");
   t.end();
 });
 
@@ -203,15 +210,15 @@ await t.test("a standalone host has a corrupt checksum entry, and its peer retur
   // resynced, but the barred host neither booted nor armed.
   const world = alone();
   at(world, 12_000, () => {
-    die(world, "a");
+    crash(world, "a");
     corruptEntry(world, "a", 131);
   });
   at(world, 13_000, () => {
-    for (const host of HOSTS) boot(world, host);
+    for (const host of HOSTS) startHost(world, host);
   });
-  at(world, 13_005, () => openAll(world));
+  at(world, 13_005, () => openLinks(world));
   runTo(world, 25_000);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
@@ -221,20 +228,20 @@ await t.test("the standby can boot although a checksum entry was corrupt when it
   // granted.
   // Bug: the entry was never repaired. `b` had no peer to ask and barred itself, although its data
   // was intact.
-  const world = written();
+  const world = pairWithWrites();
   at(world, 10_000, () => {
-    die(world, "b");
+    crash(world, "b");
     corruptEntry(world, "b", 3);
   });
-  at(world, 11_000, () => boot(world, "b"));
-  at(world, 11_005, () => openAll(world));
+  at(world, 11_000, () => startHost(world, "b"));
+  at(world, 11_005, () => openLinks(world));
   runTo(world, 20_000);
-  isDuplex(t, world, "a");
-  const owed = completeOf(world, "a");
-  t.ok(owed.has(3), "the block was complete");
-  at(world, 20_000, () => die(world, "a"));
+  assertDuplex(t, world, "a");
+  const required = completedWritesOf(world, "a");
+  t.ok(required.has(3), "the block was complete");
+  at(world, 20_000, () => crash(world, "a"));
   runTo(world, 25_000);
-  t.match(stand(world, "b"), { barred: null, running: true, intake: true }, "b serves");
-  t.same(lackedBy(world, "b", owed), [], "with every acknowledged write");
+  t.match(statusOf(world, "b"), { barred: null, running: true, acceptsInput: true }, "b serves");
+  t.same(missingOn(world, "b", required), [], "with every acknowledged write");
   t.end();
 });

@@ -4,41 +4,48 @@
  */
 import t from "tap";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
-import { ask, cut, die, isDuplex, locked, written } from "../support/courses.ts";
 import {
-  boot,
-  completeOf,
+  assertDuplex,
+  crash,
+  cutLinks,
+  pairInLockstep,
+  pairWithWrites,
+  sendCommand,
+} from "../support/schedules.ts";
+import {
+  completedWritesOf,
   cutService,
   input,
   inputEvery,
-  lackedBy,
-  openAll,
+  missingOn,
+  openLinks,
   restart,
-  stand,
+  startHost,
+  statusOf,
 } from "../support/world.ts";
 import { at, type Disk, HOSTS, type Host, runTo, type World } from "../support/world-state.ts";
 
 function corruptEntry(world: World, host: Host, lba: number): void {
   const { disk } = world.hosts[host];
   disk.table.delete(lba);
-  disk.rotten.add(lba);
+  disk.corrupt.add(lba);
 }
 
 await t.test("one entry on each host, after a power failure of both", (t) => {
   // Bug: each block was reported as different, so both hosts stopped with `silent-divergence`. Each
   // could have confirmed its block with the other's checksum.
-  const world = written();
+  const world = pairWithWrites();
   at(world, 10_000, () => {
-    for (const host of HOSTS) die(world, host);
+    for (const host of HOSTS) crash(world, host);
     corruptEntry(world, "a", 3);
     corruptEntry(world, "b", 4);
   });
   at(world, 11_000, () => {
-    for (const host of HOSTS) boot(world, host);
+    for (const host of HOSTS) startHost(world, host);
   });
-  at(world, 11_005, () => openAll(world));
+  at(world, 11_005, () => openLinks(world));
   runTo(world, 25_000);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
@@ -47,20 +54,20 @@ await t.test("one entry on the elected host, after the VM moved to its peer", (t
   // cannot go standalone. 3. `a` restarts with a corrupt entry.
   // Bug: the equal copies seemed to differ, so `a` acknowledged no heartbeat. The VM hung until the
   // service returned.
-  const world = written();
+  const world = pairWithWrites();
   at(world, 1_500, () => cutService(world));
-  at(world, 4_000, () => ask(world, "a", { op: "switch-over" }));
+  at(world, 4_000, () => sendCommand(world, "a", { op: "switch-over" }));
   runTo(world, 9_990);
-  t.match(stand(world, "a"), { right: "ceded", running: false });
-  t.match(stand(world, "b"), { right: "elected", running: true, intake: true });
+  t.match(statusOf(world, "a"), { right: "ceded", running: false });
+  t.match(statusOf(world, "b"), { right: "elected", running: true, acceptsInput: true });
   at(world, 10_000, () => {
-    die(world, "a");
+    crash(world, "a");
     corruptEntry(world, "a", 3);
   });
-  at(world, 10_050, () => boot(world, "a"));
-  at(world, 10_055, () => openAll(world));
+  at(world, 10_050, () => startHost(world, "a"));
+  at(world, 10_055, () => openLinks(world));
   runTo(world, 15_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b keeps serving");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b keeps serving");
   t.end();
 });
 
@@ -70,29 +77,29 @@ await t.test("a forced boot rewrites a corrupt entry with the block's real check
   // `a` bars itself. 4. The operator forces the copy.
   // Bug: the complement was written to disk. A real disk would fail that block again at once; here
   // it was copied to `b` for ever.
-  const world = written();
+  const world = pairWithWrites();
   world.lbaOf = (number) => (number < 12 ? 128 + number : 130);
-  at(world, 10_000, () => die(world, "b"));
+  at(world, 10_000, () => crash(world, "b"));
   inputEvery(world, 10_500, 11_000, 50);
   runTo(world, 13_000);
-  die(world, "a");
+  crash(world, "a");
   const { disk } = world.hosts.a;
   disk.table.delete(130);
-  disk.rotten.add(130);
+  disk.corrupt.add(130);
   at(world, 14_000, () => {
-    for (const host of HOSTS) boot(world, host);
+    for (const host of HOSTS) startHost(world, host);
   });
-  at(world, 14_005, () => openAll(world));
+  at(world, 14_005, () => openLinks(world));
   runTo(world, 17_000);
-  t.match(stand(world, "a"), { right: "sole", running: false, barred: "bad-block" });
-  ask(world, "a", { op: "force-boot", damaged: true, wallMs: 1 });
+  t.match(statusOf(world, "a"), { right: "sole", running: false, barred: "bad-block" });
+  sendCommand(world, "a", { op: "force-boot", damaged: true, wallMs: 1 });
   runTo(world, 30_000);
   const block = disk.blocks.get(130);
   t.ok(
     block !== undefined && disk.table.get(130) === sumOfBlock(block),
     "the entry matches the bytes",
   );
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
@@ -101,26 +108,26 @@ await t.test("the active host wrote to the same extent while the standby was dow
   // same extent. 3. `b` returns. The extent's digests differ, so they confirm nothing, and only
   // block 5 is copied. 4. The pair is duplex. 5. `a` dies, and `b` is granted.
   // Bug: `b` found the entry, had no peer to ask, and barred itself.
-  const world = written();
+  const world = pairWithWrites();
   world.lbaOf = (number) => (number < 12 ? number % 7 : 5);
   at(world, 10_000, () => {
-    die(world, "b");
+    crash(world, "b");
     const { disk } = world.hosts.b;
     disk.table.delete(3);
-    disk.rotten.add(3);
+    disk.corrupt.add(3);
   });
   inputEvery(world, 10_500, 10_700, 50);
-  at(world, 11_000, () => boot(world, "b"));
-  at(world, 11_005, () => openAll(world));
+  at(world, 11_000, () => startHost(world, "b"));
+  at(world, 11_005, () => openLinks(world));
   runTo(world, 20_000);
-  isDuplex(t, world, "a");
-  t.notOk(world.hosts.b.disk.rotten.has(3), "the entry was rewritten");
-  const owed = completeOf(world, "a");
-  t.ok(owed.has(3), "the block was complete");
-  at(world, 20_000, () => die(world, "a"));
+  assertDuplex(t, world, "a");
+  t.notOk(world.hosts.b.disk.corrupt.has(3), "the entry was rewritten");
+  const required = completedWritesOf(world, "a");
+  t.ok(required.has(3), "the block was complete");
+  at(world, 20_000, () => crash(world, "a"));
   runTo(world, 25_000);
-  t.match(stand(world, "b"), { barred: null, running: true, intake: true }, "b serves");
-  t.same(lackedBy(world, "b", owed), [], "with every acknowledged write");
+  t.match(statusOf(world, "b"), { barred: null, running: true, acceptsInput: true }, "b serves");
+  t.same(missingOn(world, "b", required), [], "with every acknowledged write");
   t.end();
 });
 
@@ -149,31 +156,32 @@ await t.test(
     // applied record says 0, the other 18. 3. The slot with 0 is corrupted, and `a` restarts during
     // write 12.
     // Bug: it reported that write as applied.
-    const world = locked();
+    const world = pairInLockstep();
     const slots = appliedOf(world.hosts.a.disk);
     world.lbaOf = (number) => (world.now >= 9_000 ? 300 : number % 7);
-    at(world, 3_000, () => cut(world));
+    at(world, 3_000, () => cutLinks(world));
     inputEvery(world, 3_001, 3_100, 10);
-    at(world, 3_110, () => die(world, "a"));
-    at(world, 4_000, () => boot(world, "a"));
-    at(world, 4_005, () => openAll(world));
-    at(world, 6_000, () => ask(world, "b", { op: "level", level: 2 }));
+    at(world, 3_110, () => crash(world, "a"));
+    at(world, 4_000, () => startHost(world, "a"));
+    at(world, 4_005, () => openLinks(world));
+    at(world, 6_000, () => sendCommand(world, "b", { op: "level", level: 2 }));
     runTo(world, 8_990);
-    isDuplex(t, world, "b");
+    assertDuplex(t, world, "b");
     let isUnproven = false;
     world.afterEach = () => {
       const [own, other] = [world.hosts.b, world.hosts.a].map((it) => it.disk.blocks.has(300));
-      const { right, intake, completed } = stand(world, "b");
-      if (isUnproven || !intake || right === "sole" || completed < 12 || !own || other) return;
+      const { right, acceptsInput, completed } = statusOf(world, "b");
+      if (isUnproven || !acceptsInput || right === "sole" || completed < 12 || !own || other)
+        return;
       isUnproven = true;
-      die(world, "b");
+      crash(world, "b");
     };
     at(world, 9_000, () => input(world));
     at(world, 9_000.3, () => {
       slots.corruptNewest();
       restart(world, "a");
     });
-    at(world, 9_005, () => openAll(world));
+    at(world, 9_005, () => openLinks(world));
     runTo(world, 12_000);
     t.notOk(isUnproven, "the write is not acknowledged to the client while only `b` has it");
     t.end();

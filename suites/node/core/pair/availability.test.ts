@@ -4,98 +4,113 @@
  */
 import t from "tap";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
-import { ask, codesOf, die, FORCE, isDuplex, resyncing, written } from "../support/courses.ts";
 import {
-  boot,
-  close,
-  completeOf,
+  alertCodesOf,
+  assertDuplex,
+  crash,
+  FORCE,
+  pairWithWrites,
+  resyncingPair,
+  sendCommand,
+} from "../support/schedules.ts";
+import {
+  closeLink,
+  completedWritesOf,
   cutService,
   healService,
   inputEvery,
   kill,
-  lackedBy,
-  openAll,
-  stand,
+  missingOn,
+  openLinks,
+  startHost,
+  statusOf,
 } from "../support/world.ts";
 import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 for (const fate of ["is cut off from its peer", "has died since"] as const) {
   await t.test(`a forced host restarts, and ${fate} when its peer returns`, (t) => {
-    // 1. The quorum service and `a` fail together. `b` is forced, and cannot report that. 2. `b`
-    // restarts and the service returns. `b` connects before its startup page is durable, so it
-    // sends only `watch`. 3. `a` returns.
-    // Bug: `a` was granted the generation from before the force, and served a stale copy alongside
-    // `b`.
-    const world = written();
+    // 1. The quorum service and `a` fail together. `b` is forced, and cannot report that.
+    // 2. `b` restarts and the service returns. `b` connects before its startup page is durable, so
+    //    it sends only `watch`.
+    // 3. `a` returns.
+    // Regression: `a` was granted the generation from before the force, and served a stale copy
+    // alongside `b`.
+    const world = pairWithWrites();
     at(world, 2_000, () => {
       cutService(world);
-      die(world, "a");
+      crash(world, "a");
     });
-    at(world, 3_000, () => ask(world, "b", FORCE));
+    at(world, 3_000, () => sendCommand(world, "b", FORCE));
     inputEvery(world, 3_500, 4_500, 50);
     at(world, 5_000, () => {
       kill(world, "b");
       healService(world);
-      boot(world, "b");
+      startHost(world, "b");
     });
     runTo(world, 6_900);
-    t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
+    t.match(statusOf(world, "b"), { right: "sole", running: true, acceptsInput: true });
     at(world, 7_000, () => {
       if (fate === "has died since") kill(world, "b");
-      boot(world, "a");
+      startHost(world, "a");
     });
     runTo(world, 10_000);
-    t.match(stand(world, "a"), { right: "open", running: false, intake: false }, "a is refused");
+    t.match(
+      statusOf(world, "a"),
+      { right: "open", running: false, acceptsInput: false },
+      "a is refused",
+    );
     t.end();
   });
 }
 
 for (const newer of ["neither", "the corrupt one"] as const) {
   await t.test(`a cold block is corrupted and both hosts lose power; ${newer} is newer`, (t) => {
-    // 1. The guest is idle, so every intent is cleared. 2. Block 3 of `a` is corrupted and fails
-    // its checksum. 3. Both hosts lose power. 4. They reconnect: both have restarted, and an extent
-    // differs that no intent covers.
-    // Bug: with neither copy newer, the handshake was refused for ever. With `a` newer, it went
-    // standalone, found the block at boot and withdrew for ever, although `b` had ceded and held
-    // everything.
-    const world = written();
+    // 1. The guest is idle, so every intent is cleared.
+    // 2. Block 3 of `a` is corrupted and fails its checksum.
+    // 3. Both hosts lose power.
+    // 4. They reconnect: both have restarted, and an extent differs that no intent covers.
+    // Regression: with neither copy newer, the handshake was refused for ever. With `a` newer, it
+    // went standalone, found the block at boot and withdrew for ever, although `b` had ceded and
+    // held everything.
+    const world = pairWithWrites();
     runTo(world, 9_990);
-    const owed = completeOf(world, "a");
+    const required = completedWritesOf(world, "a");
     at(world, 10_000, () => {
-      for (const host of HOSTS) die(world, host);
+      for (const host of HOSTS) crash(world, host);
       const { a, b } = world.hosts;
       a.disk.blocks.set(3, new Uint8Array(BLOCK_SIZE).fill(7));
-      a.disk.rotten.add(3);
+      a.disk.corrupt.add(3);
       const { applied } = b.disk;
       if (newer === "the corrupt one" && applied !== null)
         b.disk.applied = { ...applied, number: applied.number - 1 };
     });
     at(world, 11_000, () => {
-      for (const host of HOSTS) boot(world, host);
+      for (const host of HOSTS) startHost(world, host);
     });
-    at(world, 11_005, () => openAll(world));
+    at(world, 11_005, () => openLinks(world));
     runTo(world, 20_000);
-    isDuplex(t, world, "b");
-    t.ok(owed.has(3), "the block was complete");
-    for (const host of HOSTS) t.same(lackedBy(world, host, owed), [], `and is on ${host}`);
+    assertDuplex(t, world, "b");
+    t.ok(required.has(3), "the block was complete");
+    for (const host of HOSTS) t.same(missingOn(world, host, required), [], `and is on ${host}`);
     t.end();
   });
 }
 
 await t.test("a VM that becomes ready during the handshake keeps serving", (t) => {
   // 1. There is no quorum service, and `a` is elected. The VM moves to `b`, which has ceded.
-  // 2. alink0 closes during the boot. `b` replies to the next hello that no VM runs. 3. The VM
-  // becomes ready, accepts input under its lease, and writes to cold extents. 4. The session opens
-  // with the outdated views.
-  // Bug: `b` cleared the intents of writes in flight, and sent the writes before the heartbeat that
-  // names their boot. `a` attributed the first to an older boot and closed the session. At the next
-  // handshake, extents differed that no intent covered. `b` could not go standalone and `a`
-  // acknowledged no heartbeat, so the VM hung although hosts and links were healthy.
-  const world = written(
+  // 2. alink0 closes during the boot. `b` replies to the next hello that no VM runs.
+  // 3. The VM becomes ready, accepts input under its lease, and writes to cold extents.
+  // 4. The session opens with the outdated views.
+  // Regression: `b` cleared the intents of writes in flight, and sent the writes before the
+  // heartbeat that names their boot. `a` attributed the first to an older boot and closed the
+  // session. At the next handshake, extents differed that no intent covered. `b` could not go
+  // standalone and `a` acknowledged no heartbeat, so the VM hung although hosts and links were
+  // healthy.
+  const world = pairWithWrites(
     createWorld(undefined, { release: "received", mismatch: "keep-active", bootDelay: 50 }),
   );
   at(world, 1_500, () => cutService(world));
-  at(world, 4_000, () => ask(world, "a", { op: "switch-over" }));
+  at(world, 4_000, () => sendCommand(world, "a", { op: "switch-over" }));
   let isDue = true;
   world.afterEach = () => {
     if (!isDue || world.now < 4_000) return;
@@ -110,7 +125,7 @@ await t.test("a VM that becomes ready during the handshake keeps serving", (t) =
       world.delay = () => 5;
     });
     // Ready at 51; the hello arrives at 49, the first frame of the session at 59.
-    at(world, time + 44, () => close(world, "alink0"));
+    at(world, time + 44, () => closeLink(world, "alink0"));
     inputEvery(world, time + 52, time + 59, 1);
     at(world, time + 300, () => {
       world.delay = () => 0.3;
@@ -118,21 +133,23 @@ await t.test("a VM that becomes ready during the handshake keeps serving", (t) =
   };
   runTo(world, 8_000);
   t.notOk(isDue, "the VM was moved");
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
-  t.same(codesOf(world, 4_000), [], "and no divergence alert is raised");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
+  t.same(alertCodesOf(world, 4_000), [], "and no divergence alert is raised");
   t.end();
 });
 
 await t.test("a corrupt block found between sessions does not bar the elected host", (t) => {
-  // 1. There is no quorum service. `a` is elected, and the VM runs on `b`. 2. A block of `a` is
-  // corrupted while `a` runs. 3. The VM moves back. While `a` reads its volumes, alink0 closes; the
-  // next session takes a round trip. 4. `a` finds the block with no session open.
-  // Bug: `a` barred itself until a restart. `b` had ceded, so no host ever served.
-  const world = written();
+  // 1. There is no quorum service. `a` is elected, and the VM runs on `b`.
+  // 2. A block of `a` is corrupted while `a` runs.
+  // 3. The VM moves back. While `a` reads its volumes, alink0 closes; the next session takes a
+  //    round trip.
+  // 4. `a` finds the block with no session open.
+  // Regression: `a` barred itself until a restart. `b` had ceded, so no host ever served.
+  const world = pairWithWrites();
   at(world, 1_500, () => cutService(world));
-  at(world, 4_000, () => ask(world, "a", { op: "switch-over" }));
-  at(world, 5_000, () => world.hosts.a.disk.rotten.add(3));
-  at(world, 6_000, () => ask(world, "b", { op: "switch-over" }));
+  at(world, 4_000, () => sendCommand(world, "a", { op: "switch-over" }));
+  at(world, 5_000, () => world.hosts.a.disk.corrupt.add(3));
+  at(world, 6_000, () => sendCommand(world, "b", { op: "switch-over" }));
   let isDue = true;
   world.afterEach = () => {
     if (!isDue || world.now < 6_000) return;
@@ -145,7 +162,7 @@ await t.test("a corrupt block found between sessions does not bar the elected ho
     // The volumes are read at 1.
     at(world, boots.time + 0.6, () => {
       world.delay = () => 5;
-      close(world, "alink0");
+      closeLink(world, "alink0");
     });
     at(world, boots.time + 30, () => {
       world.delay = () => 0.3;
@@ -153,25 +170,35 @@ await t.test("a corrupt block found between sessions does not bar the elected ho
   };
   runTo(world, 8_900);
   t.notOk(isDue, "the VM was moved back");
-  t.match(stand(world, "a"), { right: "elected", running: true, intake: true, barred: null });
+  t.match(statusOf(world, "a"), {
+    right: "elected",
+    running: true,
+    acceptsInput: true,
+    barred: null,
+  });
   at(world, 9_000, () => healService(world));
   runTo(world, 15_000);
-  isDuplex(t, world, "a");
-  t.notOk(world.hosts.a.disk.rotten.has(3), "the block is repaired");
+  assertDuplex(t, world, "a");
+  t.notOk(world.hosts.a.disk.corrupt.has(3), "the block is repaired");
   t.end();
 });
 
 await t.test("a block that is rewritten faster than it can be copied still resyncs", (t) => {
   // 1. `a` is standalone. Its guest writes block 3 with every commit, like a database header.
   // 2. `b` returns. Block 3 is dirty, so its writes are not mirrored, and each invalidates the copy
-  // in flight.
-  // Bug: the block was copied again for as long as the load lasted. If `a` died hours later, `b`
-  // was still inconsistent.
-  const world = resyncing();
+  //    in flight.
+  // Regression: the block was copied again for as long as the load lasted. If `a` died hours later,
+  // `b` was still inconsistent.
+  const world = resyncingPair();
   world.lbaOf = (number) => (number <= 12 ? number % 7 : 3);
   inputEvery(world, 10_500, 15_500, 1);
   runTo(world, 15_400);
-  t.match(stand(world, "a"), { right: "open", derived: "duplex", running: true, intake: true });
-  t.match(stand(world, "b"), { right: "open", derived: "duplex" });
+  t.match(statusOf(world, "a"), {
+    right: "open",
+    derived: "duplex",
+    running: true,
+    acceptsInput: true,
+  });
+  t.match(statusOf(world, "b"), { right: "open", derived: "duplex" });
   t.end();
 });

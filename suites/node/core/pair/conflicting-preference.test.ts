@@ -3,30 +3,30 @@
  * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
-import { die, NO_SERVICE, written } from "../support/courses.ts";
-import { boot, openAll, stand } from "../support/world.ts";
+import { crash, NO_SERVICE, pairWithWrites } from "../support/schedules.ts";
+import { openLinks, startHost, statusOf } from "../support/world.ts";
 import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 for (const hasService of [true, false]) {
   const where = hasService ? "with" : "without";
   await t.test(`each host's configuration prefers itself, ${where} a quorum service`, (t) => {
     // Both hosts lose power.
-    // Bug: each claimed the turn to boot and acknowledged the other's heartbeats, so both promises
-    // were renewed for ever.
-    const world = written(createWorld(undefined, hasService ? undefined : NO_SERVICE));
+    // Regression: each claimed the turn to boot and acknowledged the other's heartbeats, so both
+    // promises were renewed for ever.
+    const world = pairWithWrites(createWorld(undefined, hasService ? undefined : NO_SERVICE));
     at(world, 2_000, () => {
-      for (const host of HOSTS) die(world, host);
+      for (const host of HOSTS) crash(world, host);
     });
     at(world, 3_000, () => {
       const { policies } = world;
-      boot(world, "a");
+      startHost(world, "a");
       Object.assign(world, { policies: { ...policies, preferred: "b" } });
-      boot(world, "b");
+      startHost(world, "b");
       Object.assign(world, { policies });
     });
-    at(world, 3_005, () => openAll(world));
+    at(world, 3_005, () => openLinks(world));
     runTo(world, 10_000);
-    t.equal(HOSTS.filter((host) => stand(world, host).intake).length, 1, "one serves");
+    t.equal(HOSTS.filter((host) => statusOf(world, host).acceptsInput).length, 1, "one serves");
     t.end();
   });
 }

@@ -5,8 +5,16 @@
 
 import t from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
-import { answersOf, ask, cut, FORCE, locked, watchTwice, written } from "../support/courses.ts";
-import { boot, cutService, inputEvery, openAll, stand } from "../support/world.ts";
+import {
+  commandResultsOf,
+  cutLinks,
+  FORCE,
+  pairInLockstep,
+  pairWithWrites,
+  sendCommand,
+  watchBothServing,
+} from "../support/schedules.ts";
+import { cutService, inputEvery, openLinks, startHost, statusOf } from "../support/world.ts";
 import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 for (const how of ["close", "are black-holed", "close (and no switch reaches b)"] as const) {
@@ -16,19 +24,19 @@ for (const how of ["close", "are black-holed", "close (and no switch reaches b)"
     for (const lag of [0, 3, 7]) {
       for (let moment = 0; moment < 25; moment += 4) {
         const world = createWorld();
-        boot(world, "a");
-        at(world, lag, () => boot(world, "b"));
-        at(world, lag + 5, () => openAll(world));
+        startHost(world, "a");
+        at(world, lag, () => startHost(world, "b"));
+        at(world, lag + 5, () => openLinks(world));
         if (how === "close (and no switch reaches b)")
-          at(world, 1_000, () => world.reached.delete("b"));
+          at(world, 1_000, () => world.reachedBySwitch.delete("b"));
         inputEvery(world, 900, 2_500, 20);
         at(world, 1_500 + moment, () => {
           if (how === "are black-holed") world.onSend = () => null;
-          else cut(world);
+          else cutLinks(world);
         });
         runTo(world, 2_500);
         count += 1;
-        if (!stand(world, "a").intake) stopped += 1;
+        if (!statusOf(world, "a").acceptsInput) stopped += 1;
       }
     }
     t.equal(stopped, 0, `of ${count} cuts ${stopped} stop a healthy VM, which is booted at b`);
@@ -44,17 +52,17 @@ for (const [up, down] of [
   await t.test(
     `10 ms one way; all links are up for ${up} ms, down for ${down}, up for ${up} …`,
     (t) => {
-      const world = written(createWorld(timingFor({ peer: 20, quorum: 0 })));
+      const world = pairWithWrites(createWorld(timingFor({ peer: 20, quorum: 0 })));
       world.delay = () => 10;
       inputEvery(world, 1_000, 15_000, 50);
       for (let time = 4_000; time < 14_000; time += up + down) {
-        at(world, time, () => cut(world));
-        at(world, time + down, () => openAll(world));
+        at(world, time, () => cutLinks(world));
+        at(world, time + down, () => openLinks(world));
       }
       let served = 0;
       for (let time = 4_000; time < 14_000; time += 10) {
         runTo(world, time);
-        if (HOSTS.some((host) => stand(world, host).intake)) served += 10;
+        if (HOSTS.some((host) => statusOf(world, host).acceptsInput)) served += 10;
       }
       t.ok(served >= 7_000, `served for ${served} of 10,000 ms`);
       t.end();
@@ -67,18 +75,18 @@ for (const how of ["close", "are black-holed"] as const)
     let lost = 0;
     let count = 0;
     for (let moment = 0; moment < 25; moment += 3) {
-      const world = locked();
+      const world = pairInLockstep();
       inputEvery(world, 1_500, 5_000, 20);
-      at(world, 1_700, () => world.reached.delete("b"));
+      at(world, 1_700, () => world.reachedBySwitch.delete("b"));
       at(world, 3_000 + moment, () => {
         if (how === "are black-holed") world.onSend = () => null;
-        else cut(world);
+        else cutLinks(world);
       });
       runTo(world, 2_999);
       if (world.hosts.a.core.peek().lockstep?.isOn !== true) t.fail("lockstep is on");
       runTo(world, 5_000);
       count += 1;
-      if (!stand(world, "a").intake) lost += 1;
+      if (!statusOf(world, "a").acceptsInput) lost += 1;
     }
     t.equal(lost, 0, `of ${count} cuts ${lost} take the VM from a, the only host with clients`);
     t.end();
@@ -89,15 +97,15 @@ for (const took of [50, 60, 70, 80])
     let stopped = 0;
     let count = 0;
     for (let moment = 0; moment < 25; moment += 2) {
-      const world = written();
+      const world = pairWithWrites();
       inputEvery(world, 1_000, 6_000, 20);
       at(world, 1_200, () => {
         world.commitTime = () => took;
       });
-      at(world, 3_000 + moment, () => cut(world));
+      at(world, 3_000 + moment, () => cutLinks(world));
       runTo(world, 6_000);
       count += 1;
-      if (!stand(world, "a").intake) stopped += 1;
+      if (!statusOf(world, "a").acceptsInput) stopped += 1;
     }
     t.equal(stopped, 0, `of ${count} cuts ${stopped} stop a healthy VM, which is booted at b`);
     t.end();
@@ -108,15 +116,15 @@ await t.test(
   (t) => {
     const waits: number[] = [];
     for (let back = 12_000; back < 16_000; back += 500) {
-      const world = written();
+      const world = pairWithWrites();
       inputEvery(world, 1_000, 20_000, 50);
       at(world, 10_000, () => {
         cutService(world);
-        cut(world);
+        cutLinks(world);
       });
-      at(world, back, () => openAll(world));
+      at(world, back, () => openLinks(world));
       runTo(world, back);
-      while (!HOSTS.some((host) => stand(world, host).intake) && world.now < back + 6_000)
+      while (!HOSTS.some((host) => statusOf(world, host).acceptsInput) && world.now < back + 6_000)
         runTo(world, world.now + 5);
       waits.push(world.now - back);
     }
@@ -130,23 +138,23 @@ await t.test(
 
 await t.test("b is partitioned, and forced after the links return while a serves", (t) => {
   for (let after = 5; after < 2_000; after += 400) {
-    const world = written();
+    const world = pairWithWrites();
     inputEvery(world, 1_000, 20_000, 50);
-    at(world, 2_000, () => ask(world, "a", { op: "switch-over" }));
+    at(world, 2_000, () => sendCommand(world, "a", { op: "switch-over" }));
     // Every link of b except the one to its switch is black-holed. a gets the grant and serves.
     at(world, 10_000, () => {
-      cut(world);
+      cutLinks(world);
       world.hosts.b.serviceConns.q1 = null;
     });
-    const twice = watchTwice(world);
-    at(world, 12_600, () => openAll(world));
-    at(world, 12_600 + after, () => ask(world, "b", FORCE));
+    const bothServing = watchBothServing(world);
+    at(world, 12_600, () => openLinks(world));
+    at(world, 12_600 + after, () => sendCommand(world, "b", FORCE));
     runTo(world, 12_599);
-    t.match(stand(world, "a"), { right: "sole", intake: true });
-    t.match(stand(world, "b"), { running: true, intake: false });
+    t.match(statusOf(world, "a"), { right: "sole", acceptsInput: true });
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: false });
     runTo(world, 20_000);
-    const said = answersOf(world, "b").join();
-    t.equal(twice.count, 0, `links up for ${after} ms; never both (${said})`);
+    const said = commandResultsOf(world, "b").join();
+    t.equal(bothServing.count, 0, `links up for ${after} ms; never both (${said})`);
   }
   t.end();
 });

@@ -3,16 +3,24 @@
  * its peer. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
-import { die, written } from "../support/courses.ts";
-import { boot, close, cutService, healService, inputEvery, open, stand } from "../support/world.ts";
-import { at, HOSTS, runTo, WAYS, type World } from "../support/world-state.ts";
+import { crash, pairWithWrites } from "../support/schedules.ts";
+import {
+  closeLink,
+  cutService,
+  healService,
+  inputEvery,
+  openLink,
+  startHost,
+  statusOf,
+} from "../support/world.ts";
+import { at, HOSTS, LINKS, runTo, type World } from "../support/world-state.ts";
 
 /** Links that are down on either side are dialled every 20 ms. */
 function redial(world: World): void {
-  for (const way of WAYS) {
-    const ends = world.ways[way];
-    if (ends.a === null && ends.b === null) open(world, way);
-    else if (ends.a === null || ends.b === null) close(world, way);
+  for (const link of LINKS) {
+    const ends = world.links[link];
+    if (ends.a === null && ends.b === null) openLink(world, link);
+    else if (ends.a === null || ends.b === null) closeLink(world, link);
   }
   at(world, world.now + 20, () => {
     if (HOSTS.every((name) => world.hosts[name].isAlive)) redial(world);
@@ -21,27 +29,28 @@ function redial(world: World): void {
 
 for (const isAway of [false, true]) {
   await t.test(`a stale snapshot claims; the service was ${isAway ? "away" : "there"}`, (t) => {
-    // 1. A snapshot of `b` is taken. The disk of `a` needs 750 ms per commit. 2. `b` returns on the
-    // snapshot. The copies differ, so `a` is elected and goes standalone. 3. `b` returns on it
-    // again. The slow disk delays `a`'s handshake beyond `b`'s failure timeout.
-    // Bug: `b` claimed from the generation that the service knew, was granted, and served its stale
-    // copy alongside `a`.
-    const world = written();
+    // 1. A snapshot of `b` is taken. The disk of `a` needs 750 ms per commit.
+    // 2. `b` returns on the snapshot. The copies differ, so `a` is elected and goes standalone.
+    // 3. `b` returns on it again. The slow disk delays `a`'s handshake beyond `b`'s failure
+    //    timeout.
+    // Regression: `b` claimed from the generation that the service knew, was granted, and served
+    // its stale copy alongside `a`.
+    const world = pairWithWrites();
     inputEvery(world, 3_000, 12_500, 50);
-    let image = structuredClone(world.hosts.b.disk);
+    let snapshot = structuredClone(world.hosts.b.disk);
     at(world, 3_500, () => {
       world.commitTime = (host) => (host === "a" ? 750 : 0.5);
     });
     at(world, 6_700, () => {
-      image = structuredClone(world.hosts.b.disk);
+      snapshot = structuredClone(world.hosts.b.disk);
     });
     for (const time of [7_160, 10_440]) {
       at(world, time, () => {
-        die(world, "b");
-        world.hosts.b.disk = structuredClone(image);
+        crash(world, "b");
+        world.hosts.b.disk = structuredClone(snapshot);
       });
       at(world, time + (time < 10_000 ? 80 : 5), () => {
-        boot(world, "b");
+        startHost(world, "b");
         redial(world);
       });
     }
@@ -49,15 +58,15 @@ for (const isAway of [false, true]) {
       at(world, 7_300, () => cutService(world));
       at(world, 10_300, () => healService(world));
     }
-    let twice = 0;
-    let isAlone = false;
+    let bothServing = 0;
+    let isStandalone = false;
     world.afterEach = () => {
-      isAlone ||= stand(world, "a").durableRight === "sole";
-      if (HOSTS.every((name) => stand(world, name).intake)) twice += 1;
+      isStandalone ||= statusOf(world, "a").durableRight === "sole";
+      if (HOSTS.every((name) => statusOf(world, name).acceptsInput)) bothServing += 1;
     };
     runTo(world, 12_500);
-    t.ok(isAlone, "a went standalone");
-    t.equal(twice, 0, "instants at which both serve");
+    t.ok(isStandalone, "a went standalone");
+    t.equal(bothServing, 0, "instants at which both serve");
     t.end();
   });
 }

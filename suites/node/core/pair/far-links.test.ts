@@ -4,8 +4,14 @@
  * milliseconds.
  */
 import t from "tap";
-import { ask, cut, isDuplex, NO_SERVICE, written } from "../support/courses.ts";
-import { boot, inputEvery, kill, openAll, stand } from "../support/world.ts";
+import {
+  assertDuplex,
+  cutLinks,
+  NO_SERVICE,
+  pairWithWrites,
+  sendCommand,
+} from "../support/schedules.ts";
+import { inputEvery, kill, openLinks, startHost, statusOf } from "../support/world.ts";
 import { createWorld, HOSTS, runTo, type World } from "../support/world-state.ts";
 
 /**
@@ -14,43 +20,44 @@ import { createWorld, HOSTS, runTo, type World } from "../support/world-state.ts
  */
 const FAR = 92;
 
-const isServed = (world: World): boolean => HOSTS.some((host) => stand(world, host).intake);
+const isServed = (world: World): boolean =>
+  HOSTS.some((host) => statusOf(world, host).acceptsInput);
 
 for (const policies of [undefined, NO_SERVICE]) {
   const where = policies === undefined ? "" : ", without a service";
   for (const op of ["switch-over", "drain"] as const)
     await t.test(`a VM at Level 2 is moved (${op}) over far links${where}`, (t) => {
-      // 1. The links become slow. `a` is elected and keeps serving. 2. An operator moves the VM,
-      // which stops on `a`. 3. `b` needs a lease to boot it, but each one has expired when it
-      // arrives.
-      const world = written(createWorld(undefined, policies));
+      // 1. The links become slow. `a` is elected and keeps serving.
+      // 2. An operator moves the VM, which stops on `a`.
+      // 3. `b` needs a lease to boot it, but each one has expired when it arrives.
+      const world = pairWithWrites(createWorld(undefined, policies));
       runTo(world, 2_000);
       world.delay = () => FAR;
       inputEvery(world, 2_000, 20_000, 50);
       runTo(world, 6_000);
-      t.match(stand(world, "a"), { right: "elected", running: true, intake: true });
-      ask(world, "a", { op });
+      t.match(statusOf(world, "a"), { right: "elected", running: true, acceptsInput: true });
+      sendCommand(world, "a", { op });
       runTo(world, 12_000);
-      t.ok(isServed(world), "somebody serves");
+      t.ok(isServed(world), "a host serves");
       world.delay = () => 0.3;
       runTo(world, 22_000);
       t.ok(isServed(world));
       if (op === "switch-over" && policies === undefined)
-        isDuplex(t, world, stand(world, "a").running ? "a" : "b");
+        assertDuplex(t, world, statusOf(world, "a").running ? "a" : "b");
       t.end();
     });
 
   await t.test(`both hosts lose power, and the links are far${where}`, (t) => {
-    const world = written(createWorld(undefined, policies));
+    const world = pairWithWrites(createWorld(undefined, policies));
     runTo(world, 3_000);
     for (const host of HOSTS) kill(world, host);
-    cut(world);
+    cutLinks(world);
     runTo(world, 4_000);
     world.delay = () => FAR;
-    for (const host of HOSTS) boot(world, host);
-    openAll(world);
+    for (const host of HOSTS) startHost(world, host);
+    openLinks(world);
     runTo(world, 10_000);
-    t.ok(isServed(world), "somebody serves");
+    t.ok(isServed(world), "a host serves");
     t.end();
   });
 }

@@ -5,18 +5,18 @@
  */
 import t from "tap";
 import {
-  answersOf,
-  ask,
-  codesOf,
-  cut,
-  die,
+  alertCodesOf,
+  assertDuplex,
+  commandResultsOf,
+  crash,
+  cutLinks,
   FORCE,
-  isDuplex,
   NO_SERVICE,
-  watchTwice,
-  written,
-} from "../support/courses.ts";
-import { boot, cutService, inputEvery, openAll, stand } from "../support/world.ts";
+  pairWithWrites,
+  sendCommand,
+  watchBothServing,
+} from "../support/schedules.ts";
+import { cutService, inputEvery, openLinks, startHost, statusOf } from "../support/world.ts";
 import {
   at,
   blankDisk,
@@ -38,16 +38,16 @@ function trapAt(world: World, name: Host, time: number): void {
   };
 }
 
-/** Like `written`, but without a quorum service, and with `elected` as the elected host. */
+/** Like `pairWithWrites`, but without a quorum service, and with `elected` as the elected host. */
 function preElected(elected: Host): World {
-  const world = written(createWorld(undefined, NO_SERVICE));
+  const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
   inputEvery(world, 1_000, 20_000, 50);
   if (elected === "a") return world;
-  at(world, 2_000, () => die(world, "a"));
-  at(world, 2_500, () => ask(world, "b", FORCE));
+  at(world, 2_000, () => crash(world, "a"));
+  at(world, 2_500, () => sendCommand(world, "b", FORCE));
   at(world, 3_000, () => {
-    boot(world, "a");
-    openAll(world);
+    startHost(world, "a");
+    openLinks(world);
   });
   return world;
 }
@@ -56,71 +56,76 @@ for (const elected of HOSTS) {
   const other = otherOf(elected);
 
   await t.test(`the guest of elected ${elected} traps, and its peer is forced`, (t) => {
-    // 1. The guest traps. Its host withdraws for 2 s: it sends nothing and boots nothing. 2. An
-    // operator forces the peer, which serves. 3. The host rejoins. It has received no hello,
-    // because the lower host starts the handshake.
-    // Bug: `a` concluded that its peer was dead, and served its stale copy alongside `b`.
+    // 1. The guest traps. Its host withdraws for 2 s: it sends nothing and boots nothing.
+    // 2. An operator forces the peer, which serves.
+    // 3. The host rejoins. It has received no hello, because the lower host starts the handshake.
+    // Regression: `a` concluded that its peer was dead, and served its stale copy alongside `b`.
     const world = preElected(elected);
-    const twice = watchTwice(world);
+    const bothServing = watchBothServing(world);
     runTo(world, 5_900);
-    t.match(stand(world, elected), { right: "elected", running: true, session: true });
+    t.match(statusOf(world, elected), { right: "elected", running: true, session: true });
     trapAt(world, elected, 6_000);
-    at(world, 7_000, () => ask(world, other, FORCE));
+    at(world, 7_000, () => sendCommand(world, other, FORCE));
     runTo(world, 12_000);
-    t.equal(twice.count, 0, "never both");
-    t.match(stand(world, other), { running: true, intake: true }, `${other} serves`);
-    t.match(stand(world, elected), { right: "ceded", running: false, session: true });
+    t.equal(bothServing.count, 0, "the hosts never serve at once");
+    t.match(statusOf(world, other), { running: true, acceptsInput: true }, `${other} serves`);
+    t.match(statusOf(world, elected), { right: "ceded", running: false, session: true });
     t.end();
   });
 
   await t.test(`elected ${elected} is back while the guest of its forced peer has trapped`, (t) => {
-    // 1. The elected host dies. Its peer is forced, and serves. 2. The guest traps there, and that
-    // host withdraws so that the other could take over. 3. The elected host returns and receives
-    // nothing.
-    // Bug: it served its stale copy, a split brain over healthy links.
+    // 1. The elected host dies. Its peer is forced, and serves.
+    // 2. The guest traps there, and that host withdraws so that the other could take over.
+    // 3. The elected host returns and receives nothing.
+    // Regression: it served its stale copy, a split brain over healthy links.
     const world = preElected(elected);
-    at(world, 6_000, () => die(world, elected));
-    at(world, 6_500, () => ask(world, other, FORCE));
+    at(world, 6_000, () => crash(world, elected));
+    at(world, 6_500, () => sendCommand(world, other, FORCE));
     trapAt(world, other, 9_000);
     at(world, 9_500, () => {
-      boot(world, elected);
-      openAll(world);
+      startHost(world, elected);
+      openLinks(world);
     });
-    const twice = watchTwice(world);
+    const bothServing = watchBothServing(world);
     runTo(world, 15_000);
     // After a VM failure, the host leaves the VM to its resynced peer.
-    t.equal(twice.count, 0, "never both");
-    t.match(stand(world, elected), { running: true, intake: true }, `${elected} serves`);
-    t.match(stand(world, other), { right: "ceded", running: false, session: true });
+    t.equal(bothServing.count, 0, "the hosts never serve at once");
+    t.match(statusOf(world, elected), { running: true, acceptsInput: true }, `${elected} serves`);
+    t.match(statusOf(world, other), { right: "ceded", running: false, session: true });
     t.end();
   });
 }
 
 await t.test("elected b returns while its forced peer retries the handshake slowly", (t) => {
-  // 1. With 60 ms each way, `a` learns to wait 240 ms for a reply. 2. The links recover. `b` dies,
-  // and `a` is forced. 3. `b` returns, and gets a hello while it is writing its startup page.
-  // Bug: `b` forgot that hello, received nothing for 200 ms, and served its stale copy alongside
-  // `a`.
+  // 1. With 60 ms each way, `a` learns to wait 240 ms for a reply.
+  // 2. The links recover. `b` dies, and `a` is forced.
+  // 3. `b` returns, and gets a hello while it is writing its startup page.
+  // Regression: `b` forgot that hello, received nothing for 200 ms, and served its stale copy
+  // alongside `a`.
   const world = preElected("b");
-  const twice = watchTwice(world);
+  const bothServing = watchBothServing(world);
   at(world, 6_000, () => {
     world.delay = () => 60;
-    cut(world);
-    openAll(world);
+    cutLinks(world);
+    openLinks(world);
   });
   at(world, 7_000, () => {
     world.delay = () => 0.3;
   });
-  at(world, 8_000, () => die(world, "b"));
-  at(world, 8_500, () => ask(world, "a", FORCE));
+  at(world, 8_000, () => crash(world, "b"));
+  at(world, 8_500, () => sendCommand(world, "a", FORCE));
   at(world, 11_000, () => {
-    boot(world, "b");
-    openAll(world);
+    startHost(world, "b");
+    openLinks(world);
   });
   runTo(world, 16_000);
-  t.equal(twice.count, 0, "never both");
-  t.match(stand(world, "a"), { running: true, intake: true }, "a serves");
-  t.match(stand(world, "b"), { right: "ceded", running: false, session: true }, "b is the standby");
+  t.equal(bothServing.count, 0, "the hosts never serve at once");
+  t.match(statusOf(world, "a"), { running: true, acceptsInput: true }, "a serves");
+  t.match(
+    statusOf(world, "b"),
+    { right: "ceded", running: false, session: true },
+    "b is the standby",
+  );
   t.end();
 });
 
@@ -128,18 +133,22 @@ for (const name of HOSTS) {
   for (const how of ["was drained", "fell silent after a trap"] as const) {
     await t.test(`${name} ${how}, and is forced while its peer serves`, (t) => {
       // `force-boot` must be refused while the peer is up.
-      // Bug: it was accepted, because without a session this host could not know that.
-      const world = written();
-      const twice = watchTwice(world);
+      // Regression: it was accepted, because without a session this host could not know that.
+      const world = pairWithWrites();
+      const bothServing = watchBothServing(world);
       inputEvery(world, 1_000, 12_000, 50);
-      if (name === "b") at(world, 1_500, () => ask(world, "a", { op: "switch-over" }));
-      if (how === "was drained") at(world, 5_000, () => ask(world, name, { op: "drain" }));
+      if (name === "b") at(world, 1_500, () => sendCommand(world, "a", { op: "switch-over" }));
+      if (how === "was drained") at(world, 5_000, () => sendCommand(world, name, { op: "drain" }));
       else trapAt(world, name, 5_000);
-      for (const time of [6_000, 6_400]) at(world, time, () => ask(world, name, FORCE));
+      for (const time of [6_000, 6_400]) at(world, time, () => sendCommand(world, name, FORCE));
       runTo(world, 12_000);
-      t.equal(twice.count, 0, "never both");
-      t.match(stand(world, otherOf(name)), { running: true, intake: true }, "the peer serves");
-      t.same(answersOf(world, name).slice(-2), ["force-boot refused", "force-boot refused"]);
+      t.equal(bothServing.count, 0, "the hosts never serve at once");
+      t.match(
+        statusOf(world, otherOf(name)),
+        { running: true, acceptsInput: true },
+        "the peer serves",
+      );
+      t.same(commandResultsOf(world, name).slice(-2), ["force-boot refused", "force-boot refused"]);
       t.end();
     });
   }
@@ -147,52 +156,57 @@ for (const name of HOSTS) {
   await t.test(
     `${name} withdrew after a trap, and its peer is dead although the links are up`,
     (t) => {
-      const world = written();
+      const world = pairWithWrites();
       trapAt(world, name, 5_000);
       inputEvery(world, 1_000, 12_000, 50);
-      if (name === "b") at(world, 1_500, () => ask(world, "a", { op: "switch-over" }));
+      if (name === "b") at(world, 1_500, () => sendCommand(world, "a", { op: "switch-over" }));
       at(world, 4_990, () => {
         world.onSend = () => null;
         cutService(world);
       });
-      for (const time of [6_000, 6_400]) at(world, time, () => ask(world, name, FORCE));
+      for (const time of [6_000, 6_400]) at(world, time, () => sendCommand(world, name, FORCE));
       runTo(world, 8_000);
-      t.match(stand(world, name), { right: "sole", running: true, intake: true }, "it was forced");
+      t.match(
+        statusOf(world, name),
+        { right: "sole", running: true, acceptsInput: true },
+        "it was forced",
+      );
       t.end();
     },
   );
 }
 
 await t.test("a standalone copy is lost, and the peer waits for an operator", (t) => {
-  // 1. `a` is granted, and serves standalone. 2. Its disk is replaced. 3. `b` claims and is
-  // refused, because it lacks writes that `a` acknowledged.
-  // Bug: the hosts reconnected every 110 ms, each time with an alert on both.
-  const world = written();
-  at(world, 2_000, () => cut(world));
-  at(world, 4_000, () => die(world, "a"));
+  // 1. `a` is granted, and serves standalone.
+  // 2. Its disk is replaced.
+  // 3. `b` claims and is refused, because it lacks writes that `a` acknowledged.
+  // Regression: the hosts reconnected every 110 ms, each time with an alert on both.
+  const world = pairWithWrites();
+  at(world, 2_000, () => cutLinks(world));
+  at(world, 4_000, () => crash(world, "a"));
   at(world, 5_000, () => {
     world.hosts.a.disk = blankDisk();
-    boot(world, "a");
-    openAll(world);
+    startHost(world, "a");
+    openLinks(world);
   });
   runTo(world, 15_000);
-  const alerts = codesOf(world, 5_000).length;
+  const alerts = alertCodesOf(world, 5_000).length;
   t.ok(alerts > 0 && alerts < 10, `${alerts} alerts in 10 s`);
-  at(world, 15_000, () => ask(world, "b", FORCE));
+  at(world, 15_000, () => sendCommand(world, "b", FORCE));
   runTo(world, 20_000);
-  isDuplex(t, world, "b");
+  assertDuplex(t, world, "b");
   t.end();
 });
 
 /** `b` is elected, `a` has ceded. */
 function preElectedB(): World {
-  const world = written(createWorld(undefined, NO_SERVICE));
+  const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
   inputEvery(world, 1_000, 20_000, 50);
-  at(world, 2_000, () => die(world, "a"));
-  at(world, 2_500, () => ask(world, "b", FORCE));
+  at(world, 2_000, () => crash(world, "a"));
+  at(world, 2_500, () => sendCommand(world, "b", FORCE));
   at(world, 3_000, () => {
-    boot(world, "a");
-    openAll(world);
+    startHost(world, "a");
+    openLinks(world);
   });
   return world;
 }
@@ -201,21 +215,21 @@ for (const slow of [1, 100, 300, 600])
   await t.test(`both lose power after a was forced; its disk takes ${slow} ms at startup`, (t) => {
     const world = preElectedB();
     runTo(world, 5_900);
-    t.match(stand(world, "b"), { right: "elected", running: true, session: true });
-    at(world, 6_000, () => die(world, "b"));
-    at(world, 6_500, () => ask(world, "a", FORCE));
+    t.match(statusOf(world, "b"), { right: "elected", running: true, session: true });
+    at(world, 6_000, () => crash(world, "b"));
+    at(world, 6_500, () => sendCommand(world, "a", FORCE));
     at(world, 9_000, () => {
-      t.match(stand(world, "a"), { right: "sole", intake: true });
-      die(world, "a");
+      t.match(statusOf(world, "a"), { right: "sole", acceptsInput: true });
+      crash(world, "a");
     });
     at(world, 9_500, () => {
       world.commitTime = (host) => (host === "a" && world.now < 9_500 + slow ? slow : 0.5);
-      boot(world, "b");
-      boot(world, "a");
-      openAll(world);
+      startHost(world, "b");
+      startHost(world, "a");
+      openLinks(world);
     });
     runTo(world, 15_000);
-    t.match(stand(world, "a"), { running: true, intake: true }, "a serves");
-    t.match(stand(world, "b"), { running: false }, "b does not serve its stale copy");
+    t.match(statusOf(world, "a"), { running: true, acceptsInput: true }, "a serves");
+    t.match(statusOf(world, "b"), { running: false }, "b does not serve its stale copy");
     t.end();
   });

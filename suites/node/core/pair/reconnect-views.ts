@@ -12,11 +12,13 @@ export const gen = (n: number, name: string, kind: "joint" | "alone" = "joint"):
   kind,
   by: "a",
 });
+/** Three generations that both hosts shared, and one in which a host ran standalone. */
 export const g1 = gen(1, "1");
 export const g2 = gen(2, "2");
 export const g3 = gen(3, "3");
 export const s3 = gen(3, "5", "alone");
 
+/** A host with a blank disk, except for the given fields. */
 export function view(host: string, page: Partial<Page>, extra: Partial<HelloView> = {}): HelloView {
   return {
     host,
@@ -44,6 +46,7 @@ export function view(host: string, page: Partial<Page>, extra: Partial<HelloView
   };
 }
 
+/** A host whose copy is in sync in the generation `own`. */
 export const synced = (
   host: string,
   right: Right,
@@ -57,10 +60,11 @@ export const synced = (
     extra,
   );
 /** A host's record of its peer's first start. */
-export const memoryOf = (startId: string): Page["peer"] => {
+export const firstStartRecord = (startId: string): Page["peer"] => {
   return { gen: g2, right: "open", copy: "in-sync", starts: 1, startId };
 };
-export const sole = (
+/** A host that went standalone from the shared generation `base`. */
+export const standalone = (
   host: string,
   own: Generation,
   base: Generation,
@@ -74,12 +78,14 @@ export const sole = (
     base: { gen: base, parent: null },
     history,
   });
-export const LONG = Array.from({ length: 32 }, (_, index) => gen(98 - index, `L${index}`));
+/** As many past generations as a page keeps, newest first. */
+export const FULL_HISTORY = Array.from({ length: 32 }, (_, index) => gen(98 - index, `L${index}`));
 /** A view that has recorded more starts of its peer than the peer's disk shows. */
-export const withMemory = (host: HelloView, last: Generation | null = g1): HelloView => {
+export const rememberingMoreStarts = (host: HelloView, last: Generation | null = g1): HelloView => {
   const peer = { gen: last, right: "open", copy: "in-sync", starts: 9, startId: "x" } as const;
   return { ...host, page: { ...host.page, peer } };
 };
+/** An in-sync host that has recorded this start of its peer. */
 export const remembering = (host: string, starts: number, startId: string): HelloView =>
   view(host, {
     right: "open",

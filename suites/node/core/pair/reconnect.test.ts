@@ -7,7 +7,7 @@ import type { CopyState, Right } from "../../../../node/core/disk/page.ts";
 import type { HelloView } from "../../../../node/core/pair/contract/frames.ts";
 import { reconnect } from "../../../../node/core/pair/reconnect/reconnect.ts";
 import { checkTiming, timingFor } from "../../../../node/core/timing.ts";
-import { g1, g2, g3, gen, remembering, s3, sole, synced, view } from "./reconnect-views.ts";
+import { g1, g2, g3, gen, remembering, s3, standalone, synced, view } from "./reconnect-views.ts";
 
 const ROWS: readonly [title: string, row: string, one: HelloView, two: HelloView][] = [
   ["disks of two clusters refuse each other", "D1", view("a", { cluster: "other" }), view("b", {})],
@@ -27,7 +27,7 @@ const ROWS: readonly [title: string, row: string, one: HelloView, two: HelloView
     view("b", { right: "open", copy: "in-sync", gen: g2, starts: 4, startId: "y" }),
   ],
   [
-    "a clone: one start ahead, but of another line",
+    "a clone: one start ahead, but with other start ids",
     "D4",
     remembering("a", 5, "x"),
     view("b", {
@@ -63,22 +63,27 @@ const ROWS: readonly [title: string, row: string, one: HelloView, two: HelloView
     }),
     synced("b", "open", g2),
   ],
-  ["both alone", "D6", sole("a", s3, g2), sole("b", g3, g2)],
-  ["sole with the open peer that it left", "D7", sole("a", s3, g2), synced("b", "open", g2)],
-  ["sole with the ceded peer that it left", "D7", sole("a", s3, g2), synced("b", "ceded", g2)],
+  ["both alone", "D6", standalone("a", s3, g2), standalone("b", g3, g2)],
+  ["sole with the open peer that it left", "D7", standalone("a", s3, g2), synced("b", "open", g2)],
   [
-    "sole with a peer from earlier in its history",
+    "sole with the ceded peer that it left",
+    "D7",
+    standalone("a", s3, g2),
+    synced("b", "ceded", g2),
+  ],
+  [
+    "standalone with a peer from earlier in its history",
     "D8",
-    sole("a", s3, g2, [g2, g1]),
+    standalone("a", s3, g2, [g2, g1]),
     synced("b", "open", g1),
   ],
   [
-    "a sole stale snapshot with a peer that moved on",
+    "a standalone stale snapshot with a peer that moved on",
     "D9",
-    sole("a", g1, gen(0, "9")),
+    standalone("a", g1, gen(0, "9")),
     view("b", { right: "open", copy: "in-sync", gen: g3, parent: g2, history: [g2, g1] }),
   ],
-  ["sole with an unrelated peer", "D10", sole("a", s3, g2), synced("b", "open", gen(7, "7"))],
+  ["sole with an unrelated peer", "D10", standalone("a", s3, g2), synced("b", "open", gen(7, "7"))],
   [
     "elected with ceded of the same generation",
     "D11",
@@ -93,7 +98,7 @@ const ROWS: readonly [title: string, row: string, one: HelloView, two: HelloView
   ],
   ["half-done disarming", "D13", synced("a", "open", g2), synced("b", "ceded", g3, g2)],
   ["half-done arming", "D14", synced("a", "open", g3, g2), synced("b", "ceded", g2)],
-  ["half-done pairing", "D15", sole("a", s3, g2), synced("b", "ceded", gen(4, "4"), s3)],
+  ["half-done pairing", "D15", standalone("a", s3, g2), synced("b", "ceded", gen(4, "4"), s3)],
   [
     "a quarantined copy with a good one",
     "D16",

@@ -5,67 +5,77 @@
  */
 import t, { type Test } from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
-import { ask, CONTINUE, cut, isDuplex, written } from "../support/courses.ts";
-import { input, inputEvery, openAll, stand } from "../support/world.ts";
+import {
+  assertDuplex,
+  CONTINUE,
+  cutLinks,
+  pairWithWrites,
+  sendCommand,
+} from "../support/schedules.ts";
+import { input, inputEvery, openLinks, statusOf } from "../support/world.ts";
 import { READ } from "../support/world-effects.ts";
 import { after, at, createWorld, HOSTS, runTo, type World } from "../support/world-state.ts";
 
 /** Runs over slow links until 15 s, then over fast ones. */
-function isServedThenDuplex(t: Test, world: World): void {
+function assertServedThenDuplex(t: Test, world: World): void {
   inputEvery(world, 1_000, 20_000, 100);
   let served = 0;
   for (let time = 5_000; time < 15_000; time += 7.3)
     at(world, time, () => {
-      if (HOSTS.some((host) => stand(world, host).intake)) served += 7.3;
+      if (HOSTS.some((host) => statusOf(world, host).acceptsInput)) served += 7.3;
     });
   runTo(world, 15_000);
   t.ok(served > 9_900, `served for ${Math.round(served)} of 10,000 ms`);
   world.delay = () => 0.3;
   runTo(world, 25_000);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
 }
 
 for (const trip of [120, 150, 170, 190]) {
   await t.test(`a round trip of ${trip} ms, and a session that is lost meanwhile`, (t) => {
-    // Bug: each hello timed out before its reply, and each reply before its confirmation. Both
-    // hosts received hellos, so neither was suspected and neither served. Above about 155 ms the
-    // session survives, but no lease lasts until the next.
-    const world = written();
+    // Regression: each hello timed out before its reply, and each reply before its confirmation.
+    // Both hosts received hellos, so neither was suspected and neither served. Above about 155 ms
+    // the session survives, but no lease lasts until the next.
+    const world = pairWithWrites();
     at(world, 1_000, () => {
       world.delay = () => trip / 2;
-      cut(world);
-      openAll(world);
+      cutLinks(world);
+      openLinks(world);
     });
-    isServedThenDuplex(t, world);
+    assertServedThenDuplex(t, world);
     t.end();
   });
 }
 
 await t.test("a round trip of 160 ms, no service configured, policy continue", (t) => {
   // Disarming (T6) elects the active host, which then needs no lease.
-  // Bug: without a quorum service, it rearmed at once without checking the links, needed a lease
-  // again and disarmed again. It never served, and each round made two generations.
-  const world = written(createWorld(undefined, CONTINUE));
+  // Regression: without a quorum service, it rearmed at once without checking the links, needed a
+  // lease again and disarmed again. It never served, and each round made two generations.
+  const world = pairWithWrites(createWorld(undefined, CONTINUE));
   at(world, 1_000, () => {
     world.delay = () => 80;
   });
-  isServedThenDuplex(t, world);
+  assertServedThenDuplex(t, world);
   t.end();
 });
 
 await t.test("a standby that lags only by the link delay counts as caught up", (t) => {
   // At 10,000 reads a second and a round trip of 20 ms, 200 entries are always unacknowledged.
-  // Bug: the limit was 64, so the machine was copied again every minute, without success.
-  const world = written(createWorld(timingFor({ peer: 20, quorum: 0 })));
+  // Regression: the limit was 64, so the machine was copied again every minute, without success.
+  const world = pairWithWrites(createWorld(timingFor({ peer: 20, quorum: 0 })));
   world.delay = () => 10;
   runTo(world, 2_000);
-  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves, in sync");
+  t.match(
+    statusOf(world, "a"),
+    { running: true, acceptsInput: true, right: "open" },
+    "a serves, in sync",
+  );
   const read = (): void => {
     input(world, READ);
     if (world.now < 3_500) after(world, 0.1, read);
   };
   at(world, 2_000, read);
-  at(world, 2_100, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 2_100, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 3_400);
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
   t.end();

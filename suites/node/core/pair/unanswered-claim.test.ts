@@ -1,11 +1,11 @@
 /** P11: a quorum service that never answers a claim must not keep the hosts from reconnecting. */
 import t from "tap";
-import { written } from "../support/courses.ts";
-import { stand } from "../support/world.ts";
+import { pairWithWrites } from "../support/schedules.ts";
+import { statusOf } from "../support/world.ts";
 import { runTo } from "../support/world-state.ts";
 
 await t.test("the VM serves again when the peer returns and the claim gets no reply", async (t) => {
-  const world = written();
+  const world = pairWithWrites();
   runTo(world, 2_000);
   const isClaimed = (): boolean => world.notes.some(({ note }) => note.what === "claim");
   // The links lose every frame until the first claim, and close no connection.
@@ -18,7 +18,7 @@ await t.test("the VM serves again when the peer returns and the claim gets no re
   };
   runTo(world, 2_500);
   t.ok(isClaimed());
-  t.notOk(stand(world, "a").intake, "the lease has expired");
+  t.notOk(statusOf(world, "a").acceptsInput, "the lease has expired");
   runTo(world, 2_500 + 2 * world.timing.stepTimeout);
-  t.ok(stand(world, "a").intake);
+  t.ok(statusOf(world, "a").acceptsInput);
 });

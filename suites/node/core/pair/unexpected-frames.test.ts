@@ -6,8 +6,15 @@ import t from "tap";
 import type { HostMark } from "../../../../node/core/marks.ts";
 import type { PeerBody } from "../../../../node/core/pair/contract/frames.ts";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
-import { codesOf, isDuplex, resyncing, written } from "../support/courses.ts";
-import { close, cutService, healService, inputEvery, open, stand } from "../support/world.ts";
+import { alertCodesOf, assertDuplex, pairWithWrites, resyncingPair } from "../support/schedules.ts";
+import {
+  closeLink,
+  cutService,
+  healService,
+  inputEvery,
+  openLink,
+  statusOf,
+} from "../support/world.ts";
 import { at, type Host, runTo } from "../support/world-state.ts";
 
 const GEN = { n: 9, id: "9".repeat(32), kind: "joint", by: "a" } as const;
@@ -16,13 +23,13 @@ const DATA = new Uint8Array(BLOCK_SIZE);
 const WRITE = { number: 9_999, epoch: 9, cause: 9, volume: 0, lba: 9, data: DATA, sum: 0 };
 const BLOCK = { lba: 9, sum: 0, data: DATA };
 
-interface Mistake {
+interface UnexpectedFrame {
   readonly mark: HostMark;
   readonly body: PeerBody;
 }
 
 /** Frames that the standby receives. */
-const BY_THE_ACTIVE_HOST: readonly Mistake[] = [
+const BY_THE_ACTIVE_HOST: readonly UnexpectedFrame[] = [
   { mark: "armed-ignored", body: { kind: "armed", gen: GEN, arbiter: null } },
   {
     mark: "pair-ignored",
@@ -41,7 +48,7 @@ const BY_THE_ACTIVE_HOST: readonly Mistake[] = [
 ];
 
 /** Frames that the active host receives. */
-const BY_THE_STANDBY: readonly Mistake[] = [
+const BY_THE_STANDBY: readonly UnexpectedFrame[] = [
   { mark: "cede-ignored", body: { kind: "cede", gen: GEN } },
   { mark: "ceded-ignored", body: { kind: "ceded", gen: GEN } },
   { mark: "paired-ignored", body: { kind: "paired", gen: GEN } },
@@ -58,7 +65,7 @@ const BY_THE_STANDBY: readonly Mistake[] = [
 ];
 
 /** Frames that the pair can lose for a while, because later ones repeat their content. */
-const SPARED = { a: "clean-to", b: "wrote" } as const satisfies Record<Host, PeerBody["kind"]>;
+const LOSABLE = { a: "clean-to", b: "wrote" } as const satisfies Record<Host, PeerBody["kind"]>;
 
 for (const [from, mistakes] of [
   ["a", BY_THE_ACTIVE_HOST],
@@ -66,12 +73,12 @@ for (const [from, mistakes] of [
 ] as const) {
   for (const { mark, body } of mistakes) {
     await t.test(`${body.kind} from ${from}: ${mark}`, (t) => {
-      const world = written();
+      const world = pairWithWrites();
       inputEvery(world, 1_000, 2_500, 50);
       let isDue = true;
       world.onSend = (frame, sender) => {
         if (!isDue || world.now < 1_200 || sender !== from) return frame;
-        if (frame.body.kind !== SPARED[from]) return frame;
+        if (frame.body.kind !== LOSABLE[from]) return frame;
         isDue = false;
         return { ...frame, body };
       };
@@ -79,17 +86,17 @@ for (const [from, mistakes] of [
       t.equal(isDue, false, "it was sent");
       t.ok(world.marks.has(mark), [...world.marks].join(", "));
       // A session that expects a reply gets it in the next session.
-      at(world, 1_450, () => close(world, "alink0"));
-      at(world, 1_460, () => open(world, "alink0"));
+      at(world, 1_450, () => closeLink(world, "alink0"));
+      at(world, 1_460, () => openLink(world, "alink0"));
       runTo(world, 6_000);
-      isDuplex(t, world, "a");
+      assertDuplex(t, world, "a");
       t.end();
     });
   }
 }
 
 await t.test("a resync target acknowledges a block that it was never sent", (t) => {
-  const world = resyncing();
+  const world = resyncingPair();
   inputEvery(world, 10_100, 10_900, 50);
   world.onSend = ({ body, ...frame }) => ({
     ...frame,
@@ -97,19 +104,19 @@ await t.test("a resync target acknowledges a block that it was never sent", (t) 
   });
   runTo(world, 15_000);
   t.ok(world.marks.has("copied-unasked"), [...world.marks].join(", "));
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
 await t.test("a reply to a heartbeat that was never sent gives no lease", (t) => {
-  const world = written();
+  const world = pairWithWrites();
   world.onSend = ({ body, ...frame }) => ({
     ...frame,
     body: body.kind === "beat-ok" && world.now > 1_200 ? { ...body, seq: 0 } : body,
   });
   runTo(world, 1_600);
   t.ok(world.marks.has("beat-ok-late"));
-  t.match(stand(world, "a"), { running: true, intake: false }, "a accepts no more input");
+  t.match(statusOf(world, "a"), { running: true, acceptsInput: false }, "a accepts no more input");
   t.end();
 });
 
@@ -118,7 +125,7 @@ await t.test("a missing reply costs one step timeout", (t) => {
     ["paired", "step-timeout-pair"],
     ["ceded", "step-timeout-cede"],
   ] as const) {
-    const world = resyncing();
+    const world = resyncingPair();
     inputEvery(world, 10_100, 10_900, 50);
     // The quorum service is down for a while, so that the pair also disarms.
     at(world, 20_000, () => cutService(world));
@@ -131,13 +138,13 @@ await t.test("a missing reply costs one step timeout", (t) => {
     };
     runTo(world, 32_000);
     t.ok(world.marks.has(mark), `${answer}: ${[...world.marks].join(", ")}`);
-    isDuplex(t, world, "a");
+    assertDuplex(t, world, "a");
   }
   t.end();
 });
 
 await t.test("a pair returns to its preferred quorum service once that is stable", (t) => {
-  const world = written();
+  const world = pairWithWrites();
   at(world, 1_000, () => cutService(world, "q1"));
   at(world, 1_000, () => healService(world, "q2"));
   at(world, 4_000, () => healService(world, "q1"));
@@ -146,17 +153,17 @@ await t.test("a pair returns to its preferred quorum service once that is stable
   runTo(world, 16_000);
   t.ok(world.marks.has("disarm-preferred-back"));
   t.equal(world.hosts.a.core.peek().page.arbiter?.service, "q1");
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
 await t.test("an unmarked difference raises an alert, and is resynced", (t) => {
-  const world = resyncing();
+  const world = resyncingPair();
   inputEvery(world, 10_100, 10_900, 50);
   at(world, 10_500, () => world.hosts.b.disk.blocks.set(1_000, new Uint8Array(BLOCK_SIZE).fill(7)));
   runTo(world, 16_000);
   t.ok(world.marks.has("silent-divergence"), [...world.marks].join(", "));
-  t.ok(codesOf(world, 10_000).includes("silent-divergence"), "an alert is raised");
-  isDuplex(t, world, "a");
+  t.ok(alertCodesOf(world, 10_000).includes("silent-divergence"), "an alert is raised");
+  assertDuplex(t, world, "a");
   t.end();
 });

@@ -1,12 +1,17 @@
+/**
+ * The scripted world (support/world.ts) checks the simulator's invariants on every step. These
+ * tests break one on purpose, to show that the check is active.
+ */
+
 import t from "tap";
-import { written } from "../support/courses.ts";
+import { pairWithWrites } from "../support/schedules.ts";
 import { inputEvery } from "../support/world.ts";
 import { allowViolations } from "../support/world-invariants.ts";
 import { runTo, type World } from "../support/world-state.ts";
 
 /** The standby's core is told that its commits are durable, but its blocks never reach the disk. */
 function withLyingStandby(): World {
-  const world = written();
+  const world = pairWithWrites();
   const host = world.hosts.b;
   const { core } = host;
   host.core = {

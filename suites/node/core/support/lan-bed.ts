@@ -12,8 +12,8 @@ import { SwitchState } from "../../../../node/core/switch/state.ts";
 import { stepSwitch } from "../../../../node/core/switch/switch.ts";
 import { createNic, type Nic, untaken } from "../../../../node/machine/nic.ts";
 import { createOutbox } from "../../../../node/machine/outbox.ts";
-import { boot, openAll } from "./world.ts";
-import { tell } from "./world-effects.ts";
+import { openLinks, startHost } from "./world.ts";
+import { deliver } from "./world-effects.ts";
 import { after, at, createWorld, HOSTS, type Host, runTo, type World } from "./world-state.ts";
 
 export const SIX = sessionOf(1, 6);
@@ -73,9 +73,9 @@ export function served(
   dialled: readonly Host[] = ["a"],
   world: World = createWorld(),
 ): { readonly world: World; readonly lan: Lan } {
-  for (const host of HOSTS) boot(world, host);
+  for (const host of HOSTS) startHost(world, host);
   const lan = lanOf(world);
-  at(world, 5, () => openAll(world));
+  at(world, 5, () => openLinks(world));
   runTo(world, 400);
   for (const host of dialled) lan.dial(host);
   runTo(world, 402);
@@ -93,7 +93,7 @@ export function comeAndGo(world: World, others: number, every = 0): void {
   if (vmBoot === null) throw new Error("host a runs the VM");
   const of = { vm: "vm1", vmBoot, route: 1 } as const;
   const say = (frame: FromSwitch): void =>
-    tell(world, host, { kind: "switch-frame", switch: "s1", conn: host.switchConn, frame });
+    deliver(world, host, { kind: "switch-frame", switch: "s1", conn: host.switchConn, frame });
   say({ kind: "positions", ...of, term: 1, home: 2, sessions: [] });
   for (let index = 1; index <= others; index += 1) {
     const empty = { session: sessionOf(2, index), position: 0, bytes: new Uint8Array(0) };
@@ -139,13 +139,13 @@ function linksOf(world: World, happen: (event: Event) => void): Links {
     conns[name] += 10;
     up.add(conns[name]);
     happen({ kind: "host-up", conn: conns[name], host: name });
-    tell(world, world.hosts[name], { kind: "switch-up", switch: "s2", conn: conns[name] });
+    deliver(world, world.hosts[name], { kind: "switch-up", switch: "s2", conn: conns[name] });
   };
   return {
     ...{ conns, up },
     breakLink(name) {
       up.delete(conns[name]);
-      tell(world, world.hosts[name], { kind: "switch-down", switch: "s2", conn: conns[name] });
+      deliver(world, world.hosts[name], { kind: "switch-down", switch: "s2", conn: conns[name] });
     },
     dial(name) {
       happen({ kind: "host-down", conn: conns[name] });
@@ -182,7 +182,7 @@ function lanOf(world: World): Lan {
     });
   };
   const tellHost = (name: Host, frame: FromSwitch): void =>
-    tell(world, world.hosts[name], {
+    deliver(world, world.hosts[name], {
       ...{ kind: "switch-frame", switch: "s2", conn: conns[name], frame },
     });
   const happen = (event: Event): void => {

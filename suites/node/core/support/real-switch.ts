@@ -6,7 +6,7 @@
 import type { SessionId } from "../../../../node/core/machine/entry.ts";
 import { SwitchState } from "../../../../node/core/switch/state.ts";
 import { stepSwitch } from "../../../../node/core/switch/switch.ts";
-import { tell } from "./world-effects.ts";
+import { deliver } from "./world-effects.ts";
 import { after, type Host, type World } from "./world-state.ts";
 
 const LAN_MS = 0.3;
@@ -41,7 +41,7 @@ export function addSwitch(world: World, reportsIgnored = true): RealSwitch {
         continue;
       const { frame: answer } = effect;
       after(world, LAN_MS, () =>
-        tell(world, host, { kind: "switch-frame", switch: "s1", conn, frame: answer }),
+        deliver(world, host, { kind: "switch-frame", switch: "s1", conn, frame: answer }),
       );
     }
   };
@@ -55,9 +55,9 @@ export function addSwitch(world: World, reportsIgnored = true): RealSwitch {
     },
     dial(name) {
       const host = world.hosts[name];
-      world.drawn += 1;
-      host.switchConn = world.drawn;
-      tell(world, host, { kind: "switch-up", switch: "s1", conn: host.switchConn });
+      world.lastId += 1;
+      host.switchConn = world.lastId;
+      deliver(world, host, { kind: "switch-up", switch: "s1", conn: host.switchConn });
     },
   };
 }

@@ -1,8 +1,8 @@
 /** Rate-limited links for the scripted world (world.ts). */
 import type { PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
 import { BLOCK_SIZE, type Instant } from "../../../../node/core/units.ts";
-import { close, open } from "./world.ts";
-import { at, WAYS, type World } from "./world-state.ts";
+import { closeLink, openLink } from "./world.ts";
+import { at, LINKS, type World } from "./world-state.ts";
 
 /** The overhead of a frame, in bytes. */
 const FRAME_BYTES = 300;
@@ -29,18 +29,18 @@ export function limitRate(world: World, rate: number, partBytes = FRAME_BYTES): 
     size = sizeOf(frame, partBytes);
     return frame;
   };
-  world.delay = (way, from) => {
-    const line = `${way} ${from} ${world.ways[way][from]}`;
+  world.delay = (link, from) => {
+    const line = `${link} ${from} ${world.links[link][from]}`;
     const end = Math.max(world.now, freeAt.get(line) ?? 0) + size / rate;
     freeAt.set(line, end);
     return end - world.now + 0.3;
   };
   world.afterEach = () => {
-    for (const way of WAYS) {
-      const { a, b } = world.ways[way];
+    for (const link of LINKS) {
+      const { a, b } = world.links[link];
       if ((a === null) === (b === null)) continue;
-      close(world, way);
-      at(world, world.now + 20, () => open(world, way));
+      closeLink(world, link);
+      at(world, world.now + 20, () => openLink(world, link));
     }
   };
 }

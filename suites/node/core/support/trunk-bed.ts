@@ -12,8 +12,8 @@ import { SwitchState } from "../../../../node/core/switch/state.ts";
 import { stepSwitch } from "../../../../node/core/switch/switch.ts";
 import { createNic } from "../../../../node/machine/nic.ts";
 import { createOutbox } from "../../../../node/machine/outbox.ts";
-import { boot, openAll } from "./world.ts";
-import { tell } from "./world-effects.ts";
+import { openLinks, startHost } from "./world.ts";
+import { deliver } from "./world-effects.ts";
 import { after, at, createWorld, HOSTS, runTo, type World } from "./world-state.ts";
 
 type Event = SwitchEvent extends infer Timed
@@ -49,13 +49,13 @@ export interface TwoSites {
 /** @param trunkRate the trunk's bytes per millisecond; `lanRate` is that of `a`'s link */
 export function twoSites(trunkRate: number, lanRate = trunkRate): TwoSites {
   const world = createWorld();
-  for (const host of HOSTS) boot(world, host);
-  at(world, 5, () => openAll(world));
+  for (const host of HOSTS) startHost(world, host);
+  at(world, 5, () => openLinks(world));
   runTo(world, 400);
   const host = world.hosts.a;
   const wires = createWires(world, { trunk: trunkRate, lan: lanRate });
   const pair = switchPair(wires, (frame) => {
-    tell(world, host, { kind: "switch-frame", switch: "s2", conn: LAN, frame });
+    deliver(world, host, { kind: "switch-frame", switch: "s2", conn: LAN, frame });
   });
   host.core = withGuest(host.core, (frame) => {
     for (const piece of piecesOf(frame)) {
@@ -65,7 +65,7 @@ export function twoSites(trunkRate: number, lanRate = trunkRate): TwoSites {
     }
   });
   pair.step("s2", { kind: "host-up", conn: LAN, host: "a" });
-  tell(world, host, { kind: "switch-up", switch: "s2", conn: LAN });
+  deliver(world, host, { kind: "switch-up", switch: "s2", conn: LAN });
   const tick = (): void => {
     for (const site of SITES) pair.step(site, { kind: "tick" });
     after(world, 20, tick);

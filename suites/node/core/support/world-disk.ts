@@ -16,7 +16,7 @@ export function apply(disk: Disk, op: DiskOp): void {
     case "block":
       disk.blocks.set(op.lba, op.data);
       disk.table.set(op.lba, op.sum);
-      disk.rotten.delete(op.lba);
+      disk.corrupt.delete(op.lba);
       return;
     case "intents":
     case "dirty": {
@@ -39,16 +39,19 @@ export function sumsOf({ blocks }: Disk): Uint32Array {
 }
 
 /** The contents of a guest's write. */
-export function blockOf(bootN: number, number: number): Uint8Array {
+export function blockOf(bootNumber: number, number: number): Uint8Array {
   const data = new Uint8Array(BLOCK_SIZE);
   const view = new DataView(data.buffer);
-  view.setUint32(0, bootN);
+  view.setUint32(0, bootNumber);
   view.setUint32(4, number);
   return data;
 }
 
 /** Which write a block holds: its boot's number and its own. */
-export function writeIn(data: Uint8Array): { readonly bootN: number; readonly number: number } {
+export function writeIn(data: Uint8Array): {
+  readonly bootNumber: number;
+  readonly number: number;
+} {
   const view = new DataView(data.buffer, data.byteOffset);
-  return { bootN: view.getUint32(0), number: view.getUint32(4) };
+  return { bootNumber: view.getUint32(0), number: view.getUint32(4) };
 }

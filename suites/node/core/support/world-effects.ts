@@ -1,4 +1,8 @@
-/** Performs the cores' effects in the scripted world (world.ts). */
+/**
+ * The driver of the scripted world (world.ts). `deliver` passes an event to a host's core, and
+ * performs the effects on the world's links, disks, guests and quorum services. Each completion is
+ * scheduled on the virtual clock.
+ */
 
 import type { HostInput } from "../../../../harness/systems/pair/sim/core.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
@@ -18,13 +22,13 @@ import { invariantsOf } from "./world-invariants.ts";
 import {
   after,
   at,
-  draw,
   type Guest,
   HOSTS,
+  LINKS,
+  newIds,
   otherOf,
   SERVICES,
   type Service,
-  WAYS,
   type World,
   type WorldHost,
 } from "./world-state.ts";
@@ -39,7 +43,7 @@ export const READ = 1;
 const BOOT_LBA = 1_000;
 
 /** Runs one step of a host's core. An exception fails the test. */
-export function tell(world: World, host: WorldHost, event: HostInput): void {
+export function deliver(world: World, host: WorldHost, event: HostInput): void {
   if (!host.isAlive) return;
   const { now } = world;
   const wallMs = now + world.wallAhead(host.name);
@@ -62,9 +66,9 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
       sendPeer(world, host, effect);
       return;
     case "close-path":
-      for (const way of WAYS) {
-        if (way === effect.path && world.ways[way][host.name] === effect.conn)
-          closeEnd(world, way, host);
+      for (const link of LINKS) {
+        if (link === effect.path && world.links[link][host.name] === effect.conn)
+          closeEnd(world, link, host);
       }
       return;
     case "send-service":
@@ -106,7 +110,7 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
       host.guest = null;
       return;
     case "need-ids":
-      later(world, host, 0, () => tell(world, host, { kind: "ids", ids: draw(world, 32) }));
+      later(world, host, 0, () => deliver(world, host, { kind: "ids", ids: newIds(world, 32) }));
       return;
     case "note":
       world.notes.push({ time: world.now, host: host.name, note: effect.note });
@@ -139,10 +143,10 @@ function later(world: World, host: WorldHost, span: Milliseconds, act: () => voi
   });
 }
 
-export function closeEnd(world: World, way: (typeof WAYS)[number], host: WorldHost): void {
-  const conn = world.ways[way][host.name];
-  world.ways[way][host.name] = null;
-  if (conn !== null) tell(world, host, { kind: "path-down", path: way, conn });
+export function closeEnd(world: World, link: (typeof LINKS)[number], host: WorldHost): void {
+  const conn = world.links[link][host.name];
+  world.links[link][host.name] = null;
+  if (conn !== null) deliver(world, host, { kind: "path-down", path: link, conn });
 }
 
 function sendPeer(
@@ -150,17 +154,17 @@ function sendPeer(
   from: WorldHost,
   { path, conn, frame }: HostEffect & { kind: "send-peer" },
 ): void {
-  const way = WAYS.find((candidate) => candidate === path);
-  if (way === undefined || world.ways[way][from.name] !== conn) return;
+  const link = LINKS.find((candidate) => candidate === path);
+  if (link === undefined || world.links[link][from.name] !== conn) return;
   const sent = world.onSend(frame, from.name);
   if (sent === null) return;
-  const ends = world.ways[way];
+  const ends = world.links[link];
   const to = world.hosts[otherOf(from.name)];
-  const arrival = Math.max(ends.busyUntil[from.name], world.now + world.delay(way, from.name));
+  const arrival = Math.max(ends.busyUntil[from.name], world.now + world.delay(link, from.name));
   ends.busyUntil[from.name] = arrival;
   at(world, arrival, () => {
     if (ends[to.name] !== conn) return;
-    tell(world, to, { kind: "peer-frame", path: way, conn, frame: sent });
+    deliver(world, to, { kind: "peer-frame", path: link, conn, frame: sent });
   });
 }
 
@@ -169,11 +173,11 @@ function toService(
   host: WorldHost,
   { service: name, conn, frame }: HostEffect & { kind: "send-service" },
 ): void {
-  const service = SERVICES.find((it) => it === name);
+  const service = SERVICES.find((candidate) => candidate === name);
   if (service === undefined) return;
   after(world, delayOf(world, service), () => {
     if (host.serviceConns[service] !== conn) return;
-    tellService(world, service, { kind: "frame", conn, frame });
+    deliverToService(world, service, { kind: "frame", conn, frame });
   });
 }
 
@@ -181,21 +185,22 @@ const delayOf = ({ serviceDelays, serviceDelay }: World, service: Service): Mill
   serviceDelays.get(service) ?? serviceDelay;
 
 /** A service stores a change in half a millisecond; its store never fails. */
-export function tellService(world: World, service: Service, event: QuorumEvent): void {
+export function deliverToService(world: World, service: Service, event: QuorumEvent): void {
   for (const effect of world.services[service].step(event)) {
     if (effect.kind === "persist") {
       const { token, records } = effect;
       after(world, COMMIT_MS, () => {
         invariantsOf(world).persisted(world.services[service], records);
-        tellService(world, service, { kind: "persisted", token });
+        deliverToService(world, service, { kind: "persisted", token });
       });
     } else if (effect.kind === "send") {
       const { conn, frame } = effect;
       after(world, delayOf(world, service), () => {
         const host = HOSTS.map((name) => world.hosts[name]).find(
-          (it) => it.serviceConns[service] === conn,
+          (candidate) => candidate.serviceConns[service] === conn,
         );
-        if (host !== undefined) tell(world, host, { kind: "service-frame", service, conn, frame });
+        if (host !== undefined)
+          deliver(world, host, { kind: "service-frame", service, conn, frame });
       });
     }
   }
@@ -209,11 +214,11 @@ function commit(
   host.diskFreeAt = Math.max(host.diskFreeAt, world.now + world.commitTime(host.name));
   later(world, host, host.diskFreeAt - world.now, () => {
     if (host.disk.isDead) {
-      tell(world, host, { kind: "disk-failed", token, code: "EIO" });
+      deliver(world, host, { kind: "disk-failed", token, code: "EIO" });
       return;
     }
     invariantsOf(world).commit(host.name, ops);
-    tell(world, host, { kind: "disk-done", token });
+    deliver(world, host, { kind: "disk-done", token });
   });
 }
 
@@ -226,10 +231,10 @@ function readBlocks(
   later(world, host, Math.max(host.diskFreeAt - world.now, READ_MS), () => {
     const blocks = lbas.map((lba) => {
       const data = host.disk.blocks.get(lba) ?? new Uint8Array(BLOCK_SIZE);
-      const isBad = host.disk.rotten.has(lba);
+      const isBad = host.disk.corrupt.has(lba);
       return { volume: 0, lba, data, sum: sumOfBlock(data), isBad };
     });
-    tell(world, host, { kind: "blocks-read", token, blocks });
+    deliver(world, host, { kind: "blocks-read", token, blocks });
   });
 }
 
@@ -240,19 +245,19 @@ function saveBlocks(
 ): void {
   world.saved.push({ host: host.name, blocks });
   later(world, host, COMMIT_MS, () =>
-    tell(world, host, { kind: "blocks-saved", token, file: "saved" }),
+    deliver(world, host, { kind: "blocks-saved", token, file: "saved" }),
   );
 }
 
 function readVolumes(world: World, host: WorldHost, token: number): void {
   const span = Math.max(host.diskFreeAt, world.now + READ_MS) - world.now;
   later(world, host, span, () => {
-    const { blocks, rotten } = host.disk;
+    const { blocks, corrupt } = host.disk;
     const found = [...blocks].map(([lba, data]) => ({ volume: 0, lba, data: data.slice() }));
     const bad = found
-      .filter(({ lba }) => rotten.has(lba))
+      .filter(({ lba }) => corrupt.has(lba))
       .map((block) => ({ ...block, sum: sumOfBlock(block.data) }));
-    tell(world, host, { kind: "volumes-read", token, blocks: found, bad });
+    deliver(world, host, { kind: "volumes-read", token, blocks: found, bad });
   });
 }
 
@@ -265,7 +270,7 @@ function startMachine(
   host.guest = guest;
   later(world, host, Math.max(delay, MACHINE_START_MS), () => {
     if (host.guest !== guest) return;
-    tell(world, host, { kind: "machine-ready", vmBoot });
+    deliver(world, host, { kind: "machine-ready", vmBoot });
     world.onMachineReady(host.name);
   });
 }
@@ -292,14 +297,16 @@ function runMachine(world: World, host: WorldHost, entries: readonly Entry[]): v
       timerAt: null,
       trap: trapped === null ? null : { at: trapped.i, why: "as told" },
       chains: done
-        .filter((it) => world.policies.release === "compared" || it.i % 64 === 0 || it === last)
+        .filter(
+          (entry) => world.policies.release === "compared" || entry.i % 64 === 0 || entry === last,
+        )
         .map(({ i }) => ({ i, sum: world.sumOf(host.name, i) })),
       pages: [],
     };
     const { vmBoot } = guest;
     const reported = world.resultOf(host.name, result, vmBoot.n);
     invariantsOf(world).result(host.name, vmBoot, reported);
-    tell(world, host, { kind: "machine-result", vmBoot, result: reported });
+    deliver(world, host, { kind: "machine-result", vmBoot, result: reported });
   });
 }
 
@@ -309,7 +316,7 @@ function freezeMachine(world: World, host: WorldHost): void {
   later(world, host, MACHINE_RUN_MS, () => {
     if (host.guest !== guest) return;
     host.frozen = { ...guest, writes: [...guest.writes] };
-    tell(world, host, { kind: "machine-frozen", vmBoot: guest.vmBoot });
+    deliver(world, host, { kind: "machine-frozen", vmBoot: guest.vmBoot });
   });
 }
 
@@ -324,7 +331,7 @@ function readMachine(world: World, host: WorldHost): void {
     const bytes = isLast ? new Uint8Array() : Uint8Array.of(world.copies.length);
     if (host.frozen !== null) world.copies.push(host.frozen);
     host.frozen = null;
-    tell(world, host, { kind: "machine-part", vmBoot, bytes, isLast });
+    deliver(world, host, { kind: "machine-part", vmBoot, bytes, isLast });
   });
 }
 
@@ -344,12 +351,12 @@ function restoreMachine(
       ...{ exec: guest.exec, time: guest.time, lastWrite: written, flushes: written },
       ...{ timerAt: null, outputs: [], receives: [] },
     };
-    tell(world, host, { kind: "machine-restored", vmBoot, state });
+    deliver(world, host, { kind: "machine-restored", vmBoot, state });
   });
 }
 
 function receivesOf(entries: readonly Entry[]): MachineResult["receives"] {
-  const last = entries.flatMap((it) => (it.kind === "input" ? it.segments : [])).at(-1);
+  const last = entries.flatMap((entry) => (entry.kind === "input" ? entry.segments : [])).at(-1);
   if (last === undefined) return [];
   return [{ session: last.session, position: last.position + last.bytes.length }];
 }

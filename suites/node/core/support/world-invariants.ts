@@ -73,7 +73,7 @@ class WorldInvariants {
           disk: () => this.#shadows[name],
         })),
       record: (name) => {
-        const service = SERVICES.find((it) => it === name);
+        const service = SERVICES.find((candidate) => candidate === name);
         return (service && this.#records.get(world.services[service])?.[0]) ?? null;
       },
       stepUs: STEP_US,
@@ -95,7 +95,7 @@ class WorldInvariants {
     for (const name of HOSTS) {
       const { disk } = this.#world.hosts[name];
       const shadow = this.#shadows[name];
-      if (disk.rotten.size > 0) allowViolations(this.#world, ...VOID_AFTER_CORRUPTION);
+      if (disk.corrupt.size > 0) allowViolations(this.#world, ...VOID_AFTER_CORRUPTION);
       if (!shadow.equals(disk)) this.watch.replaced(name, shadow.load(disk));
     }
   }
@@ -173,13 +173,13 @@ class ShadowDisk {
   equals(disk: Disk): boolean {
     const found = summaryOf(disk);
     const expected = this.#expected;
-    return found.length === expected.length && found.every((it, at) => it === expected[at]);
+    return found.length === expected.length && found.every((item, at) => item === expected[at]);
   }
 }
 
 /** Pages and blocks are replaced, never changed in place, so their identity shows an edit. */
-function summaryOf({ page, applied, intents, dirty, rotten, blocks }: Disk): readonly unknown[] {
-  const sizes = [intents.get(0)?.size, dirty.get(0)?.size, rotten.size];
+function summaryOf({ page, applied, intents, dirty, corrupt, blocks }: Disk): readonly unknown[] {
+  const sizes = [intents.get(0)?.size, dirty.get(0)?.size, corrupt.size];
   return [page, applied, ...sizes, ...blocks.values()];
 }
 

@@ -1,4 +1,9 @@
-/** What the small world of world.ts holds, and its clock. */
+/**
+ * The state and the virtual clock of the scripted world (world.ts).
+ *
+ * A test calls `createWorld`, schedules actions with `at` and `after`, and advances the clock with
+ * `runTo`. It injects delays and faults by replacing the functions on `World`.
+ */
 
 import { createHash } from "node:crypto";
 import { blankPage, type Page } from "../../../../node/core/disk/page.ts";
@@ -15,9 +20,9 @@ import { type Timing, timingFor } from "../../../../node/core/timing.ts";
 import type { Instant, Lba, Milliseconds } from "../../../../node/core/units.ts";
 
 export type Host = "a" | "b";
-export type Way = "alink0" | "alink1" | "mgmt";
+export type LinkId = "alink0" | "alink1" | "mgmt";
 
-export const WAYS: readonly Way[] = ["alink0", "alink1", "mgmt"];
+export const LINKS: readonly LinkId[] = ["alink0", "alink1", "mgmt"];
 export type Service = "q1" | "q2";
 /** Preferred one first. */
 export const SERVICES: readonly Service[] = ["q1", "q2"];
@@ -36,10 +41,10 @@ export interface Disk {
   readonly intents: Map<VolumeId, Set<number>>;
   readonly dirty: Map<VolumeId, Set<Lba>>;
   readonly blocks: Map<Lba, Uint8Array>;
-  /** What the checksum table says. */
+  /** The stored checksum of each block. */
   readonly table: Map<Lba, number>;
   /** Blocks whose checksum is wrong. */
-  readonly rotten: Set<Lba>;
+  readonly corrupt: Set<Lba>;
   /** Every commit fails. */
   isDead: boolean;
 }
@@ -47,29 +52,29 @@ export interface Disk {
 export interface Guest {
   readonly vmBoot: VmBoot;
   readonly writes: GuestWrite[];
-  /** Entry executed last, and its time. */
+  /** The last log entry that was executed, and its guest time. */
   exec: number;
   time: number;
 }
 
 export interface WorldHost {
   readonly name: Host;
-  /** Of the process that runs; the last one's after a kill. */
+  /** The core of the running process. After a kill, that of the last one. */
   core: HostCore;
   isAlive: boolean;
-  /** Counts processes; what an older one left under way goes nowhere. */
+  /** The number of starts. Actions that an earlier process scheduled are dropped. */
   process: number;
   disk: Disk;
   diskFreeAt: Instant;
   guest: Guest | null;
-  /** A copy of the guest, until it was read. */
+  /** A snapshot of the guest, until the host has read it. */
   frozen: Guest | null;
   /** Connection to each service; null while there is none. */
   readonly serviceConns: Record<Service, number | null>;
   switchConn: number;
-  /** Boot to which a switch has told its route. */
+  /** The boot to which the switch has sent its route. */
   routed: RandomId | null;
-  /** Announced last. */
+  /** The term that this host last announced to the switch. */
   term: number;
 }
 
@@ -80,8 +85,7 @@ interface Ends {
   readonly busyUntil: { a: Instant; b: Instant };
 }
 
-/** Of the VM, at Level 3. */
-/** Of both hosts. */
+/** The build of the machine on both hosts. */
 export const MACHINE = { guest: "g", abi: 1, memoryPages: 1, engine: "e", processor: "p" };
 
 export type Policies = Pick<HostConfig, "release" | "mismatch"> &
@@ -91,50 +95,51 @@ export interface World {
   readonly timing: Timing;
   readonly policies: Policies;
   now: Instant;
-  readonly due: { readonly time: Instant; readonly act: () => void }[];
-  drawn: number;
+  readonly due: { readonly time: Instant; readonly action: () => void }[];
+  /** The counter behind identifiers and connection numbers. */
+  lastId: number;
   /** Position of the next byte of the only client, over all boots. */
   inputAt: number;
   readonly hosts: Readonly<Record<Host, WorldHost>>;
-  readonly ways: Readonly<Record<Way, Ends>>;
-  /** A schedule may put another one in its place, as after a restore. */
+  readonly links: Readonly<Record<LinkId, Ends>>;
+  /** A test may replace one, as if its store were restored. */
   readonly services: Record<Service, QuorumService>;
-  /** Services that can be reached; q2 only once it was mended. */
+  /** The reachable services. q2 is down until a test heals it. */
   readonly servicesUp: Set<Service>;
   /** Hosts that the switch reaches. */
-  readonly reached: Set<Host>;
-  /** Hosts of which it hears nothing. */
-  readonly unheard: Set<Host>;
-  /** Rare branches that any host has reached. */
+  readonly reachedBySwitch: Set<Host>;
+  /** Hosts whose frames do not reach the switch. */
+  readonly unheardBySwitch: Set<Host>;
+  /** The coverage points that either host has reached. */
   readonly marks: Set<HostMark>;
   readonly notes: { readonly time: Instant; readonly host: Host; readonly note: HostNote }[];
-  /** Every copy that was read; what is sent of one is its place here. */
+  /** Every snapshot of a guest. The hosts send only its index here. */
   readonly copies: Guest[];
   readonly saved: { readonly host: Host; readonly blocks: readonly BlockRuns[] }[];
-  /** One way, for a frame sent now. */
-  delay: (way: Way, from: Host) => Milliseconds;
+  /** The one-way delay of a frame that is sent now. */
+  delay: (link: LinkId, from: Host) => Milliseconds;
   serviceDelay: Milliseconds;
-  /** Of one service, in place of that. */
+  /** Overrides `serviceDelay` for single services. */
   readonly serviceDelays: Map<Service, Milliseconds>;
   /** How long a host's disk takes for a commit. */
   commitTime: (host: Host) => Milliseconds;
-  /** Block of a guest's write after an input, by the write's number. */
+  /** The block that the guest writes to, by the write's number. */
   lbaOf: (number: number) => Lba;
-  /** @returns the frame that travels; null: it is lost */
+  /** Sees each frame between the hosts. Returns the frame to deliver, or null to drop it. */
   onSend: (frame: PeerFrame, from: Host) => PeerFrame | null;
   onSwitchFrame: (frame: ToSwitch, from: Host) => void;
-  /** What a host's wall clock says at 0. Unit: milliseconds since 1970. */
+  /** A host's wall clock at time 0, in milliseconds since 1970. */
   wallAhead: (host: Host) => number;
-  /** What a machine takes for one run. */
+  /** How long a machine takes for one batch. */
   runTime: (host: Host) => Milliseconds;
-  /** A machine's guest traps in this entry. */
+  /** Whether the guest crashes at this log entry. */
   trapsIn: (host: Host, entry: number) => boolean;
-  /** Of a machine's chain after an entry. */
+  /** The execution checksum that a machine reports after a log entry. */
   sumOf: (host: Host, entry: number) => number;
   /** Changes what a machine reports, before its host and the invariants see it. */
-  resultOf: (host: Host, result: MachineResult, bootN: number) => MachineResult;
+  resultOf: (host: Host, result: MachineResult, bootNumber: number) => MachineResult;
   onMachineReady: (host: Host) => void;
-  /** After each thing that happened. */
+  /** Runs after every scheduled action. */
   afterEach: () => void;
 }
 
@@ -152,14 +157,14 @@ export function createWorld(
     policies,
     now: 0,
     due: [],
-    drawn: 0,
+    lastId: 0,
     inputAt: 1,
     hosts: { a: worldHost("a", timing), b: worldHost("b", timing) },
-    ways: { alink0: ends(), alink1: ends(), mgmt: ends() },
+    links: { alink0: ends(), alink1: ends(), mgmt: ends() },
     services: { q1: serviceOf("q1"), q2: serviceOf("q2") },
     servicesUp: new Set(["q1"]),
-    reached: new Set(HOSTS),
-    unheard: new Set(),
+    reachedBySwitch: new Set(HOSTS),
+    unheardBySwitch: new Set(),
     marks: new Set(),
     notes: [],
     copies: [],
@@ -194,7 +199,7 @@ export function blankDisk(): Disk {
     dirty: new Map([[0, new Set()]]),
     blocks: new Map(),
     table: new Map(),
-    rotten: new Set(),
+    corrupt: new Set(),
     isDead: false,
   };
 }
@@ -227,7 +232,7 @@ export function configOf(host: Host, timing: Timing, policies: Policies = POLICI
     host,
     peer: otherOf(host),
     volumes: VOLUMES,
-    paths: WAYS.map((id) => {
+    paths: LINKS.map((id) => {
       const role = id === "mgmt" ? "mgmt" : "alink";
       return { id, role, dials: (role === "alink") === (host === "a") };
     }),
@@ -246,34 +251,34 @@ export function configOf(host: Host, timing: Timing, policies: Policies = POLICI
   };
 }
 
-/** Scattered, since the xor of two ids must not meet that of two others. */
+/** Hashed, because a session id is the XOR of two ids and must be unique too. */
 function idOf(count: number): RandomId {
   return createHash("sha256").update(`${count}`).digest("hex").slice(0, 32);
 }
 
-export function draw(world: World, count: number): RandomId[] {
+export function newIds(world: World, count: number): RandomId[] {
   return Array.from({ length: count }, () => {
-    world.drawn += 1;
-    return idOf(world.drawn);
+    world.lastId += 1;
+    return idOf(world.lastId);
   });
 }
 
-/** Acts of one time happen in the order in which they were asked for. */
-export function at(world: World, time: Instant, act: () => void): void {
-  // Most acts are due soon, and the end of the list holds the rest of the schedule.
+/** Schedules an action. Those with the same time run in the order in which they were scheduled. */
+export function at(world: World, time: Instant, action: () => void): void {
+  // Most actions are due soon, so search from the front.
   const later = world.due.findIndex((other) => other.time > time);
-  world.due.splice(later === -1 ? world.due.length : later, 0, { time, act });
+  world.due.splice(later === -1 ? world.due.length : later, 0, { time, action });
 }
 
-export function after(world: World, span: Milliseconds, act: () => void): void {
-  at(world, world.now + span, act);
+export function after(world: World, span: Milliseconds, action: () => void): void {
+  at(world, world.now + span, action);
 }
 
 export function runTo(world: World, time: Instant): void {
   for (let next = world.due[0]; next !== undefined && next.time <= time; next = world.due[0]) {
     world.due.shift();
     world.now = Math.max(world.now, next.time);
-    next.act();
+    next.action();
     world.afterEach();
   }
   world.now = time;

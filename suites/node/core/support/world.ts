@@ -25,32 +25,32 @@ import {
   type Milliseconds,
 } from "../../../../node/core/units.ts";
 import { sumsOf, writeIn } from "./world-disk.ts";
-import { closeEnd, tell, tellService } from "./world-effects.ts";
+import { closeEnd, deliver, deliverToService } from "./world-effects.ts";
 import { invariantsOf } from "./world-invariants.ts";
 import {
   after,
   at,
   coreOf,
-  draw,
   HOSTS,
   type Host,
+  LINKS,
+  type LinkId,
+  newIds,
   otherOf,
   SERVICES,
   type Service,
-  WAYS,
-  type Way,
   type World,
   type WorldHost,
 } from "./world-state.ts";
 
 /** The period at which the switch sends heartbeats to every host that it reaches. */
-const SWITCH_ASKS: Milliseconds = 50;
+const SWITCH_HEARTBEAT: Milliseconds = 50;
 
 /**
  * Starts a host's process on its disk. It connects to the quorum service and the switch at once,
  * but its links to the peer stay closed.
  */
-export function boot(world: World, name: Host): void {
+export function startHost(world: World, name: Host): void {
   const host = world.hosts[name];
   invariantsOf(world).noticeEdits();
   host.process += 1;
@@ -59,38 +59,43 @@ export function boot(world: World, name: Host): void {
   host.guest = null;
   host.diskFreeAt = world.now;
   const { page, applied, intents, dirty } = structuredClone(host.disk);
-  tell(world, world.hosts[name], {
+  deliver(world, world.hosts[name], {
     kind: "start",
     disk: {
       ...{ page, applied, intents, dirty, sums: new Map([[0, sumsOf(host.disk)]]), torn: [] },
       lostEntries: 0,
-      corrupt: [...host.disk.rotten]
+      corrupt: [...host.disk.corrupt]
         .filter((lba) => intents.get(0)?.has(extentOf(lba)) !== true)
         .map((lba) => ({
           ...{ volume: 0, lba, sum: host.disk.table.get(lba) ?? null },
           data: host.disk.blocks.get(lba) ?? new Uint8Array(BLOCK_SIZE),
         })),
     },
-    ids: draw(world, 64),
+    ids: newIds(world, 64),
   });
   const { process } = host;
-  let askedAt = world.now;
+  let lastHeartbeatAt = world.now;
   const tick = (): void => {
     if (!host.isAlive || host.process !== process) return;
-    tell(world, world.hosts[name], { kind: "tick" });
-    if (world.now >= askedAt + SWITCH_ASKS && world.reached.has(name)) {
-      askedAt = world.now;
-      const isHeard = !world.unheard.has(name);
+    deliver(world, world.hosts[name], { kind: "tick" });
+    if (world.now >= lastHeartbeatAt + SWITCH_HEARTBEAT && world.reachedBySwitch.has(name)) {
+      lastHeartbeatAt = world.now;
+      const isHeard = !world.unheardBySwitch.has(name);
       const beat = { kind: "beat", vm: "vm1", isHeard } as const;
-      tell(world, host, { kind: "switch-frame", switch: "s1", conn: host.switchConn, frame: beat });
+      deliver(world, host, {
+        kind: "switch-frame",
+        switch: "s1",
+        conn: host.switchConn,
+        frame: beat,
+      });
     }
     after(world, world.timing.tick, tick);
   };
   after(world, world.timing.tick, tick);
   for (const service of SERVICES) connectService(world, host, service);
-  world.drawn += 1;
-  host.switchConn = world.drawn;
-  tell(world, world.hosts[name], { kind: "switch-up", switch: "s1", conn: host.switchConn });
+  world.lastId += 1;
+  host.switchConn = world.lastId;
+  deliver(world, world.hosts[name], { kind: "switch-up", switch: "s1", conn: host.switchConn });
 }
 
 /** Kills a host's process. Its peer sees no link close until `close` is called. */
@@ -99,41 +104,42 @@ export function kill(world: World, name: Host): void {
   host.isAlive = false;
   invariantsOf(world).noticeEdits();
   invariantsOf(world).watch.died(name);
-  for (const way of WAYS) world.ways[way][name] = null;
+  for (const link of LINKS) world.links[link][name] = null;
   for (const service of SERVICES) {
     const conn = host.serviceConns[service];
     host.serviceConns[service] = null;
-    if (conn !== null) tellService(world, service, { kind: "closed", conn });
+    if (conn !== null) deliverToService(world, service, { kind: "closed", conn });
   }
 }
 
 /** Kills a host, lets its peer notice, and starts it again. Its links stay closed. */
 export function restart(world: World, name: Host): void {
   kill(world, name);
-  for (const way of WAYS) close(world, way, otherOf(name));
-  boot(world, name);
+  for (const link of LINKS) closeLink(world, link, otherOf(name));
+  startHost(world, name);
 }
 
 /** Opens a new connection on a link, at both ends. */
-export function open(world: World, way: Way): void {
-  world.drawn += 1;
-  const conn = world.drawn;
-  const ends = world.ways[way];
+export function openLink(world: World, link: LinkId): void {
+  world.lastId += 1;
+  const conn = world.lastId;
+  const ends = world.links[link];
   ends.a = conn;
   ends.b = conn;
   ends.busyUntil.a = world.now;
   ends.busyUntil.b = world.now;
-  for (const host of HOSTS) tell(world, world.hosts[host], { kind: "path-up", path: way, conn });
+  for (const host of HOSTS)
+    deliver(world, world.hosts[host], { kind: "path-up", path: link, conn });
 }
 
-export function openAll(world: World): void {
-  for (const way of WAYS) open(world, way);
+export function openLinks(world: World): void {
+  for (const link of LINKS) openLink(world, link);
 }
 
 /** Closes a link at one host, or without `host` at both. */
-export function close(world: World, way: Way, host?: Host): void {
+export function closeLink(world: World, link: LinkId, host?: Host): void {
   for (const end of host === undefined ? HOSTS : [host]) {
-    closeEnd(world, way, world.hosts[end]);
+    closeEnd(world, link, world.hosts[end]);
   }
 }
 
@@ -144,8 +150,8 @@ export function cutService(world: World, service: Service = "q1"): void {
     const conn = host.serviceConns[service];
     host.serviceConns[service] = null;
     if (conn === null) continue;
-    tellService(world, service, { kind: "closed", conn });
-    tell(world, world.hosts[name], { kind: "service-down", service, conn });
+    deliverToService(world, service, { kind: "closed", conn });
+    deliver(world, world.hosts[name], { kind: "service-down", service, conn });
   }
 }
 
@@ -156,15 +162,17 @@ export function healService(world: World, service: Service = "q1"): void {
 
 function connectService(world: World, host: WorldHost, service: Service): void {
   if (!world.servicesUp.has(service) || !host.isAlive) return;
-  world.drawn += 1;
-  const conn = world.drawn;
+  world.lastId += 1;
+  const conn = world.lastId;
   host.serviceConns[service] = conn;
-  tellService(world, service, { kind: "connected", conn, host: host.name, vm: "vm1" });
-  tell(world, host, { kind: "service-up", service, conn });
+  deliverToService(world, service, { kind: "connected", conn, host: host.name, vm: "vm1" });
+  deliver(world, host, { kind: "service-up", service, conn });
 }
 
-/** A client's byte goes to whichever host runs the VM, and is lost if none does. */
-/** @param size the number of client bytes, of which the first is `byte` */
+/**
+ * Sends a client's request to whichever host runs the VM. It is lost if none does.
+ * @param size the number of bytes, of which the first is `byte`
+ */
 export function input(world: World, byte = 0, size = 1): void {
   for (const name of HOSTS) {
     const host = world.hosts[name];
@@ -181,11 +189,11 @@ export function input(world: World, byte = 0, size = 1): void {
         home: 1,
         sessions: [],
       } as const;
-      tell(world, host, { frame: positions, ...from });
+      deliver(world, host, { frame: positions, ...from });
     }
     const bytes = new Uint8Array(size);
     bytes[0] = byte;
-    tell(world, host, clientBytes(host, { vmBoot, position: world.inputAt, bytes }));
+    deliver(world, host, clientBytes(host, { vmBoot, position: world.inputAt, bytes }));
   }
   world.inputAt += size;
 }
@@ -216,7 +224,7 @@ export function inputEvery(world: World, from: Instant, to: Instant, every: Mill
 }
 
 /** A summary of a host's state, for assertions. */
-export function stand(world: World, name: Host): Stand {
+export function statusOf(world: World, name: Host): HostStatus {
   const { core, isAlive, disk } = world.hosts[name];
   const peek = core.peek();
   return {
@@ -225,7 +233,7 @@ export function stand(world: World, name: Host): Stand {
     durableRight: disk.page?.right ?? null,
     gen: disk.page?.gen?.id ?? null,
     running: isAlive && peek.running,
-    intake: isAlive && peek.mayIntake(world.now),
+    acceptsInput: isAlive && peek.mayIntake(world.now),
     session: peek.session !== null,
     derived: peek.derived,
     barred: peek.barred,
@@ -234,13 +242,13 @@ export function stand(world: World, name: Host): Stand {
   };
 }
 
-export interface Stand {
+export interface HostStatus {
   readonly isAlive: boolean;
   readonly right: string;
   readonly durableRight: string | null;
   readonly gen: RandomId | null;
   readonly running: boolean;
-  readonly intake: boolean;
+  readonly acceptsInput: boolean;
   readonly session: boolean;
   readonly derived: string;
   readonly barred: string | null;
@@ -253,36 +261,40 @@ export interface Stand {
 export function blocksOf(world: World, name: Host): Readonly<Record<Lba, string>> {
   return Object.fromEntries(
     [...world.hosts[name].disk.blocks].map(([lba, data]) => {
-      const { bootN, number } = writeIn(data);
-      return [lba, `${bootN}.${number}`];
+      const { bootNumber, number } = writeIn(data);
+      return [lba, `${bootNumber}.${number}`];
     }),
   );
 }
 
 /** Each block's newest completed write, according to the active host: block → `boot.write`. */
-export function completeOf(world: World, name: Host): ReadonlyMap<Lba, readonly [number, number]> {
+export function completedWritesOf(
+  world: World,
+  name: Host,
+): ReadonlyMap<Lba, readonly [number, number]> {
   const { core, guest } = world.hosts[name];
   const { completed } = core.peek();
-  const bootN = guest?.vmBoot.n ?? 0;
+  const bootNumber = guest?.vmBoot.n ?? 0;
   const newest = new Map<Lba, readonly [number, number]>();
   for (const { number, lba } of guest?.writes ?? []) {
-    if (number <= completed) newest.set(lba, [bootN, number]);
+    if (number <= completed) newest.set(lba, [bootNumber, number]);
   }
   return newest;
 }
 
 /** The writes that a disk lacks, and has no newer version of. */
-export function lackedBy(
+export function missingOn(
   world: World,
   name: Host,
-  owed: ReadonlyMap<Lba, readonly [number, number]>,
+  required: ReadonlyMap<Lba, readonly [number, number]>,
 ): readonly string[] {
   const { blocks } = world.hosts[name].disk;
-  return [...owed].flatMap(([lba, [bootN, number]]) => {
+  return [...required].flatMap(([lba, [bootNumber, number]]) => {
     const data = blocks.get(lba);
-    const held = data === undefined ? { bootN: 0, number: 0 } : writeIn(data);
-    const isHeld = held.bootN > bootN || (held.bootN === bootN && held.number >= number);
-    return isHeld ? [] : [`${lba}: ${bootN}.${number}`];
+    const held = data === undefined ? { bootNumber: 0, number: 0 } : writeIn(data);
+    const isHeld =
+      held.bootNumber > bootNumber || (held.bootNumber === bootNumber && held.number >= number);
+    return isHeld ? [] : [`${lba}: ${bootNumber}.${number}`];
   });
 }
 
@@ -290,19 +302,19 @@ export function lackedBy(
  * The writes that a paired active host counts as complete, although the peer's disk has neither
  * them nor a newer version. Empty for a standalone host.
  */
-export function lackedByPeer(world: World): readonly string[] {
+export function missingOnPeer(world: World): readonly string[] {
   return HOSTS.flatMap((name) => {
     const { core, guest, isAlive } = world.hosts[name];
     const { running, right, completed } = core.peek();
     if (!isAlive || !running || guest === null || right === "sole") return [];
     const { blocks } = world.hosts[otherOf(name)].disk;
-    const bootN = guest.vmBoot.n;
+    const bootNumber = guest.vmBoot.n;
     return guest.writes
       .filter(({ number, lba }) => {
         const data = blocks.get(lba);
         const held = data === undefined ? null : writeIn(data);
-        return number <= completed && !(held?.bootN === bootN && held.number >= number);
+        return number <= completed && !(held?.bootNumber === bootNumber && held.number >= number);
       })
-      .map(({ number }) => `${bootN}.${number}`);
+      .map(({ number }) => `${bootNumber}.${number}`);
   });
 }

@@ -9,19 +9,26 @@ import t, { type Test } from "tap";
 import { createQuorumService } from "../../../../node/core/quorum/service.ts";
 import { sessionOf } from "../../../../node/core/switch/home.ts";
 import { stepSwitch } from "../../../../node/core/switch/switch.ts";
-import {
-  ask,
-  CONTINUE,
-  cut,
-  die,
-  FORCE,
-  isDuplex,
-  keep,
-  NO_SERVICE,
-  written,
-} from "../support/courses.ts";
 import { addSwitch } from "../support/real-switch.ts";
-import { boot, cutService, healService, inputEvery, openAll, stand } from "../support/world.ts";
+import {
+  assertDuplex,
+  CONTINUE,
+  crash,
+  cutLinks,
+  FORCE,
+  NO_SERVICE,
+  pairWithWrites,
+  sendCommand,
+  sendResolve,
+} from "../support/schedules.ts";
+import {
+  cutService,
+  healService,
+  inputEvery,
+  openLinks,
+  startHost,
+  statusOf,
+} from "../support/world.ts";
 import { allowViolations } from "../support/world-invariants.ts";
 import { at, blankDisk, createWorld, HOSTS, type Host, runTo } from "../support/world-state.ts";
 
@@ -32,9 +39,9 @@ const CLIENT_7 = sessionOf(1, 7);
  * connected.
  */
 function withClient(t: Test, inputUntil: number) {
-  const world = written(createWorld(undefined, CONTINUE));
+  const world = pairWithWrites(createWorld(undefined, CONTINUE));
   const lan = addSwitch(world, false);
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
   inputEvery(world, 1_500, inputUntil, 50);
   runTo(world, 4_000);
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
@@ -49,18 +56,18 @@ await t.test("the copy that an operator kept is followed, even if the other side
   // reconnect, and the operator keeps `a`. `b` stops its VM, and dies.
   // Bug: the switch follows no number below n+2, and a standalone `a` could not get a higher one.
   // Its clients never reached it again, or with `b` alive only after the whole resync.
-  const world = written();
+  const world = pairWithWrites();
   const lan = addSwitch(world);
   inputEvery(world, 1_000, 20_000, 50);
-  at(world, 10_000, () => cut(world));
-  at(world, 11_000, () => ask(world, "b", FORCE));
-  at(world, 13_000, () => openAll(world));
+  at(world, 10_000, () => cutLinks(world));
+  at(world, 11_000, () => sendCommand(world, "b", FORCE));
+  at(world, 13_000, () => openLinks(world));
   runTo(world, 13_900);
   t.equal(lan.followed(), "b", "the forced copy is followed");
-  at(world, 14_000, () => keep(world, "a", "a"));
-  at(world, 14_010, () => die(world, "b"));
+  at(world, 14_000, () => sendResolve(world, "a", "a"));
+  at(world, 14_010, () => crash(world, "b"));
   runTo(world, 20_000);
-  t.match(stand(world, "a"), { right: "sole", running: true, intake: true });
+  t.match(statusOf(world, "a"), { right: "sole", running: true, acceptsInput: true });
   t.equal(lan.followed(), "a", "and its clients reach it");
   t.end();
 });
@@ -72,26 +79,26 @@ await t.test(
     // follows it. 2. `a` dies before `b`'s blocks are saved. 3. The operator keeps `b` after all.
     // Bug: `b` had not stored the new number from `a`'s hello, because the generation was the same.
     // It stayed below, and no client reached the only serving host.
-    const world = written();
+    const world = pairWithWrites();
     const lan = addSwitch(world);
     inputEvery(world, 1_000, 20_000, 50);
-    at(world, 10_000, () => cut(world));
-    at(world, 11_000, () => ask(world, "b", FORCE));
-    at(world, 13_000, () => openAll(world));
-    at(world, 14_000, () => keep(world, "a", "a"));
+    at(world, 10_000, () => cutLinks(world));
+    at(world, 11_000, () => sendCommand(world, "b", FORCE));
+    at(world, 13_000, () => openLinks(world));
+    at(world, 14_000, () => sendResolve(world, "a", "a"));
     let isLost = false;
     world.onSend = (frame) => {
       if (isLost || frame.body.kind !== "mapped") return frame;
       isLost = true;
-      at(world, world.now, () => die(world, "a"));
+      at(world, world.now, () => crash(world, "a"));
       return null;
     };
     runTo(world, 15_000);
     t.ok(isLost, "a died before b discarded its copy");
     t.equal(lan.followed(), "a", "a was followed");
-    keep(world, "b", "b");
+    sendResolve(world, "b", "b");
     runTo(world, 20_000);
-    t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
+    t.match(statusOf(world, "b"), { right: "sole", running: true, acceptsInput: true });
     t.equal(lan.followed(), "b", "and its clients reach it");
     t.end();
   },
@@ -103,25 +110,25 @@ await t.test("the last copy is followed when an operator keeps it", (t) => {
   // followed n+2.
   // Bug: `--keep a` was refused although the quorum record showed `b` standalone. So was force,
   // because `a` was standalone already.
-  const world = written();
+  const world = pairWithWrites();
   const lan = addSwitch(world);
   inputEvery(world, 1_000, 9_000, 50);
-  at(world, 10_000, () => cut(world));
+  at(world, 10_000, () => cutLinks(world));
   at(world, 11_000, () => {
-    die(world, "a");
+    crash(world, "a");
     lan.lose("a");
   });
-  at(world, 12_000, () => ask(world, "b", FORCE));
+  at(world, 12_000, () => sendCommand(world, "b", FORCE));
   runTo(world, 13_900);
   t.equal(lan.followed(), "b", "the forced copy is followed");
   at(world, 14_000, () => {
-    die(world, "b");
+    crash(world, "b");
     lan.lose("b");
   });
-  at(world, 15_000, () => boot(world, "a"));
-  at(world, 17_000, () => keep(world, "a", "a"));
+  at(world, 15_000, () => startHost(world, "a"));
+  at(world, 17_000, () => sendResolve(world, "a", "a"));
   runTo(world, 20_000);
-  t.match(stand(world, "a"), { right: "sole", running: true, intake: true });
+  t.match(statusOf(world, "a"), { right: "sole", running: true, acceptsInput: true });
   t.equal(lan.followed(), "a", "and its clients reach it");
   t.end();
 });
@@ -131,20 +138,20 @@ for (const isStoreNew of [false, true]) {
   await t.test(`a VM that is protected again on blank disks is followed${also}`, (t) => {
     // Bug: its generations restarted at 1, and the surviving switch followed no number below that
     // of the old disks.
-    const world = written();
+    const world = pairWithWrites();
     // Both disks are replaced.
     allowViolations(world, "no-lost-ack");
     const lan = addSwitch(world);
     for (let time = 1_000; time < 9_000; time += 2_000) {
-      at(world, time, () => cut(world));
-      at(world, time + 1_000, () => openAll(world));
+      at(world, time, () => cutLinks(world));
+      at(world, time + 1_000, () => openLinks(world));
     }
     runTo(world, 15_000);
-    isDuplex(t, world, "a");
+    assertDuplex(t, world, "a");
     const before = lan.state.vms.get("vm1")?.followed?.announcement;
     t.equal((before?.gen.n ?? 0) > 5, true, "many generations later");
     for (const name of HOSTS) {
-      die(world, name);
+      crash(world, name);
       world.hosts[name].disk = blankDisk();
     }
     runTo(world, 15_100);
@@ -154,10 +161,10 @@ for (const isStoreNew of [false, true]) {
       world.services.q1 = createQuorumService({ ...store, confirmAfterRestart: false });
       healService(world);
     }
-    for (const name of HOSTS) boot(world, name);
-    openAll(world);
+    for (const name of HOSTS) startHost(world, name);
+    openLinks(world);
     runTo(world, 30_000);
-    isDuplex(t, world, "a");
+    assertDuplex(t, world, "a");
     const { announcement } = lan.state.vms.get("vm1")?.followed ?? {};
     t.equal(announcement?.vmBoot.id, world.hosts.a.core.peek().vmBoot?.id, "the VM is followed");
     t.end();
@@ -169,23 +176,23 @@ await t.test(
   (t) => {
     // As above, but with no service configured, so the pair stays pre-elected.
     // Bug: only an `open` host rearmed until its number was high enough.
-    const world = written(createWorld(undefined, NO_SERVICE));
+    const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
     // Both disks are replaced.
     allowViolations(world, "no-lost-ack");
     const lan = addSwitch(world);
-    at(world, 2_000, () => cut(world));
-    at(world, 3_000, () => openAll(world));
+    at(world, 2_000, () => cutLinks(world));
+    at(world, 3_000, () => openLinks(world));
     runTo(world, 8_000);
-    t.match(stand(world, "a"), { right: "elected", running: true, intake: true });
+    t.match(statusOf(world, "a"), { right: "elected", running: true, acceptsInput: true });
     for (const name of HOSTS) {
-      die(world, name);
+      crash(world, name);
       world.hosts[name].disk = blankDisk();
     }
     runTo(world, 8_100);
-    for (const name of HOSTS) boot(world, name);
-    openAll(world);
+    for (const name of HOSTS) startHost(world, name);
+    openLinks(world);
     runTo(world, 25_000);
-    t.match(stand(world, "a"), { running: true, intake: true });
+    t.match(statusOf(world, "a"), { running: true, acceptsInput: true });
     const { announcement } = lan.state.vms.get("vm1")?.followed ?? {};
     t.equal(announcement?.vmBoot.id, world.hosts.a.core.peek().vmBoot?.id, "the VM is followed");
     t.end();
@@ -200,15 +207,15 @@ await t.test("the side that an operator keeps inherits no session from the other
   // Bug: the switch no longer recognized it as the other side, and moved client 7 there without a
   // reset. That machine lacked 7's bytes since step 1, so the client waited for ever.
   const { world, lan } = withClient(t, 9_000);
-  at(world, 5_000, () => cut(world));
-  at(world, 6_000, () => openAll(world));
-  at(world, 7_000, () => cut(world));
+  at(world, 5_000, () => cutLinks(world));
+  at(world, 6_000, () => openLinks(world));
+  at(world, 7_000, () => cutLinks(world));
   runTo(world, 7_500);
   for (const host of HOSTS)
-    t.match(stand(world, host), { right: "sole", running: true, derived: "split-brain" });
+    t.match(statusOf(world, host), { right: "sole", running: true, derived: "split-brain" });
   t.same(lan.resets, [], "client 7 is served by the side that is followed");
   const other: Host = lan.followed() === "a" ? "b" : "a";
-  keep(world, other, other);
+  sendResolve(world, other, other);
   runTo(world, 8_000);
   t.ok(
     lan.followed() !== other || lan.resets.includes(CLIENT_7),
@@ -227,18 +234,18 @@ await t.test(
     // Bug: the announcement named no other side, so client 7 was moved to a machine that lacked its
     // bytes, and waited for ever.
     const { world, lan } = withClient(t, 6_000);
-    at(world, 5_000, () => cut(world));
+    at(world, 5_000, () => cutLinks(world));
     runTo(world, 7_000);
     const followed = lan.followed();
     const other: Host = followed === "a" ? "b" : "a";
     lan.lose(other);
     lan.lose(followed === "a" ? "a" : "b");
     t.ok(lan.state.sessions.has(CLIENT_7), "client 7 waits");
-    openAll(world);
+    openLinks(world);
     runTo(world, 8_000);
-    keep(world, other, other);
+    sendResolve(world, other, other);
     runTo(world, 14_000);
-    isDuplex(t, world, other);
+    assertDuplex(t, world, other);
     t.same(lan.resets, [], "the switch does not know yet");
     lan.dial(other);
     runTo(world, 14_100);
@@ -254,24 +261,24 @@ await t.test("a stale snapshot is all that is left, and is forced", (t) => {
   // forced.
   // Bug: nothing recorded the newer generations, so its number was below theirs and no client
   // reached it. As it was standalone, a second force was refused, and so was `--keep b`.
-  const world = written(createWorld(undefined, NO_SERVICE));
+  const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
   const lan = addSwitch(world);
   runTo(world, 1_500);
   const image = structuredClone(world.hosts.b.disk);
   for (let time = 2_000; time < 9_000; time += 2_000) {
-    at(world, time, () => cut(world));
-    at(world, time + 500, () => openAll(world));
+    at(world, time, () => cutLinks(world));
+    at(world, time + 500, () => openLinks(world));
   }
   runTo(world, 12_000);
   for (const name of HOSTS) {
-    die(world, name);
+    crash(world, name);
     lan.lose(name);
   }
   world.hosts.b.disk = image;
-  boot(world, "b");
-  at(world, 13_000, () => ask(world, "b", FORCE));
+  startHost(world, "b");
+  at(world, 13_000, () => sendCommand(world, "b", FORCE));
   runTo(world, 15_000);
-  t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
+  t.match(statusOf(world, "b"), { right: "sole", running: true, acceptsInput: true });
   t.equal(lan.followed(), "b", "its clients reach it");
   t.end();
 });

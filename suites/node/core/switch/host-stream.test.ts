@@ -9,8 +9,8 @@ import type { Entry } from "../../../../node/core/machine/entry.ts";
 import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";
 import { homeOf, sessionOf } from "../../../../node/core/switch/home.ts";
-import { boot, openAll } from "../support/world.ts";
-import { tell } from "../support/world-effects.ts";
+import { openLinks, startHost } from "../support/world.ts";
+import { deliver } from "../support/world-effects.ts";
 import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 const SWITCHES = { s1: 901, s2: 902 } as const;
@@ -33,14 +33,14 @@ type PartialFrame = FromSwitch extends infer Frame
 /** Host a runs the VM and both switches are connected. */
 function activeHost(): Lan {
   const world = createWorld();
-  for (const host of HOSTS) boot(world, host);
-  at(world, 5, () => openAll(world));
+  for (const host of HOSTS) startHost(world, host);
+  at(world, 5, () => openLinks(world));
   runTo(world, 400);
   const host = world.hosts.a;
   const lines: string[] = [];
   host.core = withRecording(host.core, lines);
   const up = (id: Switch): void => {
-    tell(world, host, { kind: "switch-up", switch: id, conn: SWITCHES[id] });
+    deliver(world, host, { kind: "switch-up", switch: id, conn: SWITCHES[id] });
   };
   for (const id of ["s1", "s2"] as const) up(id);
   const { vmBoot } = host.core.peek();
@@ -54,11 +54,11 @@ function activeHost(): Lan {
     vmBoot,
     deliver(from, partial) {
       const frame = { vm: "vm1", vmBoot, ...partial } as FromSwitch;
-      tell(world, host, { kind: "switch-frame", switch: from, conn: SWITCHES[from], frame });
+      deliver(world, host, { kind: "switch-frame", switch: from, conn: SWITCHES[from], frame });
       return settle();
     },
     reconnect(to) {
-      tell(world, host, { kind: "switch-down", switch: to, conn: SWITCHES[to] });
+      deliver(world, host, { kind: "switch-down", switch: to, conn: SWITCHES[to] });
       up(to);
       return settle();
     },

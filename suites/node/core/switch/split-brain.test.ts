@@ -4,10 +4,10 @@
  * real switch (support/lan-bed.ts). Times are virtual milliseconds.
  */
 import t from "tap";
-import { ask, CONTINUE, cut, locked } from "../support/courses.ts";
 import { SEVEN, SIX, served } from "../support/lan-bed.ts";
+import { CONTINUE, cutLinks, pairInLockstep, sendCommand } from "../support/schedules.ts";
 import { play } from "../support/switch-script.ts";
-import { input, stand } from "../support/world.ts";
+import { input, statusOf } from "../support/world.ts";
 import { createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 await t.test("acknowledgements from the other side of a split brain free nothing", (t) => {
@@ -36,12 +36,12 @@ await t.test("a request is executed although the other side has acknowledged it"
   // while client 7's request is queued for its machine.
   // Bug: the switch had freed the request, so it was never resent and client 7 waited for ever.
   const { world, lan } = served(HOSTS, createWorld(undefined, CONTINUE));
-  ask(world, "a", { op: "level", level: 3 });
+  sendCommand(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true);
   for (const session of [SIX, SEVEN]) lan.happen({ kind: "client-accepted", vm: "vm1", session });
   runTo(world, 2_100);
-  cut(world);
+  cutLinks(world);
   world.commitTime = (host) => (host === "a" ? 15 : 0.5);
   world.runTime = (host) => (host === "b" ? 60 : 0.1);
   runTo(world, 2_101);
@@ -84,16 +84,16 @@ await t.test("late output from the discarded copy reaches no client", (t) => {
 await t.test("a host that goes standalone announces that before any other frame", (t) => {
   // Otherwise a switch that learns of the other side in between could move a client that already
   // has a reply from this one.
-  const world = locked();
+  const world = pairInLockstep();
   runTo(world, 2_000);
   const sent: string[] = [];
   world.onSwitchFrame = ({ kind }, from) => {
     if (from === "a" && kind !== "beat-ok") sent.push(kind);
   };
-  cut(world);
+  cutLinks(world);
   input(world);
   runTo(world, 3_000);
-  t.match(stand(world, "a"), { right: "sole", intake: true });
+  t.match(statusOf(world, "a"), { right: "sole", acceptsInput: true });
   t.equal(sent[0], "announce");
   t.ok(sent.includes("data"), "the reply was held");
   t.end();

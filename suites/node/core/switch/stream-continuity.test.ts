@@ -16,8 +16,8 @@ import { stepSwitch } from "../../../../node/core/switch/switch.ts";
 import { createNic } from "../../../../node/machine/nic.ts";
 import { createOutbox } from "../../../../node/machine/outbox.ts";
 import { play, playTwo } from "../support/switch-script.ts";
-import { boot, openAll } from "../support/world.ts";
-import { tell } from "../support/world-effects.ts";
+import { openLinks, startHost } from "../support/world.ts";
+import { deliver } from "../support/world-effects.ts";
 import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 const CLIENT_7 = sessionOf(1, 7);
@@ -44,8 +44,8 @@ interface Sites {
 
 function sites(): Sites {
   const world = createWorld();
-  for (const name of HOSTS) boot(world, name);
-  at(world, 5, () => openAll(world));
+  for (const name of HOSTS) startHost(world, name);
+  at(world, 5, () => openLinks(world));
   runTo(world, 400);
   const host = world.hosts.a;
   const switches = new Map<SwitchName, SwitchState>();
@@ -54,7 +54,8 @@ function sites(): Sites {
   let conn = 900;
   let isUp = false;
   const toHost = (to: number, frame: FromSwitch): void => {
-    if (isUp && to === conn) tell(world, host, { kind: "switch-frame", switch: "s2", conn, frame });
+    if (isUp && to === conn)
+      deliver(world, host, { kind: "switch-frame", switch: "s2", conn, frame });
   };
   const toSwitch = (frame: ToSwitch): void => {
     if (isUp) step("s2", { kind: "host-frame", conn, frame });
@@ -86,7 +87,7 @@ function sites(): Sites {
     },
     breakLink() {
       isUp = false;
-      tell(world, host, { kind: "switch-down", switch: "s2", conn });
+      deliver(world, host, { kind: "switch-down", switch: "s2", conn });
     },
     dial() {
       const older = conn;
@@ -94,7 +95,7 @@ function sites(): Sites {
       isUp = true;
       step("s2", { kind: "host-down", conn: older });
       step("s2", { kind: "host-up", conn, host: "a" });
-      tell(world, host, { kind: "switch-up", switch: "s2", conn });
+      deliver(world, host, { kind: "switch-up", switch: "s2", conn });
     },
     settle: () => runTo(world, world.now + 100),
   };

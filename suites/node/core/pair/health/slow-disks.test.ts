@@ -1,8 +1,8 @@
 /** P35: a slow disk is given up only for a faster one. Host a is active. */
 import t from "tap";
 import { DEFAULT_POLICY } from "../../../../../node/core/pair/contract/policy.ts";
-import { die, written } from "../../support/courses.ts";
-import { inputEvery, stand } from "../../support/world.ts";
+import { crash, pairWithWrites } from "../../support/schedules.ts";
+import { inputEvery, statusOf } from "../../support/world.ts";
 import { at, createWorld, type Host, runTo, type World } from "../../support/world-state.ts";
 import { run } from "./run.ts";
 
@@ -14,7 +14,7 @@ const always = (ms: number) => () => ms;
 
 function slowed(disks: Disks, forMs: number): World {
   const policies = { release: "received", mismatch: "keep-active" } as const;
-  const world = written(createWorld(undefined, { ...policies, policy: DEFAULT_POLICY }));
+  const world = pairWithWrites(createWorld(undefined, { ...policies, policy: DEFAULT_POLICY }));
   at(world, FROM, () => {
     world.commitTime = (host) => disks[host](world.now - FROM);
   });
@@ -32,9 +32,9 @@ function firstToDrop(disks: Disks, forMs = 4_000): Host | undefined {
 
 await t.test("the standby takes over after both disks were equally slow", async (t) => {
   const world = slowed({ a: always(150), b: always(150) }, 2_000);
-  die(world, "a");
+  crash(world, "a");
   runTo(world, 8_000);
-  t.match(stand(world, "b"), { running: true, intake: true });
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
 });
 
 await t.test("both disks stay in service while neither is much faster", async (t) => {

@@ -1,10 +1,15 @@
+/**
+ * A host batches client requests that arrive together. The driver marks each event but the last
+ * with `isMoreDue`.
+ */
+
 import t from "tap";
-import { written } from "../../support/courses.ts";
+import { pairWithWrites } from "../../support/schedules.ts";
 import { clientBytes, input } from "../../support/world.ts";
 import { runTo } from "../../support/world-state.ts";
 
 await t.test("a burst of requests runs as one batch at its last event, of any kind", (t) => {
-  const world = written();
+  const world = pairWithWrites();
   runTo(world, 2_000);
   input(world);
   runTo(world, 2_100);

@@ -4,16 +4,17 @@
  * switch and virtual NICs (support/lan-bed.ts); times are virtual milliseconds.
  */
 import t from "tap";
-import { ask, die } from "../../support/courses.ts";
 import { comeAndGo, FIRST_ROUTE, SEVEN, SIX, served, TOO_MUCH } from "../../support/lan-bed.ts";
-import { stand } from "../../support/world.ts";
-import { tell } from "../../support/world-effects.ts";
+import { crash, sendCommand } from "../../support/schedules.ts";
+import { statusOf } from "../../support/world.ts";
+import { deliver } from "../../support/world-effects.ts";
 import { HOSTS, runTo } from "../../support/world-state.ts";
 
 await t.test("clients are served by a switch whose wall clock was set back", (t) => {
-  // 1. The switch starts with a wall clock that is ahead. 2. The clock is corrected. 3. The switch
-  // restarts, so its route numbers are lower than those that the host has seen.
-  // Bug: the host discarded all its frames as late, for ever.
+  // 1. The switch starts with a wall clock that is ahead.
+  // 2. The clock is corrected.
+  // 3. The switch restarts, so its route numbers are lower than those that the host has seen.
+  // Regression: the host discarded all its frames as late, for ever.
   const { world, lan } = served();
   lan.breakLink("a");
   lan.restart(FIRST_ROUTE / 2);
@@ -29,7 +30,7 @@ await t.test("clients are served by a switch whose wall clock was set back", (t)
 await t.test("a host keeps no state for a client that its machine has reset", (t) => {
   // The client reads no replies, and is reset at 64 MiB. Its switch forgets it at once, and sends
   // no more receipts.
-  // Bug: both hosts kept the 64 MiB until 1,024 other sessions had ended.
+  // Regression: both hosts kept the 64 MiB until 1,024 other sessions had ended.
   const { world, lan } = served();
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
   lan.say(SEVEN, TOO_MUCH);
@@ -39,9 +40,9 @@ await t.test("a host keeps no state for a client that its machine has reset", (t
   if (vmBoot === null) throw new Error("host a runs the VM");
   // The host would retransmit whatever it still buffers to a switch that lacks it.
   lan.said.length = 0;
-  const lacking = { session: SEVEN, delivered: 1, freed: 8, received: 8 };
+  const missingWrites = { session: SEVEN, delivered: 1, freed: 8, received: 8 };
   const route = 2 * FIRST_ROUTE;
-  const asked = { vm: "vm1", vmBoot, term: 1, home: 1, route, sessions: [lacking] };
+  const asked = { vm: "vm1", vmBoot, term: 1, home: 1, route, sessions: [missingWrites] };
   lan.tellHost("a", { kind: "positions", ...asked });
   runTo(world, 510);
   const kept = lan.said.flatMap((it) => (it.kind === "data" ? [it.bytes.length] : []));
@@ -73,11 +74,13 @@ function retransmittedBehind(bytes: Uint8Array): ReturnType<typeof served> {
 
 await t.test("a request executes once although its link breaks twice", (t) => {
   // 1. The VM executes client 7's request. The reply and the acknowledgement are lost with the
-  // link. 2. The switch retransmits, with client 7 behind 320 KiB of client 6, which take two
-  // batches. 3. Client 7 gets its reply. The second batch starts with that receipt, and the machine
-  // forgets 7. 4. The link breaks again. The switch no longer lists 7, so the host forgets what it
-  // received from it.
-  // Bug: the retransmission of step 2 was still queued, and the machine opened 7 again.
+  //    link.
+  // 2. The switch retransmits, with client 7 behind 320 KiB of client 6, which take two batches.
+  // 3. Client 7 gets its reply. The second batch starts with that receipt, and the machine forgets
+  //    7.
+  // 4. The link breaks again. The switch no longer lists 7, so the host forgets what it received
+  //    from it.
+  // Regression: the retransmission of step 2 was still queued, and the machine opened 7 again.
   const { world, lan } = retransmittedBehind(new Uint8Array(340_000).fill(0x78));
   runTo(world, 412);
   lan.breakLink("a");
@@ -91,13 +94,13 @@ await t.test("a request executes once although its link breaks twice", (t) => {
 });
 
 await t.test("a request executes once although its client closed right after it", (t) => {
-  // 1. Client 7 sends a request and closes. The VM executes it. 2. The reply and the
-  // acknowledgement are lost with the link, which is redialled, or with the active host, whose peer
-  // takes over from memory. 3. The switch retransmits the open, request and close. They queue
-  // behind a batch of 5 ms. 4. Client 7 reads the reply meanwhile, so the next batch starts with
-  // that receipt.
-  // Bug: the machine forgot the session, reopened it and executed the request again, after a newer
-  // one.
+  // 1. Client 7 sends a request and closes. The VM executes it.
+  // 2. The reply and the acknowledgement are lost with the link, which is redialled, or with the
+  //    active host, whose peer takes over from memory.
+  // 3. The switch retransmits the open, request and close. They queue behind a batch of 5 ms.
+  // 4. Client 7 reads the reply meanwhile, so the next batch starts with that receipt.
+  // Regression: the machine forgot the session, reopened it and executed the request again, after a
+  // newer one.
   const { world, lan } = retransmittedBehind(Buffer.from("SET k 2"));
   runTo(world, 450);
   t.same(lan.done.a, ["SET k 1", "SET k 2"]);
@@ -105,11 +108,11 @@ await t.test("a request executes once although its client closed right after it"
 });
 
 await t.test("a request executes once although its client was reset and the VM moved", (t) => {
-  // 1. The VM executes client 7's request, and resets the client. 2. `a` loses its link to the
-  // switch, with the reply and the reset. 3. A copy of the machine continues on `b`. It has
-  // forgotten 7, but the switch has not.
-  // Bug: the machine executed the request again. If earlier bytes of 7 had been acknowledged, it
-  // ignored the request instead, and the client waited for ever.
+  // 1. The VM executes client 7's request, and resets the client.
+  // 2. `a` loses its link to the switch, with the reply and the reset.
+  // 3. A copy of the machine continues on `b`. It has forgotten 7, but the switch has not.
+  // Regression: the machine executed the request again. If earlier bytes of 7 had been
+  // acknowledged, it ignored the request instead, and the client waited for ever.
   for (const isKnown of [false, true]) {
     const { world, lan } = served(HOSTS);
     lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
@@ -117,9 +120,9 @@ await t.test("a request executes once although its client was reset and the VM m
     lan.say(SEVEN, TOO_MUCH);
     runTo(world, world.now + 0.35);
     lan.breakLink("a");
-    world.reached.delete("a");
+    world.reachedBySwitch.delete("a");
     runTo(world, 2_000);
-    t.match(stand(world, "b"), { running: true, intake: true });
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
     t.same([...lan.done.a, ...lan.done.b], [TOO_MUCH], "executed once");
     t.same(lan.reset, [SEVEN], "and the client is reset");
   }
@@ -128,12 +131,13 @@ await t.test("a request executes once although its client was reset and the VM m
 
 for (const how of ["ends", "is gone"]) {
   await t.test(`a client that ${how} as the VM moves leaves nothing in the machine`, (t) => {
-    // 1. The standby in lockstep is 30 ms behind. 2. Client 7 sends a request and closes, and the
-    // switch forgets it. 3. The VM moves. 4. The switch lists its clients. `b` reaches client 7 in
-    // the log only afterwards.
-    // Bug: its machine kept 7 until the next such list.
+    // 1. The standby in lockstep is 30 ms behind.
+    // 2. Client 7 sends a request and closes, and the switch forgets it.
+    // 3. The VM moves.
+    // 4. The switch lists its clients. `b` reaches client 7 in the log only afterwards.
+    // Regression: its machine kept 7 until the next such list.
     const { world, lan } = served(HOSTS);
-    ask(world, "a", { op: "level", level: 3 });
+    sendCommand(world, "a", { op: "level", level: 3 });
     runTo(world, 1_900);
     t.equal(world.hosts.a.core.peek().lockstep?.isOn, true);
     world.runTime = (host) => (host === "b" ? 30 : 0.1);
@@ -144,10 +148,10 @@ for (const how of ["ends", "is gone"]) {
     if (how === "ends") lan.happen({ kind: "client-fin", session: SEVEN });
     runTo(world, 1_904);
     if (how === "is gone") lan.happen({ kind: "client-gone", session: SEVEN });
-    ask(world, "a", { op: "migrate" });
+    sendCommand(world, "a", { op: "migrate" });
     runTo(world, 4_000);
     world.runTime = () => 0.1;
-    t.match(stand(world, "b"), { running: true, intake: true });
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
     lan.say(SIX, "GET k");
     runTo(world, 6_000);
     t.same(lan.sessionsOn("b"), [SIX]);
@@ -157,15 +161,15 @@ for (const how of ["ends", "is gone"]) {
 
 await t.test("after a handover the switch follows the new host's first announcement", (t) => {
   // `a` never withdraws its announcement.
-  // Bug: both hosts announced the same term, so the switch stayed with `a`, and the pair needed a
-  // new generation before `b` was followed.
+  // Regression: both hosts announced the same term, so the switch stayed with `a`, and the pair
+  // needed a new generation before `b` was followed.
   const { world, lan } = served(HOSTS);
-  ask(world, "a", { op: "level", level: 3 });
+  sendCommand(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-  ask(world, "a", { op: "migrate" });
+  sendCommand(world, "a", { op: "migrate" });
   runTo(world, 2_050);
-  t.match(stand(world, "b"), { running: true, intake: true });
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
   lan.say(SEVEN, "SET k 1");
   runTo(world, 2_060);
   t.same(lan.done.b.at(-1), "SET k 1");
@@ -180,15 +184,15 @@ await t.test("after a handover the switch follows the new host's first announcem
 
 await t.test("a switch that reaches only the VM's former host refuses its clients", (t) => {
   // `a` hands the VM over.
-  // Bug: it never withdrew its announcement, so the switch accepted clients that no host served
-  // while the new host was unreachable.
+  // Regression: it never withdrew its announcement, so the switch accepted clients that no host
+  // served while the new host was unreachable.
   const { world, lan } = served(["a"]);
-  ask(world, "a", { op: "level", level: 3 });
+  sendCommand(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
-  ask(world, "a", { op: "migrate" });
+  sendCommand(world, "a", { op: "migrate" });
   runTo(world, 4_000);
-  t.match(stand(world, "b"), { running: true, intake: true });
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
   t.same(lan.reset, [SEVEN]);
   lan.say(SIX, "SET k 1");
@@ -204,9 +208,9 @@ await t.test("a switch that reaches only the VM's former host refuses its client
 
 await t.test("a request executes once although a thousand clients came and went", (t) => {
   // 1. The VM executes client 7's request and resets it. Both are lost with the link to its switch.
-  // 2. Clients of the other site connect and close. 3. The link returns, and the switch retransmits
-  // all of 7.
-  // Bug: the host had evicted 7 after 1,024 other sessions.
+  // 2. Clients of the other site connect and close.
+  // 3. The link returns, and the switch retransmits all of 7.
+  // Regression: the host had evicted 7 after 1,024 other sessions.
   const { world, lan } = served();
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
   lan.say(SEVEN, TOO_MUCH);
@@ -225,29 +229,29 @@ for (const isReceiptLost of [false, true]) {
   await t.test(
     `frames sent before the VM left a host are stale when it returns${isReceiptLost ? ", and a receipt is lost" : ""}`,
     (t) => {
-      // 1. `a` redials its switch, whose session list is delayed on that link. 2. The VM moves to
-      // `b`. Client 7 connects and is served there. 3. `b` dies and `a` takes over from memory. The
-      // old list arrives, without 7.
-      // Bug: the VM reset that client, or forgot it and executed its request again.
+      // 1. `a` redials its switch, whose session list is delayed on that link.
+      // 2. The VM moves to `b`. Client 7 connects and is served there.
+      // 3. `b` dies and `a` takes over from memory. The old list arrives, without 7.
+      // Regression: the VM reset that client, or forgot it and executed its request again.
       const { world, lan } = served(HOSTS);
-      ask(world, "a", { op: "level", level: 3 });
+      sendCommand(world, "a", { op: "level", level: 3 });
       runTo(world, 2_000);
       const release = lan.jam("a");
       lan.dial("a");
       runTo(world, 2_015);
-      ask(world, "a", { op: "migrate" });
+      sendCommand(world, "a", { op: "migrate" });
       runTo(world, 2_030);
-      t.match(stand(world, "b"), { running: true, intake: true });
+      t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
       lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
       if (isReceiptLost) lan.brokenFrom = ({ kind }) => kind === "rack";
       lan.say(SEVEN, "INCR k");
       runTo(world, 2_040);
       lan.breakLink("b");
-      die(world, "b");
+      crash(world, "b");
       for (const path of ["alink0", "alink1"] as const)
-        tell(world, world.hosts.a, { kind: "path-refused", path });
+        deliver(world, world.hosts.a, { kind: "path-refused", path });
       runTo(world, 2_100);
-      t.match(stand(world, "a"), { running: true, intake: true });
+      t.match(statusOf(world, "a"), { running: true, acceptsInput: true });
       release();
       runTo(world, 2_300);
       t.same(lan.reset, []);
@@ -259,10 +263,13 @@ for (const isReceiptLost of [false, true]) {
 
 await t.test("a late receipt over the trunk does not undo a newer one", (t) => {
   // 1. The direct link from client 7's switch to `a` is down, so 7's receipt goes over the slow
-  // trunk. 2. The link returns. 3. 7 reads its last reply and the close. Its switch sends that
-  // receipt over the link, and forgets it. 4. The receipt of step 1 arrives within the same 50 ms
-  // batch.
-  // Bug: the machine got only the older receipt, and kept 7 and its reply for ever, on both hosts.
+  //    trunk.
+  // 2. The link returns.
+  // 3. 7 reads its last reply and the close. Its switch sends that receipt over the link, and
+  //    forgets it.
+  // 4. The receipt of step 1 arrives within the same 50 ms batch.
+  // Regression: the machine got only the older receipt, and kept 7 and its reply for ever, on both
+  // hosts.
   const { world, lan } = served();
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
   lan.say(SEVEN, "GET k");
@@ -281,17 +288,17 @@ for (const level of [2, 3] as const) {
   await t.test(
     `Level ${level}: the VM leaves a host that receives from switches but cannot send`,
     (t) => {
-      // 1. `a`'s LAN links carry only inbound traffic. 2. No switch receives from `a`, and new
-      // clients are refused.
-      // Bug: `a` took the switches' heartbeats as proof that clients could reach it. The VM stayed
-      // there, although the peer was reachable.
+      // 1. `a`'s LAN links carry only inbound traffic.
+      // 2. No switch receives from `a`, and new clients are refused.
+      // Regression: `a` took the switches' heartbeats as proof that clients could reach it. The VM
+      // stayed there, although the peer was reachable.
       const { world } = served();
-      ask(world, "a", { op: "level", level });
+      sendCommand(world, "a", { op: "level", level });
       runTo(world, 2_000);
-      world.unheard.add("a");
+      world.unheardBySwitch.add("a");
       runTo(world, 5_000);
-      t.match(stand(world, "b"), { running: true, intake: true });
-      t.match(stand(world, "a"), { running: false });
+      t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
+      t.match(statusOf(world, "a"), { running: false });
       t.end();
     },
   );

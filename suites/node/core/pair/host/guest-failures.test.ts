@@ -5,32 +5,49 @@
  */
 import t from "tap";
 import { createQuorumService } from "../../../../../node/core/quorum/service.ts";
-import { ask, codesOf, cut, die, isDuplex, locked, written } from "../../support/courses.ts";
-import { close, cutService, healService, inputEvery, open, stand } from "../../support/world.ts";
+import {
+  alertCodesOf,
+  assertDuplex,
+  crash,
+  cutLinks,
+  pairInLockstep,
+  pairWithWrites,
+  sendCommand,
+} from "../../support/schedules.ts";
+import {
+  closeLink,
+  cutService,
+  healService,
+  inputEvery,
+  openLink,
+  statusOf,
+} from "../../support/world.ts";
 import { at, createWorld, runTo, type World } from "../../support/world-state.ts";
 
 await t.test("a restored quorum store does not repeat a grant that both hosts know of", (t) => {
-  // 1. The quorum service's store is backed up. 2. The hosts are partitioned. `a` is granted, and
-  // the refusal to `b` names that grant. 3. The backup is restored. 4. `b` claims.
-  // Bug: `b` was granted the same generation, and both hosts served. Each had recorded only the
-  // counter of its registration, which the backup also had.
-  const world = written();
-  at(world, 1_000, () => cut(world));
+  // 1. The quorum service's store is backed up.
+  // 2. The hosts are partitioned. `a` is granted, and the refusal to `b` names that grant.
+  // 3. The backup is restored.
+  // 4. `b` claims.
+  // Regression: `b` was granted the same generation, and both hosts served. Each had recorded only
+  // the counter of its registration, which the backup also had.
+  const world = pairWithWrites();
+  at(world, 1_000, () => cutLinks(world));
   runTo(world, 2_000);
-  t.match(stand(world, "a"), { right: "sole", intake: true });
+  t.match(statusOf(world, "a"), { right: "sole", acceptsInput: true });
   const { gen, arbiter } = world.hosts.b.disk.page ?? {};
   if (gen === undefined || arbiter === undefined || arbiter === null) throw new Error("not armed");
   const { instance } = arbiter;
-  const image = { cluster: "c", vm: "vm1", gen, holder: null, from: null, counter: 1, instance };
+  const snapshot = { cluster: "c", vm: "vm1", gen, holder: null, from: null, counter: 1, instance };
   cutService(world);
   world.services.q1 = createQuorumService({
-    ...{ cluster: "c", service: "q1", instance, records: [image], confirmAfterRestart: false },
+    ...{ cluster: "c", service: "q1", instance, records: [snapshot], confirmAfterRestart: false },
   });
   at(world, 2_100, () => healService(world));
   runTo(world, 5_000);
-  t.match(stand(world, "a"), { right: "sole", intake: true }, "a serves");
-  t.match(stand(world, "b"), { right: "open", running: false }, "and b does not");
-  t.equal(codesOf(world, 2_000).includes("quorum-behind"), true, "an alert was raised");
+  t.match(statusOf(world, "a"), { right: "sole", acceptsInput: true }, "a serves");
+  t.match(statusOf(world, "b"), { right: "open", running: false }, "and b does not");
+  t.equal(alertCodesOf(world, 2_000).includes("quorum-behind"), true, "an alert was raised");
   t.end();
 });
 
@@ -45,51 +62,51 @@ function trapOnce(world: World): void {
 }
 
 await t.test("a guest that traps where no peer can take over boots again", (t) => {
-  // Bug: the host withdrew until a restart, so that its peer could take over. But the host was
-  // standalone, or elected with a peer that had ceded.
+  // Regression: the host withdrew until a restart, so that its peer could take over. But the host
+  // was standalone, or elected with a peer that had ceded.
   for (const alone of ["the peer is dead", "no service is seen"] as const) {
-    const world = written();
+    const world = pairWithWrites();
     inputEvery(world, 1_000, 9_000, 50);
-    at(world, 2_000, () => (alone === "the peer is dead" ? die(world, "b") : cutService(world)));
+    at(world, 2_000, () => (alone === "the peer is dead" ? crash(world, "b") : cutService(world)));
     at(world, 5_000, () => trapOnce(world));
     runTo(world, 5_100);
-    t.match(stand(world, "a"), { running: false }, alone);
+    t.match(statusOf(world, "a"), { running: false }, alone);
     runTo(world, 9_000);
     // If the peer is up, it gets the turn to boot.
     const next = alone === "the peer is dead" ? "a" : "b";
-    t.match(stand(world, next), { running: true, intake: true }, alone);
+    t.match(statusOf(world, next), { running: true, acceptsInput: true }, alone);
   }
   t.end();
 });
 
 await t.test("a host whose guest trapped becomes the standby of its peer", (t) => {
-  const world = written();
+  const world = pairWithWrites();
   inputEvery(world, 1_000, 3_000, 50);
   at(world, 2_000, () => trapOnce(world));
   runTo(world, 9_000);
-  isDuplex(t, world, "b");
+  assertDuplex(t, world, "b");
   t.end();
 });
 
 await t.test("a guest that traps at every boot is retried with back-off, then left down", (t) => {
-  const world = written();
-  at(world, 2_000, () => die(world, "b"));
+  const world = pairWithWrites();
+  at(world, 2_000, () => crash(world, "b"));
   at(world, 3_000, () => {
     world.trapsIn = () => true;
   });
   inputEvery(world, 3_000, 3_001, 5);
   runTo(world, 63_000);
   const traps = (): number =>
-    codesOf(world, 3_000).filter((code) => code === "guest-trapped").length;
+    alertCodesOf(world, 3_000).filter((code) => code === "guest-trapped").length;
   t.equal(traps(), 5);
   runTo(world, 300_000);
   t.equal(traps(), 7);
-  t.match(codesOf(world, 3_000), { length: 8, 7: "vm-left-down" });
+  t.match(alertCodesOf(world, 3_000), { length: 8, 7: "vm-left-down" });
   t.end();
 });
 
 await t.test("a VM that hangs only on the elected host continues on the other", (t) => {
-  const world = locked();
+  const world = pairInLockstep();
   inputEvery(world, 1_000, 12_000, 50);
   at(world, 2_000, () => cutService(world));
   at(world, 5_000, () => {
@@ -99,16 +116,16 @@ await t.test("a VM that hangs only on the elected host continues on the other", 
     world.runTime = () => 0.1;
   });
   runTo(world, 12_000);
-  t.same(codesOf(world, 5_000), ["machine-hangs"]);
-  t.match(stand(world, "b"), { running: true, intake: true });
+  t.same(alertCodesOf(world, 5_000), ["machine-hangs"]);
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
   t.match(world.hosts.b.core.peek().vmBoot, { n: 1 }, "from memory");
   t.end();
 });
 
 await t.test("a standby's machine that hung before the active host died is replaced", (t) => {
   // The active host drops a hung standby after half a second, but here it dies first.
-  // Bug: the standby took over with the hung machine, and reported that it was serving.
-  const world = locked();
+  // Regression: the standby took over with the hung machine, and reported that it was serving.
+  const world = pairInLockstep();
   inputEvery(world, 1_000, 13_000, 50);
   at(world, 5_000, () => {
     world.runTime = (host) => (host === "b" ? 1e9 : 0.1);
@@ -116,37 +133,38 @@ await t.test("a standby's machine that hung before the active host died is repla
   at(world, 5_060, () => {
     world.runTime = () => 0.1;
   });
-  at(world, 5_200, () => die(world, "a"));
+  at(world, 5_200, () => crash(world, "a"));
   runTo(world, 11_000);
-  const { completed } = stand(world, "b");
+  const { completed } = statusOf(world, "b");
   runTo(world, 12_000);
-  t.ok(stand(world, "b").completed > completed, "it answers");
-  t.same(codesOf(world, 5_000), ["machine-hangs"]);
+  t.ok(statusOf(world, "b").completed > completed, "it answers");
+  t.same(alertCodesOf(world, 5_000), ["machine-hangs"]);
   t.end();
 });
 
 await t.test("a new session during a boot does not start the VM on a second host", (t) => {
-  // 1. There is no quorum service, and `a` is elected. 2. The VM moves to `b`, which needs 3 s to
-  // boot it. 3. All links are slow for a while, and the session's link is redialled. Hellos arrive
-  // but their replies are late, so no host is suspected, and `a`'s promise expires. 4. The session
-  // opens.
-  // Bug: `a` took the turn to boot again, so both ran the VM, and every session ended at its first
-  // write.
+  // 1. There is no quorum service, and `a` is elected.
+  // 2. The VM moves to `b`, which needs 3 s to boot it.
+  // 3. All links are slow for a while, and the session's link is redialled. Hellos arrive but their
+  //    replies are late, so no host is suspected, and `a`'s promise expires.
+  // 4. The session opens.
+  // Regression: `a` took the turn to boot again, so both ran the VM, and every session ended at its
+  // first write.
   const slow = { release: "received", mismatch: "keep-active", bootDelay: 3_000 } as const;
-  const world = written(createWorld(undefined, slow));
+  const world = pairWithWrites(createWorld(undefined, slow));
   inputEvery(world, 3_000, 30_000, 50);
   at(world, 5_000, () => cutService(world));
-  at(world, 8_000, () => ask(world, "a", { op: "switch-over" }));
+  at(world, 8_000, () => sendCommand(world, "a", { op: "switch-over" }));
   at(world, 9_000, () => {
     world.delay = () => 60;
   });
-  at(world, 9_500, () => close(world, "alink0"));
-  at(world, 9_520, () => open(world, "alink0"));
+  at(world, 9_500, () => closeLink(world, "alink0"));
+  at(world, 9_520, () => openLink(world, "alink0"));
   at(world, 10_000, () => {
     world.delay = () => 0.3;
   });
   at(world, 16_000, () => healService(world));
   runTo(world, 22_000);
-  isDuplex(t, world, "b");
+  assertDuplex(t, world, "b");
   t.end();
 });

@@ -5,35 +5,35 @@
  * NICs (support/lan-bed.ts); times are virtual milliseconds.
  */
 import t from "tap";
-import { ask, cut, die } from "../../support/courses.ts";
 import { type Lan, SEVEN, SIX, served } from "../../support/lan-bed.ts";
-import { openAll, stand } from "../../support/world.ts";
-import { tell } from "../../support/world-effects.ts";
+import { crash, cutLinks, sendCommand } from "../../support/schedules.ts";
+import { openLinks, statusOf } from "../../support/world.ts";
+import { deliver } from "../../support/world-effects.ts";
 import { at, HOSTS, type Host, otherOf, runTo, type World } from "../../support/world-state.ts";
 
-const BEGUN = 1_602;
+const CHANGE_BEGINS_AT = 1_602;
 const MOMENTS = [0.3, 1.2, 2.1, 3, 4.5];
 const REQUESTS = 30;
 
 const CHANGES: Readonly<Record<string, (world: World) => void>> = {
-  "is moved": (world) => ask(world, "a", { op: "migrate" }),
+  "is moved": (world) => sendCommand(world, "a", { op: "migrate" }),
   "is moved there and back"(world) {
-    ask(world, "a", { op: "migrate" });
+    sendCommand(world, "a", { op: "migrate" });
     at(world, world.now + 3, () => {
-      if (stand(world, "b").running) ask(world, "b", { op: "migrate" });
+      if (statusOf(world, "b").running) sendCommand(world, "b", { op: "migrate" });
     });
   },
-  "goes down to Level 2": (world) => ask(world, "a", { op: "level", level: 2 }),
+  "goes down to Level 2": (world) => sendCommand(world, "a", { op: "level", level: 2 }),
   "goes down to Level 2 and up again"(world) {
-    ask(world, "a", { op: "level", level: 2 });
-    at(world, world.now + 1, () => ask(world, "a", { op: "level", level: 3 }));
+    sendCommand(world, "a", { op: "level", level: 2 });
+    at(world, world.now + 1, () => sendCommand(world, "a", { op: "level", level: 3 }));
   },
 };
 
 const FAULTS: Readonly<Record<string, (world: World, lan: Lan) => void>> = {
   "all links between the hosts drop briefly"(world) {
-    cut(world);
-    at(world, world.now + 4, () => openAll(world));
+    cutLinks(world);
+    at(world, world.now + 4, () => openLinks(world));
   },
   "the LAN link of a is redialled": (_, lan) => lan.redial("a"),
   "the LAN link of a is redialled, and b dies"(world, lan) {
@@ -45,10 +45,10 @@ const FAULTS: Readonly<Record<string, (world: World, lan: Lan) => void>> = {
 /** Kills a process. Connections to it are refused from then on. */
 function lose(world: World, lan: Lan, victim: Host): void {
   lan.breakLink(victim);
-  die(world, victim);
+  crash(world, victim);
   const other = otherOf(victim);
   for (const path of ["alink0", "alink1"] as const)
-    tell(world, world.hosts[other], { kind: "path-refused", path });
+    deliver(world, world.hosts[other], { kind: "path-refused", path });
 }
 
 /** @returns what went wrong, or null */
@@ -58,7 +58,7 @@ function play(
   moment: number,
 ): string | null {
   const { world, lan } = served(HOSTS);
-  ask(world, "a", { op: "level", level: 3 });
+  sendCommand(world, "a", { op: "level", level: 3 });
   runTo(world, 1_600);
   lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
   const asked = Array.from({ length: REQUESTS }, (_, index) => `INCR ${index};`);
@@ -69,16 +69,16 @@ function play(
     lan.say(SEVEN, "GET;");
     lan.happen({ kind: "client-fin", session: SEVEN });
   });
-  at(world, BEGUN, () => change(world));
-  at(world, BEGUN + moment, () => fault(world, lan));
+  at(world, CHANGE_BEGINS_AT, () => change(world));
+  at(world, CHANGE_BEGINS_AT + moment, () => fault(world, lan));
   runTo(world, 2_600);
-  const runner = HOSTS.find((name) => stand(world, name).intake);
-  if (runner === undefined) return "nobody serves";
+  const active = HOSTS.find((name) => statusOf(world, name).acceptsInput);
+  if (active === undefined) return "nobody serves";
   if (lan.reset.length > 0) return `clients ${lan.reset.join(", ")} were reset`;
-  const done = lan.done[runner].join("");
+  const done = lan.done[active].join("");
   if (done.split("GET;").length !== 2) return `not once: GET in ${done}`;
   if (done.replace("GET;", "") !== asked.join("")) return `not each once, in order: ${done}`;
-  const answers = lan.done[runner].filter((request) => request !== "GET;").length;
+  const answers = lan.done[active].filter((request) => request !== "GET;").length;
   if (lan.got.get(SIX) !== "+OK".repeat(answers)) return `answered ${lan.got.get(SIX)}`;
   return lan.got.get(SEVEN) === "+OK"
     ? null

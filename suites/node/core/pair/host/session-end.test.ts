@@ -4,9 +4,9 @@
  * times are virtual milliseconds.
  */
 import t from "tap";
-import { ask, die } from "../../support/courses.ts";
 import { comeAndGo, SEVEN, SIX, STREAM, served, TOO_MUCH } from "../../support/lan-bed.ts";
-import { stand } from "../../support/world.ts";
+import { crash, sendCommand } from "../../support/schedules.ts";
+import { statusOf } from "../../support/world.ts";
 import { HOSTS, runTo } from "../../support/world-state.ts";
 
 for (const isStuck of [false, true])
@@ -15,15 +15,15 @@ for (const isStuck of [false, true])
     (t) => {
       // The guest sends on a timer every 50 ms, to a client whose socket is full. All other clients
       // are idle.
-      // Bug: the switch saw constant traffic from `a`, so it sent it no heartbeats. `a` considered
-      // the switch dead while the idle `b` still got heartbeats. The VM moved to `b`, and back 350
-      // ms later, for ever.
+      // Regression: the switch saw constant traffic from `a`, so it sent it no heartbeats. `a`
+      // considered the switch dead while the idle `b` still got heartbeats. The VM moved to `b`,
+      // and back 350 ms later, for ever.
       const { world, lan } = served(HOSTS);
       // The real switch is the only one.
-      for (const name of HOSTS) world.reached.delete(name);
+      for (const name of HOSTS) world.reachedBySwitch.delete(name);
       lan.tickEvery(10);
       runTo(world, 500);
-      ask(world, "a", { op: "level", level: 3 });
+      sendCommand(world, "a", { op: "level", level: 3 });
       lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
       lan.say(SEVEN, STREAM);
       runTo(world, 2_000);
@@ -45,13 +45,16 @@ for (const slow of [0.1, 400])
   await t.test(
     `a client read its last reply as its host died; a batch takes the standby ${slow} ms`,
     (t) => {
-      // 1. In lockstep, `b`'s machine is busy. 2. Client 7 sends QUIT. `a`'s VM replies and closes.
-      // 7 has read everything, but has not closed yet. 3. `a` dies within the 50 ms before it would
-      // log that receipt. 4. `b` takes over. The switch reports what 7 has read, but `b` has not
-      // executed that entry and has sent 7 nothing. 5. `b` executes it, and the switch drops the
-      // duplicate bytes. 6. 7 closes, and the switch forgets it.
+      // 1. In lockstep, `b`'s machine is busy.
+      // 2. Client 7 sends QUIT. `a`'s VM replies and closes. 7 has read everything, but has not
+      //    closed yet.
+      // 3. `a` dies within the 50 ms before it would log that receipt.
+      // 4. `b` takes over. The switch reports what 7 has read, but `b` has not executed that entry
+      //    and has sent 7 nothing.
+      // 5. `b` executes it, and the switch drops the duplicate bytes.
+      // 6. 7 closes, and the switch forgets it.
       const { world, lan } = served(HOSTS);
-      ask(world, "a", { op: "level", level: 3 });
+      sendCommand(world, "a", { op: "level", level: 3 });
       runTo(world, 1_500);
       lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
       lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
@@ -62,10 +65,10 @@ for (const slow of [0.1, 400])
       lan.say(SEVEN, "QUIT");
       runTo(world, 1_605);
       t.equal(lan.got.get(SEVEN), "+OK", "client 7 has its answer");
-      die(world, "a");
+      crash(world, "a");
       lan.breakLink("a");
       runTo(world, 3_000);
-      t.match(stand(world, "b"), { running: true, intake: true });
+      t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
       lan.happen({ kind: "client-fin", session: SEVEN });
       lan.say(SIX, "GET k");
       runTo(world, 10_000);
@@ -80,15 +83,17 @@ for (const others of [10, 1_100])
     `the link to a switch breaks after a reply, and ${others} clients of the other site come and go`,
     (t) => {
       // 1. In lockstep, the standby's acknowledgement releases replies first, then acknowledgements
-      // of client bytes. 2. Client 7 connects, sends and closes at once (`echo … | nc -N`). The
-      // machine was busy, and executes it all in one batch. 3. The link from `a` to the switch
-      // breaks right after the reply, in that direction only. The switch reports that 7 has read
-      // everything, but the acknowledgements are lost. 4. Clients of the other site come and go.
+      //    of client bytes.
+      // 2. Client 7 connects, sends and closes at once (`echo … | nc -N`). The machine was busy,
+      //    and executes it all in one batch.
+      // 3. The link from `a` to the switch breaks right after the reply, in that direction only.
+      //    The switch reports that 7 has read everything, but the acknowledgements are lost.
+      // 4. Clients of the other site come and go.
       // 5. The link is redialled, and the switch retransmits all of 7.
-      // Bug: `a` had evicted 7 first, because its client had read everything, and so treated it as
-      // new.
+      // Regression: `a` had evicted 7 first, because its client had read everything, and so treated
+      // it as new.
       const { world, lan } = served(HOSTS);
-      ask(world, "a", { op: "level", level: 3 });
+      sendCommand(world, "a", { op: "level", level: 3 });
       runTo(world, 2_000);
       t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
       lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
@@ -123,13 +128,15 @@ for (const others of [10, 1_100])
 
 for (const others of [10, 1_100])
   await t.test(`a client is reset while ${others} others end within a round trip`, (t) => {
-    // 1. In lockstep, the links between the hosts briefly take 40 ms. 2. The VM replies to client 7
-    // and resets it. Both outputs wait for the standby's acknowledgement. 3. Meanwhile, clients of
-    // the other site come and go. 4. The acknowledgement arrives.
-    // Bug: the host had evicted 7 after 1,024 other sessions, with nothing sent yet, and no longer
-    // knew its switch.
+    // 1. In lockstep, the links between the hosts briefly take 40 ms.
+    // 2. The VM replies to client 7 and resets it. Both outputs wait for the standby's
+    //    acknowledgement.
+    // 3. Meanwhile, clients of the other site come and go.
+    // 4. The acknowledgement arrives.
+    // Regression: the host had evicted 7 after 1,024 other sessions, with nothing sent yet, and no
+    // longer knew its switch.
     const { world, lan } = served(HOSTS);
-    ask(world, "a", { op: "level", level: 3 });
+    sendCommand(world, "a", { op: "level", level: 3 });
     runTo(world, 2_000);
     t.equal(world.hosts.a.core.peek().lockstep?.isOn, true);
     lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
@@ -153,10 +160,11 @@ for (const others of [10, 1_100])
     `the acknowledgement of a close is lost, and ${others} clients of the other site come and go`,
     (t) => {
       // 1. Client 7 sends QUIT. The VM replies and closes, and the client reads it all and closes
-      // too. 2. The acknowledgement of that close is lost with `a`'s link to the switch. 3. Clients
-      // of the other site come and go, and the host evicts 7 after 1,024 of them. 4. The link
-      // returns, and the switch retransmits the close.
-      // Bug: the machine ignored it, and it was never acknowledged.
+      //    too.
+      // 2. The acknowledgement of that close is lost with `a`'s link to the switch.
+      // 3. Clients of the other site come and go, and the host evicts 7 after 1,024 of them.
+      // 4. The link returns, and the switch retransmits the close.
+      // Regression: the machine ignored it, and it was never acknowledged.
       const { world, lan } = served();
       lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
       lan.say(SEVEN, "QUIT");

@@ -6,16 +6,23 @@
 import t from "tap";
 import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
 import {
-  ask,
+  assertDuplex,
   CONTINUE,
-  cut,
-  die,
+  crash,
+  cutLinks,
   FORCE,
-  isDuplex,
-  watchTwice,
-  written,
-} from "../../support/courses.ts";
-import { boot, cutService, healService, inputEvery, openAll, stand } from "../../support/world.ts";
+  pairWithWrites,
+  sendCommand,
+  watchBothServing,
+} from "../../support/schedules.ts";
+import {
+  cutService,
+  healService,
+  inputEvery,
+  openLinks,
+  startHost,
+  statusOf,
+} from "../../support/world.ts";
 import {
   at,
   createWorld,
@@ -39,26 +46,27 @@ for (const [back, took] of [
 ] as const) {
   await t.test(`elected ${back} returns to a forced peer, and starts in ${took} ms`, (t) => {
     // 1. The quorum service is down, and `a` is elected. It dies, and an operator forces `b`, which
-    // serves. 2. `a` and all links return. Its disk is busy, and needs 300 ms for the startup page.
+    //    serves.
+    // 2. `a` and all links return. Its disk is busy, and needs 300 ms for the startup page.
     // 3. Until then `a` cannot send a hello, and the higher host sends nothing before it gets one.
-    // Bug: `a` concluded that its peer was dead, went standalone, and served its stale copy
+    // Regression: `a` concluded that its peer was dead, went standalone, and served its stale copy
     // alongside `b`.
     const other = otherOf(back);
-    const world = written();
-    const twice = watchTwice(world);
+    const world = pairWithWrites();
+    const bothServing = watchBothServing(world);
     inputEvery(world, 1_000, 12_000, 50);
-    if (back === "b") at(world, 1_500, () => ask(world, "a", { op: "switch-over" }));
+    if (back === "b") at(world, 1_500, () => sendCommand(world, "a", { op: "switch-over" }));
     at(world, 2_000, () => cutService(world));
-    at(world, 4_000, () => die(world, back));
-    at(world, 5_000, () => ask(world, other, FORCE));
+    at(world, 4_000, () => crash(world, back));
+    at(world, 5_000, () => sendCommand(world, other, FORCE));
     stallDisk(world, back, 7_000, 7_000 + took);
-    at(world, 7_000, () => boot(world, back));
-    at(world, 7_005, () => openAll(world));
+    at(world, 7_000, () => startHost(world, back));
+    at(world, 7_005, () => openLinks(world));
     runTo(world, 12_000);
-    t.equal(twice.count, 0, "never both");
-    t.match(stand(world, other), { running: true, intake: true }, `${other} serves`);
+    t.equal(bothServing.count, 0, "the hosts never serve at once");
+    t.match(statusOf(world, other), { running: true, acceptsInput: true }, `${other} serves`);
     t.match(
-      stand(world, back),
+      statusOf(world, back),
       { right: "ceded", running: false, session: true },
       "it has a standby",
     );
@@ -67,60 +75,66 @@ for (const [back, took] of [
 }
 
 await t.test("the disk of an elected host stalls, and its peer is forced", (t) => {
-  // 1. There is no quorum service. `a` is elected, and the VM has moved to `b`. 2. `a`'s disk
-  // stalls for 10 s, and the links drop briefly. `a` cannot start a handshake, and `b` may not go
-  // standalone. 3. An operator forces `b`. 4. The disk recovers.
-  // Bug: `a` had received nothing, because it had sent no hello. It served its stale copy alongside
-  // `b`, although the links had been healthy for 9 s.
-  const world = written();
-  const twice = watchTwice(world);
+  // 1. There is no quorum service. `a` is elected, and the VM has moved to `b`.
+  // 2. `a`'s disk stalls for 10 s, and the links drop briefly. `a` cannot start a handshake, and
+  //    `b` may not go standalone.
+  // 3. An operator forces `b`.
+  // 4. The disk recovers.
+  // Regression: `a` had received nothing, because it had sent no hello. It served its stale copy
+  // alongside `b`, although the links had been healthy for 9 s.
+  const world = pairWithWrites();
+  const bothServing = watchBothServing(world);
   inputEvery(world, 1_000, 20_000, 50);
   at(world, 2_000, () => cutService(world));
-  at(world, 4_000, () => ask(world, "a", { op: "switch-over" }));
+  at(world, 4_000, () => sendCommand(world, "a", { op: "switch-over" }));
   stallDisk(world, "a", 5_000, 15_000);
-  at(world, 5_500, () => cut(world));
-  at(world, 5_600, () => openAll(world));
-  at(world, 10_000, () => ask(world, "b", FORCE));
+  at(world, 5_500, () => cutLinks(world));
+  at(world, 5_600, () => openLinks(world));
+  at(world, 10_000, () => sendCommand(world, "b", FORCE));
   runTo(world, 20_000);
-  t.equal(twice.count, 0, "never both");
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
-  t.match(stand(world, "a"), { right: "ceded", running: false, session: true }, "a is the standby");
+  t.equal(bothServing.count, 0, "the hosts never serve at once");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
+  t.match(
+    statusOf(world, "a"),
+    { right: "ceded", running: false, session: true },
+    "a is the standby",
+  );
   t.end();
 });
 
-await t.test("the same without an operator, by policy `continue`", (t) => {
+await t.test("a host's disk stalls, and its peer goes standalone by policy `continue`", (t) => {
   // `b` goes standalone while `a`'s disk is stalled.
-  // Bug: when the disk recovered, `a` went standalone too, without contacting `b` over the healthy
-  // links.
-  const world = written(createWorld(undefined, CONTINUE));
-  const twice = watchTwice(world);
+  // Regression: when the disk recovered, `a` went standalone too, without contacting `b` over the
+  // healthy links.
+  const world = pairWithWrites(createWorld(undefined, CONTINUE));
+  const bothServing = watchBothServing(world);
   inputEvery(world, 1_000, 20_000, 50);
-  at(world, 4_000, () => ask(world, "a", { op: "switch-over" }));
+  at(world, 4_000, () => sendCommand(world, "a", { op: "switch-over" }));
   stallDisk(world, "a", 5_000, 8_000);
-  at(world, 5_500, () => cut(world));
-  at(world, 5_600, () => openAll(world));
+  at(world, 5_500, () => cutLinks(world));
+  at(world, 5_600, () => openLinks(world));
   runTo(world, 20_000);
-  t.equal(twice.count, 0, "never both");
-  isDuplex(t, world, "b");
+  t.equal(bothServing.count, 0, "the hosts never serve at once");
+  assertDuplex(t, world, "b");
   t.end();
 });
 
 await t.test("a formerly standalone host returns to a forced peer, and starts slowly", (t) => {
   // As above, but `a` had been granted. No host boots into a split brain that it could have learned
   // of.
-  const world = written();
-  const twice = watchTwice(world);
+  const world = pairWithWrites();
+  const bothServing = watchBothServing(world);
   inputEvery(world, 1_000, 12_000, 50);
-  at(world, 2_000, () => cut(world));
-  at(world, 3_000, () => die(world, "a"));
-  at(world, 5_000, () => ask(world, "b", FORCE));
+  at(world, 2_000, () => cutLinks(world));
+  at(world, 3_000, () => crash(world, "a"));
+  at(world, 5_000, () => sendCommand(world, "b", FORCE));
   stallDisk(world, "a", 7_000, 7_300);
-  at(world, 7_000, () => boot(world, "a"));
-  at(world, 7_005, () => openAll(world));
+  at(world, 7_000, () => startHost(world, "a"));
+  at(world, 7_005, () => openLinks(world));
   runTo(world, 12_000);
-  t.equal(twice.count, 0, "never both");
-  t.match(stand(world, "a"), { right: "sole", running: false, derived: "split-brain" });
-  t.match(stand(world, "b"), { right: "sole", running: true, derived: "split-brain" });
+  t.equal(bothServing.count, 0, "the hosts never serve at once");
+  t.match(statusOf(world, "a"), { right: "sole", running: false, derived: "split-brain" });
+  t.match(statusOf(world, "b"), { right: "sole", running: true, derived: "split-brain" });
   t.end();
 });
 
@@ -129,22 +143,27 @@ for (const isBack of [false, true]) {
     `the disk of an elected host stalls for ever; the service is ${isBack ? "back" : "away"}`,
     (t) => {
       // `b` has ceded, and holds everything.
-      // Bug: it waited for `a` for ever, and refused an operator's command because its peer was up.
-      const world = written();
-      const twice = watchTwice(world);
+      // Regression: it waited for `a` for ever, and refused an operator's command because its peer
+      // was up.
+      const world = pairWithWrites();
+      const bothServing = watchBothServing(world);
       inputEvery(world, 1_000, 30_000, 50);
       at(world, 2_000, () => cutService(world));
       stallDisk(world, "a", 6_000, 20_000);
       if (isBack) at(world, 9_000, () => healService(world));
-      at(world, 15_000, () => ask(world, "b", FORCE));
+      at(world, 15_000, () => sendCommand(world, "b", FORCE));
       runTo(world, 16_000);
-      t.match(stand(world, "b"), { right: "sole", running: true, intake: true }, "b serves");
+      t.match(
+        statusOf(world, "b"),
+        { right: "sole", running: true, acceptsInput: true },
+        "b serves",
+      );
       // The disk recovers after all.
       runTo(world, 28_000);
-      t.equal(twice.count, 0, "never both");
-      t.match(stand(world, "b"), { running: true, intake: true }, "b keeps serving");
+      t.equal(bothServing.count, 0, "the hosts never serve at once");
+      t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b keeps serving");
       t.match(
-        stand(world, "a"),
+        statusOf(world, "a"),
         { running: false, session: true, barred: null },
         "a is the standby",
       );
@@ -159,9 +178,9 @@ for (const [what, first, later] of [
 ] as const) {
   await t.test(`the first batch of a guest ${what}`, (t) => {
     // After 5 s the VM boots in a new machine.
-    // Bug: that machine and all later ones were given only one tick, and a guest that needs more
-    // than 5 s could never boot.
-    const world = written();
+    // Regression: that machine and all later ones were given only one tick, and a guest that needs
+    // more than 5 s could never boot.
+    const world = pairWithWrites();
     let hung: string | undefined;
     world.runTime = (host) => {
       const { guest } = world.hosts[host];
@@ -170,9 +189,9 @@ for (const [what, first, later] of [
       return guest.vmBoot.id === hung ? first : later;
     };
     inputEvery(world, 1_000, 25_000, 50);
-    at(world, 2_000, () => die(world, "a"));
+    at(world, 2_000, () => crash(world, "a"));
     runTo(world, 25_000);
-    const { completed } = stand(world, "b");
+    const { completed } = statusOf(world, "b");
     t.ok(completed > 100, `${completed} writes are complete`);
     t.end();
   });
@@ -180,35 +199,35 @@ for (const [what, first, later] of [
 
 await t.test("a block is corrupt on both hosts, and an operator boots one copy as it is", (t) => {
   // `b` should take over, but finds the corrupt block, and `a` has no good copy of it.
-  // Bug: `b` withdrew so that `a` could take over, and stayed so until a restart. Once forced, `a`
-  // served without a peer for ever.
-  const world = written();
+  // Regression: `b` withdrew so that `a` could take over, and stayed so until a restart. Once
+  // forced, `a` served without a peer for ever.
+  const world = pairWithWrites();
   runTo(world, 5_000);
   for (const name of HOSTS) {
     const { disk } = world.hosts[name];
     disk.blocks.set(3, new Uint8Array(BLOCK_SIZE).fill(name === "a" ? 9 : 8));
-    disk.rotten.add(3);
+    disk.corrupt.add(3);
   }
-  at(world, 5_000, () => ask(world, "a", { op: "switch-over" }));
-  at(world, 9_000, () => ask(world, "a", { op: "force-boot", damaged: true, wallMs: 1 }));
+  at(world, 5_000, () => sendCommand(world, "a", { op: "switch-over" }));
+  at(world, 9_000, () => sendCommand(world, "a", { op: "force-boot", damaged: true, wallMs: 1 }));
   runTo(world, 20_000);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
 await t.test("a host that abandoned a boot for a corrupt block is repaired by its peer", (t) => {
   // The peer's reply is unusable because of a bad read, so the peer takes over and boots. The host
   // rejoins in the same process, and must not count as in sync while it has that block.
-  const world = written();
+  const world = pairWithWrites();
   runTo(world, 5_000);
   const { disk } = world.hosts.b;
   disk.blocks.set(3, new Uint8Array(BLOCK_SIZE).fill(8));
-  disk.rotten.add(3);
+  disk.corrupt.add(3);
   world.onSend = (frame) =>
     frame.body.kind === "fetched" ? { ...frame, body: { ...frame.body, block: null } } : frame;
-  at(world, 5_000, () => ask(world, "a", { op: "switch-over" }));
+  at(world, 5_000, () => sendCommand(world, "a", { op: "switch-over" }));
   runTo(world, 20_000);
-  isDuplex(t, world, "a");
-  t.same([...disk.rotten], [], "the block is repaired");
+  assertDuplex(t, world, "a");
+  t.same([...disk.corrupt], [], "the block is repaired");
   t.end();
 });

@@ -1,22 +1,22 @@
 /** A standby that is halted by a mismatch is not slow. Times are virtual milliseconds. */
 import t from "tap";
-import { ask, written } from "../../support/courses.ts";
-import { input, stand } from "../../support/world.ts";
+import { pairWithWrites, sendCommand } from "../../support/schedules.ts";
+import { input, statusOf } from "../../support/world.ts";
 import { at, createWorld, runTo } from "../../support/world-state.ts";
 
 await t.test("a halted standby that is behind keeps its memory for the operator", async (t) => {
-  const world = written(createWorld(undefined, { release: "received", mismatch: "stop" }));
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  const world = pairWithWrites(createWorld(undefined, { release: "received", mismatch: "stop" }));
+  at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 1_500);
   const last = world.hosts.a.core.peek().lastEntry;
   world.sumOf = (host, entry) => (host === "b" && entry > last ? -entry : entry);
   world.runTime = (host) => (host === "b" ? 1 : 0.05);
   for (let nth = 0; nth < 100; nth += 1) at(world, 1_500 + nth / 2, () => input(world));
   runTo(world, 4_000);
-  t.match(stand(world, "b"), { derived: "stopped" });
+  t.match(statusOf(world, "b"), { derived: "stopped" });
   world.sumOf = (_, entry) => entry;
-  at(world, 4_000, () => ask(world, "b", { op: "resolve", keep: "b", damaged: false }));
+  at(world, 4_000, () => sendCommand(world, "b", { op: "resolve", keep: "b", damaged: false }));
   runTo(world, 8_000);
-  t.match(stand(world, "b"), { running: true, derived: "duplex" });
+  t.match(statusOf(world, "b"), { running: true, derived: "duplex" });
   t.match(world.hosts.b.core.peek().vmBoot, { n: 1 }, "the VM did not reboot");
 });

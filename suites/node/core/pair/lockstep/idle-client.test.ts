@@ -1,8 +1,8 @@
 /** The standby learns of a connection that is idle since the join only from the copied machine. */
 import t from "tap";
-import { ask, die } from "../../support/courses.ts";
 import { SEVEN, served } from "../../support/lan-bed.ts";
-import { stand } from "../../support/world.ts";
+import { crash, sendCommand } from "../../support/schedules.ts";
+import { statusOf } from "../../support/world.ts";
 import { HOSTS, runTo } from "../../support/world-state.ts";
 
 for (const move of ["takeover", "migration"] as const) {
@@ -12,15 +12,15 @@ for (const move of ["takeover", "migration"] as const) {
     lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
     lan.say(SEVEN, "SET k 1");
     runTo(world, 1_500);
-    ask(world, "a", { op: "level", level: 3 });
+    sendCommand(world, "a", { op: "level", level: 3 });
     runTo(world, 3_000);
-    if (move === "migration") ask(world, "a", { op: "migrate" });
+    if (move === "migration") sendCommand(world, "a", { op: "migrate" });
     else {
-      die(world, "a");
+      crash(world, "a");
       lan.breakLink("a");
     }
     runTo(world, 4_000);
-    t.match(stand(world, "b"), { running: true, intake: true });
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
     t.same(lan.reset, []);
     lan.say(SEVEN, "GET k");
     runTo(world, 4_500);

@@ -5,15 +5,22 @@
  */
 import t from "tap";
 import { describeIncompatibility } from "../../../../../node/core/pair/lockstep/compatibility.ts";
-import { answersOf, ask, codesOf, die, isDuplex, written } from "../../support/courses.ts";
-import { blocksOf, inputEvery, openAll, restart, stand } from "../../support/world.ts";
+import {
+  alertCodesOf,
+  assertDuplex,
+  commandResultsOf,
+  crash,
+  pairWithWrites,
+  sendCommand,
+} from "../../support/schedules.ts";
+import { blocksOf, inputEvery, openLinks, restart, statusOf } from "../../support/world.ts";
 import { at, createWorld, MACHINE, runTo, type World } from "../../support/world-state.ts";
 
 /** As after upgrading the package on one host. */
-function unlike(): World {
+function incompatiblePair(): World {
   const world = createWorld();
   makeIncompatible(world);
-  return written(world);
+  return pairWithWrites(world);
 }
 
 function makeIncompatible(world: World): void {
@@ -26,7 +33,7 @@ function makeIncompatible(world: World): void {
 }
 
 /** Whether the active host last reported lockstep as on. */
-function isLocked(world: World): boolean {
+function isInLockstep(world: World): boolean {
   const said = world.notes.flatMap(({ host, note }) =>
     host === "a" && note.what === "lockstep" ? [note.state] : [],
   );
@@ -35,7 +42,8 @@ function isLocked(world: World): boolean {
 
 await t.test("a difference is reported with both values, and a hash by its prefix", (t) => {
   t.equal(describeIncompatibility(MACHINE, { ...MACHINE }), null);
-  const [here, peer] = ["0123456789abcdef".repeat(4), "f".repeat(64)];
+  const here = "0123456789abcdef".repeat(4);
+  const peer = "f".repeat(64);
   t.equal(
     describeIncompatibility(
       { ...MACHINE, guest: here },
@@ -47,33 +55,33 @@ await t.test("a difference is reported with both values, and a hash by its prefi
 });
 
 await t.test("Level 3 and live migration are refused, and the VM keeps serving", (t) => {
-  const world = unlike();
+  const world = incompatiblePair();
   runTo(world, 1_000);
-  ask(world, "a", { op: "level", level: 3 });
-  ask(world, "a", { op: "migrate" });
+  sendCommand(world, "a", { op: "level", level: 3 });
+  sendCommand(world, "a", { op: "migrate" });
   runTo(world, 3_000);
-  t.same(answersOf(world, "a"), ["level refused", "migrate refused"]);
-  isDuplex(t, world, "a");
+  t.same(commandResultsOf(world, "a"), ["level refused", "migrate refused"]);
+  assertDuplex(t, world, "a");
   t.end();
 });
 
 await t.test("a standby that comes back with another engine leaves the VM at Level 2", (t) => {
-  const world = written();
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  const world = pairWithWrites();
+  at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 2_000);
-  t.ok(isLocked(world), "in lockstep");
+  t.ok(isInLockstep(world), "in lockstep");
   makeIncompatible(world);
-  at(world, 2_000, () => die(world, "b"));
+  at(world, 2_000, () => crash(world, "b"));
   at(world, 3_000, () => restart(world, "b"));
-  at(world, 3_005, () => openAll(world));
+  at(world, 3_005, () => openLinks(world));
   inputEvery(world, 3_100, 7_900, 100);
   runTo(world, 8_000);
   // In sync, but below the requested level.
-  t.match(stand(world, "a"), { right: "open", derived: "joining", intake: true });
+  t.match(statusOf(world, "a"), { right: "open", derived: "joining", acceptsInput: true });
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
-  t.notOk(isLocked(world), "no copy of the machine was made");
+  t.notOk(isInLockstep(world), "no copy of the machine was made");
   t.same(
-    codesOf(world, 3_000).filter((code) => code === "hosts-unlike"),
+    alertCodesOf(world, 3_000).filter((code) => code === "hosts-unlike"),
     ["hosts-unlike"],
     "one alert is raised",
   );
@@ -81,16 +89,20 @@ await t.test("a standby that comes back with another engine leaves the VM at Lev
 });
 
 await t.test("a drain and a switch-over reboot the guest on the peer", (t) => {
-  const world = unlike();
+  const world = incompatiblePair();
   inputEvery(world, 1_000, 6_000, 50);
   runTo(world, 2_000);
-  ask(world, "a", { op: "switch-over" });
+  sendCommand(world, "a", { op: "switch-over" });
   runTo(world, 3_000);
-  t.same(answersOf(world, "a"), ["switch-over accepted", "switch-over done"]);
-  isDuplex(t, world, "b");
-  ask(world, "b", { op: "drain" });
+  t.same(commandResultsOf(world, "a"), ["switch-over accepted", "switch-over done"]);
+  assertDuplex(t, world, "b");
+  sendCommand(world, "b", { op: "drain" });
   runTo(world, 7_000);
-  t.same(answersOf(world, "b"), ["drain accepted", "drain done"]);
-  t.match(stand(world, "a"), { right: "sole", running: true, intake: true }, "a serves standalone");
+  t.same(commandResultsOf(world, "b"), ["drain accepted", "drain done"]);
+  t.match(
+    statusOf(world, "a"),
+    { right: "sole", running: true, acceptsInput: true },
+    "a serves standalone",
+  );
   t.end();
 });

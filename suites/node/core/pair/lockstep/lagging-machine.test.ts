@@ -4,9 +4,9 @@
  * milliseconds.
  */
 import t from "tap";
-import { ask, codesOf, NO_SERVICE, written } from "../../support/courses.ts";
-import { input, stand } from "../../support/world.ts";
-import { READ, tell } from "../../support/world-effects.ts";
+import { alertCodesOf, NO_SERVICE, pairWithWrites, sendCommand } from "../../support/schedules.ts";
+import { input, statusOf } from "../../support/world.ts";
+import { deliver, READ } from "../../support/world-effects.ts";
 import {
   after,
   at,
@@ -19,11 +19,12 @@ import {
 
 await t.test("a VM reaches lockstep although each input takes a millisecond", (t) => {
   // 1. Copying the machine takes 4 s, during which 2,000 inputs arrive. Each takes 1.1 ms, so a
-  // machine is half idle. 2. The standby catches up in batches of 1,024 entries, and reports
-  // progress after each: every 1.1 s.
-  // Bug: after 1 s the active host dropped it as hung. Every later copy failed the same way while
-  // the load lasted.
-  const world = written();
+  //    machine is half idle.
+  // 2. The standby catches up in batches of 1,024 entries, and reports progress after each: every
+  //    1.1 s.
+  // Regression: after 1 s the active host dropped it as hung. Every later copy failed the same way
+  // while the load lasted.
+  const world = pairWithWrites();
   runTo(world, 2_000);
   const inputs = { a: 0, b: 0 };
   for (const name of HOSTS) countInputs(world, name, inputs);
@@ -33,7 +34,7 @@ await t.test("a VM reaches lockstep although each input takes a millisecond", (t
     if (world.now < 16_000) after(world, 2, read);
   };
   at(world, 2_000, read);
-  at(world, 2_001, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 2_001, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 16_000);
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
   t.end();
@@ -41,10 +42,11 @@ await t.test("a VM reaches lockstep although each input takes a millisecond", (t
 
 await t.test("a VM reaches lockstep although each entry takes 18 ms", (t) => {
   // 1. Many clients send at once. Each entry takes a machine 18 ms and 33 arrive per second, so it
-  // is 60 % busy. 2. Copying the machine takes 4 s, so 130 entries wait. 3. The standby executes 64
-  // of them in one batch, which takes 1.15 s.
-  // Bug: the active host dropped it after 1 s, every time.
-  const world = written();
+  //    is 60 % busy.
+  // 2. Copying the machine takes 4 s, so 130 entries wait.
+  // 3. The standby executes 64 of them in one batch, which takes 1.15 s.
+  // Regression: the active host dropped it after 1 s, every time.
+  const world = pairWithWrites();
   runTo(world, 2_000);
   const inputs = { a: 0, b: 0 };
   for (const name of HOSTS) countInputs(world, name, inputs);
@@ -54,23 +56,27 @@ await t.test("a VM reaches lockstep although each entry takes 18 ms", (t) => {
     if (world.now < 30_000) after(world, 30, read);
   };
   at(world, 2_000, read);
-  at(world, 2_001, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 2_001, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 30_000);
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
   t.end();
 });
 
 await t.test("a VM that migrates to a lagging machine keeps its clients", (t) => {
-  // 1. There is no quorum service. `a` is elected, and the VM has moved to `b`. 2. `a`'s machine is
-  // slower, and is 2 s behind after 2.5 s of reads. 3. The VM moves back. `a` has the log, and
-  // executes its backlog in one batch.
-  // Bug: after 1 s, `a` saw that the other machine was ahead and gave up the VM. `b` had it in
-  // memory but had ceded, so it rebooted.
-  const world = written(createWorld(undefined, NO_SERVICE));
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
-  at(world, 1_500, () => ask(world, "a", { op: "migrate" }));
+  // 1. There is no quorum service. `a` is elected, and the VM has moved to `b`.
+  // 2. `a`'s machine is slower, and is 2 s behind after 2.5 s of reads.
+  // 3. The VM moves back. `a` has the log, and executes its backlog in one batch.
+  // Regression: after 1 s, `a` saw that the other machine was ahead and gave up the VM. `b` had it
+  // in memory but had ceded, so it rebooted.
+  const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
+  at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
+  at(world, 1_500, () => sendCommand(world, "a", { op: "migrate" }));
   runTo(world, 2_000);
-  t.match(stand(world, "b"), { running: true, right: "elected", intake: true }, "b serves");
+  t.match(
+    statusOf(world, "b"),
+    { running: true, right: "elected", acceptsInput: true },
+    "b serves",
+  );
   const inputs = { a: 0, b: 0 };
   for (const name of HOSTS) countInputs(world, name, inputs);
   world.runTime = (host) => 0.02 + inputs[host] * (host === "a" ? 0.95 : 0.5);
@@ -79,11 +85,11 @@ await t.test("a VM that migrates to a lagging machine keeps its clients", (t) =>
     if (world.now < 10_000) after(world, 0.6, read);
   };
   at(world, 2_000, read);
-  at(world, 4_500, () => ask(world, "b", { op: "migrate" }));
+  at(world, 4_500, () => sendCommand(world, "b", { op: "migrate" }));
   runTo(world, 10_000);
-  const runner = HOSTS.find((name) => stand(world, name).running) ?? "a";
-  t.match(world.hosts[runner].core.peek().vmBoot, { n: 1 }, "the same boot");
-  t.same(codesOf(world, 2_000), []);
+  const active = HOSTS.find((name) => statusOf(world, name).running) ?? "a";
+  t.match(world.hosts[active].core.peek().vmBoot, { n: 1 }, "the same boot");
+  t.same(alertCodesOf(world, 2_000), []);
   t.end();
 });
 
@@ -97,7 +103,7 @@ function countInputs(world: World, name: Host, inputs: Record<Host, number>): vo
     step(event) {
       if (event.kind === "machine-part" && !event.isLast && !late.has(event.bytes)) {
         late.add(event.bytes);
-        after(world, 4_000, () => tell(world, host, event));
+        after(world, 4_000, () => deliver(world, host, event));
         return [];
       }
       const effects = core.step(event);

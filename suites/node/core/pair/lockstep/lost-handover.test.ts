@@ -4,15 +4,15 @@
  * milliseconds.
  */
 import t from "tap";
-import { ask, cut } from "../../support/courses.ts";
 import { SEVEN, SIX, served } from "../../support/lan-bed.ts";
-import { openAll, stand } from "../../support/world.ts";
+import { cutLinks, sendCommand } from "../../support/schedules.ts";
+import { openLinks, statusOf } from "../../support/world.ts";
 import { HOSTS, runTo } from "../../support/world-state.ts";
 
 for (const isLost of [false, true])
   await t.test(`a client closes, and the VM's handover ${isLost ? "is lost" : "arrives"}`, (t) => {
     const { world, lan } = served(HOSTS);
-    ask(world, "a", { op: "level", level: 3 });
+    sendCommand(world, "a", { op: "level", level: 3 });
     runTo(world, 2_000);
     t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
     lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
@@ -27,21 +27,21 @@ for (const isLost of [false, true])
       passes += 1;
       return isLost && passes === 1 ? null : frame;
     };
-    ask(world, "a", { op: "migrate" });
+    sendCommand(world, "a", { op: "migrate" });
     runTo(world, 2_215);
     t.equal(passes, 1, "passed");
-    if (isLost) cut(world);
+    if (isLost) cutLinks(world);
     runTo(world, 2_225);
-    if (isLost) openAll(world);
+    if (isLost) openLinks(world);
     runTo(world, 3_000);
-    const runner = isLost ? "a" : "b";
-    t.match(stand(world, runner), { running: true, intake: true });
+    const active = isLost ? "a" : "b";
+    t.match(statusOf(world, active), { running: true, acceptsInput: true });
     lan.happen({ kind: "client-fin", session: SEVEN });
     runTo(world, 3_500);
     lan.say(SIX, "GET k");
     runTo(world, 20_000);
     t.same(lan.reset, []);
     t.same(lan.kept(), [SIX], "the switch knows only client 6");
-    t.same(lan.sessionsOn(runner), [SIX], "and so does the machine");
+    t.same(lan.sessionsOn(active), [SIX], "and so does the machine");
     t.end();
   });

@@ -4,41 +4,51 @@
  * cores (support/world.ts); times are virtual milliseconds.
  */
 import t, { type Test } from "tap";
-import { ask, cut, die, isDuplex, NO_SERVICE, written } from "../../support/courses.ts";
 import {
-  boot,
+  assertDuplex,
+  crash,
+  cutLinks,
+  NO_SERVICE,
+  pairWithWrites,
+  sendCommand,
+} from "../../support/schedules.ts";
+import {
   cutService,
   healService,
   inputEvery,
-  openAll,
+  openLinks,
   restart,
-  stand,
+  startHost,
+  statusOf,
 } from "../../support/world.ts";
 import { at, createWorld, runTo, type World } from "../../support/world-state.ts";
 
 /** `a` is elected, `b` has ceded, and both run the VM in lockstep. */
 function preElected(): World {
-  const world = written(createWorld(undefined, NO_SERVICE));
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
+  at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
   inputEvery(world, 1_000, 12_000, 50);
   runTo(world, 2_000);
   return world;
 }
 
 /** Asserts that `b` runs the boot that `a` ran. */
-function isSameVm(t: Test, world: World): void {
+function assertSameVm(t: Test, world: World): void {
   const { running, vmBoot, lockstep } = world.hosts.b.core.peek();
   t.match({ running, vmBoot }, { running: true, vmBoot: { n: 1 } }, "b runs the same boot");
   t.equal(lockstep?.isOn, true, "and a is its standby");
 }
 
-// In each case: 1. There is no quorum service. `a` is elected, and `b`, which also has the VM in
-// memory, has ceded. 2. `a` loses the VM. 3. The hosts reconnect.
-// Bug: `b` dropped its machine and the VM rebooted, which reset every client.
+// In each case:
+// 1. There is no quorum service. `a` is elected, and `b`, which also has the VM in memory, has
+//    ceded.
+// 2. `a` loses the VM.
+// 3. The hosts reconnect.
+// Regression: `b` dropped its machine and the VM rebooted, which reset every client.
 const LOSSES: Readonly<Record<string, (world: World) => void>> = {
   "restarts within the silence": (world) => {
     restart(world, "a");
-    at(world, 2_005, () => openAll(world));
+    at(world, 2_005, () => openLinks(world));
   },
   "has a machine that hangs": (world) => {
     world.runTime = (host) => (host === "a" && world.now < 3_500 ? 1e9 : 0.1);
@@ -56,26 +66,27 @@ for (const [what, lose] of Object.entries(LOSSES))
     const world = preElected();
     lose(world);
     runTo(world, 14_000);
-    isSameVm(t, world);
+    assertSameVm(t, world);
     t.end();
   });
 
 await t.test(
   "clients keep their sessions when an elected active host and the service return",
   (t) => {
-    // 1. The quorum service is down, and `a` is elected. 2. `a` dies. `b` has ceded, and waits.
+    // 1. The quorum service is down, and `a` is elected.
+    // 2. `a` dies. `b` has ceded, and waits.
     // 3. The service and `a` return. The pair arms, and `b` gets its turn.
-    const world = written();
-    at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+    const world = pairWithWrites();
+    at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
     inputEvery(world, 1_000, 12_000, 50);
     at(world, 2_000, () => cutService(world));
-    at(world, 5_000, () => die(world, "a"));
+    at(world, 5_000, () => crash(world, "a"));
     at(world, 7_000, () => healService(world));
-    at(world, 7_500, () => boot(world, "a"));
-    at(world, 7_505, () => openAll(world));
+    at(world, 7_500, () => startHost(world, "a"));
+    at(world, 7_505, () => openLinks(world));
     runTo(world, 14_000);
-    isSameVm(t, world);
-    isDuplex(t, world, "b");
+    assertSameVm(t, world);
+    assertDuplex(t, world, "b");
     t.end();
   },
 );
@@ -83,64 +94,66 @@ await t.test(
 for (const step of ["armed", "cede", "ceded"] as const)
   await t.test(`clients keep their sessions when all links drop after \`${step}\``, (t) => {
     // 1. There is no quorum service. Elected `a` restarts, so `b`, which has the VM in memory,
-    // should be elected. 2. The links break between two steps of that election. 3. The hosts
-    // reconnect, both `open`.
-    // Bug: `b` tried for 2 s to go standalone, got no grant, and dropped its machine.
+    //    should be elected.
+    // 2. The links break between two steps of that election.
+    // 3. The hosts reconnect, both `open`.
+    // Regression: `b` tried for 2 s to go standalone, got no grant, and dropped its machine.
     const world = preElected();
     restart(world, "a");
-    at(world, 2_005, () => openAll(world));
+    at(world, 2_005, () => openLinks(world));
     let isCut = false;
     world.onSend = (frame) => {
       if (isCut || frame.body.kind !== step) return frame;
       isCut = true;
       // The frame has arrived, but no reaction to it has.
-      at(world, world.now + 0.4, () => cut(world));
-      at(world, world.now + 20, () => openAll(world));
+      at(world, world.now + 0.4, () => cutLinks(world));
+      at(world, world.now + 20, () => openLinks(world));
       return frame;
     };
     runTo(world, 14_000);
     t.ok(isCut, "during the election");
-    isSameVm(t, world);
+    assertSameVm(t, world);
     t.end();
   });
 
 await t.test("the VM does not wait for a quorum service that has failed again", (t) => {
-  // 1. The quorum service is down. `a` is elected, and dies. 2. Both return, but the service fails
-  // again just before the hosts reconnect. Each host saw it within the last 300 ms.
-  // Bug: electing `b`, which had ceded, waited for that service, so no VM ran although both hosts
-  // were up.
-  const world = written();
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  // 1. The quorum service is down. `a` is elected, and dies.
+  // 2. Both return, but the service fails again just before the hosts reconnect. Each host saw it
+  //    within the last 300 ms.
+  // Regression: electing `b`, which had ceded, waited for that service, so no VM ran although both
+  // hosts were up.
+  const world = pairWithWrites();
+  at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
   inputEvery(world, 1_000, 12_000, 50);
   at(world, 2_000, () => cutService(world));
-  at(world, 5_000, () => die(world, "a"));
+  at(world, 5_000, () => crash(world, "a"));
   at(world, 7_000, () => healService(world));
-  at(world, 7_500, () => boot(world, "a"));
+  at(world, 7_500, () => startHost(world, "a"));
   at(world, 7_503, () => cutService(world));
-  at(world, 7_505, () => openAll(world));
+  at(world, 7_505, () => openLinks(world));
   runTo(world, 10_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
   t.end();
 });
 
 await t.test("the requested level survives a restart of the active host during the join", (t) => {
-  // 1. Both hosts are configured for Level 2, and an operator requests Level 3. 2. While the
-  // machine is being copied, `a` restarts within the failure timeout.
-  // Bug: it booted the VM and sent `b` its configured level, so no copy was made again.
-  const world = written();
+  // 1. Both hosts are configured for Level 2, and an operator requests Level 3.
+  // 2. While the machine is being copied, `a` restarts within the failure timeout.
+  // Regression: it booted the VM and sent `b` its configured level, so no copy was made again.
+  const world = pairWithWrites();
   inputEvery(world, 1_000, 5_000, 50);
-  at(world, 1_500, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 1_500, () => sendCommand(world, "a", { op: "level", level: 3 }));
   let isLost = false;
   world.onSend = (frame) => {
     if (isLost || frame.body.kind !== "machine-part") return frame;
     isLost = true;
     at(world, world.now + 1, () => restart(world, "a"));
-    at(world, world.now + 6, () => openAll(world));
+    at(world, world.now + 6, () => openLinks(world));
     return frame;
   };
   runTo(world, 5_100);
   t.ok(isLost, "a restarted during the join");
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });

@@ -5,9 +5,16 @@
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
-import { ask, cut, die, isDuplex, locked, written } from "../../support/courses.ts";
 import { SEVEN, served } from "../../support/lan-bed.ts";
-import { inputEvery, openAll, stand } from "../../support/world.ts";
+import {
+  assertDuplex,
+  crash,
+  cutLinks,
+  pairInLockstep,
+  pairWithWrites,
+  sendCommand,
+} from "../../support/schedules.ts";
+import { inputEvery, openLinks, statusOf } from "../../support/world.ts";
 import { after, createWorld, HOSTS, runTo, type World } from "../../support/world-state.ts";
 
 /** One-way delay. At twice this, the pair considers its peer too far away. */
@@ -15,13 +22,14 @@ const SLOW = 85;
 
 for (const end of ["the links end", "its new host dies"] as const) {
   await t.test(`a VM is moved while its peer cedes, and ${end}`, (t) => {
-    // 1. The links become slow, and a second later `a` asks `b` to cede. 2. `a` is told to migrate
-    // the VM, and hands it over. 3. `b` runs it in a generation that `a` does not know. 4. `a`
-    // takes over from memory.
-    // Bug: the switch refused it, or took it for the other side of a split brain.
+    // 1. The links become slow, and a second later `a` asks `b` to cede.
+    // 2. `a` is told to migrate the VM, and hands it over.
+    // 3. `b` runs it in a generation that `a` does not know.
+    // 4. `a` takes over from memory.
+    // Regression: the switch refused it, or took it for the other side of a split brain.
     const { world, lan } = served(HOSTS);
     lan.tickEvery(10);
-    ask(world, "a", { op: "level", level: 3 });
+    sendCommand(world, "a", { op: "level", level: 3 });
     lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
     runTo(world, 2_000);
     lan.say(SEVEN, "SET k 1");
@@ -31,10 +39,10 @@ for (const end of ["the links end", "its new host dies"] as const) {
     world.onSend = (frame) => {
       if (frame.body.kind !== "cede" || isAsked) return frame;
       isAsked = true;
-      after(world, 20, () => ask(world, "a", { op: "migrate" }));
+      after(world, 20, () => sendCommand(world, "a", { op: "migrate" }));
       after(world, 140, () => {
-        if (end === "the links end") return cut(world);
-        die(world, "b");
+        if (end === "the links end") return cutLinks(world);
+        crash(world, "b");
         lan.breakLink("b");
         lan.happen({ kind: "host-down", conn: 912 });
       });
@@ -44,10 +52,10 @@ for (const end of ["the links end", "its new host dies"] as const) {
     t.ok(isAsked);
     lan.say(SEVEN, "GET k");
     runTo(world, 12_000);
-    t.match(stand(world, "a"), { running: true, intake: true, right: "sole" });
+    t.match(statusOf(world, "a"), { running: true, acceptsInput: true, right: "sole" });
     t.equal(lan.got.get(SEVEN), "+OK+OK", "the client is served");
     world.delay = () => 0.3;
-    if (end === "the links end") openAll(world);
+    if (end === "the links end") openLinks(world);
     runTo(world, 20_000);
     t.same(lan.reset, []);
     t.end();
@@ -55,24 +63,26 @@ for (const end of ["the links end", "its new host dies"] as const) {
 }
 
 await t.test("a VM that migrated while suspended comes back to a healthy pair", (t) => {
-  // 1. The links are slow, and `a` has no lease when the VM migrates. 2. The links recover. 3. The
-  // VM migrates back.
-  // Bug: `a` believed that it had been suspended all along, blamed its peer, and went standalone.
-  const world = locked();
+  // 1. The links are slow, and `a` has no lease when the VM migrates.
+  // 2. The links recover.
+  // 3. The VM migrates back.
+  // Regression: `a` believed that it had been suspended all along, blamed its peer, and went
+  // standalone.
+  const world = pairInLockstep();
   runTo(world, 2_000);
   world.delay = () => SLOW;
   runTo(world, 2_400);
-  while (stand(world, "a").intake) runTo(world, world.now + 1);
-  ask(world, "a", { op: "migrate" });
+  while (statusOf(world, "a").acceptsInput) runTo(world, world.now + 1);
+  sendCommand(world, "a", { op: "migrate" });
   runTo(world, 2_500);
   world.delay = () => 0.3;
   runTo(world, 7_000);
-  isDuplex(t, world, "b");
+  assertDuplex(t, world, "b");
   world.marks.clear();
-  ask(world, "b", { op: "migrate" });
+  sendCommand(world, "b", { op: "migrate" });
   inputEvery(world, 7_001, 7_500, 20);
   runTo(world, 7_100);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.same([world.marks.has("peer-useless"), world.marks.has("disarm-too-far")], [false, false]);
   t.end();
 });
@@ -84,9 +94,9 @@ await t.test("a VM that migrated while suspended comes back to a healthy pair", 
 function claimed(world: World, commitTime: number): void {
   world.commitTime = (host) => (host === "a" ? 0.3 : commitTime);
   world.serviceDelay = 200;
-  ask(world, "b", { op: "switch-over" });
-  cut(world);
-  after(world, 270, () => openAll(world));
+  sendCommand(world, "b", { op: "switch-over" });
+  cutLinks(world);
+  after(world, 270, () => openLinks(world));
   after(world, 600, () => {
     world.serviceDelay = 0.2;
   });
@@ -94,14 +104,15 @@ function claimed(world: World, commitTime: number): void {
 
 function preferringB(): World {
   const policies = { release: "received", mismatch: "keep-active", preferred: "b" } as const;
-  return written(createWorld(timingFor({ peer: 0, quorum: 0 }), policies));
+  return pairWithWrites(createWorld(timingFor({ peer: 0, quorum: 0 }), policies));
 }
 
 await t.test("both hosts ask to leave a generation that the service may have granted", (t) => {
-  // 1. The links return. Both claims are cancelled, and the pair must rearm. 2. No host runs the
-  // VM, so `a` asks `b` to cede. `b` boots it meanwhile, refuses, and asks `a` in turn.
-  // Bug: `a` kept waiting for its own reply, so neither ceded. The service then granted `a`'s old
-  // claim, `a` died, and `b` was refused for ever.
+  // 1. The links return. Both claims are cancelled, and the pair must rearm.
+  // 2. No host runs the VM, so `a` asks `b` to cede. `b` boots it meanwhile, refuses, and asks `a`
+  //    in turn.
+  // Regression: `a` kept waiting for its own reply, so neither ceded. The service then granted
+  // `a`'s old claim, `a` died, and `b` was refused for ever.
   for (const slower of [0.3, 3]) {
     const world = preferringB();
     runTo(world, 2_000);
@@ -109,27 +120,27 @@ await t.test("both hosts ask to leave a generation that the service may have gra
     claimed(world, slower);
     runTo(world, 3_300);
     t.ok(world.marks.has("cede-ignored"), `the requests cross: ${[...world.marks].join(", ")}`);
-    die(world, "a");
+    crash(world, "a");
     runTo(world, 6_000);
-    t.match(stand(world, "b"), { running: true, intake: true, right: "sole" });
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: true, right: "sole" });
   }
   t.end();
 });
 
 await t.test("a host that refused to cede hands the VM over before it can ask in turn", (t) => {
   // As above, but the VM that `b` resumed moves to `a` while `b`'s slow disk is writing a page.
-  // Bug: `b` no longer had a reason to ask, and `a` never got a reply.
+  // Regression: `b` no longer had a reason to ask, and `a` never got a reply.
   for (const slow of [5, 80]) {
     const world = preferringB();
     runTo(world, 1_000);
-    ask(world, "b", { op: "level", level: 3 });
+    sendCommand(world, "b", { op: "level", level: 3 });
     runTo(world, 2_200);
     claimed(world, slow);
-    after(world, 272, () => ask(world, "b", { op: "migrate" }));
+    after(world, 272, () => sendCommand(world, "b", { op: "migrate" }));
     runTo(world, 4_100);
-    die(world, "a");
+    crash(world, "a");
     runTo(world, 8_000);
-    t.match(stand(world, "b"), { running: true, intake: true, right: "sole" });
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: true, right: "sole" });
   }
   t.end();
 });

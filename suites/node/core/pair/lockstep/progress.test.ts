@@ -4,15 +4,22 @@
  */
 import t from "tap";
 import type { Entry } from "../../../../../node/core/machine/entry.ts";
-import { answersOf, ask, die, locked, watchAnswers, written } from "../../support/courses.ts";
 import {
-  close,
+  commandResultsOf,
+  crash,
+  pairInLockstep,
+  pairWithWrites,
+  sendCommand,
+  watchReplies,
+} from "../../support/schedules.ts";
+import {
+  closeLink,
   cutService,
   input,
   inputEvery,
-  openAll,
+  openLinks,
   restart,
-  stand,
+  statusOf,
 } from "../../support/world.ts";
 import { READ } from "../../support/world-effects.ts";
 import { at, blankDisk, type Host, runTo, type World } from "../../support/world-state.ts";
@@ -39,13 +46,14 @@ function watchEntries(world: World, name: Host): readonly Entry[] {
 await t.test(
   "a write that the standby makes first completes once the active host makes it",
   (t) => {
-    // 1. `a`'s machine is delayed by 10 ms. 2. `b` executes the entry, and acknowledges its write.
+    // 1. `a`'s machine is delayed by 10 ms.
+    // 2. `b` executes the entry, and acknowledges its write.
     // 3. `a` makes the write.
-    // Bug: it waited for another acknowledgement, which never came.
-    const world = locked();
+    // Regression: it waited for another acknowledgement, which never came.
+    const world = pairInLockstep();
     runTo(world, 1_500);
     t.equal(world.hosts.b.core.peek().lockstep?.isOn, true, "in lockstep");
-    const answers = watchAnswers(world);
+    const answers = watchReplies(world);
     world.runTime = (host) => (host === "a" ? 10 : 0.1);
     at(world, 1_500, () => input(world));
     runTo(world, 2_000);
@@ -55,45 +63,45 @@ await t.test(
 );
 
 await t.test("a read-only VM replies after a takeover from memory", (t) => {
-  const world = locked();
+  const world = pairInLockstep();
   runTo(world, 1_500);
-  const answers = watchAnswers(world);
-  die(world, "a");
+  const answers = watchReplies(world);
+  crash(world, "a");
   at(world, 2_000, () => input(world, READ));
   runTo(world, 2_500);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
   t.equal(answers.b > 0, true, "the client gets its reply");
   t.end();
 });
 
 await t.test("a read-only VM replies after a migration, and can migrate back", (t) => {
-  const world = locked();
+  const world = pairInLockstep();
   runTo(world, 1_500);
-  at(world, 1_500, () => ask(world, "a", { op: "migrate" }));
+  at(world, 1_500, () => sendCommand(world, "a", { op: "migrate" }));
   runTo(world, 1_900);
-  const answers = watchAnswers(world);
+  const answers = watchReplies(world);
   at(world, 2_000, () => input(world, READ));
   runTo(world, 2_100);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
   t.equal(answers.b > 0, true, "the client gets its reply");
-  at(world, 2_100, () => ask(world, "b", { op: "migrate" }));
+  at(world, 2_100, () => sendCommand(world, "b", { op: "migrate" }));
   runTo(world, 2_500);
-  t.match(stand(world, "a"), { running: true, intake: true }, "a serves");
+  t.match(statusOf(world, "a"), { running: true, acceptsInput: true }, "a serves");
   t.end();
 });
 
 await t.test("a VM under load is lowered to Level 2, and handed over right afterwards", (t) => {
   for (const op of ["level", "switch-over"] as const) {
-    const world = locked();
+    const world = pairInLockstep();
     inputEvery(world, 1_500, 1_900, 0.4);
-    at(world, 1_600, () => ask(world, "a", { op: "level", level: 2 }));
-    if (op === "switch-over") at(world, 1_600, () => ask(world, "a", { op }));
+    at(world, 1_600, () => sendCommand(world, "a", { op: "level", level: 2 }));
+    if (op === "switch-over") at(world, 1_600, () => sendCommand(world, "a", { op }));
     runTo(world, 1_900);
-    const done = answersOf(world, "a").filter((answer) => answer === `${op} done`);
+    const done = commandResultsOf(world, "a").filter((answer) => answer === `${op} done`);
     // The first reply was for raising the level.
     t.equal(done.length, op === "level" ? 2 : 1, `${op} is done under load`);
     const name = op === "level" ? "a" : "b";
-    t.match(stand(world, name), { running: true, intake: true }, `${name} serves`);
+    t.match(statusOf(world, name), { running: true, acceptsInput: true }, `${name} serves`);
     t.equal(world.hosts[name].core.peek().lockstep, null, "at Level 2");
   }
   t.end();
@@ -101,14 +109,18 @@ await t.test("a VM under load is lowered to Level 2, and handed over right after
 
 await t.test("a standby whose machine hangs is dropped before it stalls the active host", (t) => {
   // All clients wait for the standby's write, so no new entry arrives that could reveal the hang.
-  const world = locked();
+  const world = pairInLockstep();
   runTo(world, 1_500);
-  const answers = watchAnswers(world);
+  const answers = watchReplies(world);
   world.runTime = (host) => (host === "b" ? 1e9 : 0.1);
   at(world, 1_500, () => input(world));
   runTo(world, 2_600);
   t.equal(answers.a, 1, "the client gets its reply");
-  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves, in sync");
+  t.match(
+    statusOf(world, "a"),
+    { running: true, acceptsInput: true, right: "open" },
+    "a serves, in sync",
+  );
   t.end();
 });
 
@@ -116,7 +128,7 @@ await t.test("a standby whose machine cannot keep up with the writes is dropped"
   // Its machine makes progress, so it is not hung, and its backlog is small because every client
   // waits. Each write is delayed all the same.
   for (const runTime of [400, 900]) {
-    const world = locked();
+    const world = pairInLockstep();
     runTo(world, 1_500);
     let lastAt = world.now;
     let longest = 0;
@@ -137,16 +149,16 @@ await t.test("a standby whose machine cannot keep up with the writes is dropped"
 
 await t.test("if only the active machine hangs, the standby's takes over", (t) => {
   // `a`'s process and all links are up, so no host is suspected, but no client gets a reply.
-  const world = locked();
+  const world = pairInLockstep();
   runTo(world, 1_500);
-  const answers = watchAnswers(world);
+  const answers = watchReplies(world);
   world.runTime = (host) => (host === "a" ? 1e9 : 0.1);
   at(world, 1_500, () => input(world));
   runTo(world, 2_400);
-  t.match(stand(world, "a"), { running: true }, "the guest may just be slow on both");
+  t.match(statusOf(world, "a"), { running: true }, "the guest may just be slow on both");
   runTo(world, 3_000);
-  t.match(stand(world, "a"), { running: false, barred: "machine-hangs" });
-  t.match(stand(world, "b"), { running: true, intake: true, right: "sole" }, "b serves");
+  t.match(statusOf(world, "a"), { running: false, barred: "machine-hangs" });
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true, right: "sole" }, "b serves");
   at(world, 3_000, () => input(world, READ));
   runTo(world, 3_100);
   t.equal(answers.b > 0, true, "the client gets its reply");
@@ -155,42 +167,48 @@ await t.test("if only the active machine hangs, the standby's takes over", (t) =
 
 await t.test("a VM migrates live to the host that a switch still reaches", (t) => {
   for (const level of [2, 3] as const) {
-    const world = level === 3 ? locked() : written();
+    const world = level === 3 ? pairInLockstep() : pairWithWrites();
     runTo(world, 1_500);
-    world.reached.delete("a");
+    world.reachedBySwitch.delete("a");
     runTo(world, 3_000);
-    t.match(stand(world, "b"), { running: true, intake: true, right: "open" }, "b serves");
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: true, right: "open" }, "b serves");
     t.match(world.hosts.b.core.peek().vmBoot, { n: 1 }, "the same boot");
-    world.reached.delete("b");
-    world.reached.add("a");
+    world.reachedBySwitch.delete("b");
+    world.reachedBySwitch.add("a");
     runTo(world, 5_000);
-    t.match(stand(world, "a"), { running: true, intake: true }, "and back");
+    t.match(statusOf(world, "a"), { running: true, acceptsInput: true }, "and back");
   }
   t.end();
 });
 
 await t.test("a VM stays where it is when no switch reaches the peer either", (t) => {
-  const world = locked();
+  const world = pairInLockstep();
   runTo(world, 1_500);
-  world.reached.clear();
+  world.reachedBySwitch.clear();
   runTo(world, 3_000);
-  t.match(stand(world, "a"), { running: true, intake: true }, "a serves once a switch returns");
-  world.reached.add("a");
+  t.match(
+    statusOf(world, "a"),
+    { running: true, acceptsInput: true },
+    "a serves once a switch returns",
+  );
+  world.reachedBySwitch.add("a");
   runTo(world, 4_200);
-  at(world, 4_200, () => ask(world, "a", { op: "migrate" }));
+  at(world, 4_200, () => sendCommand(world, "a", { op: "migrate" }));
   runTo(world, 4_300);
-  t.same(answersOf(world, "a").at(-1), "migrate refused", "the peer could serve no client");
+  t.same(commandResultsOf(world, "a").at(-1), "migrate refused", "the peer could serve no client");
   t.end();
 });
 
 await t.test("after a takeover, the machine learns of clients that closed meanwhile", (t) => {
   // 1. The client's reset, or its last receipt, is in flight to `a`, and the switch has forgotten
-  // the session. 2. `a` dies. 3. `b` still has the session in memory.
-  const world = locked();
+  //    the session.
+  // 2. `a` dies.
+  // 3. `b` still has the session in memory.
+  const world = pairInLockstep();
   runTo(world, 1_500);
   const given = watchEntries(world, "b");
   at(world, 1_500, () => input(world));
-  at(world, 1_600, () => die(world, "a"));
+  at(world, 1_600, () => crash(world, "a"));
   at(world, 2_000, () => input(world));
   runTo(world, 2_100);
   const reset = { kind: "session", what: "reset", session: 1 };
@@ -203,26 +221,27 @@ await t.test("after a takeover, the machine learns of clients that closed meanwh
 });
 
 await t.test("a standby takes over from a restarted active host without a quorum service", (t) => {
-  // 1. The quorum service is cut off. 2. Before the pair disarms, `a` restarts within the failure
-  // timeout. 3. `b` could take over from memory but gets no grant, so `a` cedes to it.
-  const world = locked();
+  // 1. The quorum service is cut off.
+  // 2. Before the pair disarms, `a` restarts within the failure timeout.
+  // 3. `b` could take over from memory but gets no grant, so `a` cedes to it.
+  const world = pairInLockstep();
   at(world, 1_500, () => cutService(world));
   at(world, 1_510, () => restart(world, "a"));
-  at(world, 1_515, () => openAll(world));
+  at(world, 1_515, () => openLinks(world));
   runTo(world, 8_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
   t.match(world.hosts.b.core.peek().vmBoot, { n: 1 }, "the same boot");
   t.end();
 });
 
 await t.test("a standby that has ceded still takes over from a restarted active host", (t) => {
   // The same when `b` has ceded: `a` is elected, and there is no service to arm the pair.
-  const world = locked();
+  const world = pairInLockstep();
   at(world, 1_500, () => cutService(world));
   at(world, 4_000, () => restart(world, "a"));
-  at(world, 4_005, () => openAll(world));
+  at(world, 4_005, () => openLinks(world));
   runTo(world, 8_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
   t.match(world.hosts.b.core.peek().vmBoot, { n: 1 }, "the same boot");
   t.end();
 });
@@ -230,12 +249,12 @@ await t.test("a standby that has ceded still takes over from a restarted active 
 await t.test("a standby takes over from an active host that returns with a blank disk", (t) => {
   // `a` returns within the failure timeout, on a blank disk. The handshake decides that `b`
   // continues.
-  const world = locked();
+  const world = pairInLockstep();
   at(world, 1_510, () => {
     world.hosts.a.disk = blankDisk();
     restart(world, "a");
   });
-  at(world, 1_515, () => openAll(world));
+  at(world, 1_515, () => openLinks(world));
   runTo(world, 1_700);
   const { running, vmBoot } = world.hosts.b.core.peek();
   t.match({ running, vmBoot }, { running: true, vmBoot: { n: 1 } }, "b runs the same boot");
@@ -244,37 +263,37 @@ await t.test("a standby takes over from an active host that returns with a blank
 
 await t.test("guest time keeps running when a host resumes the VM after a lost handover", (t) => {
   // No input arrives for a second, and then a handover is lost.
-  const world = locked();
+  const world = pairInLockstep();
   world.onSend = (frame) => (frame.body.kind === "pass" ? null : frame);
-  at(world, 2_000, () => ask(world, "a", { op: "migrate" }));
-  at(world, 2_010, () => close(world, "alink0"));
+  at(world, 2_000, () => sendCommand(world, "a", { op: "migrate" }));
+  at(world, 2_010, () => closeLink(world, "alink0"));
   at(world, 2_200, () => input(world));
   runTo(world, 2_300);
-  t.match(stand(world, "a"), { running: true, intake: true }, "a serves");
+  t.match(statusOf(world, "a"), { running: true, acceptsInput: true }, "a serves");
   const time = world.hosts.a.guest?.time ?? 0;
   t.equal(time > 1_900_000, true, `booted at 194, and now it is ${time} us`);
   t.end();
 });
 
 await t.test("the machine regularly gets the active host's wall clock", (t) => {
-  const world = locked();
+  const world = pairInLockstep();
   let ahead = 5_000_000;
   world.wallAhead = (host) => (host === "a" ? ahead : 4_000_000);
   const given = { a: watchEntries(world, "a"), b: watchEntries(world, "b") };
-  const saidTo = (host: Host): readonly number[] =>
+  const repliesTo = (host: Host): readonly number[] =>
     given[host].flatMap((it) => (it.kind === "wall" ? [Math.round((it.offset + it.t) / 1e3)] : []));
   runTo(world, 1_500);
   t.match(given.a.slice(0, 3), [{ kind: "boot" }, { kind: "wall" }, { kind: "input" }]);
-  const [boot] = saidTo("a");
+  const [boot] = repliesTo("a");
   // Its clock is corrected by a second.
   ahead += 1_000;
   for (const time of [10_000, 20_000, 30_000, 40_000]) at(world, time, () => input(world));
-  at(world, 41_000, () => die(world, "a"));
+  at(world, 41_000, () => crash(world, "a"));
   at(world, 42_000, () => input(world));
   runTo(world, 43_000);
-  t.same(saidTo("a"), [boot, 5_021_000, 5_041_000], "with the input that comes 16 s later");
+  t.same(repliesTo("a"), [boot, 5_021_000, 5_041_000], "with the input that comes 16 s later");
   t.same(
-    saidTo("b"),
+    repliesTo("b"),
     [5_021_000, 5_041_000, 4_042_000],
     "and at once from the host that takes over",
   );
@@ -283,7 +302,7 @@ await t.test("the machine regularly gets the active host's wall clock", (t) => {
 
 await t.test("a standby whose machine never starts buffers a bounded log", (t) => {
   // The last part of each copy never arrives, and clients send a mebibyte at a time.
-  const world = locked();
+  const world = pairInLockstep();
   world.onSend = (frame) =>
     frame.body.kind === "machine-part"
       ? { ...frame, body: { ...frame.body, isLast: false } }
@@ -297,7 +316,7 @@ await t.test("a standby whose machine never starts buffers a bounded log", (t) =
   for (const when of [1_200, 1_201]) at(world, when, () => input(world, 0, MIB));
   runTo(world, 1_300);
   t.equal(isJoining(), false, "more may not");
-  t.match(stand(world, "a"), { running: true, intake: true }, "a serves at Level 2");
+  t.match(statusOf(world, "a"), { running: true, acceptsInput: true }, "a serves at Level 2");
   runTo(world, 3_000);
   t.equal(isJoining(), true, "and tries again");
   t.end();
@@ -306,15 +325,15 @@ await t.test("a standby whose machine never starts buffers a bounded log", (t) =
 await t.test("a level that is set during a resync applies once the pair is in sync", (t) => {
   // `b` has returned and is the resync target when the command arrives, so there is no end of
   // lockstep that could carry the new level.
-  const world = locked();
+  const world = pairInLockstep();
   runTo(world, 1_500);
-  die(world, "b");
+  crash(world, "b");
   runTo(world, 2_000);
   restart(world, "b");
-  openAll(world);
+  openLinks(world);
   runTo(world, 2_300);
   t.match(world.hosts.b.core.peek().derived, "resync-target");
-  at(world, 2_300, () => ask(world, "a", { op: "level", level: 2 }));
+  at(world, 2_300, () => sendCommand(world, "a", { op: "level", level: 2 }));
   runTo(world, 6_000);
   const states = [world.hosts.a, world.hosts.b].map(({ core }) => core.peek().derived);
   t.same(states, ["duplex", "duplex"]);

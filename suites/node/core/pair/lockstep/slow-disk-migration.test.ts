@@ -2,9 +2,9 @@
  * A migration waits for the writes in flight, even if both machines have executed the whole log.
  */
 import t from "tap";
-import { ask, isDuplex } from "../../support/courses.ts";
 import { SEVEN, served } from "../../support/lan-bed.ts";
-import { lackedByPeer } from "../../support/world.ts";
+import { assertDuplex, sendCommand } from "../../support/schedules.ts";
+import { missingOnPeer } from "../../support/world.ts";
 import { HOSTS, runTo } from "../../support/world-state.ts";
 
 const REQUESTS = 4;
@@ -14,7 +14,7 @@ for (const slow of HOSTS) {
   await t.test(`a VM migrates without losing a write while ${slow}'s disk is slow`, async (t) => {
     const { world, lan } = served(HOSTS);
     lan.tickEvery(10);
-    ask(world, "a", { op: "level", level: 3 });
+    sendCommand(world, "a", { op: "level", level: 3 });
     lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
     runTo(world, 2_000);
     world.commitTime = (host) => (host === slow ? SLOW_COMMIT_MS : 0.5);
@@ -22,18 +22,18 @@ for (const slow of HOSTS) {
       lan.say(SEVEN, `SET k ${nth}`);
       runTo(world, world.now + 2);
     }
-    const lacked = new Set<string>();
+    const missing = new Set<string>();
     world.afterEach = () => {
-      for (const write of lackedByPeer(world)) lacked.add(write);
+      for (const write of missingOnPeer(world)) missing.add(write);
     };
-    ask(world, "a", { op: "migrate" });
+    sendCommand(world, "a", { op: "migrate" });
     runTo(world, 3_000);
-    t.same([...lacked], [], "a write completes only when both disks have it");
+    t.same([...missing], [], "a write completes only when both disks have it");
     t.equal(lan.got.get(SEVEN), "+OK".repeat(REQUESTS));
     lan.say(SEVEN, "SET k last");
     runTo(world, 4_000);
     t.equal(lan.got.get(SEVEN), "+OK".repeat(REQUESTS + 1));
     t.same(lan.reset, []);
-    isDuplex(t, world, "b");
+    assertDuplex(t, world, "b");
   });
 }

@@ -7,18 +7,18 @@ import t from "tap";
 import type { Page } from "../../../../../node/core/disk/page.ts";
 import { timingFor } from "../../../../../node/core/timing.ts";
 import {
-  ask,
-  cut,
-  die,
-  locked,
+  crash,
+  cutLinks,
   NO_SERVICE,
-  started,
-  watchAnswers,
-  written,
-} from "../../support/courses.ts";
+  pairInLockstep,
+  pairWithWrites,
+  sendCommand,
+  startedPair,
+  watchReplies,
+} from "../../support/schedules.ts";
 import { limitRate } from "../../support/slow-links.ts";
-import { boot, input, inputEvery, openAll, stand } from "../../support/world.ts";
-import { READ, tell } from "../../support/world-effects.ts";
+import { input, inputEvery, openLinks, startHost, statusOf } from "../../support/world.ts";
+import { deliver, READ } from "../../support/world-effects.ts";
 import { after, at, createWorld, runTo, type World } from "../../support/world-state.ts";
 
 /** The size of a part of a machine's copy in bytes, as in node/machine/copy-parts.ts. */
@@ -43,7 +43,7 @@ function slowCopy(world: World, span: number): void {
       if (event.kind !== "machine-part" || isDue) return core.step(event);
       after(world, span, () => {
         isDue = true;
-        tell(world, host, event);
+        deliver(world, host, event);
       });
       return [];
     },
@@ -51,14 +51,15 @@ function slowCopy(world: World, span: number): void {
 }
 
 await t.test("clients do not wait for a standby to catch up after a long copy", (t) => {
-  // 1. Copying the machine takes 10 s, during which 20,000 entries arrive. 2. The standby starts
-  // 20,000 entries behind, and executes 2,000 a second.
-  // Bug: `a` paused input until the backlog was under 4,096, which took 8 s. The limit of 500 ms on
-  // such a pause applied only once lockstep was on.
-  const world = written();
+  // 1. Copying the machine takes 10 s, during which 20,000 entries arrive.
+  // 2. The standby starts 20,000 entries behind, and executes 2,000 a second.
+  // Regression: `a` paused input until the backlog was under 4,096, which took 8 s. The limit of
+  // 500 ms on such a pause applied only once lockstep was on.
+  const world = pairWithWrites();
   runTo(world, 2_000);
   slowCopy(world, 10_000);
-  let [lastAt, longest] = [world.now, 0];
+  let lastAt = world.now;
+  let longest = 0;
   world.onSwitchFrame = ({ kind }) => {
     if (kind !== "data") return;
     longest = Math.max(longest, world.now - lastAt);
@@ -66,7 +67,7 @@ await t.test("clients do not wait for a standby to catch up after a long copy", 
   };
   world.runTime = (host) => (host === "b" ? 31 : 0.1);
   at(world, 2_000, () => readEvery(world, 0.5, 24_000));
-  at(world, 2_001, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 2_001, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 24_000);
   t.ok(longest < 600, `at most ${longest.toFixed(0)} ms between two replies`);
   t.end();
@@ -74,14 +75,18 @@ await t.test("clients do not wait for a standby to catch up after a long copy", 
 
 await t.test("a busy VM reaches lockstep at a round trip of 120 ms", (t) => {
   // The timeouts allow for this distance.
-  // Bug: input paused for 100 ms for the standby to confirm that it had caught up, which takes 120.
-  // The attempt failed once a second, for ever.
-  const world = written(createWorld(timingFor({ peer: 120, quorum: 0 })));
+  // Regression: input paused for 100 ms for the standby to confirm that it had caught up, which
+  // takes 120. The attempt failed once a second, for ever.
+  const world = pairWithWrites(createWorld(timingFor({ peer: 120, quorum: 0 })));
   world.delay = () => 60;
   runTo(world, 6_000);
-  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves, in sync");
+  t.match(
+    statusOf(world, "a"),
+    { running: true, acceptsInput: true, right: "open" },
+    "a serves, in sync",
+  );
   at(world, 6_000, () => readEvery(world, 5, 16_000));
-  at(world, 6_100, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 6_100, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 16_000);
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
   t.end();
@@ -90,13 +95,14 @@ await t.test("a busy VM reaches lockstep at a round trip of 120 ms", (t) => {
 await t.test(
   "a batch whose transfer outlasts the failure timeout blocks no client for good",
   (t) => {
-    // 1. In lockstep, the A-links carry 8 Mbit/s. 2. Input that queued while the machine was busy
-    // becomes one entry of 300 kB, a single frame that takes 300 ms. 3. The link times out, and the
-    // next session resends the log over the next link. 4. After 500 ms `a` leaves lockstep, and
-    // pauses input until `b` has dropped its machine.
-    // Bug: that request queued behind the log in every session, and never arrived. The other links
-    // proved `b` alive, so no host went standalone.
-    const world = locked();
+    // 1. In lockstep, the A-links carry 8 Mbit/s.
+    // 2. Input that queued while the machine was busy becomes one entry of 300 kB, a single frame
+    //    that takes 300 ms.
+    // 3. The link times out, and the next session resends the log over the next link.
+    // 4. After 500 ms `a` leaves lockstep, and pauses input until `b` has dropped its machine.
+    // Regression: that request queued behind the log in every session, and never arrived. The other
+    // links proved `b` alive, so no host went standalone.
+    const world = pairInLockstep();
     runTo(world, 1_900);
     t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
     limitRate(world, 1_000);
@@ -106,7 +112,7 @@ await t.test(
     });
     inputEvery(world, 3_000, 9_000, 100);
     runTo(world, 5_000);
-    const answers = watchAnswers(world);
+    const answers = watchReplies(world);
     runTo(world, 9_000);
     const count = answers.a + answers.b;
     t.ok(count > 20, `${count} of 40 replies in 4 s`);
@@ -115,13 +121,14 @@ await t.test(
 );
 
 await t.test("a machine copy that breaks its session is retried with back-off", (t) => {
-  // 1. The A-links carry 8 Mbit/s. 2. The first part of the copy, 256 KiB in one frame, takes 262
-  // ms. The link times out, which ends the session.
-  // Bug: only an abandoned join backed off, not an interrupted one. Each session started a new
-  // copy: five sessions and five machine pauses a second, for ever.
-  const world = written();
+  // 1. The A-links carry 8 Mbit/s.
+  // 2. The first part of the copy, 256 KiB in one frame, takes 262 ms. The link times out, which
+  //    ends the session.
+  // Regression: only an abandoned join backed off, not an interrupted one. Each session started a
+  // new copy: five sessions and five machine pauses a second, for ever.
+  const world = pairWithWrites();
   limitRate(world, 1_000, PART_BYTES);
-  at(world, 2_000, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 2_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
   inputEvery(world, 2_000, 12_000, 50);
   runTo(world, 12_000);
   const closed = world.notes.filter(
@@ -133,11 +140,12 @@ await t.test("a machine copy that breaks its session is retried with back-off", 
 });
 
 await t.test("the active host loses its switch after five short cuts during joins", (t) => {
-  // 1. Each cut lasts 20 ms and ends a join, so the next waits 1, 2, 4, 8 and 16 s. 2. The links
-  // recover, but no switch reaches `a`. 3. The VM must migrate, which needs a join.
-  // Bug: that join also backed off, for up to a minute, while the VM was unreachable. `migrate` and
-  // `drain` waited too, and were refused after 60 s.
-  const world = written();
+  // 1. Each cut lasts 20 ms and ends a join, so the next waits 1, 2, 4, 8 and 16 s.
+  // 2. The links recover, but no switch reaches `a`.
+  // 3. The VM must migrate, which needs a join.
+  // Regression: that join also backed off, for up to a minute, while the VM was unreachable.
+  // `migrate` and `drain` waited too, and were refused after 60 s.
+  const world = pairWithWrites();
   let cuts = 0;
   let seen = 0;
   world.afterEach = () => {
@@ -148,32 +156,40 @@ await t.test("the active host loses its switch after five short cuts during join
     );
     if (!isJoining || cuts === 5) return;
     cuts += 1;
-    at(world, world.now, () => cut(world));
-    after(world, 20, () => openAll(world));
+    at(world, world.now, () => cutLinks(world));
+    after(world, 20, () => openLinks(world));
   };
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 18_000);
   t.equal(cuts, 5);
-  t.match(stand(world, "a"), { running: true, intake: true, right: "open" }, "a serves, in sync");
-  world.reached.delete("a");
+  t.match(
+    statusOf(world, "a"),
+    { running: true, acceptsInput: true, right: "open" },
+    "a serves, in sync",
+  );
+  world.reachedBySwitch.delete("a");
   runTo(world, 22_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "the VM is where clients reach it");
+  t.match(
+    statusOf(world, "b"),
+    { running: true, acceptsInput: true },
+    "the VM is where clients reach it",
+  );
   t.end();
 });
 
 await t.test(
   "input that only a had is not acknowledged if b can still take over without it",
   (t) => {
-    // 1. There is no quorum service. In lockstep, all links are cut. 2. `a` has a read and a write
-    // that `b`'s log lacks, and has written `sole` to one page slot. 3. `a` loses power, that slot
-    // is corrupted, and `b` takes over from memory.
-    // Bug: after the first slot, `a` had acknowledged the input and replied to the read. The switch
-    // had freed the bytes that `b` needed.
-    const world = started(createWorld(undefined, NO_SERVICE));
+    // 1. There is no quorum service. In lockstep, all links are cut.
+    // 2. `a` has a read and a write that `b`'s log lacks, and has written `sole` to one page slot.
+    // 3. `a` loses power, that slot is corrupted, and `b` takes over from memory.
+    // Regression: after the first slot, `a` had acknowledged the input and replied to the read. The
+    // switch had freed the bytes that `b` needed.
+    const world = startedPair(createWorld(undefined, NO_SERVICE));
     inputEvery(world, 400, 4_900, 50);
-    at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+    at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
     runTo(world, 5_000);
-    t.match(stand(world, "a"), { right: "elected", running: true });
+    t.match(statusOf(world, "a"), { right: "elected", running: true });
     let racked = 0;
     let reads = 0;
     world.onSwitchFrame = (frame, from) => {
@@ -183,7 +199,7 @@ await t.test(
     };
     const had = world.inputAt;
     world.commitTime = () => 20;
-    cut(world);
+    cutLinks(world);
     at(world, 5_010, () => input(world, READ));
     at(world, 5_020, () => input(world));
     let isDead = false;
@@ -197,7 +213,7 @@ await t.test(
       }
       isDead = true;
       at(world, world.now + 5, () => {
-        die(world, "a");
+        crash(world, "a");
         // The slot that says `sole` is corrupted, and the other was not written yet.
         world.hosts.a.disk.page = before;
       });
@@ -208,13 +224,13 @@ await t.test(
       ({ note }) => note.what === "vm" && note.why === "booted",
     ).length;
     world.commitTime = () => 0.5;
-    boot(world, "a");
-    openAll(world);
+    startHost(world, "a");
+    openLinks(world);
     runTo(world, 9_000);
     const again = world.notes.filter(
       ({ note }) => note.what === "vm" && note.why === "booted",
     ).length;
-    const isSameMemory = stand(world, "b").running && again === boots;
+    const isSameMemory = statusOf(world, "b").running && again === boots;
     t.notOk(isSameMemory && racked > had, "the switch freed no bytes that the surviving VM lacks");
     t.notOk(isSameMemory && reads > 0, "and no client has a reply that this VM never gave");
     t.end();

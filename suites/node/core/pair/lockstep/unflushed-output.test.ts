@@ -1,45 +1,61 @@
-/** A standby runs ahead of its disk. After a takeover, its replies still wait for their writes. */
+/**
+ * In lockstep the standby's machine can run ahead of its disk. After a takeover, each reply must
+ * still wait until its write is durable. Scripted on two host cores (support/world.ts); times are
+ * virtual milliseconds.
+ */
+
 import t from "tap";
-import { ask, written } from "../../support/courses.ts";
-import { close, input, kill, lackedBy, stand } from "../../support/world.ts";
-import { tell } from "../../support/world-effects.ts";
-import { after, at, createWorld, runTo, WAYS } from "../../support/world-state.ts";
+import { pairWithWrites, sendCommand } from "../../support/schedules.ts";
+import { closeLink, input, kill, missingOn, statusOf } from "../../support/world.ts";
+import { deliver } from "../../support/world-effects.ts";
+import { after, at, createWorld, LINKS, runTo } from "../../support/world-state.ts";
 
 const REQUESTS = 8;
 
 await t.test("a takeover releases no reply before its write is durable", async (t) => {
-  const world = written(createWorld());
+  // 1. The pair is in lockstep.
+  // 2. `b`'s disk becomes slow, and eight requests arrive.
+  // 3. `a` dies while their writes are still queued on `b`, which takes over.
+  const world = pairWithWrites(createWorld());
   const { b } = world.hosts;
-  at(world, 1_000, () => ask(world, "a", { op: "level", level: 3 }));
+  at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 1_500);
   // The guest's reply at position n acknowledges its write n.
-  const delivered = (b.guest?.writes.length ?? 0) + 1;
+  const firstWrite = (b.guest?.writes.length ?? 0) + 1;
   const isDurable = (write: number): boolean =>
-    lackedBy(world, "b", new Map([[world.lbaOf(write), [1, write]]])).length === 0;
-  const replies = new Map<number, boolean>();
+    missingOn(world, "b", new Map([[world.lbaOf(write), [1, write]]])).length === 0;
+  const wasDurableAtReply = new Map<number, boolean>();
   let wasBehind = false;
-  world.onSwitchFrame = (sent, from) => {
+  world.onSwitchFrame = (toSwitch, from) => {
     if (from !== "b") return;
-    if (sent.kind === "data" && !replies.has(sent.position)) {
-      replies.set(sent.position, isDurable(sent.position));
+    if (toSwitch.kind === "data" && !wasDurableAtReply.has(toSwitch.position)) {
+      wasDurableAtReply.set(toSwitch.position, isDurable(toSwitch.position));
     }
-    if (sent.kind !== "announce") return;
-    wasBehind ||= !isDurable(delivered + REQUESTS - 1);
-    const { vm, vmBoot, term } = sent.announcement;
-    const sessions = [{ session: 1, delivered, freed: world.inputAt, received: world.inputAt }];
+    if (toSwitch.kind !== "announce") return;
+    wasBehind ||= !isDurable(firstWrite + REQUESTS - 1);
+    // `b` announces the takeover. Reply as the switch would: the client has none of the replies.
+    const { vm, vmBoot, term } = toSwitch.announcement;
+    const sessions = [
+      { session: 1, delivered: firstWrite, freed: world.inputAt, received: world.inputAt },
+    ];
     const frame = { kind: "positions", vm, vmBoot, term, home: 1, route: 2, sessions } as const;
     after(world, 0.1, () =>
-      tell(world, b, { kind: "switch-frame", switch: "s1", conn: b.switchConn, frame }),
+      deliver(world, b, { kind: "switch-frame", switch: "s1", conn: b.switchConn, frame }),
     );
   };
   world.commitTime = (host) => (host === "b" ? 40 : 0.5);
-  for (let nth = 0; nth < REQUESTS; nth += 1) at(world, 1_500 + 2 * nth, () => input(world));
+  for (let request = 0; request < REQUESTS; request += 1)
+    at(world, 1_500 + 2 * request, () => input(world));
   at(world, 1_520, () => {
     kill(world, "a");
-    for (const way of WAYS) close(world, way, "b");
+    for (const link of LINKS) closeLink(world, link, "b");
   });
   runTo(world, 3_000);
-  t.match(stand(world, "b"), { running: true, right: "sole" });
+  t.match(statusOf(world, "b"), { running: true, right: "sole" });
   t.ok(wasBehind, "the disk was behind at the takeover");
-  t.same([...replies.values()], new Array(REQUESTS).fill(true));
+  t.same(
+    [...wasDurableAtReply.values()],
+    new Array(REQUESTS).fill(true),
+    "each reply followed its write",
+  );
 });

@@ -4,8 +4,15 @@
  * cores (support/world.ts); times are virtual milliseconds.
  */
 import t, { type Test } from "tap";
-import { die, resyncing, written } from "../../support/courses.ts";
-import { blocksOf, boot, input, inputEvery, openAll, stand } from "../../support/world.ts";
+import { crash, pairWithWrites, resyncingPair } from "../../support/schedules.ts";
+import {
+  blocksOf,
+  input,
+  inputEvery,
+  openLinks,
+  startHost,
+  statusOf,
+} from "../../support/world.ts";
 import { at, runTo, type World } from "../../support/world-state.ts";
 
 await t.test("the standby is restored to a snapshot while the active host's disk is slow", (t) => {
@@ -14,7 +21,7 @@ await t.test("the standby is restored to a snapshot while the active host's disk
   // restored, and returns within 40 ms. 4. Neither host's digests include write 12, so they match
   // (D12). 5. `a` completes the write and replies to the client. 6. `a` dies.
   // Bug: `a` had not resent the write, because it was acknowledged.
-  const world = written();
+  const world = pairWithWrites();
   let image = structuredClone(world.hosts.b.disk);
   at(world, 5_000, () => {
     image = structuredClone(world.hosts.b.disk);
@@ -24,20 +31,20 @@ await t.test("the standby is restored to a snapshot while the active host's disk
   });
   at(world, 5_020, () => {
     t.match(blocksOf(world, "b"), { 300: "1.12" }, "b has stored it");
-    die(world, "b");
+    crash(world, "b");
     world.hosts.b.disk = image;
-    boot(world, "b");
+    startHost(world, "b");
   });
-  at(world, 5_040, () => openAll(world));
+  at(world, 5_040, () => openLinks(world));
   at(world, 5_500, () => {
     world.commitTime = () => 0.5;
   });
   runTo(world, 9_000);
-  t.match(stand(world, "a"), { derived: "duplex", completed: 12 }, "the client has its answer");
+  t.match(statusOf(world, "a"), { derived: "duplex", completed: 12 }, "the client has its answer");
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
-  at(world, 9_000, () => die(world, "a"));
+  at(world, 9_000, () => crash(world, "a"));
   runTo(world, 11_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
   t.match(blocksOf(world, "b"), { 300: "1.12" }, "with the acknowledged write");
   t.end();
 });
@@ -46,7 +53,7 @@ await t.test("the same during a resync", (t) => {
   // As above, but `a` is standalone and `b` is its resync target. Write 24 goes to a clean block,
   // so it is mirrored and gets no dirty bit. Its intent bit is cleared before the next resync
   // merges the maps.
-  const world = resyncing();
+  const world = resyncingPair();
   inputEvery(world, 10_300, 10_900, 50);
   let image = structuredClone(world.hosts.b.disk);
   let merged = 0;
@@ -67,15 +74,15 @@ await t.test("the same during a resync", (t) => {
     });
     at(world, merged + 20, () => {
       t.match(blocksOf(world, "b"), { 300: "1.24" }, "b has stored it");
-      die(world, "b");
+      crash(world, "b");
       world.hosts.b.disk = image;
-      boot(world, "b");
+      startHost(world, "b");
     });
-    at(world, merged + 300, () => openAll(world));
+    at(world, merged + 300, () => openLinks(world));
     return frame;
   };
   runTo(world, 16_000);
-  t.match(stand(world, "a"), { derived: "duplex", completed: 24 }, "the client has its answer");
+  t.match(statusOf(world, "a"), { derived: "duplex", completed: 24 }, "the client has its answer");
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
   t.end();
 });
@@ -90,16 +97,16 @@ function loseAtPair(t: Test, world: World, lose: (hosts: World["hosts"]) => void
     if (isLost || world.now < 12_000 || frame.body.kind !== "pair") return frame;
     isLost = true;
     at(world, world.now, () => {
-      die(world, "b");
+      crash(world, "b");
       lose(world.hosts);
-      boot(world, "b");
+      startHost(world, "b");
     });
-    at(world, world.now + 50, () => openAll(world));
+    at(world, world.now + 50, () => openLinks(world));
     return frame;
   };
   runTo(world, 20_000);
   t.ok(isLost, "the fault hit at the intended moment");
-  t.match(stand(world, "a"), { derived: "duplex" }, "duplex");
+  t.match(statusOf(world, "a"), { derived: "duplex" }, "duplex");
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
 }
 
@@ -110,7 +117,7 @@ await t.test("a resync target loses the copied blocks, and the guest is idle", (
   // intent log covers, so they raise no suspicion.
   // Bug: with an idle guest, those bits were cleared during the second that the merge waits.
   // Nothing was dirty, so the hosts paired (T4).
-  const world = resyncing();
+  const world = resyncingPair();
   inputEvery(world, 10_300, 11_950, 50);
   let image: typeof world.hosts.b.disk | null = null;
   world.afterEach = () => {
@@ -121,9 +128,9 @@ await t.test("a resync target loses the copied blocks, and the guest is idle", (
   loseAtPair(t, world, ({ b }) => {
     if (image !== null) b.disk = image;
   });
-  at(world, 20_000, () => die(world, "a"));
+  at(world, 20_000, () => crash(world, "a"));
   runTo(world, 22_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b serves");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
   const { 1000: _, ...answered } = blocksOf(world, "a");
   t.match(blocksOf(world, "b"), answered, "with every acknowledged write");
   t.end();
@@ -131,7 +138,7 @@ await t.test("a resync target loses the copied blocks, and the guest is idle", (
 
 await t.test("a resync target loses one flushed block, and the guest is idle", (t) => {
   // As above, but the power failure loses only one block.
-  const world = resyncing();
+  const world = resyncingPair();
   inputEvery(world, 10_300, 11_950, 50);
   let before: Uint8Array | undefined;
   at(world, 11_500, () => {

@@ -7,40 +7,49 @@ import t from "tap";
 import { sumOfBlock } from "../../../../../node/core/block-sum.ts";
 import type { GuestWrite, MachineResult } from "../../../../../node/core/machine/entry.ts";
 import { BLOCK_SIZE, type Instant } from "../../../../../node/core/units.ts";
-import { ask, codesOf, die, isDuplex, locked, started, written } from "../../support/courses.ts";
+import {
+  alertCodesOf,
+  assertDuplex,
+  crash,
+  pairInLockstep,
+  pairWithWrites,
+  sendCommand,
+  startedPair,
+} from "../../support/schedules.ts";
 import { limitRate } from "../../support/slow-links.ts";
 import {
-  boot,
-  close,
+  closeLink,
   cutService,
   healService,
   input,
   inputEvery,
-  open,
-  openAll,
-  stand,
+  openLink,
+  openLinks,
+  startHost,
+  statusOf,
 } from "../../support/world.ts";
 import { at, HOSTS, runTo, type World } from "../../support/world-state.ts";
 
 /** Changes what the machine of `a` reports. */
 function changeResults(
   world: World,
-  change: (result: MachineResult, bootN: number) => MachineResult,
+  change: (result: MachineResult, bootNumber: number) => MachineResult,
 ): void {
-  world.resultOf = (host, result, bootN) => (host === "a" ? change(result, bootN) : result);
+  world.resultOf = (host, result, bootNumber) =>
+    host === "a" ? change(result, bootNumber) : result;
 }
 
 /** Adds `more` writes, each to its own block, to the epoch of the first write after `since`. */
 function burst(world: World, since: Instant, more: number): void {
   let added = 0;
-  changeResults(world, (result, bootN) => {
+  changeResults(world, (result, bootNumber) => {
     const [first] = result.writes;
     const isDue = added === 0 && first !== undefined && world.now >= since;
     const others = isDue
       ? Array.from({ length: more }, (_, at): GuestWrite => {
           const data = new Uint8Array(BLOCK_SIZE);
           const view = new DataView(data.buffer);
-          view.setUint32(0, bootN);
+          view.setUint32(0, bootNumber);
           view.setUint32(4, first.number + at);
           return { ...first, number: first.number + at, lba: 10 + at, data, sum: sumOfBlock(data) };
         })
@@ -58,14 +67,14 @@ await t.test("an epoch whose transfer outlasts the failure timeout completes", (
   // Bug: `a` timed the link out, `b` dropped the partial epoch, and each new session started over.
   // The other links proved `b` alive, so no host went standalone. The flush never completed, and
   // eight epochs later the VM stopped accepting input.
-  const world = written();
+  const world = pairWithWrites();
   limitRate(world, 12_500);
   burst(world, 2_000, 900);
   at(world, 2_000, () => input(world));
   inputEvery(world, 2_100, 3_000, 50);
   runTo(world, 10_000);
   t.notOk(world.hosts.a.core.peek().hasPendingWrites, "every write is on both disks");
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
@@ -74,7 +83,7 @@ await t.test("a guest that never flushes is still throttled by its disk", (t) =>
   // own commit: the disk does 20 a second, but 1,000 inputs arrive.
   // Bug: only incomplete flushes held input back, so the queue and the unacknowledged writes grew
   // by 4 KiB per input until a host ran out of memory.
-  const world = written();
+  const world = pairWithWrites();
   changeResults(world, (result) => ({
     ...result,
     flushes: 0,
@@ -89,7 +98,7 @@ await t.test("a guest that never flushes is still throttled by its disk", (t) =>
   runTo(world, 8_000);
   const made = world.hosts.a.guest?.writes.length ?? 0;
   t.ok(made > 100, "it was served");
-  t.ok(made - stand(world, "a").completed <= 4_200, "and did not outrun its disk");
+  t.ok(made - statusOf(world, "a").completed <= 4_200, "and did not outrun its disk");
   t.end();
 });
 
@@ -99,7 +108,7 @@ await t.test("the standby stores wrong bytes while the quorum service is briefly
   // exclusion expires after a `stepTimeout`, and the hosts reconnect. `b` reports write 12 as
   // applied. 4. The service returns, and the pair is armed. 5. `a` dies.
   // Bug: `b` served the wrong bytes.
-  const world = written();
+  const world = pairWithWrites();
   let changed = 0;
   world.lbaOf = (number) => (number >= 12 ? 300 : number % 7);
   world.onSend = (frame, from) => {
@@ -113,7 +122,7 @@ await t.test("the standby stores wrong bytes while the quorum service is briefly
   let isUnproven = false;
   let wasAlone = false;
   world.afterEach = () => {
-    const { right, completed } = stand(world, "a");
+    const { right, completed } = statusOf(world, "a");
     wasAlone ||= changed > 0 && right === "sole";
     const [own, other] = [world.hosts.a, world.hosts.b].map((it) => it.disk.blocks.get(300)?.[100]);
     if (changed > 0 && !wasAlone && completed >= changed && own !== other) isUnproven = true;
@@ -125,9 +134,9 @@ await t.test("the standby stores wrong bytes while the quorum service is briefly
   t.equal(changed, 12);
   t.notOk(isUnproven, "write 12 is not acknowledged to the client while only `a` has it");
   const written12 = world.hosts.a.disk.blocks.get(300)?.[100];
-  at(world, 12_000, () => die(world, "a"));
+  at(world, 12_000, () => crash(world, "a"));
   runTo(world, 13_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "`b` took over");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "`b` took over");
   t.equal(
     world.hosts.b.disk.blocks.get(300)?.[100],
     written12,
@@ -142,17 +151,21 @@ await t.test("a late heartbeat from a boot that hung does not break a later swit
   // first write. 4. A heartbeat of boot 1 arrives over mgmt. 5. Much later an operator moves the VM
   // to `b`.
   // Bug: in step 4, `b` went back to boot 1 for 10 ms.
-  const world = started();
+  const world = startedPair();
   world.runTime = () => (world.now < 1_000 ? 1e9 : 0.1);
-  world.delay = (way) => (way === "mgmt" ? 40 : 0.3);
+  world.delay = (link) => (link === "mgmt" ? 40 : 0.3);
   inputEvery(world, 7_000, 9_000, 50);
   runTo(world, 19_990);
-  t.match(stand(world, "a"), { running: true, intake: true, derived: "duplex" });
-  t.same(stand(world, "a").intents, [], "nothing was written for 10 s");
-  t.same(stand(world, "b").intents, [], "so no extent is warm here either");
-  at(world, 20_000, () => ask(world, "a", { op: "switch-over" }));
+  t.match(statusOf(world, "a"), { running: true, acceptsInput: true, derived: "duplex" });
+  t.same(statusOf(world, "a").intents, [], "nothing was written for 10 s");
+  t.same(statusOf(world, "b").intents, [], "so no extent is warm here either");
+  at(world, 20_000, () => sendCommand(world, "a", { op: "switch-over" }));
   runTo(world, 40_000);
-  t.match(stand(world, "b"), { running: true, intake: true }, "20 s later `b` runs the VM");
+  t.match(
+    statusOf(world, "b"),
+    { running: true, acceptsInput: true },
+    "20 s later `b` runs the VM",
+  );
   t.end();
 });
 
@@ -164,26 +177,30 @@ await t.test("a VM boots during pairing, and the target's disk is slow", (t) => 
   // arrives before the next heartbeat.
   // Bug: in step 4, `b` went back to boot 1.
   for (let met = 11_270; met < 11_290; met += 1) {
-    const world = written();
-    at(world, 10_000, () => die(world, "b"));
-    at(world, 11_000, () => die(world, "a"));
+    const world = pairWithWrites();
+    at(world, 10_000, () => crash(world, "b"));
+    at(world, 11_000, () => crash(world, "a"));
     at(world, 11_100, () => {
-      for (const host of HOSTS) boot(world, host);
+      for (const host of HOSTS) startHost(world, host);
       world.runTime = () => 9;
       world.commitTime = (host) => (host === "b" ? 4 : 3);
     });
-    at(world, met, () => openAll(world));
+    at(world, met, () => openLinks(world));
     at(world, 14_000, () => {
       world.runTime = () => 0.1;
       world.commitTime = () => 0.5;
     });
     inputEvery(world, 15_000, 15_500, 50);
     runTo(world, 19_990);
-    t.match(stand(world, "a"), { running: true, intake: true, derived: "duplex" });
-    t.same(stand(world, "b").intents, [], "nothing was written for 4 s, so no extent is warm");
-    at(world, 20_000, () => ask(world, "a", { op: "switch-over" }));
+    t.match(statusOf(world, "a"), { running: true, acceptsInput: true, derived: "duplex" });
+    t.same(statusOf(world, "b").intents, [], "nothing was written for 4 s, so no extent is warm");
+    at(world, 20_000, () => sendCommand(world, "a", { op: "switch-over" }));
     runTo(world, 30_000);
-    t.match(stand(world, "b"), { running: true, intake: true }, "10 s later `b` runs the VM");
+    t.match(
+      statusOf(world, "b"),
+      { running: true, acceptsInput: true },
+      "10 s later `b` runs the VM",
+    );
   }
   t.end();
 });
@@ -193,13 +210,13 @@ await t.test("a clean block in a dirty extent is written while the target sends 
   // by extent. 3. The guest writes a clean block of the last extent. `b` stores and acknowledges
   // it, while `a`'s disk takes 40 ms. 4. That extent's checksums arrive. `b` has the new block,
   // `a`'s table has the old one, and no write is unacknowledged.
-  const world = written();
+  const world = pairWithWrites();
   let isMerged = false;
   world.lbaOf = (number) => (isMerged ? 64 * 14 + 5 : (number * 128) % 1_024);
-  at(world, 10_000, () => die(world, "b"));
+  at(world, 10_000, () => crash(world, "b"));
   inputEvery(world, 10_300, 10_900, 10);
-  at(world, 11_000, () => boot(world, "b"));
-  at(world, 11_005, () => openAll(world));
+  at(world, 11_000, () => startHost(world, "b"));
+  at(world, 11_005, () => openLinks(world));
   world.onSend = (frame, from) => {
     if (isMerged || from !== "a" || frame.body.kind !== "merged") return frame;
     isMerged = true;
@@ -209,7 +226,7 @@ await t.test("a clean block in a dirty extent is written while the target sends 
   };
   runTo(world, 15_000);
   t.ok(isMerged);
-  t.same(codesOf(world, 11_000), [], "no unmarked difference is reported");
+  t.same(alertCodesOf(world, 11_000), [], "no unmarked difference is reported");
   t.end();
 });
 
@@ -218,7 +235,7 @@ await t.test("the standby stores wrong bytes, and the link breaks during the res
   // gets no grant. 3. They reconnect, and `a` resends write 12. alink0 breaks before it arrives.
   // 4. They reconnect over alink1, and `b` reports write 12 as applied. 5. `a` dies before it is
   // standalone.
-  const world = written();
+  const world = pairWithWrites();
   let changed = 0;
   let resent = 0;
   world.lbaOf = (number) => (number >= 12 ? 300 : number % 7);
@@ -233,20 +250,20 @@ await t.test("the standby stores wrong bytes, and the link breaks during the res
     }
     if (resent === 0) {
       resent = world.now;
-      at(world, world.now + 0.1, () => close(world, "alink0"));
-      at(world, world.now + 50, () => open(world, "alink0"));
+      at(world, world.now + 0.1, () => closeLink(world, "alink0"));
+      at(world, world.now + 50, () => openLink(world, "alink0"));
     }
     return frame;
   };
   let isUnproven = false;
   let wasAlone = false;
   world.afterEach = () => {
-    const { right, completed } = stand(world, "a");
+    const { right, completed } = statusOf(world, "a");
     wasAlone ||= changed > 0 && right === "sole";
     const [own, other] = [world.hosts.a, world.hosts.b].map((it) => it.disk.blocks.get(300)?.[100]);
     if (changed > 0 && !wasAlone && completed >= changed && own !== other) {
       if (!isUnproven) {
-        die(world, "a");
+        crash(world, "a");
         healService(world);
       }
       isUnproven = true;
@@ -305,19 +322,19 @@ function killUnproven(
   let wasAlone = false;
   world.afterEach = () => {
     if (spoilt.number === 0 || found.isFound) return;
-    const { right, completed } = stand(world, "a");
+    const { right, completed } = statusOf(world, "a");
     wasAlone ||= right === "sole";
     const [own, other] = [world.hosts.a, world.hosts.b].map((it) => it.disk.blocks.get(300)?.[100]);
     if (wasAlone || completed < spoilt.number || own === other) return;
     found.isFound = true;
-    die(world, "a");
+    crash(world, "a");
     then();
   };
   return found;
 }
 
 await t.test("the standby's machine writes wrong bytes, ahead of the active machine", (t) => {
-  const world = locked();
+  const world = pairInLockstep();
   const spoilt = corruptWrite(world);
   world.sumOf = (name, entry) =>
     name === "b" && spoilt.number > 0 && world.now < 4_000 ? -entry : entry;
@@ -336,7 +353,7 @@ await t.test("the standby's machine writes wrong bytes, ahead of the active mach
 });
 
 await t.test("the machines differ, and the standby's disk takes 20 ms for its write", (t) => {
-  const world = locked();
+  const world = pairInLockstep();
   const spoilt = corruptWrite(world);
   world.sumOf = (name, entry) =>
     name === "b" && world.now >= 3_000 && world.now < 4_000 ? -entry : entry;

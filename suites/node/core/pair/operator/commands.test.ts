@@ -6,58 +6,58 @@ import t, { type Test } from "tap";
 import type { OperatorCommand } from "../../../../../node/core/pair/contract/contract.ts";
 import {
   blocksOf,
-  boot,
-  close,
-  completeOf,
+  closeLink,
+  completedWritesOf,
   cutService,
   healService,
   inputEvery,
   kill,
-  lackedBy,
-  openAll,
+  missingOn,
+  openLinks,
   restart,
-  stand,
+  startHost,
+  statusOf,
 } from "../../support/world.ts";
-import { tell } from "../../support/world-effects.ts";
+import { deliver } from "../../support/world-effects.ts";
 import {
   at,
   createWorld,
   HOSTS,
   type Host,
+  LINKS,
   runTo,
-  WAYS,
   type World,
 } from "../../support/world-state.ts";
 
 /** The pair is armed, and `a` runs the VM from 194. Eleven inputs arrive from 400 to 900. */
-function written(): World {
+function pairWithWrites(): World {
   const world = createWorld();
-  for (const host of HOSTS) boot(world, host);
-  at(world, 5, () => openAll(world));
+  for (const host of HOSTS) startHost(world, host);
+  at(world, 5, () => openLinks(world));
   inputEvery(world, 400, 900, 50);
   return world;
 }
 
-function ask(world: World, host: Host, command: OperatorCommand): void {
-  tell(world, world.hosts[host], { kind: "operator", command });
+function sendCommand(world: World, host: Host, command: OperatorCommand): void {
+  deliver(world, world.hosts[host], { kind: "operator", command });
 }
 
 /** The host's replies to commands since the given time. */
-function answersOf(world: World, host: Host, since: number): readonly string[] {
+function commandResultsOf(world: World, host: Host, since: number): readonly string[] {
   return world.notes.flatMap(({ time, host: of, note }) =>
     time >= since && of === host && note.what === "operator" ? [`${note.op} ${note.state}`] : [],
   );
 }
 
-function codesOf(world: World): readonly string[] {
+function alertCodesOf(world: World): readonly string[] {
   return world.notes.flatMap(({ note }) => (note.what === "alert" ? [note.code] : []));
 }
 
 /** Asserts that `name` serves, with the other as its standby. */
-function isDuplex(t: Test, world: World, name: Host): void {
+function assertDuplex(t: Test, world: World, name: Host): void {
   for (const host of HOSTS) {
     t.match(
-      stand(world, host),
+      statusOf(world, host),
       { right: "open", derived: "duplex", running: host === name, barred: null },
       `${host} is duplex`,
     );
@@ -65,167 +65,168 @@ function isDuplex(t: Test, world: World, name: Host): void {
   t.same(blocksOf(world, "b"), blocksOf(world, "a"), "equal disks");
 }
 
-function die(world: World, victim: Host): void {
+function crash(world: World, victim: Host): void {
   kill(world, victim);
-  for (const way of WAYS) close(world, way, victim === "a" ? "b" : "a");
+  for (const link of LINKS) closeLink(world, link, victim === "a" ? "b" : "a");
 }
 
 await t.test("a switch-over moves the VM with every completed write", (t) => {
-  const world = written();
+  const world = pairWithWrites();
   inputEvery(world, 1_000, 4_000, 100);
-  let owed = new Map() as ReturnType<typeof completeOf>;
+  let required = new Map() as ReturnType<typeof completedWritesOf>;
   at(world, 1_999, () => {
-    owed = completeOf(world, "a");
+    required = completedWritesOf(world, "a");
   });
-  at(world, 2_000, () => ask(world, "a", { op: "switch-over" }));
+  at(world, 2_000, () => sendCommand(world, "a", { op: "switch-over" }));
   runTo(world, 2_030);
-  t.match(stand(world, "b"), { running: true, intake: true }, "b runs within 30 ms");
+  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b runs within 30 ms");
   runTo(world, 5_000);
-  isDuplex(t, world, "b");
-  t.same(lackedBy(world, "b", owed), [], "nothing is missing");
-  t.same(answersOf(world, "a", 0), ["switch-over accepted", "switch-over done"]);
+  assertDuplex(t, world, "b");
+  t.same(missingOn(world, "b", required), [], "nothing is missing");
+  t.same(commandResultsOf(world, "a", 0), ["switch-over accepted", "switch-over done"]);
   t.end();
 });
 
 await t.test("a host that dies right after its handover costs a boot and nothing else", (t) => {
-  const world = written();
-  at(world, 2_000, () => ask(world, "a", { op: "switch-over" }));
-  at(world, 2_010.05, () => die(world, "a"));
+  const world = pairWithWrites();
+  at(world, 2_000, () => sendCommand(world, "a", { op: "switch-over" }));
+  at(world, 2_010.05, () => crash(world, "a"));
   runTo(world, 4_000);
-  t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
+  t.match(statusOf(world, "b"), { right: "sole", running: true, acceptsInput: true });
   t.end();
 });
 
 await t.test("a host without the VM, or without a peer, refuses a switch-over", (t) => {
-  const world = written();
-  at(world, 2_000, () => ask(world, "b", { op: "switch-over" }));
-  at(world, 2_100, () => die(world, "b"));
-  at(world, 3_000, () => ask(world, "a", { op: "switch-over" }));
-  at(world, 3_001, () => ask(world, "a", { op: "drain" }));
+  const world = pairWithWrites();
+  at(world, 2_000, () => sendCommand(world, "b", { op: "switch-over" }));
+  at(world, 2_100, () => crash(world, "b"));
+  at(world, 3_000, () => sendCommand(world, "a", { op: "switch-over" }));
+  at(world, 3_001, () => sendCommand(world, "a", { op: "drain" }));
   runTo(world, 3_100);
-  t.same(answersOf(world, "b", 0), ["switch-over refused"]);
-  t.same(answersOf(world, "a", 0), ["switch-over refused", "drain refused"]);
-  t.match(stand(world, "a"), { right: "sole", running: true, intake: true });
+  t.same(commandResultsOf(world, "b", 0), ["switch-over refused"]);
+  t.same(commandResultsOf(world, "a", 0), ["switch-over refused", "drain refused"]);
+  t.match(statusOf(world, "a"), { right: "sole", running: true, acceptsInput: true });
   t.end();
 });
 
 await t.test("a drained host leaves at once, and returns as a resync target", (t) => {
-  const world = written();
+  const world = pairWithWrites();
   inputEvery(world, 1_000, 8_000, 100);
-  at(world, 2_000, () => ask(world, "a", { op: "drain" }));
+  at(world, 2_000, () => sendCommand(world, "a", { op: "drain" }));
   runTo(world, 2_060);
   t.match(
-    stand(world, "b"),
-    { right: "sole", running: true, intake: true },
+    statusOf(world, "b"),
+    { right: "sole", running: true, acceptsInput: true },
     "b needs no failure timeout",
   );
-  t.match(stand(world, "a"), { right: "ceded", running: false, barred: "drained" });
-  t.same(answersOf(world, "a", 0), ["drain accepted", "drain done"]);
+  t.match(statusOf(world, "a"), { right: "ceded", running: false, barred: "drained" });
+  t.same(commandResultsOf(world, "a", 0), ["drain accepted", "drain done"]);
   at(world, 5_000, () => restart(world, "a"));
-  at(world, 5_005, () => openAll(world));
+  at(world, 5_005, () => openLinks(world));
   runTo(world, 9_000);
-  isDuplex(t, world, "b");
+  assertDuplex(t, world, "b");
   t.end();
 });
 
 await t.test("undraining a host needs no restart", (t) => {
-  const world = written();
+  const world = pairWithWrites();
   inputEvery(world, 1_000, 8_000, 100);
-  at(world, 1_500, () => ask(world, "a", { op: "undrain" }));
-  at(world, 2_000, () => ask(world, "a", { op: "drain" }));
-  at(world, 5_000, () => ask(world, "a", { op: "undrain" }));
+  at(world, 1_500, () => sendCommand(world, "a", { op: "undrain" }));
+  at(world, 2_000, () => sendCommand(world, "a", { op: "drain" }));
+  at(world, 5_000, () => sendCommand(world, "a", { op: "undrain" }));
   runTo(world, 9_000);
-  isDuplex(t, world, "b");
-  const [first, ...rest] = answersOf(world, "a", 0);
+  assertDuplex(t, world, "b");
+  const [first, ...rest] = commandResultsOf(world, "a", 0);
   t.equal(first, "undrain refused", "for a host that was not drained");
   t.same(rest, ["drain accepted", "drain done", "undrain accepted", "undrain done"]);
   t.end();
 });
 
 await t.test("an undrain during a drain cancels it", (t) => {
-  // Bug: the undrain was refused because the drain had not finished, and the host then stayed
-  // drained.
+  // Regression: the undrain was refused because the drain had not finished, and the host then
+  // stayed drained.
   for (const told of ["a", "b"] as const) {
     for (let after = 0; after <= 40; after += 0.25) {
-      const world = written();
+      const world = pairWithWrites();
       inputEvery(world, 1_000, 5_000, 100);
-      at(world, 2_000, () => ask(world, told, { op: "drain" }));
-      at(world, 2_000 + after, () => ask(world, told, { op: "undrain" }));
+      at(world, 2_000, () => sendCommand(world, told, { op: "drain" }));
+      at(world, 2_000 + after, () => sendCommand(world, told, { op: "undrain" }));
       // While the new right is being persisted, the operator is told to retry.
-      at(world, 2_100, () => ask(world, told, { op: "undrain" }));
+      at(world, 2_100, () => sendCommand(world, told, { op: "undrain" }));
       runTo(world, 8_000);
-      const isWhole = HOSTS.every((host) => stand(world, host).derived === "duplex");
-      t.ok(isWhole, `${told} after ${after} ms: ${answersOf(world, told, 0).join(", ")}`);
+      const isWhole = HOSTS.every((host) => statusOf(world, host).derived === "duplex");
+      t.ok(isWhole, `${told} after ${after} ms: ${commandResultsOf(world, told, 0).join(", ")}`);
     }
   }
   t.end();
 });
 
 await t.test("a copy is booted by force, and the returning peer resyncs from it", (t) => {
-  const world = written();
+  const world = pairWithWrites();
   at(world, 2_000, () => {
-    die(world, "a");
+    crash(world, "a");
     cutService(world);
   });
-  at(world, 2_500, () => ask(world, "b", { op: "force-boot", damaged: false, wallMs: 1 }));
+  at(world, 2_500, () => sendCommand(world, "b", { op: "force-boot", damaged: false, wallMs: 1 }));
   inputEvery(world, 3_200, 4_000, 100);
   runTo(world, 4_100);
-  t.match(stand(world, "b"), { right: "sole", running: true, intake: true, completed: 9 });
+  t.match(statusOf(world, "b"), { right: "sole", running: true, acceptsInput: true, completed: 9 });
   t.equal(world.hosts.b.disk.page?.gen?.kind, "forced", "its generation records that");
   t.match(world.hosts.b.disk.page?.hold, { kind: "force", wallMs: 1 });
-  t.ok(codesOf(world).includes("forced"), "and an alert");
+  t.ok(alertCodesOf(world).includes("forced"), "and an alert");
   at(world, 4_200, () => {
     healService(world);
     restart(world, "a");
   });
-  at(world, 4_205, () => openAll(world));
+  at(world, 4_205, () => openLinks(world));
   runTo(world, 9_000);
-  isDuplex(t, world, "b");
+  assertDuplex(t, world, "b");
   t.equal(world.hosts.b.disk.page?.hold, null, "the pairing ends the hold");
   t.end();
 });
 
 await t.test("force is refused while the peer is up, and for an incomplete copy", (t) => {
-  const world = written();
-  at(world, 2_000, () => ask(world, "b", { op: "force-boot", damaged: false, wallMs: 1 }));
+  const world = pairWithWrites();
+  at(world, 2_000, () => sendCommand(world, "b", { op: "force-boot", damaged: false, wallMs: 1 }));
   // b becomes a resync target, and its source dies during the resync.
-  at(world, 2_100, () => die(world, "b"));
-  at(world, 3_000, () => boot(world, "b"));
-  at(world, 3_005, () => openAll(world));
+  at(world, 2_100, () => crash(world, "b"));
+  at(world, 3_000, () => startHost(world, "b"));
+  at(world, 3_005, () => openLinks(world));
   world.onSend = (frame, from) => {
-    if (frame.body.kind === "sums" && from === "b") at(world, world.now, () => die(world, "a"));
+    if (frame.body.kind === "sums" && from === "b") at(world, world.now, () => crash(world, "a"));
     return frame;
   };
   inputEvery(world, 2_500, 3_000, 50);
   runTo(world, 6_000);
   t.match(world.hosts.b.disk.page, { right: "ceded", copy: "inconsistent" });
-  t.match(stand(world, "b"), { running: false, derived: "resync-target" });
-  at(world, 6_100, () => ask(world, "b", { op: "force-boot", damaged: false, wallMs: 1 }));
+  t.match(statusOf(world, "b"), { running: false, derived: "resync-target" });
+  at(world, 6_100, () => sendCommand(world, "b", { op: "force-boot", damaged: false, wallMs: 1 }));
   runTo(world, 6_500);
-  t.same(answersOf(world, "b", 0), ["force-boot refused", "force-boot refused"]);
-  t.match(stand(world, "b"), { running: false });
-  at(world, 6_600, () => ask(world, "b", { op: "force-boot", damaged: true, wallMs: 2 }));
+  t.same(commandResultsOf(world, "b", 0), ["force-boot refused", "force-boot refused"]);
+  t.match(statusOf(world, "b"), { running: false });
+  at(world, 6_600, () => sendCommand(world, "b", { op: "force-boot", damaged: true, wallMs: 2 }));
   runTo(world, 7_000);
-  t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
+  t.match(statusOf(world, "b"), { right: "sole", running: true, acceptsInput: true });
   t.equal(world.hosts.b.disk.page?.gen?.kind, "damaged", "marked for ever");
   t.end();
 });
 
 /** Both hosts were forced during a partition, and wrote. They reconnect at 4,100. */
 function splitBrain(): World {
-  const world = written();
+  const world = pairWithWrites();
   at(world, 2_000, () => {
     for (const host of HOSTS) kill(world, host);
     cutService(world);
   });
   at(world, 2_100, () => {
-    for (const host of HOSTS) boot(world, host);
+    for (const host of HOSTS) startHost(world, host);
   });
   at(world, 3_000, () => {
-    for (const host of HOSTS) ask(world, host, { op: "force-boot", damaged: false, wallMs: 1 });
+    for (const host of HOSTS)
+      sendCommand(world, host, { op: "force-boot", damaged: false, wallMs: 1 });
   });
   inputEvery(world, 3_300, 4_000, 100);
-  at(world, 4_100, () => openAll(world));
+  at(world, 4_100, () => openLinks(world));
   return world;
 }
 
@@ -234,10 +235,10 @@ await t.test("both hosts detect a split brain, copy nothing, and keep serving", 
   inputEvery(world, 4_200, 5_000, 100);
   runTo(world, 6_000);
   for (const host of HOSTS) {
-    t.match(stand(world, host), { right: "sole", derived: "split-brain", running: true });
+    t.match(statusOf(world, host), { right: "sole", derived: "split-brain", running: true });
     t.match(world.hosts[host].disk.page?.hold, { kind: "split-brain" }, `${host} remembers it`);
   }
-  t.equal(codesOf(world).filter((code) => code === "split-brain").length, 2, "both alert");
+  t.equal(alertCodesOf(world).filter((code) => code === "split-brain").length, 2, "both alert");
   t.end();
 });
 
@@ -252,7 +253,7 @@ for (const [told, keep] of [
     let wasUnsaved = false;
     at(world, 5_000, () => {
       healService(world);
-      ask(world, told, { op: "resolve", keep, damaged: false });
+      sendCommand(world, told, { op: "resolve", keep, damaged: false });
     });
     world.afterEach = () => {
       const isGivenUp = world.hosts[loser].disk.page?.copy === "behind";
@@ -260,7 +261,7 @@ for (const [told, keep] of [
     };
     runTo(world, 9_000);
     t.notOk(wasUnsaved, "no page discarded the copy before its blocks were saved");
-    isDuplex(t, world, keep);
+    assertDuplex(t, world, keep);
     t.match(world.saved, [{ host: loser }], "once");
     t.end();
   });
@@ -269,10 +270,12 @@ for (const [told, keep] of [
 await t.test("conflicting commands resolve nothing", (t) => {
   const world = splitBrain();
   at(world, 5_000, () => {
-    for (const host of HOSTS) ask(world, host, { op: "resolve", keep: host, damaged: false });
+    for (const host of HOSTS)
+      sendCommand(world, host, { op: "resolve", keep: host, damaged: false });
   });
   runTo(world, 9_000);
-  for (const host of HOSTS) t.match(stand(world, host), { right: "sole", derived: "split-brain" });
+  for (const host of HOSTS)
+    t.match(statusOf(world, host), { right: "sole", derived: "split-brain" });
   t.same(world.saved, [], "nothing was discarded");
   t.end();
 });
@@ -280,18 +283,18 @@ await t.test("conflicting commands resolve nothing", (t) => {
 await t.test("a command given without a session waits for one", (t) => {
   const world = splitBrain();
   at(world, 4_500, () => {
-    for (const way of WAYS) close(world, way);
+    for (const link of LINKS) closeLink(world, link);
   });
   at(world, 5_000, () => {
     healService(world);
-    ask(world, "b", { op: "resolve", keep: "a", damaged: false });
+    sendCommand(world, "b", { op: "resolve", keep: "a", damaged: false });
   });
   runTo(world, 6_000);
-  t.match(stand(world, "b"), { running: false }, "b stopped");
+  t.match(statusOf(world, "b"), { running: false }, "b stopped");
   t.match(world.hosts.b.disk.page?.hold, { kind: "discard" }, "durably");
-  at(world, 6_000, () => openAll(world));
+  at(world, 6_000, () => openLinks(world));
   runTo(world, 10_000);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.match(world.saved, [{ host: "b" }]);
   t.end();
 });

@@ -5,46 +5,60 @@
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
 import {
-  answersOf,
-  ask,
-  codesOf,
-  cut,
-  die,
+  alertCodesOf,
+  assertDuplex,
+  commandResultsOf,
+  crash,
+  cutLinks,
   FORCE,
-  isDuplex,
-  keep,
   NO_SERVICE,
-  resyncing,
-  watchTwice,
-  written,
-} from "../../support/courses.ts";
-import { boot, close, inputEvery, kill, open, openAll, stand } from "../../support/world.ts";
+  pairWithWrites,
+  resyncingPair,
+  sendCommand,
+  sendResolve,
+  watchBothServing,
+} from "../../support/schedules.ts";
+import {
+  closeLink,
+  inputEvery,
+  kill,
+  openLink,
+  openLinks,
+  startHost,
+  statusOf,
+} from "../../support/world.ts";
 import { at, createWorld, type Disk, runTo } from "../../support/world-state.ts";
 
 await t.test("a half-paired resync source is not a stale snapshot of a forced copy", (t) => {
-  // 1. `b` has persisted the pairing generation (T4), but `paired` is lost with all links. 2. `a`
-  // is still standalone, and keeps serving. 3. `b` is forced. 4. They reconnect.
-  // Bug: `a` was taken for a stale snapshot. Its VM was stopped, and its acknowledged writes could
-  // be neither kept nor saved.
-  const world = resyncing();
+  // 1. `b` has persisted the pairing generation (T4), but `paired` is lost with all links.
+  // 2. `a` is still standalone, and keeps serving.
+  // 3. `b` is forced.
+  // 4. They reconnect.
+  // Regression: `a` was taken for a stale snapshot. Its VM was stopped, and its acknowledged writes
+  // could be neither kept nor saved.
+  const world = resyncingPair();
   inputEvery(world, 10_500, 40_000, 50);
   let isCut = false;
   world.onSend = (frame, from) => {
     if (frame.body.kind !== "paired" || from !== "b" || isCut || world.now < 11_000) return frame;
     isCut = true;
-    at(world, world.now, () => cut(world));
+    at(world, world.now, () => cutLinks(world));
     return null;
   };
-  at(world, 20_000, () => ask(world, "b", FORCE));
-  at(world, 25_000, () => openAll(world));
+  at(world, 20_000, () => sendCommand(world, "b", FORCE));
+  at(world, 25_000, () => openLinks(world));
   runTo(world, 27_000);
-  t.match(stand(world, "a"), { right: "sole", running: true }, "the running VM continues");
-  t.same(codesOf(world, 20_500), ["split-brain", "split-brain"]);
-  keep(world, "a", "a");
+  t.match(statusOf(world, "a"), { right: "sole", running: true }, "the running VM continues");
+  t.same(alertCodesOf(world, 20_500), ["split-brain", "split-brain"]);
+  sendResolve(world, "a", "a");
   runTo(world, 32_000);
-  t.same(answersOf(world, "a"), ["resolve accepted", "resolve done"], "its copy may be kept");
+  t.same(
+    commandResultsOf(world, "a"),
+    ["resolve accepted", "resolve done"],
+    "its copy may be kept",
+  );
   t.equal(world.saved[0]?.host, "b", "and the other host's blocks are saved");
-  t.match(stand(world, "a"), { derived: "duplex", running: true });
+  t.match(statusOf(world, "a"), { derived: "duplex", running: true });
   t.end();
 });
 
@@ -52,21 +66,22 @@ for (const [what, meetFor, damaged] of [
   ["behind", 300, false],
   ["inconsistent", null, true],
 ] as const) {
-  await t.test(`the same when the target is ${what} again before it is forced`, (t) => {
-    // 1. As above. 2. The links return briefly, and `b` steps down or receives its first block.
+  await t.test(`a source keeps its copy if the target is ${what} again and then forced`, (t) => {
+    // 1. As above.
+    // 2. The links return briefly, and `b` steps down or receives its first block.
     // 3. They are cut again, `b` is forced, and `a` keeps serving.
-    const world = resyncing();
+    const world = resyncingPair();
     inputEvery(world, 10_500, 40_000, 50);
     let cuts = 0;
     const cutNow = (): void => {
       cuts += 1;
-      at(world, world.now, () => cut(world));
+      at(world, world.now, () => cutLinks(world));
     };
     world.onSend = (frame, from) => {
       const { kind } = frame.body;
       if (cuts === 0 && kind === "paired" && from === "b" && world.now > 11_000) {
         cutNow();
-        at(world, world.now + 1_000, () => openAll(world));
+        at(world, world.now + 1_000, () => openLinks(world));
         if (meetFor !== null) at(world, world.now + 1_000 + meetFor, cutNow);
         return null;
       }
@@ -76,16 +91,16 @@ for (const [what, meetFor, damaged] of [
     };
     runTo(world, 19_990);
     t.equal(world.hosts.b.disk.page?.copy, what);
-    ask(world, "b", { ...FORCE, damaged });
+    sendCommand(world, "b", { ...FORCE, damaged });
     runTo(world, 24_990);
-    t.match([stand(world, "a"), stand(world, "b")], [{ running: true }, { running: true }]);
-    openAll(world);
+    t.match([statusOf(world, "a"), statusOf(world, "b")], [{ running: true }, { running: true }]);
+    openLinks(world);
     runTo(world, 27_000);
-    t.match(stand(world, "a"), { right: "sole", running: true }, "the running VM continues");
-    t.same(codesOf(world, 20_500), ["split-brain", "split-brain"]);
-    keep(world, "a", "a");
+    t.match(statusOf(world, "a"), { right: "sole", running: true }, "the running VM continues");
+    t.same(alertCodesOf(world, 20_500), ["split-brain", "split-brain"]);
+    sendResolve(world, "a", "a");
     runTo(world, 35_000);
-    t.match(stand(world, "a"), { derived: "duplex", running: true }, "its copy may be kept");
+    t.match(statusOf(world, "a"), { derived: "duplex", running: true }, "its copy may be kept");
     t.end();
   });
 }
@@ -93,16 +108,16 @@ for (const [what, meetFor, damaged] of [
 await t.test("a forced copy is numbered above every known generation", (t) => {
   // 1. `a` goes standalone, restarts, and dies for good. The switch has followed its generation.
   // 2. `b`, which left earlier, is forced.
-  // Bug: the switch ignored it, so no client was served.
-  const world = written();
-  at(world, 1_000, () => cut(world));
+  // Regression: the switch ignored it, so no client was served.
+  const world = pairWithWrites();
+  at(world, 1_000, () => cutLinks(world));
   runTo(world, 3_000);
   const granted = world.hosts.a.disk.page?.gen?.n ?? 0;
-  t.match(stand(world, "a"), { right: "sole", running: true });
+  t.match(statusOf(world, "a"), { right: "sole", running: true });
   at(world, 3_100, () => kill(world, "a"));
-  at(world, 4_000, () => ask(world, "b", FORCE));
+  at(world, 4_000, () => sendCommand(world, "b", FORCE));
   runTo(world, 5_000);
-  t.match(stand(world, "b"), { right: "sole", running: true });
+  t.match(statusOf(world, "b"), { right: "sole", running: true });
   t.ok((world.hosts.b.disk.page?.gen?.n ?? 0) > granted, "higher than the other host's last");
   t.end();
 });
@@ -114,33 +129,37 @@ for (const [what, delay, moments] of [
 ] as const) {
   await t.test(`b starts while a serves, and is forced while it ${what}`, (t) => {
     for (const moment of moments) {
-      const world = written(createWorld(timingFor({ peer: delay < 1 ? 0 : 20, quorum: 0 })));
+      const world = pairWithWrites(createWorld(timingFor({ peer: delay < 1 ? 0 : 20, quorum: 0 })));
       world.delay = () => delay;
       inputEvery(world, 1_000, 12_000, 50);
-      const twice = watchTwice(world);
-      at(world, 3_000, () => die(world, "b"));
-      at(world, 4_000, () => boot(world, "b"));
-      at(world, 4_020, () => openAll(world));
-      at(world, 4_000 + moment, () => ask(world, "b", FORCE));
+      const bothServing = watchBothServing(world);
+      at(world, 3_000, () => crash(world, "b"));
+      at(world, 4_000, () => startHost(world, "b"));
+      at(world, 4_020, () => openLinks(world));
+      at(world, 4_000 + moment, () => sendCommand(world, "b", FORCE));
       runTo(world, 3_990);
-      t.match(stand(world, "a"), { right: "sole", running: true, intake: true }, "a serves");
+      t.match(
+        statusOf(world, "a"),
+        { right: "sole", running: true, acceptsInput: true },
+        "a serves",
+      );
       runTo(world, 12_000);
-      t.equal(twice.count, 0, `forced after ${moment} ms: never both`);
-      isDuplex(t, world, "a");
+      t.equal(bothServing.count, 0, `forced after ${moment} ms: never both`);
+      assertDuplex(t, world, "a");
     }
     t.end();
   });
 }
 
 await t.test("the link closes during a resync, and the force arrives during the handshake", (t) => {
-  const world = resyncing();
+  const world = resyncingPair();
   inputEvery(world, 10_100, 15_000, 20);
   runTo(world, 11_499);
   const boot = world.hosts.a.core.peek().vmBoot?.n;
-  at(world, 11_500, () => close(world, "alink0"));
-  at(world, 11_500.3, () => keep(world, "a", "b"));
+  at(world, 11_500, () => closeLink(world, "alink0"));
+  at(world, 11_500.3, () => sendResolve(world, "a", "b"));
   runTo(world, 15_000);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.equal(world.hosts.a.core.peek().vmBoot?.n, boot, "the VM was not stopped");
   t.end();
 });
@@ -151,9 +170,10 @@ for (const [kind, title, damaged] of [
   ["copied", "its peer is inconsistent", true],
 ] as const)
   await t.test(`the disk of a standalone host dies; ${title}`, (t) => {
-    // 1. `a` is standalone. `b` returns, and its resync begins. 2. `a`'s disk fails, and it stops
-    // its VM. `b` has ceded, and waits for an operator. 3. The operator forces `b`.
-    const world = resyncing();
+    // 1. `a` is standalone. `b` returns, and its resync begins.
+    // 2. `a`'s disk fails, and it stops its VM. `b` has ceded, and waits for an operator.
+    // 3. The operator forces `b`.
+    const world = resyncingPair();
     inputEvery(world, 10_500, 11_500, 50);
     world.onSend = (frame, from) => {
       if (world.now > 11_000 && from === "b" && frame.body.kind === kind)
@@ -161,12 +181,16 @@ for (const [kind, title, damaged] of [
       return frame;
     };
     inputEvery(world, 12_100, 12_200, 50);
-    at(world, 20_000, () => ask(world, "b", { ...FORCE, damaged }));
-    at(world, 25_000, () => ask(world, "b", { ...FORCE, damaged }));
+    at(world, 20_000, () => sendCommand(world, "b", { ...FORCE, damaged }));
+    at(world, 25_000, () => sendCommand(world, "b", { ...FORCE, damaged }));
     runTo(world, 19_990);
-    t.notOk(stand(world, "a").running || stand(world, "b").running, "no host runs the VM");
+    t.notOk(statusOf(world, "a").running || statusOf(world, "b").running, "no host runs the VM");
     runTo(world, 30_000);
-    t.match(stand(world, "b"), { running: true, intake: true }, answersOf(world, "b").join(", "));
+    t.match(
+      statusOf(world, "b"),
+      { running: true, acceptsInput: true },
+      commandResultsOf(world, "b").join(", "),
+    );
     t.end();
   });
 
@@ -174,38 +198,43 @@ for (const delay of [0.3, 10])
   await t.test(`a quarantined host is forced as a link flaps, ${delay} ms one way`, (t) => {
     const both: string[] = [];
     for (const after of [-5, 0.2, 0.5, 1, 5, 10, 20, 30, 40]) {
-      const world = written(createWorld(timingFor({ peer: delay < 1 ? 0 : 20, quorum: 0 })));
+      const world = pairWithWrites(createWorld(timingFor({ peer: delay < 1 ? 0 : 20, quorum: 0 })));
       world.delay = () => delay;
       inputEvery(world, 1_000, 18_000, 100);
-      let image: Disk | null = null;
-      at(world, 2_000, () => die(world, "a"));
+      let snapshot: Disk | null = null;
+      at(world, 2_000, () => crash(world, "a"));
       at(world, 4_000, () => {
-        image = structuredClone(world.hosts.b.disk);
+        snapshot = structuredClone(world.hosts.b.disk);
       });
-      at(world, 4_500, () => boot(world, "a"));
-      at(world, 4_505, () => openAll(world));
-      at(world, 9_000, () => die(world, "b"));
+      at(world, 4_500, () => startHost(world, "a"));
+      at(world, 4_505, () => openLinks(world));
+      at(world, 9_000, () => crash(world, "b"));
       at(world, 10_000, () => {
-        if (image !== null) world.hosts.b.disk = image;
-        boot(world, "b");
+        if (snapshot !== null) world.hosts.b.disk = snapshot;
+        startHost(world, "b");
       });
-      at(world, 10_005, () => openAll(world));
-      at(world, 14_000, () => close(world, "alink0"));
-      at(world, 14_020, () => open(world, "alink0"));
-      at(world, 14_000 + after, () => ask(world, "b", FORCE));
+      at(world, 10_005, () => openLinks(world));
+      at(world, 14_000, () => closeLink(world, "alink0"));
+      at(world, 14_020, () => openLink(world, "alink0"));
+      at(world, 14_000 + after, () => sendCommand(world, "b", FORCE));
       runTo(world, 13_990);
       if (after === -5)
         t.comment(
-          JSON.stringify(stand(world, "a")),
-          JSON.stringify(stand(world, "b")),
-          codesOf(world, 9_000).join(),
+          JSON.stringify(statusOf(world, "a")),
+          JSON.stringify(statusOf(world, "b")),
+          alertCodesOf(world, 9_000).join(),
         );
-      t.match(stand(world, "a"), { right: "sole", running: true, intake: true, session: true });
-      const twice = watchTwice(world);
+      t.match(statusOf(world, "a"), {
+        right: "sole",
+        running: true,
+        acceptsInput: true,
+        session: true,
+      });
+      const bothServing = watchBothServing(world);
       runTo(world, 18_000);
-      if (twice.count > 0) both.push(`${after} ms: ${answersOf(world, "b").join()}`);
+      if (bothServing.count > 0) both.push(`${after} ms: ${commandResultsOf(world, "b").join()}`);
     }
-    t.same(both, [], "never both");
+    t.same(both, [], "the hosts never serve at once");
     t.end();
   });
 
@@ -214,27 +243,27 @@ for (const hasFailed of [false, true])
     await t.test(
       `${hasFailed ? "the disk of a had failed" : "a had died"}; b is forced ${after} ms after the links are back`,
       (t) => {
-        const world = written(createWorld(undefined, NO_SERVICE));
+        const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
         inputEvery(world, 1_000, 14_000, 50);
         if (hasFailed)
           at(world, 3_000, () => {
             world.hosts.a.disk.isDead = true;
           });
         at(world, 5_000, () => {
-          cut(world);
-          die(world, "a");
+          cutLinks(world);
+          crash(world, "a");
           world.hosts.a.disk.isDead = false;
-          boot(world, "a");
+          startHost(world, "a");
         });
         runTo(world, 9_900);
-        t.match(stand(world, "a"), { right: "sole", intake: true }, "a serves standalone");
+        t.match(statusOf(world, "a"), { right: "sole", acceptsInput: true }, "a serves standalone");
         world.delay = () => 10;
-        const twice = watchTwice(world);
-        at(world, 10_000, () => openAll(world));
-        at(world, 10_000 + after, () => ask(world, "b", FORCE));
+        const bothServing = watchBothServing(world);
+        at(world, 10_000, () => openLinks(world));
+        at(world, 10_000 + after, () => sendCommand(world, "b", FORCE));
         runTo(world, 13_000);
-        t.same(answersOf(world, "b"), ["force-boot refused"]);
-        t.equal(twice.count, 0, "never both");
+        t.same(commandResultsOf(world, "b"), ["force-boot refused"]);
+        t.equal(bothServing.count, 0, "the hosts never serve at once");
         t.end();
       },
     );

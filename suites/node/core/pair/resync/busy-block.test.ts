@@ -3,8 +3,8 @@
  * every commit. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
-import { isDuplex, resyncing } from "../../support/courses.ts";
-import { inputEvery, stand } from "../../support/world.ts";
+import { assertDuplex, resyncingPair } from "../../support/schedules.ts";
+import { inputEvery, statusOf } from "../../support/world.ts";
 import { runTo } from "../../support/world-state.ts";
 
 for (const [own, flush] of [
@@ -14,12 +14,13 @@ for (const [own, flush] of [
   [0.5, 110],
 ] as const) {
   await t.test(`the source's disk takes ${own} ms for a flush, the target's ${flush}`, (t) => {
-    // 1. `a` is standalone, and its guest writes block 0 with every commit, every 4 ms. 2. `b`
-    // returns, and only block 0 differs. It is copied when no write to it is queued on `a`, and
-    // rewritten before `b` has it. 3. After a second, input pauses for 100 ms.
-    // Bug: that was too short for `a`'s eight queued epochs, a flush each, plus two flushes on `b`.
-    // The cycle repeated while the load lasted, and if `a` died no host could serve.
-    const world = resyncing();
+    // 1. `a` is standalone, and its guest writes block 0 with every commit, every 4 ms.
+    // 2. `b` returns, and only block 0 differs. It is copied when no write to it is queued on `a`,
+    //    and rewritten before `b` has it.
+    // 3. After a second, input pauses for 100 ms.
+    // Regression: that was too short for `a`'s eight queued epochs, a flush each, plus two flushes
+    // on `b`. The cycle repeated while the load lasted, and if `a` died no host could serve.
+    const world = resyncingPair();
     world.lbaOf = () => 0;
     inputEvery(world, 10_500, 20_000, 4);
     world.commitTime = (host) => {
@@ -27,10 +28,14 @@ for (const [own, flush] of [
       return host === "a" ? own : flush;
     };
     runTo(world, 19_900);
-    t.match(stand(world, "a"), { right: "open", running: true }, "8 s later `a` has a peer again");
-    t.match(stand(world, "b"), { right: "open" }, "which could take over");
+    t.match(
+      statusOf(world, "a"),
+      { right: "open", running: true },
+      "8 s later `a` has a peer again",
+    );
+    t.match(statusOf(world, "b"), { right: "open" }, "which could take over");
     runTo(world, 24_000);
-    isDuplex(t, world, "a");
+    assertDuplex(t, world, "a");
     t.end();
   });
 }

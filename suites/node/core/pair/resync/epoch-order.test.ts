@@ -3,8 +3,8 @@
  * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
  */
 import t from "tap";
-import { die, resyncing } from "../../support/courses.ts";
-import { blocksOf, input, inputEvery, stand } from "../../support/world.ts";
+import { crash, resyncingPair } from "../../support/schedules.ts";
+import { blocksOf, input, inputEvery, statusOf } from "../../support/world.ts";
 import { at, runTo } from "../../support/world-state.ts";
 
 const HEADER = 0;
@@ -12,12 +12,13 @@ const RECORDS = [600, 601, 602, 603, 604, 605];
 
 for (const flush of [5, 20]) {
   await t.test(`the target's disk takes ${flush} ms, and its source dies during pairing`, (t) => {
-    // 1. Only the guest's header block is still dirty. 2. The guest writes six records to clean
-    // blocks, each with a flush, and then the header that refers to them. 3. The records wait in
-    // `b`'s queue, and the copy of the header overtakes them.
-    // Bug: nothing was dirty, so the hosts paired and armed (T4, T5). When `a` died, `b` booted a
-    // header without its records.
-    const world = resyncing();
+    // 1. Only the guest's header block is still dirty.
+    // 2. The guest writes six records to clean blocks, each with a flush, and then the header that
+    //    refers to them.
+    // 3. The records wait in `b`'s queue, and the copy of the header overtakes them.
+    // Regression: nothing was dirty, so the hosts paired and armed (T4, T5). When `a` died, `b`
+    // booted a header without its records.
+    const world = resyncingPair();
     inputEvery(world, 10_500, 11_500, 100);
     let first = Number.POSITIVE_INFINITY;
     world.lbaOf = (number) => RECORDS[number - first] ?? HEADER;
@@ -34,10 +35,10 @@ for (const flush of [5, 20]) {
     world.afterEach = () => {
       if (isDead || world.now < 11_500 || world.hosts.b.disk.page?.right !== "open") return;
       isDead = true;
-      at(world, world.now, () => die(world, "a"));
+      at(world, world.now, () => crash(world, "a"));
     };
     runTo(world, 20_000);
-    t.match(stand(world, "b"), { right: "sole", running: true, intake: true });
+    t.match(statusOf(world, "b"), { right: "sole", running: true, acceptsInput: true });
     const blocks = blocksOf(world, "b");
     t.equal(blocks[HEADER], `1.${first + RECORDS.length}`, "the header is there");
     t.same(

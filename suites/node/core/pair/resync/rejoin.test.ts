@@ -4,61 +4,64 @@
  */
 import t from "tap";
 import {
-  codesOf,
-  die,
-  isDuplex,
-  resyncing,
+  alertCodesOf,
+  assertDuplex,
+  crash,
+  pairWithWrites,
+  resyncingPair,
   watchPeerCurrent,
-  written,
-} from "../../support/courses.ts";
+} from "../../support/schedules.ts";
 import {
-  boot,
-  close,
-  completeOf,
+  closeLink,
+  completedWritesOf,
   healService,
   inputEvery,
   kill,
-  lackedBy,
-  openAll,
+  missingOn,
+  openLinks,
   restart,
-  stand,
+  startHost,
+  statusOf,
 } from "../../support/world.ts";
-import { tell } from "../../support/world-effects.ts";
-import { at, blankDisk, createWorld, HOSTS, runTo, WAYS } from "../../support/world-state.ts";
+import { deliver } from "../../support/world-effects.ts";
+import { at, blankDisk, createWorld, HOSTS, LINKS, runTo } from "../../support/world-state.ts";
 
 await t.test("a peer that was down while nothing was written is paired again", (t) => {
-  // 1. The guest is idle, so every intent is cleared. 2. `b` dies, and `a` goes standalone with an
-  // empty dirty map. 3. `b` returns.
-  // Bug: `pair` directly followed `merged`, while the target was still persisting `inconsistent`.
-  // It was ignored and timed out, in every session.
-  const world = resyncing();
+  // 1. The guest is idle, so every intent is cleared.
+  // 2. `b` dies, and `a` goes standalone with an empty dirty map.
+  // 3. `b` returns.
+  // Regression: `pair` directly followed `merged`, while the target was still persisting
+  // `inconsistent`. It was ignored and timed out, in every session.
+  const world = resyncingPair();
   runTo(world, 12_100);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
 await t.test("writes that are queued when the dirty maps merge do not block the pairing", (t) => {
-  // 1. `a` is standalone, with a slow disk. 2. The guest writes to cold extents. The writes are
-  // not mirrored, and wait in the queue. 3. The merged map is durable. 4. The writes start, and
-  // only then set their dirty bits.
-  // Bug: those blocks were never queued for copying, so the map never emptied.
-  const world = resyncing();
+  // 1. `a` is standalone, with a slow disk.
+  // 2. The guest writes to cold extents. The writes are not mirrored, and wait in the queue.
+  // 3. The merged map is durable.
+  // 4. The writes start, and only then set their dirty bits.
+  // Regression: those blocks were never queued for copying, so the map never emptied.
+  const world = resyncingPair();
   world.commitTime = (host) => (host === "a" && world.now > 11_900 ? 3 : 0.5);
   world.lbaOf = (number) => (number < 20 ? number % 7 : ((number >> 1) * 64) % 1_000);
   inputEvery(world, 11_996, 12_020, 0.7);
   runTo(world, 13_000);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
 await t.test("a block with a queued write is not both mirrored and copied", (t) => {
-  // 1. `a` is standalone. In one extent, one block is dirty and another, X, is clean. 2. Write w1
-  // to X is not mirrored, and is queued while the maps merge. 3. Write w2 to X follows. 4. The
-  // target's checksums arrive. X is now dirty, and is copied with w3 in it.
-  // Bug: w2 found X clean, because the bit is set with w1's data, and was mirrored. On the slow
-  // target it landed after the copy (P21), and the disks counted as equal.
-  const world = resyncing();
-  const lacked = watchPeerCurrent(world);
+  // 1. `a` is standalone. In one extent, one block is dirty and another, X, is clean.
+  // 2. Write w1 to X is not mirrored, and is queued while the maps merge.
+  // 3. Write w2 to X follows.
+  // 4. The target's checksums arrive. X is now dirty, and is copied with w3 in it.
+  // Regression: w2 found X clean, because the bit is set with w1's data, and was mirrored. On the
+  // slow target it landed after the copy (P21), and the disks counted as equal.
+  const world = resyncingPair();
+  const missing = watchPeerCurrent(world);
   world.commitTime = (host) => {
     if (world.now < 11_900) return 0.5;
     if (host === "b") return 9;
@@ -68,21 +71,21 @@ await t.test("a block with a queued write is not both mirrored and copied", (t) 
   inputEvery(world, 10_500, 10_520, 10);
   inputEvery(world, 12_011.7, 12_030, 0.33);
   runTo(world, 13_500);
-  isDuplex(t, world, "a");
-  t.same([...lacked], [], "the peer has every completed write");
+  assertDuplex(t, world, "a");
+  t.same([...missing], [], "the peer has every completed write");
   t.end();
 });
 
 await t.test(
   "unacknowledged mirrored writes are marked dirty if the peer dies during pairing",
   (t) => {
-    // 1. `paired` arrives, and a slow disk is persisting the page `elected`. 2. The guest writes w.
-    // The disk still says `sole`; w is mirrored, and waits in the queue. 3. `b` dies. `a` becomes
-    // elected, then standalone.
-    // Bug: w counted as mirrored and got no dirty bit, and its intent was cleared a second later.
-    // The next resync did not copy w, and skipped its extent's digest because another block there
-    // was dirty.
-    const world = resyncing();
+    // 1. `paired` arrives, and a slow disk is persisting the page `elected`.
+    // 2. The guest writes w. The disk still says `sole`; w is mirrored, and waits in the queue.
+    // 3. `b` dies. `a` becomes elected, then standalone.
+    // Regression: w counted as mirrored and got no dirty bit, and its intent was cleared a second
+    // later. The next resync did not copy w, and skipped its extent's digest because another block
+    // there was dirty.
+    const world = resyncingPair();
     world.commitTime = (host) => (host === "a" && world.now > 11_900 ? 5 : 0.5);
     world.lbaOf = (number) => (number <= 12 ? number % 7 : (number * 64) % 1_000);
     inputEvery(world, 12_006, 12_250, 0.66);
@@ -91,144 +94,147 @@ await t.test(
       if (isCut || world.now < 11_000 || frame.body.kind !== "paired") return frame;
       isCut = true;
       at(world, world.now + 5, () => {
-        die(world, "b");
+        crash(world, "b");
         for (const path of ["alink0", "alink1"])
-          tell(world, world.hosts.a, { kind: "path-refused", path });
+          deliver(world, world.hosts.a, { kind: "path-refused", path });
       });
       return frame;
     };
-    at(world, 15_000, () => boot(world, "b"));
-    at(world, 15_005, () => openAll(world));
+    at(world, 15_000, () => startHost(world, "b"));
+    at(world, 15_005, () => openLinks(world));
     runTo(world, 14_900);
     t.ok(isCut, "the cut came during the pairing");
-    t.match(stand(world, "a"), { right: "sole", running: true, intake: true });
+    t.match(statusOf(world, "a"), { right: "sole", running: true, acceptsInput: true });
     runTo(world, 19_000);
-    isDuplex(t, world, "a");
-    t.same(codesOf(world, 15_000), [], "and there was no undetected mismatch");
+    assertDuplex(t, world, "a");
+    t.same(alertCodesOf(world, 15_000), [], "and there was no undetected mismatch");
     t.end();
   },
 );
 
 await t.test("a block that the target lost is found in an extent that has a dirty one", (t) => {
-  // 1. `b` dies and loses a block, as after restoring a snapshot of the same incarnation. 2. `a`
-  // writes to another block of that extent. 3. `b` returns.
-  // Bug: the dirty block explained the different digest, so only dirty blocks were compared.
-  const world = resyncing();
+  // 1. `b` dies and loses a block, as after restoring a snapshot of the same incarnation.
+  // 2. `a` writes to another block of that extent.
+  // 3. `b` returns.
+  // Regression: the dirty block explained the different digest, so only dirty blocks were compared.
+  const world = resyncingPair();
   at(world, 10_010, () => world.hosts.b.disk.blocks.delete(3));
   world.lbaOf = (number) => (number <= 12 ? number % 7 : 20);
   inputEvery(world, 10_500, 10_520, 10);
   runTo(world, 13_500);
-  isDuplex(t, world, "a");
-  t.ok(codesOf(world, 12_000).includes("silent-divergence"), "and an alert was raised");
+  assertDuplex(t, world, "a");
+  t.ok(alertCodesOf(world, 12_000).includes("silent-divergence"), "and an alert was raised");
   t.end();
 });
 
 await t.test("a corrupt dirty block is copied once the guest has overwritten it", (t) => {
   // 1. A dirty block of the source is corrupted. The resync cannot finish, and raises an alert.
   // 2. The guest overwrites the block.
-  // Bug: it counted as being copied for the rest of the session.
-  const world = resyncing();
+  // Regression: it counted as being copied for the rest of the session.
+  const world = resyncingPair();
   world.lbaOf = (number) => (number <= 11 ? number % 7 : 3);
   inputEvery(world, 10_500, 10_520, 10);
-  at(world, 10_900, () => world.hosts.a.disk.rotten.add(3));
+  at(world, 10_900, () => world.hosts.a.disk.corrupt.add(3));
   runTo(world, 14_000);
-  t.match(stand(world, "a"), { right: "sole", derived: "resync-source" });
-  t.same(codesOf(world, 10_000), ["bad-block"]);
+  t.match(statusOf(world, "a"), { right: "sole", derived: "resync-source" });
+  t.same(alertCodesOf(world, 10_000), ["bad-block"]);
   inputEvery(world, 14_000, 14_001, 5);
   runTo(world, 14_500);
-  isDuplex(t, world, "a");
+  assertDuplex(t, world, "a");
   t.end();
 });
 
 await t.test("a snapshot taken during a resync gets a full resync", (t) => {
-  // 1. `b` is a resync target, and a snapshot of its disk is taken. 2. The link fails, `b`
-  // restarts, and `a` records that start. 3. The snapshot is restored. Its page names `a`'s
-  // generation as its source, but it lacks half of the copied blocks.
-  // Bug: D4 made it a target, but the named generation allowed a delta resync.
-  const world = resyncing();
+  // 1. `b` is a resync target, and a snapshot of its disk is taken.
+  // 2. The link fails, `b` restarts, and `a` records that start.
+  // 3. The snapshot is restored. Its page names `a`'s generation as its source, but it lacks half
+  //    of the copied blocks.
+  // Regression: D4 made it a target, but the named generation allowed a delta resync.
+  const world = resyncingPair();
   world.lbaOf = (number) => (number <= 12 ? number % 7 : 64 * (number % 15));
   inputEvery(world, 10_500, 10_800, 10);
-  let image = blankDisk();
+  let snapshot = blankDisk();
   world.onSend = (frame) => {
     const { body } = frame;
     if (world.now < 10_000) return frame;
-    if (body.kind === "sums" && image.page?.resyncFrom == null)
-      image = structuredClone(world.hosts.b.disk);
+    if (body.kind === "sums" && snapshot.page?.resyncFrom == null)
+      snapshot = structuredClone(world.hosts.b.disk);
     // The resync must never finish.
     return body.kind === "pair" && world.now < 15_000 ? null : frame;
   };
   at(world, 13_000, () => restart(world, "b"));
-  at(world, 13_005, () => openAll(world));
+  at(world, 13_005, () => openLinks(world));
   at(world, 14_900, () => {
     kill(world, "b");
-    world.hosts.b.disk = structuredClone(image);
+    world.hosts.b.disk = structuredClone(snapshot);
     restart(world, "b");
   });
-  at(world, 14_905, () => openAll(world));
+  at(world, 14_905, () => openLinks(world));
   runTo(world, 17_000);
-  t.ok(image.page?.resyncFrom, "the snapshot names a source");
-  isDuplex(t, world, "a");
-  const fulls = world.notes.flatMap(({ time, note }) =>
+  t.ok(snapshot.page?.resyncFrom, "the snapshot names a source");
+  assertDuplex(t, world, "a");
+  const fullResyncs = world.notes.flatMap(({ time, note }) =>
     time > 14_905 && note.what === "resync" && note.state === "started" ? [note.isFull] : [],
   );
-  t.same(fulls, [true], "every block was compared");
+  t.same(fullResyncs, [true], "every block was compared");
   t.end();
 });
 
 await t.test("a standby that lost blocks stays suspect although its first session was cut", (t) => {
   // 1. `b`'s disk is restored to a snapshot from 100 ms earlier in the same incarnation. Its
-  // extents are warm. 2. It reconnects. It has restarted and differs, so `a` should go
-  // standalone. 3. The session dies at once.
-  // Bug: `a` had recorded the new process, and at the next hello took it for the one that had
-  // acknowledged every write.
-  const world = written();
+  //    extents are warm.
+  // 2. It reconnects. It has restarted and differs, so `a` should go standalone.
+  // 3. The session dies at once.
+  // Regression: `a` had recorded the new process, and at the next hello took it for the one that
+  // had acknowledged every write.
+  const world = pairWithWrites();
   inputEvery(world, 1_000, 2_000, 10);
-  let image = blankDisk();
+  let snapshot = blankDisk();
   at(world, 1_900, () => {
-    image = structuredClone(world.hosts.b.disk);
+    snapshot = structuredClone(world.hosts.b.disk);
   });
-  let owed: ReturnType<typeof completeOf> = new Map();
+  let required: ReturnType<typeof completedWritesOf> = new Map();
   at(world, 2_005, () => {
-    owed = completeOf(world, "a");
+    required = completedWritesOf(world, "a");
     kill(world, "b");
-    world.hosts.b.disk = image;
+    world.hosts.b.disk = snapshot;
     restart(world, "b");
   });
-  at(world, 2_006, () => openAll(world));
+  at(world, 2_006, () => openLinks(world));
   at(world, 2_007, () => {
-    for (const way of WAYS) close(world, way);
-    openAll(world);
+    for (const link of LINKS) closeLink(world, link);
+    openLinks(world);
   });
   runTo(world, 5_000);
-  isDuplex(t, world, "a");
-  t.ok(owed.size > 3, "blocks were complete");
-  t.same(lackedBy(world, "b", owed), [], "and are on both");
+  assertDuplex(t, world, "a");
+  t.ok(required.size > 3, "blocks were complete");
+  t.same(missingOn(world, "b", required), [], "and are on both");
   t.end();
 });
 
 await t.test("a late reply from one quorum service is not attributed to another", (t) => {
-  // 1. `a` registers with q1, whose reply takes a second. 2. The session is cut. In the next one q1
-  // is unreachable, and `a` registers with q2. 3. q1's reply arrives with the same request number,
-  // because numbers are per connection.
-  // Bug: `a` armed with q1 for a generation that q1 did not know, and reported duplex. When `b`
-  // died, its claim was refused and the VM stopped.
+  // 1. `a` registers with q1, whose reply takes a second.
+  // 2. The session is cut. In the next one q1 is unreachable, and `a` registers with q2.
+  // 3. q1's reply arrives with the same request number, because numbers are per connection.
+  // Regression: `a` armed with q1 for a generation that q1 did not know, and reported duplex. When
+  // `b` died, its claim was refused and the VM stopped.
   const world = createWorld();
-  for (const host of HOSTS) boot(world, host);
+  for (const host of HOSTS) startHost(world, host);
   at(world, 250, () => {
     healService(world, "q2");
     world.serviceDelays.set("q1", 500);
   });
-  at(world, 400, () => openAll(world));
+  at(world, 400, () => openLinks(world));
   at(world, 410, () => {
-    for (const way of WAYS) close(world, way);
+    for (const link of LINKS) closeLink(world, link);
   });
   at(world, 580, () => world.serviceDelays.set("q2", 800));
-  at(world, 590, () => openAll(world));
+  at(world, 590, () => openLinks(world));
   at(world, 3_000, () => world.serviceDelays.clear());
   runTo(world, 5_900);
-  isDuplex(t, world, "a");
-  at(world, 6_000, () => die(world, "b"));
+  assertDuplex(t, world, "a");
+  at(world, 6_000, () => crash(world, "b"));
   runTo(world, 7_000);
-  t.match(stand(world, "a"), { right: "sole", running: true, intake: true });
+  t.match(statusOf(world, "a"), { right: "sole", running: true, acceptsInput: true });
   t.end();
 });

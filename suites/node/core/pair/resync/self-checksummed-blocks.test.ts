@@ -8,8 +8,8 @@ import t from "tap";
 import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
 import { createBlockCache } from "../../../../../node/machine/block-cache.ts";
 import { createBlockDevice } from "../../../../../node/machine/block-device.ts";
-import { die, isDuplex, resyncing } from "../../support/courses.ts";
-import { blocksOf, inputEvery, stand } from "../../support/world.ts";
+import { assertDuplex, crash, resyncingPair } from "../../support/schedules.ts";
+import { blocksOf, inputEvery, statusOf } from "../../support/world.ts";
 import { runTo, type World } from "../../support/world-state.ts";
 
 /** The checksum that a real machine reports for a written block. */
@@ -40,21 +40,23 @@ function sealPages(world: World, size: number): void {
 for (const size of [BLOCK_SIZE, 512]) {
   await t.test(`pages of ${size} bytes, each followed by its CRC-32`, (t) => {
     // 1. `b` is down from 10,000 to 11,000. `a` is standalone, and its guest rewrites blocks 0 to
-    // 6. 2. `b` is resynced, and the pair is duplex. 3. `a` dies.
-    // Bug: all data that ends with its own CRC-32 has the same CRC-32. The checksums matched,
-    // nothing was copied, and `b` served the data from before 10,000.
-    const world = resyncing();
+    //    6.
+    // 2. `b` is resynced, and the pair is duplex.
+    // 3. `a` dies.
+    // Regression: all data that ends with its own CRC-32 has the same CRC-32. The checksums
+    // matched, nothing was copied, and `b` served the data from before 10,000.
+    const world = resyncingPair();
     sealPages(world, size);
     inputEvery(world, 10_500, 10_900, 20);
     runTo(world, 13_900);
-    isDuplex(t, world, "a");
+    assertDuplex(t, world, "a");
     const served = blocksOf(world, "a");
-    die(world, "a");
+    crash(world, "a");
     runTo(world, 15_000);
-    t.match(stand(world, "b"), { running: true, intake: true }, "`b` took over");
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "`b` took over");
     const { 1000: _, ...kept } = blocksOf(world, "b");
-    const { 1000: __, ...owed } = served;
-    t.same(kept, owed, "with every acknowledged write");
+    const { 1000: __, ...required } = served;
+    t.same(kept, required, "with every acknowledged write");
     t.end();
   });
 }

@@ -1,4 +1,9 @@
-/** P34: when a block that may be torn is repaired from the peer, sealed or left alone. */
+/**
+ * P34: a block that fails its checksum at start may be a write that a power failure tore. The host
+ * repairs it from the peer if it can. Otherwise it seals the block, which accepts it as it is,
+ * unless other evidence shows corruption. These tests call the steps of one host directly.
+ */
+
 import t from "tap";
 import { sumOfBlock } from "../../../../../node/core/block-sum.ts";
 import type { DiskContents } from "../../../../../node/core/disk/ops.ts";
@@ -19,7 +24,9 @@ const blockOf = (byte: number) => {
   const data = new Uint8Array(BLOCK_SIZE).fill(byte);
   return { lba: LBA, data, sum: sumOfBlock(data) };
 };
-const [STALE, ACKNOWLEDGED, TORN] = [blockOf(1), blockOf(2), blockOf(3)];
+const STALE = blockOf(1);
+const ACKNOWLEDGED = blockOf(2);
+const TORN = blockOf(3);
 const SOURCE = {
   verdict: { kind: "resync" },
   resync: { side: "source", touch: () => undefined },
@@ -100,7 +107,11 @@ await t.test("a standalone host waits for its peer, then seals with an alert", a
   t.same(written(host), []);
   t.same(writtenAfterWait(host), [TORN.sum]);
   t.match(notesOf(host).at(-1), { code: "torn-block", detail: /accepted as torn/ });
-  t.same(writtenAfterWait(started({}, { right: "open", copy: "in-sync" })), [], "a paired one not");
+  t.same(
+    writtenAfterWait(started({}, { right: "open", copy: "in-sync" })),
+    [],
+    "a paired host does not seal",
+  );
 });
 
 await t.test("sealing waits for a handshake that is due", async (t) => {
