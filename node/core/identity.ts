@@ -1,7 +1,9 @@
 /**
- * A host's name in its cluster, as in the bed's address file. Names compare as strings, and the
- * lower host dials.
+ * Names and identifiers in the protocol: hosts, VMs, volumes, generations of a VM's data, and boots
+ * of a VM. Compare generations and boots with `sameGeneration` and `sameBoot`.
  */
+
+/** A host's name in its cluster. Names compare as strings, which breaks ties between hosts. */
 export type HostId = string;
 /** Name of a virtual machine, unique in its cluster. */
 export type VmId = string;

@@ -1,3 +1,8 @@
+/**
+ * Assertions for conditions that only a bug in Faultline can break. Bad input from peers, files or
+ * clients is handled, never asserted.
+ */
+
 /** Thrown when an invariant fails, which only a Faultline bug can cause. Never recovered from. */
 export class InvariantViolation extends Error {
   override readonly name = "InvariantViolation";

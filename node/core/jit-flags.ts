@@ -1,4 +1,7 @@
-/** V8 flags for programs that spread their time over a thousand functions. */
+/**
+ * V8 flags that shorten the warm-up of Faultline's processes, whose time is spread over many small
+ * functions. Launchers pass a list through `flagsFor`.
+ */
 
 /** With the defaults, a quarter of a short run's CPU time goes into compiling. */
 export const CHEAP_JIT = [

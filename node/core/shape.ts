@@ -1,8 +1,12 @@
 /**
- * A copy for a hot path to read. On Node 20, an object literal that starts with a spread gets a
- * hidden class of its own, and code that has seen five of those reads every field by a slow lookup.
- * Copies with the same fields in the same order share one class.
+ * Keeps objects that every step reads fast in V8.
+ *
+ * On Node 20, an object literal that starts with a spread gets a hidden class of its own. Code that
+ * has seen five of those reads every field by a slow lookup. Callers pass such an object through
+ * `reshaped` before they store it.
  */
+
+/** Returns a copy. Copies with the same fields in the same order share one hidden class. */
 export function reshaped<Value extends object>(value: Value): Value {
   return Object.assign({}, value);
 }

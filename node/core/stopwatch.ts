@@ -1,6 +1,10 @@
+/**
+ * Measures how long a condition has held without a break. The core has no timers, so callers pass
+ * the condition and the time to `hasHeld` on every step.
+ */
+
 import type { Instant, Milliseconds } from "./units.ts";
 
-/** Measures how long a condition has held without a break. */
 export class Stopwatch {
   #since: Instant | null = null;
 

@@ -1,3 +1,8 @@
+/**
+ * The pair's timeouts. `timingFor` derives them all from the round trips between the machines, and
+ * `checkTiming` asserts the relations that the protocol's safety depends on.
+ */
+
 import { invariant } from "./invariant.ts";
 import type { Milliseconds } from "./units.ts";
 
@@ -15,22 +20,29 @@ export interface Timing {
   readonly claimWait: Milliseconds;
   /** Silence on every path after which the peer is suspected. */
   readonly silence: Milliseconds;
+  /** Interval of the driver's `tick` events, at which a host checks its timeouts. */
   readonly tick: Milliseconds;
   /** A longer gap between ticks does not count as silence. */
   readonly lateTick: Milliseconds;
   /** The session closes if a protocol step gets no reply for this long. */
   readonly stepTimeout: Milliseconds;
+  /** Heartbeat interval to each quorum service. */
   readonly quorumBeat: Milliseconds;
   /** A quorum service that is silent for this long is declared lost. */
   readonly quorumLost: Milliseconds;
+  /** Interval at which an unanswered claim to continue standalone is repeated. */
   readonly claimRetry: Milliseconds;
+  /** A disk that completes nothing for this long is taken out of service. */
   readonly diskStall: Milliseconds;
+  /** Interval between attempts to reconnect a path. */
   readonly redial: Milliseconds;
+  /** How long a session must have been open before a resync starts. */
   readonly rejoin: Milliseconds;
+  /** How long the preferred quorum service must be reachable before the pair returns to it. */
   readonly quorumBack: Milliseconds;
   /**
-   * How long an intent bit stays set after its last write, so that a warm extent costs only one
-   * flush.
+   * How long an extent's intent bit stays set after its last write. Further writes to that extent
+   * need no extra flush.
    */
   readonly intentWarm: Milliseconds;
 }
@@ -49,7 +61,9 @@ export interface ChosenTimeouts {
   readonly lease?: Milliseconds | undefined;
 }
 
+/** Far more than the drift of a real clock, even while NTP slews it. */
 const RATE_BOUND = 0.01;
+/** Five ticks. A longer gap means that this host was not running. */
 const LATE_TICK = 50;
 /** By default a peer is suspected this long after its lease has ended on any legal clock. */
 const SUSPICION_MARGIN = 16;
@@ -80,27 +94,27 @@ function leaseFor(roundTrip: Milliseconds, silence: Milliseconds | undefined): M
 
 /** Derives all timeouts for a distance; 0 is one machine or a LAN. */
 export function timingFor(distance: Distance, chosen: ChosenTimeouts = {}): Timing {
-  const r = distance.peer;
-  const q = distance.quorum;
-  const lease = chosen.lease ?? leaseFor(r, chosen.silence);
+  const peerRoundTrip = distance.peer;
+  const quorumRoundTrip = distance.quorum;
+  const lease = chosen.lease ?? leaseFor(peerRoundTrip, chosen.silence);
   const claimWait = claimWaitFor(lease);
   const silence = chosen.silence ?? Math.max(claimWait + SUSPICION_MARGIN, shortestSilence(lease));
   const diskStall = Math.max(1_000, silence + AFTER_SILENCE);
   return checkTiming(
     {
-      beat: heartbeatFor(r),
+      beat: heartbeatFor(peerRoundTrip),
       lease,
       rateBound: RATE_BOUND,
       claimWait,
       silence,
       tick: 10,
       lateTick: LATE_TICK,
-      stepTimeout: 1_000 + diskStall + Math.max(10 * r, 4 * q),
-      quorumBeat: Math.max(100, q / 2),
-      quorumLost: Math.max(1_000 + 4 * q, silence + AFTER_SILENCE),
-      claimRetry: Math.max(100, 2 * q),
+      stepTimeout: 1_000 + diskStall + Math.max(10 * peerRoundTrip, 4 * quorumRoundTrip),
+      quorumBeat: Math.max(100, quorumRoundTrip / 2),
+      quorumLost: Math.max(1_000 + 4 * quorumRoundTrip, silence + AFTER_SILENCE),
+      claimRetry: Math.max(100, 2 * quorumRoundTrip),
       diskStall,
-      redial: Math.max(20, 2 * r + 10),
+      redial: Math.max(20, 2 * peerRoundTrip + 10),
       rejoin: 1_000,
       quorumBack: 10_000,
       intentWarm: 1_000,
@@ -110,25 +124,25 @@ export function timingFor(distance: Distance, chosen: ChosenTimeouts = {}): Timi
 }
 
 /** @throws InvariantViolation naming the relation that does not hold */
-export function checkTiming(t: Timing, distance: Distance): Timing {
-  const r = distance.peer;
-  invariant(4 * t.beat <= t.lease, "four beats fit into a lease");
+export function checkTiming(timing: Timing, distance: Distance): Timing {
+  const peerRoundTrip = distance.peer;
+  invariant(4 * timing.beat <= timing.lease, "four beats fit into a lease");
   invariant(
-    t.lease >= 3 * t.beat + r + 2 * t.lateTick,
+    timing.lease >= 3 * timing.beat + peerRoundTrip + 2 * timing.lateTick,
     "a lease outlives three beats, a round trip and two late ticks",
   );
   invariant(
-    t.claimWait >= (t.lease * (1 + t.rateBound)) / (1 - t.rateBound),
+    timing.claimWait >= (timing.lease * (1 + timing.rateBound)) / (1 - timing.rateBound),
     "a promise outlives the lease it gave on any two legal clocks",
   );
-  invariant(t.silence >= t.claimWait, "a suspected peer's lease has ended");
-  invariant(2 * t.tick <= t.beat, "a beat is seen within its period");
-  invariant(4 * t.lateTick <= t.silence, "late ticks do not make up a silence");
-  invariant(t.silence < t.quorumLost, "the peer is judged before the service is");
-  invariant(t.diskStall > t.silence, "a stalled disk is judged after a silent peer");
+  invariant(timing.silence >= timing.claimWait, "a suspected peer's lease has ended");
+  invariant(2 * timing.tick <= timing.beat, "a beat is seen within its period");
+  invariant(4 * timing.lateTick <= timing.silence, "late ticks do not make up a silence");
+  invariant(timing.silence < timing.quorumLost, "the peer is judged before the service is");
+  invariant(timing.diskStall > timing.silence, "a stalled disk is judged after a silent peer");
   invariant(
-    t.stepTimeout > 4 * r + t.diskStall,
+    timing.stepTimeout > 4 * peerRoundTrip + timing.diskStall,
     "a step outlives four round trips and a stalled disk",
   );
-  return t;
+  return timing;
 }

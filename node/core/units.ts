@@ -1,4 +1,8 @@
-/** A non-negative duration. */
+/**
+ * Units and sizes that the hosts, the disk format and the wire protocol share. A volume consists of
+ * 4 KiB blocks, and 64 blocks form an extent.
+ */
+
 export type Milliseconds = number;
 /** Milliseconds on a host's own clock, from an arbitrary origin. Never wall time. */
 export type Instant = number;
@@ -9,7 +13,7 @@ export type Lba = number;
 export const BLOCK_SIZE = 4096;
 /** In bytes. A disk writes a sector atomically. */
 export const SECTOR_SIZE = 512;
-/** Blocks in one extent of the intent log: 256 KiB, so that a 64 MiB volume has 256 bits. */
+/** Blocks in one extent, the unit of the write-intent log: 256 KiB. */
 export const BLOCKS_PER_EXTENT = 64;
 
 /** 1 GiB: the largest volume that a WebAssembly guest holds in memory. */
@@ -18,7 +22,7 @@ export const SMALL_BLOCKS_MAX = 262_144;
 export const VOLUME_BLOCKS_MAX = 16 * SMALL_BLOCKS_MAX + BLOCKS_PER_EXTENT;
 /** Maximum volumes per VM. A superblock has room for 37 with the longest names. */
 export const VOLUMES_MAX = 32;
-/** Across a VM's volumes. A handshake has a digest for each. */
+/** The most extents in all volumes of a VM. A handshake carries a digest for each. */
 export const EXTENTS_MAX = VOLUME_BLOCKS_MAX / BLOCKS_PER_EXTENT;
 
 /** The checksum of an all-zero block (block-sum.ts), and therefore of an unwritten one. */
@@ -27,7 +31,8 @@ export const ZERO_BLOCK_SUM = 0x82c9_cbd2;
 export const extentOf = (lba: Lba): number => Math.floor(lba / BLOCKS_PER_EXTENT);
 
 /**
- * Visits the `count` bytes of a range that start at `from` in block `lba` and `at` in the range.
+ * Splits a byte range of a volume at block boundaries. Each piece has `count` bytes, and starts at
+ * byte `from` of block `lba` and at byte `at` of the range.
  */
 export function eachBlock(
   offset: number,

@@ -1,4 +1,10 @@
-/** Going standalone (T1, T2). Both transitions require that no session is open (P8). */
+/**
+ * Lets a host continue standalone once its peer is lost.
+ *
+ * It either claims that right from the quorum service, which grants each generation to one host
+ * only (T1), or it was elected beforehand and needs no service (T2). `goStandaloneIfDue` runs on
+ * every step. Both ways require that no session is open (P8).
+ */
 
 import type { DiskOp } from "../../disk/ops.ts";
 import { withNextGeneration } from "../../disk/page.ts";
@@ -10,7 +16,13 @@ import type { HostConfig } from "../contract/contract.ts";
 import { isForced } from "../reconnect/reconnect.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
 import { isAwaitingHello, mustSendHello } from "../session/paths.ts";
-import { ask, currentQuorumService, repeat, seenCounter, serviceOf } from "../session/services.ts";
+import {
+  currentQuorumService,
+  resendRequest,
+  seenCounter,
+  sendRequest,
+  serviceOf,
+} from "../session/services.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { persistPage, persistTwice } from "../state/commits.ts";
 import { copyOf, isHalted, isRightChanging, note, rightOf } from "../state/context.ts";
@@ -19,7 +31,10 @@ import type { ServiceState } from "../state/session.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 import { isClaimDeferred } from "./pre-vote.ts";
 
-/** The active host need not wait for this, nor a standby that takes over from memory (LS17). */
+/**
+ * Whether the peer's lease has surely ended. The active host need not wait for that, nor a standby
+ * that takes over from memory (LS17).
+ */
 export function isPromiseOver(host: HostState): boolean {
   return host.now >= host.lease.promiseUntil;
 }
@@ -37,7 +52,7 @@ export function withHigherNumber(
   gen: Generation,
   known: readonly (Generation | null | undefined)[],
 ): Generation {
-  return { ...gen, n: Math.max(gen.n, ...known.map((it) => (it?.n ?? 0) + 1)) };
+  return { ...gen, n: Math.max(gen.n, ...known.map((other) => (other?.n ?? 0) + 1)) };
 }
 
 /**
@@ -69,15 +84,15 @@ function mayGoStandalone(host: HostState): boolean {
 }
 
 /** A disk counts as working if it responded within this many milliseconds. */
-const ANSWERED_WITHIN = 250;
+const RESPONDED_WITHIN = 250;
 
 /**
  * Checks the disk before claiming. A host that wins the claim but cannot persist it would block a
  * healthy peer.
  */
-export function isDiskAnswering(host: HostState): boolean {
+export function isDiskResponding(host: HostState): boolean {
   const { now, disk, suspicion } = host;
-  if (disk.answeredAt >= suspicion.since && now - disk.answeredAt <= ANSWERED_WITHIN) return true;
+  if (disk.answeredAt >= suspicion.since && now - disk.answeredAt <= RESPONDED_WITHIN) return true;
   // Write something: an empty flush succeeds even on a read-only file system.
   if (host.disk.commits.size === 0) persistPage(host, host.pageNext, { kind: "nothing" });
   return false;
@@ -98,7 +113,7 @@ export function goStandaloneIfDue(host: HostState): void {
   if (!mayGoStandalone(host) || mayPeerClaimFirst(host) || isPeerForced(host)) return;
   // This precedes the disk check, or a hello would slip out during each probe of the disk.
   if (isClaimHeldBack(host)) withholdHello(host);
-  if (!isDiskAnswering(host)) return;
+  if (!isDiskResponding(host)) return;
   const right = rightOf(host);
   if (right === "elected" || isElectedWhileArmed(host)) {
     becomeStandalone(
@@ -141,7 +156,7 @@ function claimIfDue(host: HostState): void {
   }
   if (isClaimDeferred(host, service)) return;
   const next = nextGeneration(host, "alone", drawId(host));
-  const request = ask(host, service, {
+  const request = sendRequest(host, service, {
     kind: "claim",
     from: gen,
     gen: next,
@@ -206,7 +221,7 @@ function repeatClaim(host: HostState, service: ServiceState): void {
   const claim = host.claim.pending;
   if (claim === null) return;
   host.claim.schedule(host.now + host.config.timing.claimRetry);
-  repeat(host, service, claim.request, {
+  resendRequest(host, service, claim.request, {
     kind: "claim",
     from: claim.from,
     gen: claim.gen,
@@ -222,11 +237,11 @@ export function cancelClaim(host: HostState, why: string): void {
   note(host, { what: "claim", state: "cancelled", from: why, gen: claim.gen.id });
 }
 
-export function answerClaim(
+export function onClaimReply(
   host: HostState,
   service: ServiceState,
   request: number,
-  answer: QuorumAnswer & { kind: "grant" | "refused" | "behind" },
+  reply: QuorumAnswer & { kind: "grant" | "refused" | "behind" },
 ): void {
   const claim = host.claim.pending;
   if (claim?.service !== service.id || claim.request !== request || claim.conn !== service.conn) {
@@ -234,21 +249,21 @@ export function answerClaim(
     return;
   }
   host.claim.answered();
-  const { record } = answer;
-  if (answer.kind === "grant" && record.gen !== null) {
+  const { record } = reply;
+  if (reply.kind === "grant" && record.gen !== null) {
     invariant(host.session.kind === "none", "a claim is out only while no session is open");
     note(host, { what: "claim", state: "granted", from: claim.from.id, gen: record.gen.id });
     becomeStandalone(host, record.gen, "granted");
     return;
   }
   note(host, { what: "claim", state: "refused", from: claim.from.id, gen: claim.gen.id });
-  mark(host, answer.kind === "behind" ? "claim-behind" : "claim-refused");
+  mark(host, reply.kind === "behind" ? "claim-behind" : "claim-refused");
   if (host.suspicion.exclusion !== null) {
     // The peer may have won, so readmit it. The delay prevents a loop of handshakes and refusals.
     host.suspicion.readmit();
     host.handshake.schedule(host.now + host.config.timing.rejoin);
   }
-  if (answer.kind !== "refused") return;
+  if (reply.kind !== "refused") return;
   stopVm(host, "the claim was refused");
   dropShadow(host, "the claim was refused");
 }

@@ -1,8 +1,10 @@
 /**
- * A grant cannot be revoked, so a host that could not use it must not ask for it (P28, P29).
- * Otherwise a half-connected host wins the claim and blocks its healthy peer.
+ * Checks that a host makes before it claims the right to continue standalone, like Raft's pre-vote
+ * (P28, P29). A grant cannot be revoked, so a half-connected host that won the claim would block
+ * its healthy peer. claims.ts asks `isClaimDeferred` before each new claim.
  */
-import { ask, HEARTBEATS_MISSED, serviceOf } from "../session/services.ts";
+
+import { HEARTBEATS_MISSED, sendRequest, serviceOf } from "../session/services.ts";
 import { rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ServiceState } from "../state/session.ts";
@@ -13,12 +15,12 @@ export function isClaimDeferred(host: HostState, service: ServiceState): boolean
 }
 
 /** A host that receives nothing also finds its peer silent. A fresh reply rules that out. */
-function isReceiving(host: HostState, { heardAt, connectedAt }: ServiceState): boolean {
+function isReceiving(host: HostState, { repliedAt, connectedAt }: ServiceState): boolean {
   const { silence, quorumBeat } = host.config.timing;
-  const repliedAt = Math.max(heardAt ?? connectedAt, connectedAt);
-  if (host.now - repliedAt > HEARTBEATS_MISSED * quorumBeat) return false;
+  const aliveAt = Math.max(repliedAt ?? connectedAt, connectedAt);
+  if (host.now - aliveAt > HEARTBEATS_MISSED * quorumBeat) return false;
   const hasTimedOut = host.paths.some(({ silentFor }) => silentFor >= silence);
-  return !hasTimedOut || repliedAt >= host.suspicion.since - silence / 4;
+  return !hasTimedOut || aliveAt >= host.suspicion.since - silence / 4;
 }
 
 /** A host without clients loses nothing by waiting until its peer has had time to claim. */
@@ -41,5 +43,5 @@ export function probeQuorumIfDue(host: HostState): void {
     : paths.every(({ silentFor }) => silentFor >= silence / 3);
   if (!isNeeded) return;
   service.heartbeatAt = now;
-  ask(host, service, { kind: "beat" });
+  sendRequest(host, service, { kind: "beat" });
 }

@@ -1,14 +1,15 @@
 /**
  * P30: drops a peer that responds but acknowledges so late that clients time out. Heartbeats do not
- * show this: they are small, and any one path is enough for them.
+ * show this: they are small, and any one path is enough for them. The host calls `watchReplication`
+ * on each tick.
  */
 
 import type { Milliseconds } from "../../units.ts";
 import { closeSession } from "../session/close.ts";
-import { seenServices } from "../session/services.ts";
+import { reachableServices } from "../session/services.ts";
+import { receivedByStandby } from "../state/active-lockstep.ts";
 import { alert, isHalted, peerFlushMs, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { knownToStandby } from "../state/lockstep.ts";
 import { mayStayArmed } from "./claims.ts";
 
 /**
@@ -17,7 +18,7 @@ import { mayStayArmed } from "./claims.ts";
  */
 const LAG_SHARE = 0.4;
 
-export function watchReplication(host: HostState, counted: Milliseconds): void {
+export function watchReplication(host: HostState, elapsed: Milliseconds): void {
   const { vm, mirror, replicationLag: lag } = host;
   if (vm.kind !== "running" || !host.disk.isGood || isHalted(host)) {
     lag.reset();
@@ -29,11 +30,11 @@ export function watchReplication(host: HostState, counted: Milliseconds): void {
   const acked = {
     write: (mirror.unacked[0]?.number ?? Number.POSITIVE_INFINITY) - 1,
     // All input waits until the standby confirms that it has left lockstep.
-    entry: vm.lock?.phase === "leaving" ? 0 : knownToStandby(vm),
+    entry: vm.lockstep?.phase === "leaving" ? 0 : receivedByStandby(vm),
   };
   // P35: an equally slow disk may be a round behind, which is two flushes.
   const allowance = 2 * Math.min(host.disk.flushMs, peerFlushMs(host));
-  const isLate = lag.tick(counted, sent, acked, LAG_SHARE * stepTimeout + allowance);
+  const isLate = lag.tick(elapsed, sent, acked, LAG_SHARE * stepTimeout + allowance);
   if (!isLate || lag.laggingFor < stepTimeout) return;
   if (host.suspicion.isSuspected || !mayContinue(host)) return;
   const detail = `the peer's acknowledgements have lagged for ${Math.round(lag.laggingFor)} ms: continuing without it`;
@@ -50,5 +51,5 @@ function mayContinue(host: HostState): boolean {
   const { arbiter } = host.page;
   return arbiter === null
     ? mayStayArmed(host.config)
-    : seenServices(host).includes(arbiter.service);
+    : reachableServices(host).includes(arbiter.service);
 }

@@ -1,6 +1,10 @@
 /**
- * Handles a split brain: two standalone hosts reconnect. Copies are never merged. An operator keeps
- * one, and the other's blocks are saved before they are overwritten (P25).
+ * Handles a split brain: two standalone hosts reconnect. Copies are never merged, so both hosts
+ * wait until an operator chooses one with `resolve`. Then (P25):
+ *
+ * 1. The discarding host sends the blocks that it changed (`maps`).
+ * 2. The kept host adds them to its dirty map, and replies with all blocks that differ (`mapped`).
+ * 3. The discarding host saves those blocks to a file, and becomes a resync target.
  */
 
 import type { Lineage } from "../../disk/page.ts";
@@ -97,7 +101,7 @@ export function genAbovePeer({ pageNext, services }: HostState): Generation | nu
   const { gen, peer, hold } = pageNext;
   if (gen === null) return null;
   const records = services.map(({ record }) => record?.gen ?? null);
-  const others = [peer?.gen ?? null, ...records].filter((it) => !sameGeneration(it, gen));
+  const others = [peer?.gen ?? null, ...records].filter((other) => !sameGeneration(other, gen));
   const own = hold?.kind === "discard" ? { ...gen, n: gen.n + 2 } : gen;
   return withHigherNumber(own, others);
 }
@@ -189,7 +193,7 @@ export function giveUpCopy(
       copy: "behind",
       base: null,
       hold: null,
-      resyncFrom: session.peerGenNow,
+      resyncFrom: session.peerGen,
     },
     { kind: "discarded" },
   );

@@ -1,4 +1,8 @@
-/** Decides when the peer counts as lost. */
+/**
+ * Decides on every step whether the peer counts as lost (state/suspicion.ts), and closes the
+ * session if so. Besides a silent peer, that is one whose links are too unstable or too slow for a
+ * lease. claims.ts then tries to continue standalone.
+ */
 
 import { mark } from "../../vm/host.ts";
 import { closeSession } from "../session/close.ts";
@@ -46,13 +50,13 @@ function excludeUnstablePeerIfDue(host: HostState): void {
  */
 function excludeDistantPeerIfDue(host: HostState): void {
   const { vm, shadow, now, config } = host;
-  const { tooFarSince } = host.lease;
+  const { acksLateSince } = host.lease;
   const session = syncedSession(host);
-  if (session?.verdict.kind !== "par" || session.verdict.equalise !== null) return;
-  if (vm.kind !== "none" || shadow !== null || tooFarSince === null || isHalted(host)) return;
-  if (session.turn !== config.host || session.peerBoot !== null || host.move.isDraining) return;
+  if (session?.verdict.kind !== "in-sync" || session.verdict.resyncSource !== null) return;
+  if (vm.kind !== "none" || shadow !== null || acksLateSince === null || isHalted(host)) return;
+  if (session.bootHost !== config.host || session.peerBoot !== null || host.move.isDraining) return;
   if (host.suspicion.exclusion !== null || session.step !== null || isRightChanging(host)) return;
-  if (now - Math.max(tooFarSince, session.openedAt) < config.timing.quorumLost) return;
+  if (now - Math.max(acksLateSince, session.openedAt) < config.timing.quorumLost) return;
   mark(host, "peer-useless");
   host.suspicion.exclude("leases expire before the VM can boot", host.now);
 }

@@ -1,6 +1,10 @@
 /**
- * The host core's events and effects. A driver starts the effects of a step in order and awaits
- * none; completions return as events. The drivers are node/io and harness/bed/sim.
+ * The interface between a host's core and its driver: the configuration, the events that go in and
+ * the effects that come out.
+ *
+ * The driver passes each `HostEvent` to `step`, then starts the returned `HostEffect`s in order and
+ * awaits none. Their completions return as events. node/io drives real processes, and
+ * harness/systems/pair/sim drives the simulator.
  */
 
 import type { Reservations } from "../../admission/reservations.ts";
@@ -59,17 +63,15 @@ export interface HostConfig {
   /** Configured quorum services, preferred one first; empty: none configured. */
   readonly services: readonly ServiceId[];
   readonly switches: readonly SwitchId[];
-  /**
-   * Host that runs the VM when both could, and keeps the right when the pair is pre-elected without
-   * an active host.
-   */
+  /** The host that boots the VM when both could. */
   readonly preferred: HostId;
-  /** `protect` was asked for on this host: it makes generation 1 of a blank pair. */
+  /** This host creates the first generation when both disks are blank. */
   readonly protect: boolean;
   /** A new VM runs on one host until an operator protects it. */
   readonly startsUnprotected?: boolean | undefined;
   /** Shared by the VMs of a host. Default: unlimited. */
   readonly reservations?: Reservations | undefined;
+  /** Without a quorum service: whether only the elected host continues alone, or either one. */
   readonly peerLoss: "preferred" | "continue";
   /**
    * Level 3 releases output once the standby has received its cause, or once both machines' results
@@ -119,10 +121,7 @@ export type HostEvent = {
   | { readonly kind: "tick" }
   /** Answer to `need-ids`. */
   | { readonly kind: "ids"; readonly ids: readonly RandomId[] }
-  /**
-   * A connection of this path passed the transport's hello. `conn` is new for every connection of
-   * this process.
-   */
+  /** A connection is established. `conn` is unique within this process. */
   | ({ readonly kind: "path-up" } & OnPath)
   | ({ readonly kind: "path-down" } & OnPath)
   /**
@@ -137,13 +136,13 @@ export type HostEvent = {
   | ({ readonly kind: "switch-up" } & OnSwitch)
   | ({ readonly kind: "switch-down" } & OnSwitch)
   | ({ readonly kind: "switch-frame"; readonly frame: FromSwitch } & OnSwitch)
-  /** Everything given to the disk up to the commit with this token is durable. */
+  /** The commit with this token is durable, and so are all earlier ones. */
   | { readonly kind: "disk-done"; readonly token: number }
   /** A write or flush failed: the disk is out of service until it is reloaded. */
   | { readonly kind: "disk-failed"; readonly token: number; readonly code: string }
   /**
-   * Answer to `read-volumes`. `bad` lists the blocks whose checksum, address or entry is wrong,
-   * with the bytes as read and the CRC-32 of those; `blocks` holds them too.
+   * Completes `read-volumes`. `bad` lists the blocks that failed verification, as they were read.
+   * They are also in `blocks`.
    */
   | {
       readonly kind: "volumes-read";
@@ -167,7 +166,7 @@ export type HostEvent = {
   | WanEvent
   | { readonly kind: "machine-ready"; readonly vmBoot: VmBoot }
   | { readonly kind: "machine-result"; readonly vmBoot: VmBoot; readonly result: MachineResult }
-  /** Answer to `machine-freeze`: the copy is the machine after every run that was given before. */
+  /** Completes `machine-freeze`. The snapshot includes every batch that was submitted before. */
   | { readonly kind: "machine-frozen"; readonly vmBoot: VmBoot }
   /** Answer to `machine-read`, at most 256 KiB. */
   | {
@@ -193,10 +192,7 @@ export type HostEffect =
   | ({ readonly kind: "send-service"; readonly frame: QuorumFrame<QuorumRequest> } & OnService)
   | VmEffect
   | DiskUpkeepEffect
-  /**
-   * Makes the ops in order, then flushes; `disk-done` with this token follows. Commits end in the
-   * order of their tokens.
-   */
+  /** Applies the ops in order, then flushes. `disk-done` follows, in the order of submission. */
   | { readonly kind: "commit"; readonly token: number; readonly ops: readonly DiskOp[] }
   /**
    * Reads and verifies every block ever written, over all volumes. With `only`, it verifies just
@@ -207,9 +203,7 @@ export type HostEffect =
       readonly token: number;
       readonly only?: readonly { readonly volume: VolumeId; readonly lba: Lba }[];
     }
-  /**
-   * Reads blocks as they are with every commit given before; `isBad` when table and bytes disagree.
-   */
+  /** Reads blocks, including the effects of every earlier commit. `blocks-read` follows. */
   | {
       readonly kind: "read-blocks";
       readonly token: number;
@@ -227,15 +221,13 @@ export type HostEffect =
     }
 
   /**
-   * Begins a copy of the machine between two runs; `machine-frozen` follows. Replaces a copy that
-   * was begun.
+   * Takes a snapshot of the machine between two batches, replacing any earlier one.
+   * `machine-frozen` follows.
    */
   | { readonly kind: "machine-freeze"; readonly vmBoot: VmBoot }
-  /**
-   * Asks for the next part of the copy; `machine-part` follows. At most one is asked for at a time.
-   */
+  /** Reads the next part of the snapshot, one at a time. `machine-part` follows. */
   | { readonly kind: "machine-read"; readonly vmBoot: VmBoot }
-  /** Makes a machine of a copy; `machine-restored` follows. Replaces a machine that runs. */
+  /** Restores a machine from a snapshot, replacing any running one. `machine-restored` follows. */
   | {
       readonly kind: "machine-restore";
       readonly vmBoot: VmBoot;
@@ -302,7 +294,7 @@ export type ResyncNote = "started" | "progress" | "done" | "interrupted";
 /** The commands that an operator can send to a host. */
 export type OperatorCommand =
   | DrCommand
-  /** After a split brain: whose copy stays. `damaged`: even if it is inconsistent. */
+  /** Chooses the copy to keep after a split brain. `damaged` accepts an inconsistent one. */
   | { readonly op: "resolve"; readonly keep: HostId; readonly damaged: boolean }
   /** Boots this copy without peer and quorum service. `wallMs`: wall clock, for the page. */
   | { readonly op: "force-boot"; readonly damaged: boolean; readonly wallMs: number }
@@ -316,7 +308,7 @@ export type OperatorCommand =
   | { readonly op: "unprotect" }
   /** Changes the protection level while the VM runs. */
   | { readonly op: "level"; readonly level: Level }
-  /** Moves everything away, then leaves the pair. */
+  /** Moves the VM to the peer, then leaves the pair. */
   | { readonly op: "drain" }
   /** Returns a drained host to the pair and resyncs it. */
   | { readonly op: "undrain" };
@@ -326,16 +318,21 @@ export type DerivedState =
   | "starting"
   /** In sync but not yet in lockstep, so a failover would reboot the VM. */
   | "joining"
-  /** Redundant as wanted. */
+  /** Redundant at the requested level. */
   | "duplex"
+  /** In sync without a quorum service, so only the elected host can continue alone. */
   | "pre-elected"
+  /** Serving standalone, without redundancy. */
   | "simplex"
   /** The operator wants no second copy. Both hosts report it. */
   | "unprotected"
   | "resync-source"
   | "resync-target"
+  /** The VM uses the peer's disk, because the active host's has failed. */
   | "redirect"
+  /** The VM is in memory, but this host may not accept its input. */
   | "suspended"
+  /** This host runs no VM and may not boot one. */
   | "blocked"
   /** The machines differ and are halted until an operator chooses one. */
   | "stopped"

@@ -1,7 +1,10 @@
 /**
- * Frames between the two hosts of a VM. Frames of all paths belong to one pair session; those with
- * a `number` above 0 ride on the ordered stream (one A-link), where a gap or repetition closes the
- * session.
+ * The messages between the two hosts of a VM. node/wire encodes them, and host/incoming.ts
+ * dispatches them.
+ *
+ * A session starts with an exchange of `hello` frames. Its ordered stream then uses one replication
+ * link (A-link), where a gap or a repeated frame closes the session. Heartbeats travel outside the
+ * stream, on every path. Field names are part of the wire format.
  */
 
 import type { Arbiter, Lineage, Page, Right } from "../../disk/page.ts";
@@ -35,8 +38,7 @@ export interface ExtentList {
 }
 
 /**
- * Blocks of one volume as runs: first block and length, in turn, ascending. Short for a map with
- * long runs.
+ * Blocks of one volume, run-length encoded as first block, length, first block, length and so on.
  */
 export interface BlockRuns {
   readonly volume: VolumeId;
@@ -55,10 +57,10 @@ export interface EndedSession {
 /** Protection level: 2 is a mirrored disk, 3 adds lockstep. */
 export type Level = 2 | 3;
 
-/** A host's state at the handshake. It is the input of the reconnect table and soon stale. */
+/** The state that a host reports in a handshake. It is the input of the reconnect table. */
 export interface HelloView {
   readonly host: HostId;
-  /** The whole durable page. */
+  /** The host's durable metadata page. */
   readonly page: Page;
   /** A VM is in memory here, suspended or not. */
   readonly running: boolean;
@@ -66,8 +68,8 @@ export interface HelloView {
   /** Boot in memory (running) or the newest boot this copy holds. */
   readonly vmBoot: VmBoot | null;
   /**
-   * Every write of `vmBoot` up to this number is durable here. Exact for a host that did not
-   * restart since; after a restart the number recorded by the last commit but one.
+   * Every write of `vmBoot` up to this number is durable here. After a restart it may be one commit
+   * too low.
    */
   readonly applied: number;
   /** Number of the last write of the VM in memory; 0: none runs here, or it has written nothing. */
@@ -84,17 +86,17 @@ export interface HelloView {
    */
   readonly digests: readonly number[];
   readonly diskGood: boolean;
-  /** Extents with a corrupt block that a torn write cannot explain. */
+  /** Extents with a corrupt block (bit rot) that a torn write cannot explain. */
   readonly rotten: readonly ExtentList[];
   /** The number of blocks that fail their checksum and may be torn writes. */
   readonly torn: number;
-  /** The peer has not yet been asked for those blocks. */
+  /** Those blocks have not yet been requested from the peer. */
   readonly mustFetch: boolean;
   /** The number of blocks that hold anything but zeros. */
   readonly filled: number;
   /** `protect` was asked for on this host. */
   readonly protect: boolean;
-  /** Services this host is connected to and whose record it has. */
+  /** The quorum services that this host reaches. */
   readonly seen: readonly ServiceId[];
   /** The quorum service may hold a grant that no host is using. */
   readonly mustRearm: boolean;
@@ -131,7 +133,7 @@ export const COPY_MAX = 16;
 /** Most blocks of one `copied`, which acknowledges every `copy` of a flush. */
 export const COPIED_MAX = 1_024;
 
-/** A block of which `copied` speaks. */
+/** One block in a `copied` acknowledgement. */
 export type CopiedBlockSum = readonly [lba: Lba, sum: number];
 
 export type PeerBody =
@@ -145,14 +147,11 @@ export type PeerBody =
       readonly answers: RandomId | null;
       readonly view: HelloView;
     }
-  /**
-   * The opener's first frame of the session: it holds the answer. The answering side acts on the
-   * verdict only after a frame like this.
-   */
+  /** Confirms that the reply to a `hello` has arrived. Only then does the replying host act. */
   | { readonly kind: "opened" }
   /**
-   * Asks for a lease: from the active host, or from the preferred host while none runs. `vmBoot`
-   * null: nothing runs.
+   * A heartbeat, which asks for a lease. It comes from the active host, or from the host that is to
+   * boot the VM. `vmBoot` is null while no VM runs.
    */
   | {
       readonly kind: "beat";
@@ -164,7 +163,7 @@ export type PeerBody =
       /** How long the sender's flushes take. Absent unless its disk is slow or stalled (P35). */
       readonly flushMs?: number | undefined;
     }
-  /** With `promised` false, the frame proves only liveness and grants no lease. */
+  /** Acknowledges a heartbeat. It grants a lease only if `promised` is true. */
   | {
       readonly kind: "beat-ok";
       readonly seq: number;
@@ -179,10 +178,7 @@ export type PeerBody =
       readonly flushMs?: number | undefined;
       readonly seen: readonly ServiceId[];
     }
-  /**
-   * `isMoreDue`: the next frame of the stream is another write of the same epoch, sent in the same
-   * turn.
-   */
+  /** A mirrored write. With `isMoreDue`, another write of the same flush follows at once. */
   | { readonly kind: "write"; readonly write: GuestWrite; readonly isMoreDue: boolean }
   /**
    * Every write up to `upTo` is durable at the sender. `sums` has the checksum of what it stored
@@ -193,12 +189,14 @@ export type PeerBody =
       readonly upTo: number;
       readonly sums: readonly (readonly [number: number, sum: number])[];
     }
+  /** Writes up to `number` are durable on both hosts, so their intent bits may be cleared. */
   | { readonly kind: "clean-to"; readonly number: number }
+  /** Asks the receiver to give up its right to claim, which elects the sender (T6). */
   | { readonly kind: "cede"; readonly gen: Generation }
   | { readonly kind: "ceded"; readonly gen: Generation }
   /**
-   * `parent`: the standalone generation that the pairing ends; `history` begins with it. `vmBoot`:
-   * the boot whose writes both copies hold then.
+   * Ends a resync with the shared generation `gen` (T4). `parent` is the standalone generation that
+   * ends, and the first in `history`. Both copies hold the writes of `vmBoot`.
    */
   | {
       readonly kind: "pair";
@@ -208,13 +206,16 @@ export type PeerBody =
       readonly vmBoot: VmBoot | null;
     }
   | { readonly kind: "paired"; readonly gen: Generation }
+  /** The pair is registered with the quorum service `arbiter`, so either host may claim (T5). */
   | { readonly kind: "armed"; readonly gen: Generation; readonly arbiter: Arbiter | null }
   /**
-   * The target stepped down, and its disk is idle. `intents`: extents in which it may hold what the
-   * source never saw.
+   * The resync target has given up its right, and its disk is idle. `intents` lists the extents in
+   * which it may hold writes that the source never saw.
    */
   | { readonly kind: "ready"; readonly intents: readonly ExtentList[] }
-  /** These extents hold a dirty block; from here the source mirrors its writes to clean blocks. */
+  /**
+   * Asks the target for the checksums of these extents. Writes to clean blocks are now mirrored.
+   */
   | { readonly kind: "merged"; readonly extents: readonly ExtentList[] }
   /** Checksums of the target's blocks, from block `first` on. */
   | {
@@ -223,9 +224,9 @@ export type PeerBody =
       readonly first: Lba;
       readonly sums: readonly number[];
     }
-  /** At most 16 blocks. */
+  /** Blocks of a resync, at most `COPY_MAX`. */
   | { readonly kind: "copy"; readonly volume: VolumeId; readonly blocks: readonly CopiedBlock[] }
-  /** Durable at the target. At most 1,024 blocks, of any number of `copy`s. */
+  /** These copied blocks are durable at the target. At most `COPIED_MAX`. */
   | {
       readonly kind: "copied";
       readonly volume: VolumeId;
@@ -233,6 +234,7 @@ export type PeerBody =
     }
   /** The operator chose the sender's copy: the receiver is to discard its own. */
   | { readonly kind: "discard" }
+  /** After a split brain: the blocks that the discarding host changed on its own. */
   | {
       readonly kind: "maps";
       readonly base: Lineage | null;
@@ -241,9 +243,9 @@ export type PeerBody =
     }
   /** The blocks that the receiver must save before it discards its copy. */
   | { readonly kind: "mapped"; readonly blocks: readonly BlockRuns[] }
-  /** Asks for a block that is bad at the sender. */
+  /** Asks for a block that is corrupt at the sender. */
   | { readonly kind: "fetch"; readonly volume: VolumeId; readonly lba: Lba }
-  /** Null: it is bad here too. */
+  /** The reply to `fetch`. `block` is null if it is corrupt here too. */
   | {
       readonly kind: "fetched";
       readonly volume: VolumeId;
@@ -252,7 +254,7 @@ export type PeerBody =
     }
   /** The sender's VM is stopped and the receiver may boot. `vmBoot`: the boot that ended. */
   | { readonly kind: "handover"; readonly vmBoot: VmBoot }
-  /** The sender's machine, as it stands after entry `last`, comes in parts; entries follow it. */
+  /** Starts a lockstep join. A snapshot of the machine after entry `last` follows, then the log. */
   | {
       readonly kind: "join";
       readonly vmBoot: VmBoot;
@@ -263,9 +265,9 @@ export type PeerBody =
       readonly level: Level;
       readonly ended: readonly EndedSession[];
     }
-  /** At most 256 KiB. */
+  /** A part of that snapshot, at most 256 KiB. */
   | { readonly kind: "machine-part"; readonly bytes: Uint8Array; readonly isLast: boolean }
-  /** The receiver of parts has room for one more. */
+  /** Acknowledges one `machine-part`. */
   | { readonly kind: "machine-next" }
   /** Acknowledges one `sums` frame. */
   | { readonly kind: "sums-next" }
@@ -288,16 +290,15 @@ export type PeerBody =
   | { readonly kind: "mismatch"; readonly where: string; readonly isStop: boolean }
   /** An operator chose the receiver's machine: it is to go standalone. */
   | { readonly kind: "keep" }
-  /**
-   * Every write so far is durable on both; from the next entry on each host writes its own copy.
-   */
+  /** Lockstep begins. All earlier writes are durable on both hosts, and each now makes its own. */
   | { readonly kind: "lockstep" }
   /** The receiver is to drop its machine. */
   | { readonly kind: "leave-lockstep"; readonly level: Level; readonly why: string }
-  /** The sender has no machine of this boot, and nothing of one in flight. */
+  /** The standby has dropped its machine, and none of its writes is in flight. */
   | { readonly kind: "left-lockstep"; readonly why: string }
-  /** The log ends here: the receiver runs the VM from the next entry on. */
+  /** Live migration: the log ends here, and the receiver runs the VM from the next entry on. */
   | { readonly kind: "pass"; readonly term: number; readonly level: Level }
+  /** Confirms a `pass`. */
   | { readonly kind: "took"; readonly term: number }
   /** The sender's disk fails: the receiver is to go standalone. */
   | { readonly kind: "disk-dead" }
@@ -307,6 +308,7 @@ export type PeerBody =
   | { readonly kind: "reserve" }
   /** `shortage` is null if it did. */
   | { readonly kind: "reserved"; readonly shortage: string | null }
+  /** Closes the session. */
   | { readonly kind: "bye"; readonly reason: string };
 
 export type BodyOf<Kind extends PeerBody["kind"]> = Extract<PeerBody, { readonly kind: Kind }>;

@@ -1,4 +1,7 @@
-/** A host's report on its components (docs/reference/health.md). */
+/**
+ * The types of a host's health checks (docs/reference/health.md): the state of each component, the
+ * advice for each alert, and the disk calls that the checks ask of the driver.
+ */
 
 import type { ScrubSlice } from "../../disk/scrub.ts";
 import type { DiskCheck } from "../../disk/store.ts";

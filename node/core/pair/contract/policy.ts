@@ -1,4 +1,8 @@
-/** Settings for handling degraded components (docs/reference/health.md). */
+/**
+ * The settings that say how a host treats slow disks, flapping links and crashing guests
+ * (docs/reference/health.md). They reach the core in `HostConfig.policy`.
+ */
+
 export interface Policy {
   /** A disk whose flushes keep taking this long is taken out of service. */
   readonly slowDiskMs: number;

@@ -1,4 +1,10 @@
-/** Starting the VM on this host's own copy (P2). */
+/**
+ * Boots the VM from this host's disk (P2).
+ *
+ * `bootIfDue` runs on every step, and starts a boot once the peer cannot be running the VM. The
+ * host persists the new boot and verifies its disk. It fetches any corrupt blocks from the peer,
+ * then starts the machine.
+ */
 
 import type { ReadBlock } from "../../disk/ops.ts";
 import { invariant } from "../../invariant.ts";
@@ -47,8 +53,11 @@ export function bootIfDue(host: HostState): void {
   const { torn } = host.corrupt;
   if ((torn.count > 0 && !torn.isCorrupt) || !isBootTurn(host)) return;
   const { session } = host;
-  const peerN = session.kind === "open" ? session.peerBootN : 0;
-  const vmBoot = { id: drawId(host), n: Math.max(host.pageNext.vmBoot?.n ?? 0, peerN) + 1 };
+  const peerBootNumber = session.kind === "open" ? session.peerBootNumber : 0;
+  const vmBoot = {
+    id: drawId(host),
+    n: Math.max(host.pageNext.vmBoot?.n ?? 0, peerBootNumber) + 1,
+  };
   resetWriteNumbers(host);
   const readToken = host.disk.nextToken();
   host.vm = {
@@ -57,7 +66,7 @@ export function bootIfDue(host: HostState): void {
     readToken,
     isPageDurable: false,
     blocks: null,
-    rotten: new Map(),
+    fetching: new Map(),
     lost: new Set(),
     bad: [],
     isStarted: false,
@@ -75,21 +84,21 @@ export function bootIfDue(host: HostState): void {
 
 /** Warns that the VM boots from a copy which a diverged machine has written to. */
 function alertEarlierMismatch(host: HostState): void {
-  const { differedAt } = host.mismatch;
-  if (differedAt === null || rightOf(host) !== "sole") return;
+  const { divergedAt } = host.mismatch;
+  if (divergedAt === null || rightOf(host) !== "sole") return;
   host.mismatch.machineReplaced();
-  const detail = `${differedAt} the machines differed: this copy may hold writes of the faulty one`;
+  const detail = `${divergedAt} the machines differed: this copy may hold writes of the faulty one`;
   alert(host, "boot-after-mismatch", detail);
 }
 
-/** A hold applies as soon as it is requested. `force` and `keep` allow a boot. */
+/** Whether a drain or a pending operator decision forbids a boot, even before that is durable. */
 function isHeld(host: HostState): boolean {
   const { page, pageNext } = host;
   const { isDraining } = host.move;
-  const isAsked = [page, pageNext].some(
+  const isOnHold = [page, pageNext].some(
     ({ hold }) => hold !== null && hold.kind !== "force" && hold.kind !== "keep",
   );
-  return isDraining || isHalted(host) || isAsked;
+  return isDraining || isHalted(host) || isOnHold;
 }
 
 function isBootTurn(host: HostState): boolean {
@@ -97,8 +106,8 @@ function isBootTurn(host: HostState): boolean {
   if (right === "sole") return isStandaloneBootTurn(host);
   const synced = syncedSession(host);
   if (synced === null || synced.step !== null || copyOf(host) !== "in-sync") return false;
-  if (synced.verdict.kind === "par" && synced.verdict.equalise !== null) return false;
-  if (synced.turn !== host.config.host || isPeerRunning(synced, host)) return false;
+  if (synced.verdict.kind === "in-sync" && synced.verdict.resyncSource !== null) return false;
+  if (synced.bootHost !== host.config.host || isPeerRunning(synced, host)) return false;
   if (host.intents.count > 0 || !synced.peerIntentsEmpty) return false;
   // Even an elected host needs a lease, since its peer may have begun a boot in an earlier session.
   return host.lease.isHeld(host.now);
@@ -148,7 +157,7 @@ export function volumesRead(host: HostState, event: EventOf<"volumes-read">): vo
     const key = blockKey(volume, lba);
     // If only the stored checksum is corrupt, the peer has the same bytes.
     const sum = host.corrupt.expectedSum(volume, lba);
-    vm.rotten.set(key, sum);
+    vm.fetching.set(key, sum);
     sendStream(host, session, { kind: "fetch", volume, lba });
   }
 }
@@ -169,10 +178,10 @@ export function onFetched(
 ): void {
   const { vm } = host;
   const key = blockKey(volume, lba);
-  if (vm.kind !== "booting" || vm.blocks === null || !vm.rotten.has(key)) return;
-  if (block === null || block.sum !== vm.rotten.get(key)) vm.lost.add(key);
+  if (vm.kind !== "booting" || vm.blocks === null || !vm.fetching.has(key)) return;
+  if (block === null || block.sum !== vm.fetching.get(key)) vm.lost.add(key);
   else repairBlock(host, vm, { volume, ...block });
-  if (vm.lost.size === 0 || vm.lost.size < vm.rotten.size) return;
+  if (vm.lost.size === 0 || vm.lost.size < vm.fetching.size) return;
   giveUpBoot(
     host,
     vm.bad.filter((bad) => vm.lost.has(blockKey(bad.volume, bad.lba))),
@@ -204,13 +213,13 @@ function repairBlock(host: HostState, vm: BootingVm, { volume, lba, sum, data }:
   const at = vm.blocks?.findIndex((own) => own.volume === volume && own.lba === lba) ?? -1;
   // The disk and the machine each keep their buffer.
   if (at !== -1) vm.blocks?.splice(at, 1, { volume, lba, data: data.slice() });
-  vm.rotten.delete(key);
+  vm.fetching.delete(key);
 }
 
 export function startMachineIfDue(host: HostState): void {
   const { vm } = host;
   if (vm.kind !== "booting" || vm.isStarted || !vm.isPageDurable || vm.blocks === null) return;
-  if (vm.rotten.size > 0) {
+  if (vm.fetching.size > 0) {
     // The peer was lost during the fetch. Start over.
     if (fetchSession(host) === null) host.vm = { kind: "none" };
     return;

@@ -1,4 +1,11 @@
-/** Moves the VM to the peer, live or by a reboot. The hosts' rights do not change. */
+/**
+ * Carries out a planned move of the VM to the peer, and a drain, in which this host then leaves the
+ * pair.
+ *
+ * Without lockstep, input pauses until every write is complete, the VM stops, and a `handover`
+ * frame tells the peer to boot it. A live move goes through lockstep/takeover.ts. A move does not
+ * change the hosts' rights.
+ */
 
 import type { RandomId, VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
@@ -56,7 +63,7 @@ export function handOverIfDue(host: HostState): void {
 
 /** The peer stopped the VM with both copies in sync. This host boots once it has a lease. */
 export function onHandover(host: HostState, session: OpenSession, vmBoot: VmBoot): void {
-  if (session.verdict.kind !== "par" || host.vm.kind !== "none") {
+  if (session.verdict.kind !== "in-sync" || host.vm.kind !== "none") {
     mark(host, "handover-ignored");
     return;
   }
@@ -64,7 +71,7 @@ export function onHandover(host: HostState, session: OpenSession, vmBoot: VmBoot
   clearIdleIntents(host, 0);
   session.peerBoot = null;
   session.endedBoot = vmBoot.id;
-  session.turn = host.config.host;
+  session.bootHost = host.config.host;
   host.lease.takeTurn(host.now);
 }
 
@@ -75,19 +82,23 @@ export function yieldTurnIfDue(host: HostState): void {
   const session = syncedSession(host);
   if (failedBoot === null || session === null || vm.kind !== "none" || isRightChanging(host))
     return;
-  if (session.verdict.kind !== "par" || session.verdict.equalise !== null || session.isLeaving)
+  if (
+    session.verdict.kind !== "in-sync" ||
+    session.verdict.resyncSource !== null ||
+    session.isLeaving
+  )
     return;
   const { vmBoot } = pageNext;
   host.eligibility.turnYielded();
   const isLast = vmBoot?.id === failedBoot && session.peerBoot === null;
-  if (vmBoot === null || !isLast || session.turn !== host.config.host) return;
+  if (vmBoot === null || !isLast || session.bootHost !== host.config.host) return;
   mark(host, "turn-yielded");
   passTurn(host, session, vmBoot);
 }
 
 function passTurn(host: HostState, session: OpenSession, vmBoot: VmBoot): void {
   host.lease.surrender();
-  session.turn = host.config.peer;
+  session.bootHost = host.config.peer;
   sendStream(host, session, { kind: "handover", vmBoot });
 }
 
@@ -97,7 +108,7 @@ export function leaveIfDue(host: HostState): void {
   const session = syncedSession(host);
   if (session === null || session.isLeaveSent) return;
   // Wait for the peer's boot, unless it is this host's turn and so no boot will come.
-  if (session.peerBoot === null && session.turn !== host.config.host) return;
+  if (session.peerBoot === null && session.bootHost !== host.config.host) return;
   session.isLeaveSent = true;
   sendStream(host, session, { kind: "leave" });
 }

@@ -1,4 +1,7 @@
-/** Handles the switches. An active host that loses them all migrates the VM to its peer. */
+/**
+ * Handles this host's connections to the switches, through which clients reach the VM. An active
+ * host that loses them all moves the VM to its peer, if the peer still reaches one.
+ */
 
 import { announceTo, onSwitchFrame, withdraw } from "../../vm/sessions.ts";
 import type { EventOf } from "../contract/contract.ts";
@@ -29,9 +32,9 @@ export function leaveSilentLanIfDue(host: HostState): void {
   const session = syncedSession(host);
   if (handover !== null || host.move.isDraining || session === null || session.isLeaving) return;
   if (!hasPeerClients(session)) return;
-  if (session.verdict.kind === "par" && session.verdict.equalise !== null) return;
+  if (session.verdict.kind === "in-sync" && session.verdict.resyncSource !== null) return;
   alert(host, "lan-lost", "no switch is reachable: moving the VM to the peer, which can reach one");
-  host.move.begin({ op: null, isLive: session.unlike === null, since: host.now });
+  host.move.begin({ op: null, isLive: session.incompatibility === null, since: host.now });
 }
 
 /** A redirected VM cannot migrate while its disk is dead, so the peer reboots it. */
@@ -48,7 +51,7 @@ function hasPeerClients({ peerLanSilentFor }: OpenSession): boolean {
   return peerLanSilentFor !== null && peerLanSilentFor < SWITCH_ALIVE_WITHIN;
 }
 
-export function isPeerUnreached(host: HostState, { peerLanSilentFor }: OpenSession): boolean {
+export function isPeerWithoutSwitch(host: HostState, { peerLanSilentFor }: OpenSession): boolean {
   return !isLanLost(host) && peerLanSilentFor !== null && peerLanSilentFor >= PEER_LAN_SILENCE;
 }
 
@@ -68,7 +71,8 @@ export function onSwitchEvent(
     return;
   }
   const isRejected = onSwitchFrame(host, vm, event.switch, event.frame);
-  // The peer is not running the VM, so the switch remembers older disks. Outnumber them.
+  // The peer is not running the VM, so the switch remembers a generation of earlier disks.
+  // Registering again raises this pair's generation above it.
   if (isRejected && syncedSession(host) !== null && isArming(host)) host.claim.requireRearm();
 }
 

@@ -1,4 +1,8 @@
-/** Runs the VM under the pair's rules for input and output. */
+/**
+ * Runs the VM on the active host. On every step, `feedInput` gives the machine its next batch if
+ * this host may serve. `releaseOutput` sends the replies whose writes are durable on both hosts.
+ * `machineResult` handles each finished batch.
+ */
 
 import type { VmBoot } from "../../identity.ts";
 import { invariant } from "../../invariant.ts";
@@ -8,10 +12,10 @@ import { appendEntries, nextInput, runEntries, setSuspended } from "../../vm/inp
 import { releaseOutputs } from "../../vm/output.ts";
 import { announceIfDue, endUnlisted, noteEnded } from "../../vm/sessions.ts";
 import {
-  acknowledgeKnown,
+  acknowledgeReplicated,
   digestIfDue,
-  isLogHeld,
   logEntries,
+  mustWaitForStandby,
   noteResult,
 } from "../lockstep/active.ts";
 import { isCopyUnverified } from "../lockstep/mismatch.ts";
@@ -20,9 +24,9 @@ import { mustPauseInput } from "../resync/source.ts";
 import { backOff } from "../session/close.ts";
 import { mayIntake } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
+import { isLockstepOn, releasableTo } from "../state/active-lockstep.ts";
 import { alert, isHalted, isStandalone, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { isLockstepOn, releasableTo } from "../state/lockstep.ts";
 import { RunningVm } from "../state/vm.ts";
 
 export function startRunning(host: HostState, vmBoot: VmBoot): void {
@@ -31,7 +35,7 @@ export function startRunning(host: HostState, vmBoot: VmBoot): void {
 }
 
 /** Feeds input to the machine if this host may serve. One batch runs at a time. */
-export function pump(host: HostState): void {
+export function feedInput(host: HostState): void {
   const { vm, mirror } = host;
   if (vm.kind !== "running") return;
   setSuspended(host, vm, !mayIntake(host, host.now));
@@ -47,7 +51,7 @@ export function pump(host: HostState): void {
     vm.backlog = [];
     return;
   }
-  if (isMoving(host, vm) || isLogHeld(host, vm) || isCopyUnverified(host)) return;
+  if (isMoving(host, vm) || mustWaitForStandby(host, vm) || isCopyUnverified(host)) return;
   if (mustPauseInput(host)) return;
   const payloads = nextInput(host, vm);
   if (payloads.length === 0) return;
@@ -70,13 +74,13 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
   vm.isBusy = false;
   vm.isStarting = result.isStarting === true;
   vm.timerAt = result.timerAt;
-  const isDrained = vm.exec < vm.inheritedTo && result.exec >= vm.inheritedTo;
+  const hasFinishedInherited = vm.exec < vm.inheritedTo && result.exec >= vm.inheritedTo;
   vm.exec = result.exec;
   onWrites(host, result);
   vm.held.push(...result.outputs);
   noteResult(host, vm, result);
   noteEnded(vm, result.ended);
-  if (isDrained) endUnlisted(host, vm);
+  if (hasFinishedInherited) endUnlisted(host, vm);
   if (result.bootLine !== undefined)
     note(host, { what: "console", boot: boot.id, line: result.bootLine });
   if (result.trap !== null) {
@@ -95,10 +99,10 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
  * Releases output whose earlier flushes are complete and, in lockstep, whose cause the standby has
  * (P3, LS6). The lease is not checked again.
  */
-export function release(host: HostState): void {
+export function releaseOutput(host: HostState): void {
   const { vm, mirror } = host;
   if (vm.kind !== "running" || isHalted(host)) return;
   // Acknowledge first, or a switch could repeat an answered request after a failover.
-  acknowledgeKnown(host, vm);
+  acknowledgeReplicated(host, vm);
   releaseOutputs(host, vm, mirror.completedFlush, releasableTo(vm, host.config.release));
 }

@@ -1,4 +1,13 @@
-/** The handshake that opens a session, and the check of each frame against that session. */
+/**
+ * The handshake that opens a session between the hosts.
+ *
+ * 1. The host with the lower name sends `hello` with its state (`openIfDue`).
+ * 2. The other replies with its own (`answerHelloIfDue`).
+ * 3. The first confirms with `opened`.
+ *
+ * Each host then computes the same verdict (reconnect/reconnect.ts) and carries it out
+ * (verdicts.ts). `acceptFrame` checks every later frame against the open session.
+ */
 
 import type { RandomId } from "../../identity.ts";
 import { drawId, mark } from "../../vm/host.ts";
@@ -13,8 +22,8 @@ import { reconnect } from "../reconnect/reconnect.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import { closeSession, reopenSession } from "../session/close.ts";
 import { isUpAlink, pathOf, resetSilence } from "../session/paths.ts";
-import { isLower, sendStream, sendUnordered } from "../session/send.ts";
-import { seenServices } from "../session/services.ts";
+import { hasLowerName, sendStream, sendUnordered } from "../session/send.ts";
+import { reachableServices } from "../session/services.ts";
 import { persistPage } from "../state/commits.ts";
 import { note, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -27,18 +36,21 @@ import { enterVerdict } from "./verdicts.ts";
  * host with a failed disk connects only to keep its VM running on the peer's copy.
  */
 function isReadyForHello(host: HostState): boolean {
-  if (!host.isStarted || host.suspicion.exclusion !== null || isSilent(host)) return false;
+  if (!host.isStarted || host.suspicion.exclusion !== null || hasWithdrawn(host)) return false;
   if (!host.disk.isGood) return host.vm.kind === "running";
   // A page that only probes the disk changes nothing.
-  const isMoving = host.pages.some(
+  const isPageChanging = host.pages.some(
     ({ page, after }) => page !== host.page || after.kind !== "nothing",
   );
-  if (isMoving || isStalledTooLong(host)) return false;
+  if (isPageChanging || isStalledTooLong(host)) return false;
   return host.vm.kind === "running" || host.shadow !== null || host.writer.isIdle;
 }
 
-/** A standalone host never falls silent, since a peer that was elected earlier might take over. */
-function isSilent(host: HostState): boolean {
+/**
+ * A host that barred itself sends nothing, so that its peer takes over. A standalone one keeps
+ * connecting, since a peer that was elected earlier would take over with a stale copy.
+ */
+function hasWithdrawn(host: HostState): boolean {
   return host.eligibility.barred?.by === "own" && rightOf(host) !== "sole";
 }
 
@@ -61,7 +73,7 @@ function viewOf(host: HostState): HelloView {
     mustFetch: host.corrupt.torn.count > 0 && !host.corrupt.torn.wasFetched,
     filled: host.checksums.countFilled(),
     protect: host.config.protect,
-    seen: seenServices(host),
+    seen: reachableServices(host),
     mustRearm: host.claim.mustRearm,
     settings: settingsOf(host),
     machine: host.config.machine,
@@ -76,9 +88,9 @@ function viewOf(host: HostState): HelloView {
  */
 export function compareAgainIfDue(host: HostState): void {
   const session = syncedSession(host);
-  if (session?.verdict.kind !== "par" || host.vm.kind !== "running" || hasPendingWrites(host))
+  if (session?.verdict.kind !== "in-sync" || host.vm.kind !== "running" || hasPendingWrites(host))
     return;
-  if (!isCopyUnverified(host) || host.vm.isBusy || session.verdict.equalise !== null) return;
+  if (!isCopyUnverified(host) || host.vm.isBusy || session.verdict.resyncSource !== null) return;
   // On a slow disk the new hello could be so late that the peer takes over.
   if (!isReadyForHello(host)) return;
   mark(host, "compared-again");
@@ -90,7 +102,7 @@ export function compareAgainIfDue(host: HostState): void {
  * connected.
  */
 export function openIfDue(host: HostState): void {
-  if (host.session.kind !== "none" || !isLower(host) || host.claim.pending !== null) return;
+  if (host.session.kind !== "none" || !hasLowerName(host) || host.claim.pending !== null) return;
   if (host.now < host.handshake.dueAt || !isReadyForHello(host)) return;
   const up = host.paths.filter(isUpAlink);
   const { preferredPath, timeouts } = host.handshake;
@@ -109,7 +121,7 @@ export function openIfDue(host: HostState): void {
 
   // The peer's silence counts only from the first hello.
   if (host.handshake.isRequired)
-    for (const way of host.paths) if (way.conn !== null) resetSilence(way);
+    for (const other of host.paths) if (other.conn !== null) resetSilence(other);
   host.handshake.sent(host.now + helloTimeout(host));
   sendUnordered(host, path, null, { kind: "hello", nonce, answers: null, view });
 }
@@ -121,8 +133,8 @@ export function openIfDue(host: HostState): void {
 function helloTimeout(host: HostState): number {
   const { claimRetry, redial, silence, stepTimeout } = host.config.timing;
   // Without a disk the VM waits until the peer is standalone, so retry quickly.
-  const least = host.disk.isGood ? Math.max(claimRetry, silence / 2) : redial;
-  return Math.max(least, Math.min(2 * host.handshake.roundTrip, stepTimeout));
+  const shortest = host.disk.isGood ? Math.max(claimRetry, silence / 2) : redial;
+  return Math.max(shortest, Math.min(2 * host.handshake.roundTrip, stepTimeout));
 }
 
 /** A late reply shows that the peer is alive and the link slow. The next hello waits longer. */
@@ -145,9 +157,10 @@ export function onHello(host: HostState, path: PathState, body: BodyOf<"hello">)
   resetSilence(path);
   if (path.conn === null || path.config.role !== "alink") return;
   if (body.answers === null) {
-    if (isLower(host)) return;
+    if (hasLowerName(host)) return;
     // On the other A-link a hello can overtake `disk-dead`. Answering it would stop the peer's VM.
-    if (!body.view.diskGood && syncedSession(host)?.verdict.kind === "par") onPeerDiskDead(host);
+    if (!body.view.diskGood && syncedSession(host)?.verdict.kind === "in-sync")
+      onPeerDiskDead(host);
     if (host.suspicion.exclusion !== null) {
       // Ignore an excluded peer, so that the pending claim stays valid.
       mark(host, "hello-of-a-barred-peer");
@@ -176,8 +189,8 @@ export function onHello(host: HostState, path: PathState, body: BodyOf<"hello">)
   }
   host.handshake.completed(host.now - session.since);
   const id = xorIds(session.nonce, body.nonce);
-  const { path: way, conn, view: mine } = session;
-  const open = openSession(host, { path: way, conn, id, mine, view: body.view });
+  const { path: pathId, conn, view: mine } = session;
+  const open = openSession(host, { path: pathId, conn, id, mine, view: body.view });
   sendStream(host, open, { kind: "opened" });
   enterVerdict(host, open, mine, body.view);
 }
@@ -218,8 +231,8 @@ export function answerHelloIfDue(host: HostState): void {
 
 function openSession(host: HostState, hello: Hellos): OpenSession {
   const verdict = reconnect(hello.mine, hello.view);
-  const unlike = describeIncompatibility(hello.mine.machine, hello.view.machine);
-  const session = new OpenSession(hello, verdict, unlike, host);
+  const incompatibility = describeIncompatibility(hello.mine.machine, hello.view.machine);
+  const session = new OpenSession(hello, verdict, incompatibility, host);
   host.session = session;
   host.lease.sessionOpened(host.now);
   compareSettings(host, hello.view);
@@ -229,10 +242,16 @@ function openSession(host: HostState, hello: Hellos): OpenSession {
     what: "session",
     state: "open",
     verdict: verdict.row,
-    why: verdict.kind === "refuse" ? verdict.why : verdict.kind,
+    why: describeVerdict(verdict),
   });
   if (shouldStorePeerView(verdict)) rememberPeer(host, hello.view);
   return session;
+}
+
+/** For the session's event. Records spell "in sync" as `par`. */
+function describeVerdict(verdict: Verdict): string {
+  if (verdict.kind === "refuse") return verdict.why;
+  return verdict.kind === "in-sync" ? "par" : verdict.kind;
 }
 
 /**
@@ -241,7 +260,7 @@ function openSession(host: HostState, hello: Hellos): OpenSession {
  */
 function shouldStorePeerView(verdict: Verdict): boolean {
   if (verdict.kind === "refuse") return false;
-  return verdict.kind !== "par" || verdict.equalise === null;
+  return verdict.kind !== "in-sync" || verdict.resyncSource === null;
 }
 
 function rememberPeer(host: HostState, view: HelloView): void {
@@ -287,8 +306,8 @@ export function acceptFrame(
   if (session.kind !== "open" || frame.session !== session.id) {
     mark(host, "frame-of-another-session");
     // Tell the opener at once that this handshake was abandoned, which saves it a timeout.
-    const isGivenUp = onLateReply(host, path, frame.session);
-    if (isGivenUp || frame.body.kind === "opened")
+    const isAbandoned = onLateReply(host, path, frame.session);
+    if (isAbandoned || frame.body.kind === "opened")
       sendUnordered(host, path, frame.session, { kind: "bye", reason: "the handshake timed out" });
     return null;
   }
@@ -307,7 +326,7 @@ export function acceptFrame(
   return session;
 }
 
-/** A frame of the answered session proves that its opener is there and holds the answer. */
+/** A frame of the new session proves that the peer is alive and has received the reply. */
 function openIfConfirmed(host: HostState, frame: PeerFrame): void {
   const { session } = host;
   if (session.kind !== "answered" || frame.session !== session.id) return;

@@ -1,11 +1,15 @@
-/** Connections to the peer come and go. */
+/**
+ * Handles the connections to the peer as they open, close, are refused or fall silent. The driver
+ * redials by itself. A session ends with the connection that carries its stream, and a new
+ * connection starts a handshake.
+ */
 
 import { mark } from "../../vm/host.ts";
 import { cancelClaim } from "../authority/claims.ts";
 import type { PathId } from "../contract/frames.ts";
 import { reopenSession } from "../session/close.ts";
 import { isUpAlink, pathOf } from "../session/paths.ts";
-import { isLower } from "../session/send.ts";
+import { hasLowerName } from "../session/send.ts";
 import { emit } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PathState } from "../state/session.ts";
@@ -22,7 +26,7 @@ export function pathUp(host: HostState, id: PathId, conn: number): void {
   if (path.config.role !== "alink" || host.session.kind !== "none") return;
   const isFirst = host.paths.every((other) => other === path || !isUpAlink(other));
   host.handshake.linkUp(host.now, isFirst);
-  if (isLower(host) && host.suspicion.exclusion === null)
+  if (hasLowerName(host) && host.suspicion.exclusion === null)
     cancelClaim(host, "a link to the peer is up again");
 }
 

@@ -1,18 +1,22 @@
-/** Carries out the reconnect table's verdict when a session opens. */
+/**
+ * Carries out the verdict of a handshake (reconnect/verdict.ts). Both hosts call `enterVerdict`
+ * when their session opens, and each does its own part: it starts a resync, resends writes,
+ * quarantines its copy or waits for an operator.
+ */
 
 import { UNPROTECTED, withNextGeneration } from "../../disk/page.ts";
 import { extentOf } from "../../units.ts";
 import { mark } from "../../vm/host.ts";
+import { resyncSourceOf, sendArmed } from "../authority/arming.ts";
 import { endHold, expireResolve, handleSplitBrain } from "../authority/split-brain.ts";
-import { resyncSourceOf, sendArmed } from "../authority/steps.ts";
 import type { HelloView } from "../contract/frames.ts";
 import { checkPeerCopy } from "../lockstep/mismatch.ts";
 import { connectInLockstep } from "../lockstep/takeover.ts";
 import { lastWriteAtPeer, resend } from "../mirror/mirror.ts";
-import { isExtentEqual } from "../reconnect/equality.ts";
+import { isExtentEqual } from "../reconnect/digests.ts";
 import type { InSyncVerdict, Refusal, Verdict } from "../reconnect/verdict.ts";
 import { protect } from "../resync/pairing.ts";
-import { beginSource, suspect } from "../resync/source.ts";
+import { beginSource, reportUnmarked } from "../resync/source.ts";
 import { fetchTorn } from "../resync/torn.ts";
 import { followBoot, sendHeartbeat } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
@@ -45,7 +49,8 @@ export function enterVerdict(
   const isResumed = connectInLockstep(host, session, mine, peer);
   if (host.session !== session || host.suspicion.exclusion !== null) return;
   const { verdict } = session;
-  if (verdict.kind === "par" || verdict.kind === "resync") repairChecksumEntries(host, mine, peer);
+  if (verdict.kind === "in-sync" || verdict.kind === "resync")
+    repairChecksumEntries(host, mine, peer);
   switch (verdict.kind) {
     case "refuse":
       refuse(host, verdict);
@@ -57,7 +62,7 @@ export function enterVerdict(
       connectStandalone(host, session, verdict, { mine, peer });
       return;
     case "redirect":
-      if (verdict.runner === host.config.host) redirectToPeer(host, session, peer);
+      if (verdict.activeHost === host.config.host) redirectToPeer(host, session, peer);
       return;
     case "split-brain":
       handleSplitBrain(host, session);
@@ -66,7 +71,7 @@ export function enterVerdict(
       if (verdict.loser === host.config.host)
         stopVm(host, "an operator chose the peer's copy", true);
       return;
-    case "par":
+    case "in-sync":
       connectInSync(host, session, verdict, { mine, peer, isResumed });
       return;
   }
@@ -81,14 +86,14 @@ export function isLeftToOperator({ verdict, peerRight, peerBoot }: OpenSession):
 
 /** Rewrites corrupt checksum entries where the peer holds the same bytes, so this copy can boot. */
 function repairChecksumEntries(host: HostState, mine: HelloView, peer: HelloView): void {
-  const alike = host.corrupt
+  const confirmed = host.corrupt
     .unproven()
     .filter(({ volume, lba }) => isExtentEqual(mine, peer, { volume, extent: extentOf(lba) }));
-  if (alike.length === 0) return;
+  if (confirmed.length === 0) return;
   mark(host, "block-repaired");
   commit(
     host,
-    alike.map((block) => ({ op: "block", ...block })),
+    confirmed.map((block) => ({ op: "block", ...block })),
     { kind: "clear" },
   );
 }
@@ -126,11 +131,11 @@ function refuse(host: HostState, verdict: Refusal): void {
     return;
   }
   if (!host.disk.isGood) stopVm(host, "the peer is standalone");
-  const isHindered = verdict.row === "D17" || (verdict.row !== "D1" && rightOf(host) !== "sole");
-  if (isHindered) host.eligibility.bar("verdict", verdict.row);
+  const mustWait = verdict.row === "D17" || (verdict.row !== "D1" && rightOf(host) !== "sole");
+  if (mustWait) host.eligibility.bar("verdict", verdict.row);
 }
 
-/** P24: the peer's copy holds this very boot. */
+/** P24: continues the VM on the peer's disk, which holds the writes of this same boot. */
 function redirectToPeer(host: HostState, session: OpenSession, peer: HelloView): void {
   if (host.vm.kind !== "running") return;
   mark(host, "redirected");
@@ -157,25 +162,31 @@ function connectInSync(
   host: HostState,
   session: OpenSession,
   verdict: InSyncVerdict,
-  by: { readonly mine: HelloView; readonly peer: HelloView; readonly isResumed: boolean },
+  handshake: { readonly mine: HelloView; readonly peer: HelloView; readonly isResumed: boolean },
 ): void {
-  const { mine, peer, isResumed } = by;
+  const { mine, peer, isResumed } = handshake;
   checkPeerCopy(host, mine, peer);
   if (verdict.isRearmDue) host.claim.requireRearm();
-  if (verdict.silent.length > 0) suspect(host, verdict.silent);
+  if (verdict.unmarked.length > 0) reportUnmarked(host, verdict.unmarked);
   if (verdict.isRepairing === true && mine.mustFetch) fetchTorn(host, session);
-  if (verdict.equalise !== null) mark(host, "copies-differ");
+  if (verdict.resyncSource !== null) mark(host, "copies-differ");
   // If the session ends now, the host whose copy is to stay claims first.
-  if (verdict.equalise === host.config.peer)
+  if (verdict.resyncSource === host.config.peer)
     host.claim.schedule(host.now + host.config.timing.stepTimeout);
   if (peer.running && peer.vmBoot !== null) {
     followBoot(host, peer.vmBoot);
-    host.intents.numberUnknown(peer.lastWrite);
+    host.intents.assignUnknown(peer.lastWrite);
   }
   // The VM finished booting during the handshake. The peer must learn the boot before its writes.
-  const isReadySince = host.vm.kind === "running" && !mine.running;
-  if (isReadySince) sendHeartbeat(host, session);
-  if (!isReadySince && !mine.running && !peer.running && verdict.equalise === null && !isResumed) {
+  const hasBootedMeanwhile = host.vm.kind === "running" && !mine.running;
+  if (hasBootedMeanwhile) sendHeartbeat(host, session);
+  if (
+    !hasBootedMeanwhile &&
+    !mine.running &&
+    !peer.running &&
+    verdict.resyncSource === null &&
+    !isResumed
+  ) {
     if (mine.intents.length > 0) mark(host, "intents-equal");
     clearAllIntents(host);
   }
@@ -188,7 +199,7 @@ function connectInSync(
   }
   if (verdict.row === "D13" && host.page.right === "ceded") {
     session.peerRight = "elected";
-    session.peerGenNow = host.page.gen;
+    session.peerGen = host.page.gen;
   }
   if (verdict.row === "D14" && host.page.right === "open") sendArmed(host, session);
   if (host.session === session && !isResumed) resend(host, session, lastWriteAtPeer(host, peer));

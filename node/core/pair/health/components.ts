@@ -10,7 +10,7 @@ import { needsPeerCopy } from "../authority/claims.ts";
 import type { Problem } from "../contract/health.ts";
 import { peerIncompatibility } from "../lockstep/join.ts";
 import { isPeerSilent } from "../session/paths.ts";
-import { seenServices } from "../session/services.ts";
+import { reachableServices } from "../session/services.ts";
 import { isAtLevel } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PathState } from "../state/session.ts";
@@ -34,7 +34,7 @@ function degraded(code: Problem["code"], detail: string): Problem {
 }
 
 export function assess(host: HostState): readonly Finding[] {
-  const reachable = seenServices(host);
+  const reachable = reachableServices(host);
   const differences =
     host.validation.settingsDiffer ??
     (host.protection.level === 3 ? peerIncompatibility(host) : null);
@@ -92,7 +92,7 @@ function diskProblem({ disk, corrupt, policy }: HostState): Problem | null {
 function hasLostQuorum(host: HostState): boolean {
   const { derived, services, session } = host;
   if (derived !== "pre-elected" || services.length === 0 || session.kind !== "open") return false;
-  return !seenServices(host).some((id) => session.peerSeen.includes(id));
+  return !reachableServices(host).some((id) => session.peerServices.includes(id));
 }
 
 function whyBlocked(host: HostState, peer: string): string {
@@ -100,7 +100,7 @@ function whyBlocked(host: HostState, peer: string): string {
   if (host.page.right === "ceded")
     return `${peer} was elected to continue alone and may have newer writes, so a quorum service cannot decide`;
   if (host.page.right !== "open") return `it is waiting for ${peer}`;
-  return seenServices(host).length === 0
+  return reachableServices(host).length === 0
     ? `neither ${peer} nor a quorum service is reachable`
     : `${peer} is unreachable, and the quorum service has not granted this host the VM`;
 }

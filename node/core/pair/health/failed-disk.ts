@@ -93,7 +93,7 @@ function isPeerUnableToTakeOver({ page, pageNext, pages, session, config }: Host
   if (pages.some(({ after }) => after.kind === "say-armed")) return true;
   const { right, arbiter } = page;
   if (arbiter === null) return right === "open" && !mayStayArmed(config);
-  return right === "open" && !session.peerSeen.includes(arbiter.service);
+  return right === "open" && !session.peerServices.includes(arbiter.service);
 }
 
 /** The host with the working disk tries to become standalone at once (rule P23). */

@@ -1,12 +1,15 @@
 /**
- * The host core for one VM: `step(event) → effects`. Pure but for its own private state. A driver
- * performs the effects of a step in order and awaits none of them.
+ * The entry point of a host's core: a state machine for one VM, with no I/O, clock or randomness.
+ *
+ * A driver calls `createHost` once, then `step` for each event. A step handles the event, starts
+ * whatever has become possible (reconcile.ts), and returns effects. The driver starts those in
+ * order and awaits none of them.
  */
 
 import { sameBoot } from "../../identity.ts";
 import { invariant, unreachable } from "../../invariant.ts";
-import { onAnswer, serviceDown } from "../authority/answers.ts";
 import { probeQuorumIfDue } from "../authority/pre-vote.ts";
+import { onQuorumReply, serviceDown } from "../authority/quorum-replies.ts";
 import { watchReplication } from "../authority/slow-peer.ts";
 import type { EventOf, HostConfig, HostEffect, HostEvent } from "../contract/contract.ts";
 import { machineReady, volumesRead } from "../guest/boot.ts";
@@ -48,7 +51,7 @@ export function createHost(config: HostConfig): HostCore {
       host.wall.read(event.wallMs, now);
       host.isMoreDue = event.isMoreDue === true;
       host.out = [];
-      if (event.kind !== "wan") take(host, event);
+      if (event.kind !== "wan") dispatch(host, event);
       if (!(host.isMoreDue && isQueuedInput(event))) reconcile(host);
       return host.out;
     },
@@ -62,7 +65,7 @@ function isQueuedInput(event: HostEvent): boolean {
   return event.frame.kind === "client" || event.frame.kind === "taken";
 }
 
-function take(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): void {
+function dispatch(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): void {
   switch (event.kind) {
     case "start":
       start(host, event);
@@ -150,15 +153,15 @@ function onMachineEvent(host: HostState, event: MachineEvent): void {
 }
 
 function tick(host: HostState): void {
-  const counted = countSilence(host);
-  validate(host, counted);
+  const elapsed = countSilence(host);
+  validate(host, elapsed);
   if (!host.isStarted) return;
-  host.lan.tick(counted);
+  host.lan.tick(elapsed);
   withdrawPassedIfDue(host);
-  watchDisk(host, counted);
-  watchMachine(host, counted);
-  watchStandby(host, counted);
-  watchReplication(host, counted);
+  watchDisk(host, elapsed);
+  watchMachine(host, elapsed);
+  watchStandby(host, elapsed);
+  watchReplication(host, elapsed);
   heartbeatServices(host);
   probeQuorumIfDue(host);
 
@@ -173,7 +176,7 @@ function onServiceEvent(
   if (service === undefined) return;
   if (event.kind === "service-up") serviceUp(host, service, event.conn);
   else if (event.kind === "service-down") serviceDown(host, service, event.conn);
-  else if (service.conn === event.conn) onAnswer(host, service, event.frame);
+  else if (service.conn === event.conn) onQuorumReply(host, service, event.frame);
 }
 
 type DiskEvent = Extract<

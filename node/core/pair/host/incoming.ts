@@ -1,9 +1,12 @@
-/** Validates frames from the peer and dispatches them. */
+/**
+ * Dispatches the frames that arrive from the peer. `onPeerFrame` drops frames of a closed
+ * connection or of another session, and passes the rest to the handler of their kind.
+ */
 
 import type { RandomId } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
+import { onArmed, onCede, onCeded } from "../authority/arming.ts";
 import { cancelDiscard, onDiscard, onMapped, onMaps } from "../authority/split-brain.ts";
-import { onArmed, onCede, onCeded } from "../authority/steps.ts";
 import type { BodyOf, PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
 import { onFetched } from "../guest/boot.ts";
 import { onBye, onHandover } from "../guest/handover.ts";
@@ -12,7 +15,7 @@ import { onPeerDiskDead } from "../health/failed-disk.ts";
 import { repairScrubbed } from "../health/scrub.ts";
 import { onLogged } from "../lockstep/active.ts";
 import { onRedirected } from "../lockstep/end-redirect.ts";
-import { onLeft, onNextPart } from "../lockstep/join.ts";
+import { onNextPart, onStandbyLeft } from "../lockstep/join.ts";
 import { onKeep, onMismatch, onTrapped } from "../lockstep/mismatch.ts";
 import { beginOwnWrites, onJoin, onLeave, onLog, onPart } from "../lockstep/standby.ts";
 import { onPass, onTookOver } from "../lockstep/takeover.ts";
@@ -43,15 +46,15 @@ export function onPeerFrame(host: HostState, id: PathId, conn: number, frame: Pe
   const session = acceptFrame(host, path, frame);
   if (session === null) return;
   // Each handler accepts the body of its own kind.
-  const taker = FRAME_HANDLERS[frame.body.kind] as (
+  const handler = FRAME_HANDLERS[frame.body.kind] as (
     host: HostState,
     body: PeerBody,
-    by: Arrived,
+    arrival: Arrival,
   ) => void;
-  taker(host, frame.body, { session, path, from: frame.from });
+  handler(host, frame.body, { session, path, from: frame.from });
 }
 
-interface Arrived {
+interface Arrival {
   readonly session: OpenSession;
   readonly path: PathState;
   /** The sender's generation when it sent. */
@@ -62,7 +65,7 @@ type FrameHandlers = {
   readonly [Kind in Exclude<PeerBody["kind"], "hello">]: (
     host: HostState,
     body: BodyOf<Kind>,
-    arrived: Arrived,
+    arrival: Arrival,
   ) => void;
 };
 
@@ -87,7 +90,7 @@ const FRAME_HANDLERS: FrameHandlers = {
   discard: (host, _, { session }) => onDiscard(host, session),
   maps: (host, body, { session }) => onMaps(host, session, body),
   mapped: (host, body, { session }) => onMapped(host, session, body),
-  fetch: (host, body, { session }) => fetchFor(host, session, body),
+  fetch: (host, body, { session }) => readForPeer(host, session, body),
   fetched: (host, { volume, lba, block }) => {
     repairTorn(host, volume, lba, block);
     onFetched(host, volume, lba, block);
@@ -108,7 +111,7 @@ const FRAME_HANDLERS: FrameHandlers = {
     onRedirected(host, session);
   },
   "leave-lockstep": (host, body, { session }) => onLeave(host, session, body),
-  "left-lockstep": (host, body, { session }) => onLeft(host, session, body),
+  "left-lockstep": (host, body, { session }) => onStandbyLeft(host, session, body),
   pass: (host, body, { session }) => onPass(host, session, body),
   took: (host) => onTookOver(host),
   "disk-dead": (host) => onPeerDiskDead(host),
@@ -124,7 +127,11 @@ const FRAME_HANDLERS: FrameHandlers = {
   },
 };
 
-function fetchFor(host: HostState, session: OpenSession, { volume, lba }: BodyOf<"fetch">): void {
+function readForPeer(
+  host: HostState,
+  session: OpenSession,
+  { volume, lba }: BodyOf<"fetch">,
+): void {
   const token = expectRead(host, { kind: "fetch", session: session.id, volume });
   emit(host, { kind: "read-blocks", token, volume, lbas: [lba] });
 }

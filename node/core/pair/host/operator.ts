@@ -1,4 +1,8 @@
-/** Operator commands. Each is accepted or refused at once by a note. */
+/**
+ * Handles an operator's commands, such as `resolve`, `force-boot` and `drain`. `onCommand` accepts
+ * or refuses each at once, in an `operator` event. A command that takes time reports its result in
+ * a later event.
+ */
 
 import type { DiskOp } from "../../disk/ops.ts";
 import { type Page, withNextGeneration } from "../../disk/page.ts";
@@ -10,7 +14,7 @@ import { discardOwn, genAbovePeer } from "../authority/split-brain.ts";
 import type { OperatorCommand } from "../contract/contract.ts";
 import { REFUSALS } from "../contract/refusals.ts";
 import { DRAINED } from "../guest/handover.ts";
-import { isPeerUnreached } from "../guest/lan.ts";
+import { isPeerWithoutSwitch } from "../guest/lan.ts";
 import { isLeftToOperator } from "../handshake/verdicts.ts";
 import { peerIncompatibility } from "../lockstep/join.ts";
 import { choose } from "../lockstep/mismatch.ts";
@@ -58,7 +62,7 @@ function refusalOf(host: HostState, command: PairCommand): string | null {
   switch (command.op) {
     case "protect":
     case "unprotect":
-      return refusalElsewhere(host);
+      return refusalWithoutVm(host);
     case "resolve":
       return command.keep === host.config.host || command.keep === host.config.peer
         ? null
@@ -66,11 +70,11 @@ function refusalOf(host: HostState, command: PairCommand): string | null {
     case "force-boot":
       return refusalOfForce(host, command.damaged);
     case "switch-over":
-      return refusalOfMove(host) ?? refusalElsewhere(host);
+      return refusalOfMove(host) ?? refusalWithoutVm(host);
     case "migrate":
-      return refusalOfMove(host) ?? refusalElsewhere(host) ?? peerIncompatibility(host);
+      return refusalOfMove(host) ?? refusalWithoutVm(host) ?? peerIncompatibility(host);
     case "level":
-      return refusalElsewhere(host) ?? (command.level === 3 ? peerIncompatibility(host) : null);
+      return refusalWithoutVm(host) ?? (command.level === 3 ? peerIncompatibility(host) : null);
     case "drain":
       return refusalOfMove(host);
     case "undrain":
@@ -83,15 +87,15 @@ function refusalOf(host: HostState, command: PairCommand): string | null {
 function refusalOfMove(host: HostState): string | null {
   const session = syncedSession(host);
   if (session === null) return REFUSALS.noPeer;
-  if (session.verdict.kind === "par" && session.verdict.equalise !== null)
+  if (session.verdict.kind === "in-sync" && session.verdict.resyncSource !== null)
     return "the copies differ";
-  if (isPeerUnreached(host, session))
+  if (isPeerWithoutSwitch(host, session))
     return "no switch reaches the peer: the VM's clients would lose it";
   if (host.move.handover !== null || host.move.isDraining) return "the VM is being moved already";
   return null;
 }
 
-function refusalElsewhere({ vm }: HostState): string | null {
+function refusalWithoutVm({ vm }: HostState): string | null {
   return vm.kind === "running" ? null : "the VM does not run here";
 }
 
@@ -102,7 +106,7 @@ function refusalOfForce(host: HostState, damaged: boolean): string | null {
     return damaged ? null : REFUSALS.corruptBlock;
   if (session.kind === "open" && !isLeftToOperator(session))
     return "the peer is connected: a forced boot could cause a split brain";
-  if (isLookingForPeer(host)) return LOOKING_FOR_PEER;
+  if (isPeerStateUnknown(host)) return PEER_STATE_UNKNOWN;
   if (host.vm.kind === "booting" || mayIntake(host, host.now)) return "the VM runs here";
   const { right, copy, gen } = host.page;
   if (right === "sole") return "this host is standalone and boots without force";
@@ -111,19 +115,19 @@ function refusalOfForce(host: HostState, damaged: boolean): string | null {
   return null;
 }
 
-const LOOKING_FOR_PEER = "still looking for the peer: try again";
+const PEER_STATE_UNKNOWN = "still looking for the peer: try again";
 
 /**
  * The peer is neither connected nor lost, and may be serving. This is bounded in time, because a
  * one-way link or repeated refusals never give a session.
  */
-function isLookingForPeer(host: HostState): boolean {
+function isPeerStateUnknown(host: HostState): boolean {
   const { session, now, handshake, config } = host;
   if (session.kind === "open" || host.handshake.needsOperator || isPeerSilent(host)) return false;
   return now - handshake.since < config.timing.stepTimeout;
 }
 
-/** @returns why it was not done; null when it is in flight */
+/** @returns why the command failed, or null once it has begun */
 function execute(host: HostState, command: PairCommand): string | null {
   switch (command.op) {
     case "resolve":
@@ -135,7 +139,7 @@ function execute(host: HostState, command: PairCommand): string | null {
     }
     case "switch-over":
     case "migrate": {
-      const isLive = command.op === "migrate" || isFollowed(host);
+      const isLive = command.op === "migrate" || isLiveMovePossible(host);
       host.move.begin({ op: command.op, isLive, since: host.now });
       return null;
     }
@@ -148,7 +152,7 @@ function execute(host: HostState, command: PairCommand): string | null {
       return null;
     case "drain":
       if (host.vm.kind === "none") host.move.beginDrain();
-      else host.move.begin({ op: "drain", isLive: isFollowed(host), since: host.now });
+      else host.move.begin({ op: "drain", isLive: isLiveMovePossible(host), since: host.now });
       return null;
     case "undrain":
       undrain(host);
@@ -173,10 +177,10 @@ function isBeingDrained(host: HostState): boolean {
 }
 
 /** Lockstep is running or requested. It can outlast a request for Level 2. */
-function isFollowed(host: HostState): boolean {
+function isLiveMovePossible(host: HostState): boolean {
   const { vm } = host;
   const { level } = host.protection;
-  if (vm.kind === "running" && vm.lock !== null) return true;
+  if (vm.kind === "running" && vm.lockstep !== null) return true;
   return level === 3 && peerIncompatibility(host) === null;
 }
 
@@ -195,7 +199,7 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
   }
   if (keep === config.peer && session.kind === "open" && !areBothStandalone(session.verdict))
     return "the peer is not standalone: there is nothing to resolve";
-  if (keep === config.peer && isLookingForPeer(host)) return LOOKING_FOR_PEER;
+  if (keep === config.peer && isPeerStateUnknown(host)) return PEER_STATE_UNKNOWN;
   if (keep === config.peer) {
     stopVm(host, "an operator chose the peer's copy", true);
     // The peer may have been told to discard its copy too.
@@ -203,13 +207,13 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
     discardOwn(host);
     return null;
   }
-  const known = pageNext.hold?.kind;
-  const isDue = known === "split-brain" || known === "discard";
+  const heldFor = pageNext.hold?.kind;
+  const isDecisionPending = heldFor === "split-brain" || heldFor === "discard";
   // Refuse a choice made in advance, when the peer's later writes cannot be known.
   const isPeerGranted = host.services.some(
     ({ record }) => record?.holder === config.peer && !isObsoleteGrant(page, record.gen),
   );
-  const isKnown = isDue || known === "keep" || isPeerGranted;
+  const isKnown = isDecisionPending || heldFor === "keep" || isPeerGranted;
   if (!isKnown && !(session.kind === "open" && areBothStandalone(session.verdict)))
     return `${config.peer} is not known to be standalone: send the command there, or retry after the hosts reconnect`;
   const hold = { kind: "keep", wallMs: null } as const;
@@ -246,7 +250,7 @@ function reconnectFirst(host: HostState): string | null {
  * Added to a forced generation's number. If this disk is a stale snapshot, the switches have
  * followed generations that it does not know.
  */
-const UNKNOWN_MAX = 1_000;
+const FORCED_GENERATION_GAP = 1_000;
 
 /** Forces a boot. Once the page is durable, each reachable service is told to refuse the peer. */
 function force(host: HostState, command: OperatorCommand & { op: "force-boot" }): void {
@@ -260,7 +264,7 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
   const isDamaged = pageNext.copy === "inconsistent" || host.eligibility.badBlocks.length > 0;
   const next = nextGeneration(host, isDamaged ? "damaged" : "forced", drawId(host));
   const records = host.services.map(({ record }) => record?.gen);
-  const gen = withHigherNumber({ ...next, n: next.n + UNKNOWN_MAX }, [
+  const gen = withHigherNumber({ ...next, n: next.n + FORCED_GENERATION_GAP }, [
     pageNext.peer?.gen,
     ...records,
   ]);
@@ -272,7 +276,7 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
   persistTwice(
     host,
     {
-      ...withNextGeneration(withoutHalfPairing(pageNext), gen),
+      ...withNextGeneration(withoutUnconfirmedPairing(pageNext), gen),
       right: "sole",
       copy: "ahead",
       base: joint === null ? standaloneBaseOf(pageNext) : { gen: joint, parent },
@@ -302,8 +306,8 @@ function sealBadBlocks(host: HostState): readonly DiskOp[] {
  * Drops a pairing that perhaps only this target persisted (T4). D9 would otherwise take the source,
  * which may have kept serving, for a stale snapshot.
  */
-function withoutHalfPairing(page: Page): Page {
+function withoutUnconfirmedPairing(page: Page): Page {
   const { right, parent, history } = page;
-  const isPerhapsHalf = right === "ceded" && parent !== null && parent.kind !== "joint";
-  return isPerhapsHalf ? { ...page, gen: parent, history: history.slice(1) } : page;
+  const mayBeUnconfirmed = right === "ceded" && parent !== null && parent.kind !== "joint";
+  return mayBeUnconfirmed ? { ...page, gen: parent, history: history.slice(1) } : page;
 }

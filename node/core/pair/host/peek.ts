@@ -1,14 +1,18 @@
+/**
+ * A read-only view of a host's state, which `HostCore.peek` returns. Drivers, the simulator's
+ * invariants and tests use it. It always shows the current state, and reading it changes nothing.
+ */
+
 import type { CopyState, Page, Right } from "../../disk/page.ts";
 import type { Generation, RandomId, VmBoot, VolumeId } from "../../identity.ts";
 import type { Instant } from "../../units.ts";
 import type { DerivedState } from "../contract/contract.ts";
 import { mayIntake } from "../session/heartbeats.ts";
+import { isLockstepOn } from "../state/active-lockstep.ts";
 import { copyOf, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { isLockstepOn } from "../state/lockstep.ts";
 import { hasPendingWrites } from "../storage/complete.ts";
 
-/** A live, read-only view of the host for invariants and tests. */
 export type HostPeek = Pick<Peek, keyof Peek>;
 
 interface SessionPeek {
@@ -34,7 +38,7 @@ function lockstepOf({ vm, shadow }: HostState): LockstepPeek | null {
     const { vmBoot: boot, last } = shadow.vm;
     return { role: "standby", isOn: shadow.phase === "on", boot, last };
   }
-  if (vm.kind !== "running" || vm.lock === null) return null;
+  if (vm.kind !== "running" || vm.lockstep === null) return null;
   return { role: "runner", isOn: isLockstepOn(vm), boot: vm.vmBoot, last: vm.last };
 }
 
@@ -98,15 +102,16 @@ export class Peek {
   get session(): SessionPeek | null {
     const { session } = this.#host;
     if (session.kind !== "open") return null;
-    const { id, peerRight, peerGenNow, sent, received } = session;
-    return { id, peerRight, peerGen: peerGenNow?.id ?? null, sent, received };
+    const { id, peerRight, peerGen, sent, received } = session;
+    return { id, peerRight, peerGen: peerGen?.id ?? null, sent, received };
   }
 
-  /** Write number durable here, and complete wherever it must be. */
+  /** The last write that is durable on this host's disk. */
   get durable(): number {
     return this.#host.writer.durable;
   }
 
+  /** The last write that is durable on every copy that counts. */
   get completed(): number {
     return this.#host.mirror.completed;
   }
@@ -143,7 +148,7 @@ export class Peek {
     return this.#host.disk.isGood;
   }
 
-  /** Commits given to the disk and not yet durable. */
+  /** The number of commits that are submitted and not yet durable. */
   get commitsUnderWay(): number {
     return this.#host.disk.commits.size;
   }

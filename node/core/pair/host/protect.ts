@@ -1,6 +1,10 @@
 /**
- * `protect` and `unprotect`. An unprotected VM is standalone on its host, which holds back the
- * resync. Protecting it releases that resync, so the usual crash rules cover the copy.
+ * The operator's commands `protect` and `unprotect`, which add or remove the second copy of a
+ * running VM.
+ *
+ * An unprotected VM is standalone on its host, which holds back the resync. Protecting it releases
+ * that resync, so the usual crash rules cover the copy. operator.ts begins a command, and
+ * `changeProtectionIfDue` advances it on every step.
  */
 
 import { UNPROTECTED } from "../../disk/page.ts";
@@ -10,7 +14,7 @@ import { REFUSALS } from "../contract/refusals.ts";
 import { closeSession } from "../session/close.ts";
 import { isUpAlink } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
-import { seenServices } from "../session/services.ts";
+import { reachableServices } from "../session/services.ts";
 import { persistTwice } from "../state/commits.ts";
 import {
   isAtLevel,
@@ -59,7 +63,7 @@ export function beginProtect(host: HostState, level: Level): string | null {
   }
   if (session.verdict.kind === "refuse") return session.verdict.why;
   if (session.verdict.kind !== "resync") return REFUSALS.splitBrain;
-  if (level === 3 && session.unlike !== null) return session.unlike;
+  if (level === 3 && session.incompatibility !== null) return session.incompatibility;
   const deadline = now + config.timing.stepTimeout;
   host.protection.advance({
     op: "protect",
@@ -175,7 +179,7 @@ function isRedundant(host: HostState): boolean {
   if (host.derived === "duplex") return true;
   return (
     host.derived === "pre-elected" &&
-    !seenServices(host).some((id) => session.peerSeen.includes(id))
+    !reachableServices(host).some((id) => session.peerServices.includes(id))
   );
 }
 

@@ -9,21 +9,21 @@
  */
 
 import { announceIfDue } from "../../vm/sessions.ts";
-import { goStandaloneIfDue, mayStayArmed } from "../authority/claims.ts";
-import { sendMapsIfDue } from "../authority/split-brain.ts";
 import {
   armIfDue,
   disarmIfDue,
   endStepIfLate,
   leavePairIfDue,
   resumeHeldCede,
-} from "../authority/steps.ts";
+} from "../authority/arming.ts";
+import { goStandaloneIfDue, mayStayArmed } from "../authority/claims.ts";
+import { sendMapsIfDue } from "../authority/split-brain.ts";
 import { suspectIfDue } from "../authority/suspect.ts";
 import type { DerivedState } from "../contract/contract.ts";
 import { bootIfDue, startMachineIfDue } from "../guest/boot.ts";
 import { endMoveIfCut, handOverIfDue, leaveIfDue, yieldTurnIfDue } from "../guest/handover.ts";
 import { leaveSilentLanIfDue } from "../guest/lan.ts";
-import { pump, release } from "../guest/run.ts";
+import { feedInput, releaseOutput } from "../guest/run.ts";
 import {
   answerHelloIfDue,
   compareAgainIfDue,
@@ -97,7 +97,7 @@ function resync(host: HostState): void {
   pairIfDue(host);
 }
 
-/** Everything that gives the turn to the peer precedes the boot. */
+/** Every step that leaves the boot to the peer precedes this host's own boot. */
 function placeVm(host: HostState): void {
   endMoveIfCut(host);
   leaveSilentLanIfDue(host);
@@ -119,9 +119,9 @@ function protectVm(host: HostState): void {
 
 /** Finished output and queued writes go out before new input is accepted. */
 function runVm(host: HostState): void {
-  release(host);
+  releaseOutput(host);
   startRoundIfDue(host);
-  pump(host);
+  feedInput(host);
   if (host.vm.kind === "running") announceIfDue(host, host.vm);
 }
 
@@ -146,7 +146,7 @@ function derive(host: HostState): DerivedState {
   if (session.kind === "open") {
     const { verdict, peerRight } = session;
     if (verdict.kind === "split-brain") return "split-brain";
-    if (verdict.kind === "par" && verdict.equalise === null) {
+    if (verdict.kind === "in-sync" && verdict.resyncSource === null) {
       // Armed without a quorum service, only one host could go standalone.
       const isArmed = pageNext.arbiter !== null || mayStayArmed(host.config);
       if (isPreElected(right) || isPreElected(peerRight) || !isArmed) return "pre-elected";

@@ -1,4 +1,8 @@
-/** Loads what the host finds on its disk. */
+/**
+ * Handles the `start` event, which carries what the driver found on the disk. It loads the metadata
+ * page, checksums and bitmaps, reports damage, and persists the new start. A disk that returns
+ * after a failure is loaded the same way.
+ */
 
 import type { DiskContents } from "../../disk/ops.ts";
 import { blankPage, type Page, UNPROTECTED, withoutProtection } from "../../disk/page.ts";
@@ -14,8 +18,8 @@ import { CopyParts, HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 
 /**
- * `starts` is durable before anything else happens (P1), and a host behaves as if it had promised
- * just now (P5).
+ * The new start is durable before anything else happens (P1). The host may have made a promise just
+ * before it stopped, so it renews that (P5).
  */
 export function start(host: HostState, event: EventOf<"start">): void {
   const { config } = host;
@@ -36,7 +40,7 @@ export function start(host: HostState, event: EventOf<"start">): void {
   loadCopy(host, disk);
   // Until the hosts reconnect, assume that the restart may have damaged this copy.
   if (found.hold?.kind === "mismatch")
-    host.mismatch.blameRestart(found.hold.worn ?? host.config.host);
+    host.mismatch.setFirstRestarted(found.hold.worn ?? host.config.host);
   const page: Page = {
     ...found,
     starts: found.starts + 1,
@@ -76,7 +80,7 @@ function quarantine(host: HostState, page: Page): Page {
 }
 
 function alertBadBlocks(host: HostState, { torn, corrupt }: DiskContents, { right }: Page): void {
-  const [first = corrupt[0]] = torn;
+  const first = torn[0] ?? corrupt[0];
   if (first === undefined) return;
   const found = `wrong checksum in ${counted(torn.length + corrupt.length, "block")}, starting at ${first.volume}/${first.lba}`;
   const next =

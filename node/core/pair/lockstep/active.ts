@@ -1,6 +1,7 @@
 /**
- * The active host's side of lockstep: the log goes to the standby before the machine executes it,
- * and outputs wait for the standby to have it.
+ * The active host's side of lockstep. guest/run.ts calls it around each batch of input. The log
+ * goes to the standby before the machine executes it, and replies wait until the standby has their
+ * input. So a takeover never contradicts what a client has seen.
  */
 
 import type { Entry, EntryPayload, MachineResult } from "../../machine/entry.ts";
@@ -9,10 +10,10 @@ import { acknowledge } from "../../vm/output.ts";
 import type { BodyOf } from "../contract/frames.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
+import { type ActiveLockstep, receivedByStandby } from "../state/active-lockstep.ts";
 import { isLockstepWanted } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { bytesOf } from "../state/input-log.ts";
-import { type ActiveLockstep, knownToStandby } from "../state/lockstep.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { checkTrap, machinesDiffer } from "./mismatch.ts";
@@ -26,37 +27,41 @@ const FRAME_ENTRIES = 256;
 const FRAME_BYTES = 64 * 1024;
 
 /** Whether input must wait for the standby. */
-export function isLogHeld(host: HostState, vm: RunningVm): boolean {
-  const { lock } = vm;
-  if (lock === null || lock.phase === "freezing" || lock.phase === "copying") return false;
-  if (lock.phase === "meeting" || lock.phase === "leaving") return true;
+export function mustWaitForStandby(host: HostState, vm: RunningVm): boolean {
+  const { lockstep } = vm;
+  if (lockstep === null || lockstep.phase === "freezing" || lockstep.phase === "copying")
+    return false;
+  if (lockstep.phase === "barrier" || lockstep.phase === "leaving") return true;
   // Lockstep ends only with nothing in flight, which never happens under load.
-  if (lock.phase === "on" && !isLockstepWanted(host)) return true;
+  if (lockstep.phase === "on" && !isLockstepWanted(host)) return true;
   // Clients do not wait for a standby that is still catching up.
-  if (lock.phase === "following") return false;
-  const isBehind = isFarBehind(vm, lock);
+  if (lockstep.phase === "following") return false;
+  const isBehind = isFarBehind(vm, lockstep);
   if (isBehind) mark(host, "standby-behind");
-  if (lock.behindFor(isBehind, host.now) >= SLOW_MAX)
+  if (lockstep.behindFor(isBehind, host.now) >= SLOW_MAX)
     leaveLockstep(host, "the standby's machine cannot keep up");
-  return isBehind || lock.log.isFull;
+  return isBehind || lockstep.log.isFull;
 }
 
-/** A machine that is being restored has not begun to follow. */
-function isFarBehind(vm: RunningVm, lock: Readonly<ActiveLockstep>): boolean {
-  return lock.exec > 0 && vm.exec - lock.exec > BEHIND_MAX;
+/** Whether the standby lags too far. A machine that is still being restored does not count. */
+function isFarBehind(vm: RunningVm, lockstep: Readonly<ActiveLockstep>): boolean {
+  return lockstep.exec > 0 && vm.exec - lockstep.exec > BEHIND_MAX;
 }
 
 /** The next slice of memory to checksum, if one is due. */
-export function digestIfDue(host: HostState, { lock, last }: RunningVm): readonly EntryPayload[] {
-  return lock?.takeDigest(host.config.machine.memoryPages, last, host.now) ?? [];
+export function digestIfDue(
+  host: HostState,
+  { lockstep, last }: RunningVm,
+): readonly EntryPayload[] {
+  return lockstep?.takeDigest(host.config.machine.memoryPages, last, host.now) ?? [];
 }
 
-/** LS2: before the machine has them. */
+/** Logs the entries and sends them to the standby. Call it before they are executed (LS2). */
 export function logEntries(host: HostState, vm: RunningVm, entries: readonly Entry[]): void {
-  const { lock } = vm;
-  if (lock === null) return;
-  lock.log.append(entries, lock.exec === 0 || isFarBehind(vm, lock));
-  if (lock.phase !== "freezing" && host.session.kind === "open")
+  const { lockstep } = vm;
+  if (lockstep === null) return;
+  lockstep.log.append(entries, lockstep.exec === 0 || isFarBehind(vm, lockstep));
+  if (lockstep.phase !== "freezing" && host.session.kind === "open")
     sendLog(host, host.session, entries);
 }
 
@@ -78,32 +83,33 @@ export function sendLog(host: HostState, session: OpenSession, entries: readonly
 
 export function onLogged(host: HostState, body: BodyOf<"logged">): void {
   const { vm } = host;
-  const lock = vm.kind === "running" ? vm.lock : null;
-  if (vm.kind !== "running" || lock === null) {
+  const lockstep = vm.kind === "running" ? vm.lockstep : null;
+  if (vm.kind !== "running" || lockstep === null) {
     mark(host, "logged-ignored");
     return;
   }
-  lock.logged(body.received, body.exec);
-  const where = lock.comparison.add("peer", body);
+  lockstep.logged(body.received, body.exec);
+  const where = lockstep.comparison.add("peer", body);
   if (where !== null) machinesDiffer(host, vm, where);
 }
 
 /** Compares this machine's checksums. Acknowledgements wait for the standby, as output does. */
 export function noteResult(host: HostState, vm: RunningVm, result: MachineResult): void {
-  const { lock } = vm;
-  if (lock !== null) {
-    const where = lock.comparison.add("own", result);
+  const { lockstep } = vm;
+  if (lockstep !== null) {
+    const where = lockstep.comparison.add("own", result);
     if (where !== null) machinesDiffer(host, vm, where);
-    checkTrap(host, vm, lock);
+    checkTrap(host, vm, lockstep);
   }
   if (result.receives.length === 0) return;
   for (const { session, position } of result.receives) vm.received.set(session, position);
-  if (result.exec <= knownToStandby(vm)) acknowledge(host, vm, result.receives);
-  else vm.lock?.holdMarks(result.exec, result.receives);
+  if (result.exec <= receivedByStandby(vm)) acknowledge(host, vm, result.receives);
+  else vm.lockstep?.holdReceipts(result.exec, result.receives);
 }
 
-export function acknowledgeKnown(host: HostState, vm: RunningVm): void {
-  const { lock } = vm;
-  if (lock === null || !lock.hasHeldMarks) return;
-  for (const { marks } of lock.takeMarks(knownToStandby(vm))) acknowledge(host, vm, marks);
+export function acknowledgeReplicated(host: HostState, vm: RunningVm): void {
+  const { lockstep } = vm;
+  if (lockstep === null || !lockstep.hasHeldReceipts) return;
+  for (const { marks } of lockstep.takeReceipts(receivedByStandby(vm)))
+    acknowledge(host, vm, marks);
 }

@@ -1,10 +1,14 @@
-/** Lockstep is deterministic only between identical builds. */
+/**
+ * Checks that two hosts can run a VM in lockstep, which is deterministic only between identical
+ * builds. Each handshake compares the builds. Hosts that differ still mirror the disk at Level 2.
+ */
+
 import { type MachineBuild, NATIVE_ENGINE } from "../../machine/entry.ts";
 
 /** Hosts with different guest names never open a session. */
 type Property = Exclude<keyof MachineBuild, "guestName">;
 
-const WORDS: Readonly<Record<Property, string>> = {
+const LABELS: Readonly<Record<Property, string>> = {
   guest: "guest",
   abi: "guest ABI",
   memoryPages: "memory, in pages,",
@@ -16,15 +20,16 @@ const WORDS: Readonly<Record<Property, string>> = {
 export function describeIncompatibility(here: MachineBuild, peer: MachineBuild): string | null {
   if (here.engine === NATIVE_ENGINE)
     return "a native program is not deterministic, so it cannot run in lockstep";
-  const differing = (Object.keys(WORDS) as Property[]).filter((key) => here[key] !== peer[key]);
+  const differing = (Object.keys(LABELS) as Property[]).filter((key) => here[key] !== peer[key]);
   if (differing.length === 0) return null;
-  const each = differing.map(
-    (key) => `${WORDS[key]} ${short(here[key])} here and ${short(peer[key])} at the peer`,
+  const differences = differing.map(
+    (key) =>
+      `${LABELS[key]} ${abbreviate(here[key])} here and ${abbreviate(peer[key])} at the peer`,
   );
-  return `lockstep needs matching hosts: ${each.join(", ")}`;
+  return `lockstep needs matching hosts: ${differences.join(", ")}`;
 }
 
 /** Shortens a hash. */
-function short(value: string | number): string {
+function abbreviate(value: string | number): string {
   return `${value}`.replace(/^([0-9a-f]{12})[0-9a-f]{52}$/, "$1…");
 }

@@ -1,6 +1,7 @@
 /**
- * Migrates a redirected VM to the host whose disk it uses, once its own host's disk is repaired.
- * The peer joins as for lockstep and takes over from memory the moment it has caught up.
+ * Ends a redirect, in which the VM runs on one host and uses the other's disk because its own has
+ * failed. Once that disk is repaired, the VM migrates to the host that has the data. That host
+ * joins as for lockstep (join.ts), and takes over from memory the moment it has caught up.
  */
 
 import { closeSession } from "../session/close.ts";

@@ -1,4 +1,10 @@
-/** The active host enters and leaves lockstep while the VM runs. */
+/**
+ * Starts and stops lockstep on the active host, while the VM runs.
+ *
+ * `joinIfDue` runs on every step. When Level 3 or a live migration needs it, it sends the standby a
+ * snapshot of the machine and waits for it to catch up. state/active-lockstep.ts describes the
+ * phases. A join that fails is retried with back-off.
+ */
 
 import type { VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
@@ -8,18 +14,18 @@ import type { BodyOf, EndedSession } from "../contract/frames.ts";
 import { resend } from "../mirror/mirror.ts";
 import { endLockstep, leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
+import { ActiveLockstep, isLockstepOn } from "../state/active-lockstep.ts";
 import {
   alert,
   emit,
-  followingSession,
   isHalted,
   isLockstepWanted,
   isRedirected,
+  lockstepSession,
   note,
   noteOperator,
 } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { ActiveLockstep, isLockstepOn } from "../state/lockstep.ts";
 import { JOIN_WAIT, JOIN_WAIT_MAX } from "../state/protection.ts";
 import type { OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
@@ -32,37 +38,38 @@ import { isCopyUnverified, markUncompared } from "./mismatch.ts";
  * Entries that the standby may lag when lockstep begins. On a long link it always lags by a round
  * trip of input.
  */
-const NEAR = 1_024;
+const CAUGHT_UP_ENTRIES = 1_024;
 /** Milliseconds after the last acknowledged part at which a join times out. */
 const JOIN_MAX = 60_000;
 /** Bytes of input that the standby may buffer before the join restarts with a newer copy. */
-const KEPT_MAX = 64 * 1024 * 1024;
+const BUFFERED_MAX = 64 * 1024 * 1024;
 /** Milliseconds without progress after which the standby's machine counts as hung. */
 const STALL_MAX = 1_000;
 
 export function joinIfDue(host: HostState): void {
   const { vm } = host;
-  const session = followingSession(host);
+  const session = lockstepSession(host);
   if (isHalted(host)) return;
   // Entries of a former active host that are not executed yet would be missing in the copy.
   if (vm.kind !== "running" || session === null || vm.last === 0 || vm.backlog.length > 0) return;
-  const { lock } = vm;
-  if (lock !== null) {
-    continueJoin(host, { session, vm, lock });
+  const { lockstep } = vm;
+  if (lockstep !== null) {
+    continueJoin(host, { session, vm, lockstep });
     return;
   }
   if (!isJoinWanted(host, session) || isJoinPostponed(host)) return;
-  if (session.unlike !== null) {
-    alertIncompatible(host, session, session.unlike);
+  if (session.incompatibility !== null) {
+    alertIncompatible(host, session, session.incompatibility);
     return;
   }
-  vm.lock = new ActiveLockstep(vm.last, host.now);
+  vm.lockstep = new ActiveLockstep(vm.last, host.now);
   emit(host, { kind: "machine-freeze", vmBoot: vm.vmBoot });
 }
 
 function isJoinWanted(host: HostState, { verdict, isLeaving }: OpenSession): boolean {
   if (!host.disk.isGood) return isRedirected(host) && host.disk.probation.passedAt !== null;
-  if (verdict.kind !== "par" || verdict.equalise !== null || isCopyUnverified(host)) return false;
+  if (verdict.kind !== "in-sync" || verdict.resyncSource !== null || isCopyUnverified(host))
+    return false;
   return isLockstepWanted(host) && !isLeaving;
 }
 
@@ -85,46 +92,51 @@ function alertIncompatible(host: HostState, session: OpenSession, why: string): 
 interface Joining {
   readonly session: OpenSession;
   readonly vm: RunningVm;
-  readonly lock: Readonly<ActiveLockstep>;
+  readonly lockstep: Readonly<ActiveLockstep>;
 }
 
 function continueJoin(host: HostState, joining: Joining): void {
-  const { vm, lock } = joining;
-  if (lock.phase === "leaving") return;
+  const { vm, lockstep } = joining;
+  if (lockstep.phase === "leaving") return;
   // Checked on every step, since input and output may be waiting.
-  if (lock.stalledFor(vm.exec, host.now) >= STALL_MAX) {
+  if (lockstep.stalledFor(vm.exec, host.now) >= STALL_MAX) {
     leaveLockstep(host, "the standby's machine hangs");
     return;
   }
-  if (lock.phase === "on") {
-    if (host.now - lock.since >= JOIN_WAIT_MAX) host.protection.provedStable();
+  if (lockstep.phase === "on") {
+    if (host.now - lockstep.since >= JOIN_WAIT_MAX) host.protection.provedStable();
     if (!isLockstepWanted(host) && isQuiescent(host, vm)) leaveLockstep(host, "Level 2 is wanted");
     return;
   }
-  if (host.now - lock.since > JOIN_MAX) {
+  if (host.now - lockstep.since > JOIN_MAX) {
     leaveLockstep(host, "the standby did not catch up");
     return;
   }
-  if (lock.log.bufferedBytes > KEPT_MAX) {
+  if (lockstep.log.bufferedBytes > BUFFERED_MAX) {
     mark(host, "log-outgrew-copy");
     leaveLockstep(host, "input exceeded the standby's buffer");
     return;
   }
-  if (lock.phase === "copying") sendParts(host, joining);
+  if (lockstep.phase === "copying") sendParts(host, joining);
   else barrierIfDue(host, joining);
 }
 
 /** Pauses input until both hosts have finished everything, then starts lockstep. */
-function barrierIfDue(host: HostState, { session, vm, lock }: Joining): void {
-  if (lock.phase === "following") {
-    if (lock.exec === 0 || vm.last - lock.exec > NEAR || host.now < lock.barrierAt) return;
-    lock.beginBarrier(host.handshake.roundTrip, host.now);
+function barrierIfDue(host: HostState, { session, vm, lockstep }: Joining): void {
+  if (lockstep.phase === "following") {
+    if (
+      lockstep.exec === 0 ||
+      vm.last - lockstep.exec > CAUGHT_UP_ENTRIES ||
+      host.now < lockstep.barrierAt
+    )
+      return;
+    lockstep.beginBarrier(host.handshake.roundTrip, host.now);
   }
-  if (lock.phase !== "meeting") return;
-  if (!isQuiescent(host, vm) || lock.exec < vm.last) {
-    if (host.now < lock.barrierAt) return;
+  if (lockstep.phase !== "barrier") return;
+  if (!isQuiescent(host, vm) || lockstep.exec < vm.last) {
+    if (host.now < lockstep.barrierAt) return;
     mark(host, "meeting-in-vain");
-    lock.barrierMissed(host.now);
+    lockstep.barrierMissed(host.now);
     return;
   }
   sendStream(host, session, { kind: "lockstep" });
@@ -132,7 +144,7 @@ function barrierIfDue(host: HostState, { session, vm, lock }: Joining): void {
     passRedirected(host, vm);
     return;
   }
-  lock.begin(vm.last, host.now);
+  lockstep.begin(vm.last, host.now);
   note(host, { what: "lockstep", state: "on", entry: vm.last, why: "the standby follows" });
 }
 
@@ -141,7 +153,7 @@ export function sendLevelIfDue(host: HostState): void {
   const { session, vm } = host;
   const { level } = host.protection;
   if (session.kind !== "open" || session.levelSent === level) return;
-  if (vm.kind !== "running" || vm.lock !== null) return;
+  if (vm.kind !== "running" || vm.lockstep !== null) return;
   session.levelSent = level;
   sendStream(host, session, {
     kind: "leave-lockstep",
@@ -155,15 +167,15 @@ export function reportLevelChangeIfDue(host: HostState): void {
   const { vm } = host;
   const { level } = host.protection;
   if (!host.protection.isLevelChangePending) return;
-  const isHere = vm.kind === "running";
-  const isDone = isHere && (level === 3 ? vm.lock?.phase === "on" : vm.lock === null);
-  const unlike = level === 3 ? peerIncompatibility(host) : null;
-  if (isHere && !isDone && unlike === null) return;
+  const isActive = vm.kind === "running";
+  const isDone = isActive && (level === 3 ? vm.lockstep?.phase === "on" : vm.lockstep === null);
+  const incompatibility = level === 3 ? peerIncompatibility(host) : null;
+  if (isActive && !isDone && incompatibility === null) return;
   if (isDone && host.disk.isGood && !host.protection.isStoredIn(host.page)) return;
   host.protection.requestAnswered();
   const why = isDone
     ? `the VM is protected at Level ${level}`
-    : (unlike ?? "the VM does not run here any more");
+    : (incompatibility ?? "the VM does not run here any more");
   noteOperator(host, "level", isDone ? "done" : "refused", why);
 }
 
@@ -172,16 +184,16 @@ export function reportLevelChangeIfDue(host: HostState): void {
  * session.
  */
 export function peerIncompatibility(host: HostState): string | null {
-  return host.session.kind === "open" ? host.session.unlike : null;
+  return host.session.kind === "open" ? host.session.incompatibility : null;
 }
 
 export function machineFrozen(host: HostState, vmBoot: VmBoot): void {
   const joining = joiningOf(host, vmBoot);
-  if (joining === null || joining.lock.phase !== "freezing") return;
-  const { session, vm, lock } = joining;
-  lock.frozen();
+  if (joining === null || joining.lockstep.phase !== "freezing") return;
+  const { session, vm, lockstep } = joining;
+  lockstep.frozen();
   const { term } = vm;
-  const { copiedAt: last } = lock;
+  const { copiedAfterEntry: last } = lockstep;
   const time = guestTime(host, vm);
   const ended = endedOf(vm);
   sendStream(host, session, {
@@ -193,67 +205,69 @@ export function machineFrozen(host: HostState, vmBoot: VmBoot): void {
     level: host.protection.level,
     ended,
   });
-  sendLog(host, session, lock.log.entries);
+  sendLog(host, session, lockstep.log.entries);
   note(host, { what: "lockstep", state: "joining", entry: last, why: "the machine was copied" });
 }
 
 /** Sessions that the machine has forgotten. The copy would treat their retransmissions as new. */
 function endedOf({ ended, received, sent, held }: RunningVm): readonly EndedSession[] {
   return [...ended].map((session) => {
-    const last = held.findLast((it) => it.session === session) ?? sent.get(session)?.at(-1);
+    const last = held.findLast((output) => output.session === session) ?? sent.get(session)?.at(-1);
     return { session, received: received.get(session) ?? 0, isReset: last?.what === "reset" };
   });
 }
 
 function joiningOf(host: HostState, vmBoot: VmBoot): Joining | null {
   const { vm } = host;
-  const session = followingSession(host);
-  if (vm.kind !== "running" || vm.vmBoot.id !== vmBoot.id || vm.lock === null) return null;
-  return session === null ? null : { session, vm, lock: vm.lock };
+  const session = lockstepSession(host);
+  if (vm.kind !== "running" || vm.vmBoot.id !== vmBoot.id || vm.lockstep === null) return null;
+  return session === null ? null : { session, vm, lockstep: vm.lockstep };
 }
 
 /** Sends as much of the copy as the pacer allows, and reads more when all is sent. */
-function sendParts(host: HostState, { session, vm, lock }: Joining): void {
+function sendParts(host: HostState, { session, vm, lockstep }: Joining): void {
   // A migration ignores the resync rate: clients may be waiting, and a redirected VM would reboot.
   const isMigration = host.move.handover !== null || isRedirected(host);
   const rateKBps = isMigration ? 0 : host.policy.resyncKBps;
   for (;;) {
-    const part = lock.copy.take(rateKBps, host.now);
+    const part = lockstep.copy.take(rateKBps, host.now);
     if (part === null) break;
     sendStream(host, session, { kind: "machine-part", ...part });
-    if (part.isLast) lock.copySent();
+    if (part.isLast) lockstep.copySent();
   }
-  if (lock.phase !== "copying" || !lock.copy.beginRead()) return;
+  if (lockstep.phase !== "copying" || !lockstep.copy.beginRead()) return;
   emit(host, { kind: "machine-read", vmBoot: vm.vmBoot });
 }
 
 export function machinePart(host: HostState, part: EventOf<"machine-part">): void {
   const joining = joiningOf(host, part.vmBoot);
-  if (joining === null || joining.lock.phase !== "copying" || !joining.lock.copy.isReading) {
+  if (
+    joining === null ||
+    joining.lockstep.phase !== "copying" ||
+    !joining.lockstep.copy.isReading
+  ) {
     mark(host, "machine-part-late");
     return;
   }
-  joining.lock.copy.read(part);
+  joining.lockstep.copy.read(part);
 }
 
 export function onNextPart(host: HostState): void {
   const { vm } = host;
-  if (vm.kind === "running") vm.lock?.partAcknowledged(host.now);
+  if (vm.kind === "running") vm.lockstep?.partAcknowledged(host.now);
 }
 
-/**
- * The standby has no machine, and its disk is idle: what it did not write itself is mirrored to it.
- */
-export function onLeft(
+/** The standby has left lockstep. The writes that its machine did not make are now mirrored. */
+export function onStandbyLeft(
   host: HostState,
   session: OpenSession,
   { why }: BodyOf<"left-lockstep">,
 ): void {
   const { vm } = host;
-  if (vm.kind !== "running" || vm.lock === null) return;
+  if (vm.kind !== "running" || vm.lockstep === null) return;
   const wasOn = isLockstepOn(vm);
-  if (wasOn) markUncompared(host, vm.lock, vm.lock.exec);
-  if (vm.lock.phase !== "leaving") host.protection.postponeJoin(host.now);
+  if (wasOn) markUncompared(host, vm.lockstep, vm.lockstep.exec);
+  if (vm.lockstep.phase !== "leaving") host.protection.postponeJoin(host.now);
   endLockstep(host, why);
   if (wasOn) resend(host, session, host.mirror.peerDurable);
 }

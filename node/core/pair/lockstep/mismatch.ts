@@ -1,6 +1,9 @@
 /**
- * The two machines have diverged, and neither host can tell which is wrong. By policy the active
- * machine is kept, or both halt.
+ * Handles a mismatch: the two machines in lockstep have diverged, and neither host can tell which
+ * is wrong. By policy the active machine is kept, or both halt until an operator chooses one.
+ *
+ * A diverged standby may have written anywhere on its disk, so the copies are compared before it is
+ * trusted again.
  */
 
 import type { HostId } from "../../identity.ts";
@@ -8,19 +11,19 @@ import { mark } from "../../vm/host.ts";
 import type { BodyOf, HelloView } from "../contract/frames.ts";
 import { REFUSALS } from "../contract/refusals.ts";
 import { halt, sendMismatch } from "../mirror/divergence.ts";
-import { differencesOf } from "../reconnect/equality.ts";
-import { hasRestarted, neverRestarted } from "../reconnect/source.ts";
+import { hasRestarted, hostThatKeptRunning } from "../reconnect/choose-source.ts";
+import { differencesOf } from "../reconnect/digests.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
+import type { ActiveLockstep } from "../state/active-lockstep.ts";
 import { persistPage } from "../state/commits.ts";
 import { alert, isHalted, noteOperator, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { ActiveLockstep } from "../state/lockstep.ts";
-import { keptVerdict, type OpenSession } from "../state/session.ts";
+import { type OpenSession, withUniformShape } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { hasPendingWrites } from "../storage/complete.ts";
 
-/** Found by the active host, which compares. `where` begins a sentence: "after entry 7". */
+/** The active host has found a mismatch. `where` begins a sentence, as in "after entry 7". */
 export function machinesDiffer(host: HostState, vm: RunningVm, where: string): void {
   const isStop = sendMismatch(host, vm, where);
   const what = isStop
@@ -32,11 +35,15 @@ export function machinesDiffer(host: HostState, vm: RunningVm, where: string): v
 }
 
 /**
- * Lockstep ends, and the standby may have executed up to `to`. Beyond the last compared entry it
+ * Lockstep ends, and the standby may have executed up to `executedTo`. Beyond the last compared entry it
  * could have written anywhere.
  */
-export function markUncompared(host: HostState, lock: Readonly<ActiveLockstep>, to: number): void {
-  if (lock.comparison.compared < to) host.mismatch.markCopyUnverified();
+export function markUncompared(
+  host: HostState,
+  lockstep: Readonly<ActiveLockstep>,
+  executedTo: number,
+): void {
+  if (lockstep.comparison.compared < executedTo) host.mismatch.markCopyUnverified();
 }
 
 /**
@@ -45,7 +52,7 @@ export function markUncompared(host: HostState, lock: Readonly<ActiveLockstep>, 
 export function isCopyUnverified(host: HostState): boolean {
   const { vm } = host;
   const { peerCopy } = host.mismatch;
-  return peerCopy === "doubted" && vm.kind === "running" && vm.lock === null;
+  return peerCopy === "doubted" && vm.kind === "running" && vm.lockstep === null;
 }
 
 /** Any difference between the copies can be blamed on the standby's machine. */
@@ -55,10 +62,10 @@ export function isCopySuspect(host: HostState): boolean {
 
 /** Records the result of comparing the copies at the handshake. */
 export function checkPeerCopy(host: HostState, mine: HelloView, peer: HelloView): void {
-  const { inside, outside } = differencesOf(mine, peer);
-  if (mine.doubts) host.mismatch.rateCopy(inside > 0 ? "wrong" : "trusted");
+  const { markedCount, unmarked } = differencesOf(mine, peer);
+  if (mine.doubts) host.mismatch.setPeerCopy(markedCount > 0 ? "wrong" : "trusted");
   // Equal copies prove those writes. Resending them would put older epochs over newer ones.
-  if (inside + outside.length === 0) host.mirror.trustPeer();
+  if (markedCount + unmarked.length === 0) host.mirror.trustPeer();
 }
 
 export function onMismatch(host: HostState, { where, isStop }: BodyOf<"mismatch">): void {
@@ -70,13 +77,17 @@ export function onMismatch(host: HostState, { where, isStop }: BodyOf<"mismatch"
 /** The standby's guest trapped. That is a mismatch unless this guest traps at the same entry. */
 export function onTrapped(host: HostState, { at }: BodyOf<"trapped">): void {
   const { vm } = host;
-  if (vm.kind !== "running" || vm.lock === null) return;
-  vm.lock.comparison.standbyTrapped(at);
-  checkTrap(host, vm, vm.lock);
+  if (vm.kind !== "running" || vm.lockstep === null) return;
+  vm.lockstep.comparison.standbyTrapped(at);
+  checkTrap(host, vm, vm.lockstep);
 }
 
-export function checkTrap(host: HostState, vm: RunningVm, lock: Readonly<ActiveLockstep>): void {
-  const { trappedAt, differsAt } = lock.comparison;
+export function checkTrap(
+  host: HostState,
+  vm: RunningVm,
+  lockstep: Readonly<ActiveLockstep>,
+): void {
+  const { trappedAt, differsAt } = lockstep.comparison;
   if (trappedAt === null || differsAt !== null || vm.exec < trappedAt) return;
   mark(host, "trapped-alone");
   machinesDiffer(host, vm, `at entry ${trappedAt}, where only the standby's guest trapped,`);
@@ -93,12 +104,12 @@ export function connectHalted(
   peer: HelloView,
 ): boolean {
   const { verdict } = session;
-  const isMet = isHalted(host) || peer.page.hold?.kind === "mismatch";
-  if (verdict.kind !== "par" || !isMet) return false;
-  session.verdict = keptVerdict({ ...verdict, equalise: null, isRepairing: false });
+  const isEitherHalted = isHalted(host) || peer.page.hold?.kind === "mismatch";
+  if (verdict.kind !== "in-sync" || !isEitherHalted) return false;
+  session.verdict = withUniformShape({ ...verdict, resyncSource: null, isRepairing: false });
   endChoice(host, null, "the host could not become standalone: try again");
   halt(host);
-  host.mismatch.blameRestart(firstRestartedOf(host, mine, peer));
+  host.mismatch.setFirstRestarted(firstRestartedOf(host, mine, peer));
   persistFirstRestart(host);
   return true;
 }
@@ -106,18 +117,20 @@ export function connectHalted(
 /** Persists which host restarted first, which cannot be worked out after both have. */
 function persistFirstRestart(host: HostState): void {
   const { pageNext } = host;
-  const { worn } = host.mismatch;
-  if (worn === null || pageNext.hold?.kind !== "mismatch" || pageNext.hold.worn === worn) return;
-  persistPage(host, { ...pageNext, hold: { ...pageNext.hold, worn } }, { kind: "nothing" });
+  const { firstRestarted } = host.mismatch;
+  if (firstRestarted === null || pageNext.hold?.kind !== "mismatch") return;
+  if (pageNext.hold.worn === firstRestarted) return;
+  const hold = { ...pageNext.hold, worn: firstRestarted };
+  persistPage(host, { ...pageNext, hold }, { kind: "nothing" });
 }
 
 /** The host whose restart may explain a difference between the copies. */
 function firstRestartedOf(host: HostState, mine: HelloView, peer: HelloView): HostId | null {
-  const { inside, outside } = differencesOf(mine, peer);
-  if (inside === 0 && outside.length === 0) return null;
-  const whole = neverRestarted(mine, peer);
-  if (whole !== null) return whole === mine ? peer.host : mine.host;
-  return hasRestarted(mine, peer) ? null : host.mismatch.worn;
+  const { markedCount, unmarked } = differencesOf(mine, peer);
+  if (markedCount === 0 && unmarked.length === 0) return null;
+  const keptRunning = hostThatKeptRunning(mine, peer);
+  if (keptRunning !== null) return keptRunning === mine ? peer.host : mine.host;
+  return hasRestarted(mine, peer) ? null : host.mismatch.firstRestarted;
 }
 
 /**
@@ -128,8 +141,8 @@ export function choose(host: HostState, keep: string, damaged: boolean): string 
   const session = syncedSession(host);
   const isOwn = keep === host.config.host;
   // In a pre-elected pair there is no other choice to offer.
-  const isFree = (isOwn ? rightOf(host) : session?.peerRight) === "open";
-  if (isFree && host.mismatch.worn === keep && !damaged) {
+  const hasAlternative = (isOwn ? rightOf(host) : session?.peerRight) === "open";
+  if (hasAlternative && host.mismatch.firstRestarted === keep && !damaged) {
     return `${keep} ${REFUSALS.restartedCopy}`;
   }
   if (isOwn) return continueStandalone(host);

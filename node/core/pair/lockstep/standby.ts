@@ -1,4 +1,8 @@
-/** The standby's side of lockstep: it holds the log, and its machine executes it. */
+/**
+ * The standby's side of lockstep. It restores a snapshot of the active host's machine, acknowledges
+ * the input log as it arrives, and executes it on that shadow VM (state/shadow.ts). It reports
+ * checksums for comparison, and keeps the output in case it must take over.
+ */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";
 import {
@@ -15,7 +19,7 @@ import { reopenSession } from "../session/close.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import type { MachineSums } from "../state/comparison.ts";
-import { emit, followingSession, isHalted } from "../state/context.ts";
+import { emit, isHalted, lockstepSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { Shadow } from "../state/shadow.ts";
@@ -26,7 +30,7 @@ import { enqueue } from "../storage/writer.ts";
 export function onJoin(host: HostState, session: OpenSession, body: BodyOf<"join">): void {
   const { verdict } = session;
   const isCurrent =
-    verdict.kind === "par" ? verdict.equalise === null : verdict.kind === "redirect";
+    verdict.kind === "in-sync" ? verdict.resyncSource === null : verdict.kind === "redirect";
   if (host.shadow !== null) dropShadow(host, "the runner sends another copy");
   if (
     !isCurrent ||
@@ -74,11 +78,11 @@ export function machineRestored(host: HostState, vmBoot: VmBoot, state: Restored
   keepOutputs(shadow, state.outputs);
   noteReceived(vm, state.receives);
   vm.isBusy = false;
-  const session = followingSession(host);
+  const session = lockstepSession(host);
   if (session !== null) sendLogged(host, session, shadow);
 }
 
-/** The log is taken whole or not at all: a gap is a damaged stream. */
+/** Appends and acknowledges log entries. A gap means a damaged stream, and ends lockstep. */
 export function onLog(host: HostState, session: OpenSession, { entries }: BodyOf<"log">): void {
   const { shadow } = host;
   if (shadow === null) {
@@ -87,7 +91,7 @@ export function onLog(host: HostState, session: OpenSession, { entries }: BodyOf
   }
   if (!shadow.append(entries, host.now)) {
     mark(host, "log-gap");
-    giveUp(host, "the log has a gap");
+    fallBackToMirror(host, "the log has a gap");
     return;
   }
   sendLogged(host, session, shadow);
@@ -124,7 +128,7 @@ export function beginOwnWrites(host: HostState): void {
   const { shadow } = host;
   if (shadow?.phase !== "following" || shadow.vm.exec < shadow.vm.last) {
     mark(host, "lockstep-ignored");
-    giveUp(host, "lockstep began without this host's machine");
+    fallBackToMirror(host, "lockstep began without this host's machine");
     return;
   }
   shadow.beginLockstep();
@@ -179,7 +183,7 @@ export function shadowResult(
     enqueue(host, result.writes);
   }
   completeWrites(host);
-  const session = followingSession(host);
+  const session = lockstepSession(host);
   if (session === null) return;
   sendLogged(host, session, shadow, result);
   if (result.trap !== null) sendStream(host, session, { kind: "trapped", at: result.trap.at });
@@ -209,7 +213,7 @@ export function onLeave(
 }
 
 /** Falls back to Level 2. The new handshake waits for an idle disk (P17). */
-export function giveUp(host: HostState, why: string): void {
+export function fallBackToMirror(host: HostState, why: string): void {
   dropShadow(host, why);
   reopenSession(host, why);
 }

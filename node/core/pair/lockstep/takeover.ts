@@ -1,4 +1,11 @@
-/** Moves a running VM: after a failure, by a planned pass, or back when the pass was lost. */
+/**
+ * Moves a running VM between hosts in lockstep, with its memory and its clients' connections.
+ *
+ * - After a failure, the standby takes over once it is standalone (`takeOverFromMemory`).
+ * - In a live migration, the active host passes the VM to the standby (`passIfDue`, `onPass`).
+ * - After a lost session, `connectInLockstep` resumes the log. If a `pass` was lost with the
+ *   session, its sender takes the VM back.
+ */
 
 import type { MachineOutput } from "../../machine/entry.ts";
 import { mark } from "../../vm/host.ts";
@@ -6,21 +13,21 @@ import { announceIfDue } from "../../vm/sessions.ts";
 import { mayStayArmed } from "../authority/claims.ts";
 import type { BodyOf, HelloView, LockstepView } from "../contract/frames.ts";
 import { sendMismatch } from "../mirror/divergence.ts";
-import { hasRestarted } from "../reconnect/source.ts";
+import { hasRestarted } from "../reconnect/choose-source.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import { dropShadow, endLockstep, endMove } from "../session/end-lockstep.ts";
 import { sendHeartbeat } from "../session/heartbeats.ts";
-import { isLower, sendStream } from "../session/send.ts";
+import { hasLowerName, sendStream } from "../session/send.ts";
+import { ActiveLockstep, isLockstepOn, releasableTo } from "../state/active-lockstep.ts";
 import { isRightChanging, note, noteOperator, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { ActiveLockstep, isLockstepOn, releasableTo } from "../state/lockstep.ts";
-import { keptVerdict, type OpenSession } from "../state/session.ts";
+import { type OpenSession, withUniformShape } from "../state/session.ts";
 import { Shadow } from "../state/shadow.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { completeWrites, isQuiescent } from "../storage/complete.ts";
 import { sendLog } from "./active.ts";
 import { connectHalted, markUncompared } from "./mismatch.ts";
-import { giveUp, resendExecuted } from "./standby.ts";
+import { fallBackToMirror, resendExecuted } from "./standby.ts";
 
 /** Runs once this host is durably standalone. Inherited entries precede new input (LS18). */
 export function takeOverFromMemory(host: HostState): void {
@@ -34,12 +41,12 @@ export function takeOverFromMemory(host: HostState): void {
   mark(host, "takeover-from-memory");
   // Skip a term, which a pass in flight may have used, so that older switch frames are ignored.
   shadow.vm.term += 2;
-  run(host, shadow, "goes on from memory");
+  promoteShadow(host, shadow, "goes on from memory");
 }
 
 /** The standby's machine becomes the VM of this host. */
-function run(host: HostState, shadow: Readonly<Shadow>, why: string): RunningVm {
-  const { vm, heardAt } = shadow;
+function promoteShadow(host: HostState, shadow: Readonly<Shadow>, why: string): RunningVm {
+  const { vm, lastEntryAt } = shadow;
   host.shadow = null;
   host.vm = vm;
   vm.backlog = shadow.takeQueue();
@@ -52,7 +59,7 @@ function run(host: HostState, shadow: Readonly<Shadow>, why: string): RunningVm 
   vm.isSuspended = false;
   vm.suspendedAt = host.now;
   // Guest time continues from the last entry, by this host's clock since it came (LS25).
-  vm.bootedAt = heardAt - vm.lastT / 1_000;
+  vm.bootedAt = lastEntryAt - vm.lastT / 1_000;
   completeWrites(host);
   holdUnflushed(host, vm);
   note(host, { what: "vm", state: "ready", boot: vm.vmBoot.id, why });
@@ -77,16 +84,16 @@ function holdUnflushed({ mirror }: HostState, vm: RunningVm): void {
 export function passIfDue(host: HostState, session: OpenSession): void {
   const { vm } = host;
   const { handover } = host.move;
-  if (handover === null || vm.kind !== "running" || vm.lock?.phase !== "on") return;
+  if (handover === null || vm.kind !== "running" || vm.lockstep?.phase !== "on") return;
   // During a change of rights the peer could run the VM under a generation unknown here.
   if (session.step !== null || isRightChanging(host)) return;
   if (!isQuiescent(host, vm) || releasableTo(vm, host.config.release) < vm.last) return;
   // A lagging machine would delay clients after the pass and look hung.
-  if (vm.lock.exec < vm.last) return;
+  if (vm.lockstep.exec < vm.last) return;
   const term = vm.term + 1;
   becomeStandby(host, vm);
   host.lease.surrender();
-  session.turn = host.config.peer;
+  session.bootHost = host.config.peer;
   sendStream(host, session, { kind: "pass", term, level: host.protection.level });
   const why = handover.op ?? "no switch is heard";
   note(host, { what: "lockstep", state: "passed", entry: vm.last, why });
@@ -94,7 +101,7 @@ export function passIfDue(host: HostState, session: OpenSession): void {
 
 /** This host can take the VM back until the peer confirms the pass. */
 function becomeStandby(host: HostState, vm: RunningVm): void {
-  vm.lock = null;
+  vm.lockstep = null;
   vm.isAnnounced = false;
   host.move.passed(vm.vmBoot, host.now);
   vm.inbox = [];
@@ -115,16 +122,16 @@ export function onPass(
   const { shadow } = host;
   if (shadow === null || !shadow.isReady) {
     mark(host, "pass-ignored");
-    giveUp(host, "the VM was passed to a host that cannot run it");
+    fallBackToMirror(host, "the VM was passed to a host that cannot run it");
     return;
   }
   session.peerBoot = null;
-  session.turn = host.config.host;
+  session.bootHost = host.config.host;
   host.lease.endPromise(host.now);
   shadow.vm.term = term;
   host.mirror.inherit();
-  const vm = run(host, shadow, "was passed on");
-  vm.lock = ActiveLockstep.established(vm.last, host.now);
+  const vm = promoteShadow(host, shadow, "was passed on");
+  vm.lockstep = ActiveLockstep.established(vm.last, host.now);
   sendStream(host, session, { kind: "took", term });
   note(host, { what: "lockstep", state: "took", entry: vm.last, why: "the peer passed the VM on" });
   sendHeartbeat(host, session);
@@ -155,13 +162,14 @@ export function lockstepView({ vm, shadow }: HostState): LockstepView | null {
 
 /** Both hosts kept the same boot's log and agree which is active (LS26). Symmetric. */
 function isResumable(verdict: Verdict, mine: HelloView, peer: HelloView): boolean {
-  const [own, other] = [mine.lockstep, peer.lockstep];
+  const own = mine.lockstep;
+  const other = peer.lockstep;
   if (own === null || other === null || own.boot !== other.boot) return false;
-  if (verdict.kind !== "par" || verdict.equalise !== null) return false;
-  const runners = [own, other].filter(({ role }) => role === "runner").length;
-  const passers = [own, other].filter(({ isAwaitingTakeover }) => isAwaitingTakeover).length;
-  if (runners > 0) return runners === 1;
-  return passers === 1 || (passers === 2 && own.last === other.last);
+  if (verdict.kind !== "in-sync" || verdict.resyncSource !== null) return false;
+  const activeCount = [own, other].filter(({ role }) => role === "runner").length;
+  const passingCount = [own, other].filter(({ isAwaitingTakeover }) => isAwaitingTakeover).length;
+  if (activeCount > 0) return activeCount === 1;
+  return passingCount === 1 || (passingCount === 2 && own.last === other.last);
 }
 
 /**
@@ -174,7 +182,7 @@ function isTakenBack(
   peer: HelloView,
 ): boolean {
   if (peer.running || !isAwaitingTakeover) return false;
-  return peer.lockstep?.isAwaitingTakeover !== true || isLower(host);
+  return peer.lockstep?.isAwaitingTakeover !== true || hasLowerName(host);
 }
 
 /** A host misses a change of level while it is away, or if it restarts before storing it. */
@@ -194,7 +202,7 @@ export function connectInLockstep(
   if (hasNewerLevel(peer, mine)) host.protection.follow(peer.level);
   if (connectHalted(host, session, mine, peer)) return true;
   if (electMemoryHolder(host, session, mine, peer)) return true;
-  if (mine.lockstep === null && host.shadow === null && !isKept(host)) return false;
+  if (mine.lockstep === null && host.shadow === null && !hasActiveLockstep(host)) return false;
   if (isResumable(session.verdict, mine, peer)) {
     resumeLog(host, session, peer);
     return true;
@@ -204,17 +212,17 @@ export function connectInLockstep(
     return true;
   }
   // If the peer is standalone this VM stops, and its held acknowledgements must not be released.
-  if (peer.lockstep === null && peer.page.right !== "sole") endKept(host, session);
+  if (peer.lockstep === null && peer.page.right !== "sole") endWithoutStandby(host, session);
   return false;
 }
 
-function isKept({ vm }: HostState): boolean {
-  return vm.kind === "running" && vm.lock !== null;
+function hasActiveLockstep({ vm }: HostState): boolean {
+  return vm.kind === "running" && vm.lockstep !== null;
 }
 
 /**
- * Only a host that may not go standalone still has the VM's memory. It is elected (T6) so that it
- * can take over. Symmetric.
+ * If only one host still has the VM's memory and it may not go standalone, elects it (T6) so that
+ * it can take over. Both hosts decide the same.
  */
 function electMemoryHolder(
   host: HostState,
@@ -223,10 +231,16 @@ function electMemoryHolder(
   peer: HelloView,
 ): boolean {
   const { verdict } = session;
-  if (verdict.kind !== "par" || mine.running || peer.running) return false;
-  const [heir, other] = mine.lockstep === null ? [peer, mine] : [mine, peer];
-  if (heir.lockstep === null || other.lockstep !== null || !isElectable(host, heir)) return false;
-  session.verdict = keptVerdict({ ...verdict, equalise: heir.host, isRepairing: false });
+  if (verdict.kind !== "in-sync" || mine.running || peer.running) return false;
+  const memoryHolder = mine.lockstep === null ? peer : mine;
+  const other = mine.lockstep === null ? mine : peer;
+  if (memoryHolder.lockstep === null || other.lockstep !== null || !isElectable(host, memoryHolder))
+    return false;
+  session.verdict = withUniformShape({
+    ...verdict,
+    resyncSource: memoryHolder.host,
+    isRepairing: false,
+  });
   return true;
 }
 
@@ -240,10 +254,10 @@ function isElectable({ config }: HostState, { page, seen }: HelloView): boolean 
 }
 
 /** The standby may have executed everything it was sent without reporting it. */
-function endKept(host: HostState, { verdict }: OpenSession): void {
+function endWithoutStandby(host: HostState, { verdict }: OpenSession): void {
   const { vm } = host;
-  if (vm.kind === "running" && vm.lock !== null && verdict.kind === "par")
-    markUncompared(host, vm.lock, vm.last);
+  if (vm.kind === "running" && vm.lockstep !== null && verdict.kind === "in-sync")
+    markUncompared(host, vm.lockstep, vm.last);
   endLockstep(host, "the peer keeps no machine");
 }
 
@@ -253,13 +267,17 @@ function takeOverOrDropMachine(host: HostState, { verdict }: OpenSession, peer: 
   const { shadow } = host;
   // The peer's copy is unusable, so keep the machine for the takeover.
   if (verdict.kind === "refuse" && verdict.survivor === host.config.host) return;
-  const isLeft = verdict.kind === "par" && !peer.running && peer.lockstep === null;
-  if (isLeft && (right === "open" || right === "elected") && shadow?.tryTakeover() === true) {
+  const hasPeerLostVm = verdict.kind === "in-sync" && !peer.running && peer.lockstep === null;
+  if (
+    hasPeerLostVm &&
+    (right === "open" || right === "elected") &&
+    shadow?.tryTakeover() === true
+  ) {
     mark(host, "runner-without-memory");
     host.suspicion.excludeAsGone("it lost the VM's memory", host.now);
     return;
   }
-  giveUp(host, "lockstep cannot go on in this session");
+  fallBackToMirror(host, "lockstep cannot go on in this session");
 }
 
 function resumeLog(host: HostState, session: OpenSession, peer: HelloView): void {
@@ -274,25 +292,25 @@ function resumeLog(host: HostState, session: OpenSession, peer: HelloView): void
   }
   if (shadow !== null) {
     shadow.vm.term += 2;
-    const again = run(host, shadow, "the pass did not arrive");
-    again.lock = ActiveLockstep.established(last, host.now);
+    const resumed = promoteShadow(host, shadow, "the pass did not arrive");
+    resumed.lockstep = ActiveLockstep.established(last, host.now);
     endMove(host, "the session with the peer ended: try again");
     return;
   }
-  if (vm.kind !== "running" || vm.lock === null) return;
-  vm.lock.resume(last);
-  if (vm.lock.phase !== "leaving") {
-    sendLog(host, session, vm.lock.log.entries);
+  if (vm.kind !== "running" || vm.lockstep === null) return;
+  vm.lockstep.resume(last);
+  if (vm.lockstep.phase !== "leaving") {
+    sendLog(host, session, vm.lockstep.log.entries);
     return;
   }
   // Skip the log: on a slow link the request to leave would never get past it.
-  const { differsAt } = vm.lock.comparison;
+  const { differsAt } = vm.lockstep.comparison;
   if (differsAt !== null) sendMismatch(host, vm, differsAt);
   const why = "asked for before the session ended";
   sendStream(host, session, { kind: "leave-lockstep", level: host.protection.level, why });
 }
 
-/** Checksums named in one frame. */
+/** The most checksums in one `wrote` frame. */
 const WROTE_MAX = 1_000;
 
 /** Repeats write acknowledgements that the last session may have lost. */
@@ -302,8 +320,8 @@ function resendWritten(host: HostState, session: OpenSession): void {
     .filter(({ number }) => number <= writer.durable)
     .map(({ number, sum }) => [number, sum] as const);
   for (let from = 0; from < Math.max(sums.length, 1); from += WROTE_MAX) {
-    const named = sums.slice(from, from + WROTE_MAX);
-    const upTo = from + WROTE_MAX >= sums.length ? writer.durable : (named.at(-1)?.[0] ?? 0);
-    sendStream(host, session, { kind: "wrote", upTo, sums: named });
+    const batch = sums.slice(from, from + WROTE_MAX);
+    const upTo = from + WROTE_MAX >= sums.length ? writer.durable : (batch.at(-1)?.[0] ?? 0);
+    sendStream(host, session, { kind: "wrote", upTo, sums: batch });
   }
 }

@@ -6,10 +6,10 @@
 
 import { endMove } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
+import { isLockstepOn } from "../state/active-lockstep.ts";
 import { persistTwice } from "../state/commits.ts";
 import { isHalted } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { isLockstepOn } from "../state/lockstep.ts";
 import type { RunningVm } from "../state/vm.ts";
 
 /**
@@ -22,7 +22,7 @@ export function sendMismatch(host: HostState, vm: RunningVm, where: string): boo
   const couldStandbyTakeOver = isLockstepOn(vm) && host.pageNext.right !== "sole";
   const isStop = config.mismatch === "stop" && couldStandbyTakeOver;
   if (couldStandbyTakeOver) host.mismatch.markCopyUnverified();
-  vm.lock?.comparison.diverged(where);
+  vm.lockstep?.comparison.diverged(where);
   if (session.kind === "open") sendStream(host, session, { kind: "mismatch", where, isStop });
   if (isStop) halt(host);
   return isStop;
@@ -32,7 +32,7 @@ export function sendMismatch(host: HostState, vm: RunningVm, where: string): boo
 export function halt(host: HostState): void {
   if (isHalted(host)) return;
   endMove(host, "the machines differ: choose one first");
-  host.mismatch.blameRestart(null);
+  host.mismatch.setFirstRestarted(null);
   const hold = { kind: "mismatch", wallMs: null } as const;
   persistTwice(host, { ...host.pageNext, hold }, { kind: "nothing" });
 }

@@ -18,10 +18,10 @@ import { mark } from "../../vm/host.ts";
 import type { BodyOf, HelloView } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
-import { alert, flowSession, isHalted, isStandalone } from "../state/context.ts";
+import { isLockstepOn } from "../state/active-lockstep.ts";
+import { alert, isHalted, isStandalone, replicationSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey } from "../state/keys.ts";
-import { isLockstepOn } from "../state/lockstep.ts";
 import type { OpenSession } from "../state/session.ts";
 import { clearIdleIntents } from "../storage/bitmaps.ts";
 import { completeWrites } from "../storage/complete.ts";
@@ -40,7 +40,7 @@ export const WRITES_MAX = 4_096;
 export function onWrites(host: HostState, result: MachineResult): void {
   const { mirror } = host;
   if (result.writes.length > 0) mirror.guestWrote(host.now);
-  const session = flowSession(host);
+  const session = replicationSession(host);
   const toSend = result.writes.filter((write) => shouldMirror(host, session, write));
   if (host.vm.kind === "running" && isLockstepOn(host.vm)) {
     mirror.awaitPeer(toSend.filter((write) => !isStoredByStandby(host, write)));
@@ -115,7 +115,7 @@ function excludePeer(host: HostState, number: number): void {
     return;
   }
   // If the hosts reconnect instead, the peer's applied count would hide the bad write.
-  host.mismatch.rateCopy("wrong");
+  host.mismatch.setPeerCopy("wrong");
   host.suspicion.exclude("it stored something else", host.now);
 }
 
@@ -147,7 +147,7 @@ export function resend(host: HostState, session: OpenSession, lastAtPeer: number
 
 /** The standby queues a mirrored write for its disk. */
 export function onMirrored(host: HostState, { write, isMoreDue }: BodyOf<"write">): void {
-  const session = flowSession(host);
+  const session = replicationSession(host);
   if (
     session === null ||
     host.vm.kind !== "none" ||
@@ -172,7 +172,7 @@ export function onRoundDurable(host: HostState, writes: readonly GuestWrite[]): 
 }
 
 function sendWrote(host: HostState, writes: readonly GuestWrite[]): void {
-  const session = flowSession(host);
+  const session = replicationSession(host);
   if (session === null) return;
   sendStream(host, session, {
     kind: "wrote",
@@ -190,7 +190,7 @@ export function maintainIntents(host: HostState): void {
 
 /** Tells the standby that all writes up to a number are durable on both hosts. */
 export function sendCleanTo(host: HostState): void {
-  const session = flowSession(host);
+  const session = replicationSession(host);
   if (host.vm.kind !== "running" || session === null) return;
   const number = host.mirror.takeClean();
   if (number !== null) sendStream(host, session, { kind: "clean-to", number });

@@ -1,34 +1,57 @@
 /**
- * The reconnect table: what two hosts do about each other when a session opens. A pure function of
- * the two views, so both compute the same. The first row that applies counts.
+ * The reconnect table: decides how two hosts continue when a session opens, such as which one
+ * resyncs the other.
+ *
+ * Each host calls `reconnect` with its own state and the state that its peer reported. The function
+ * is pure and symmetric, so both reach the same verdict without another message. The first row that
+ * applies wins. The rows (D1 to D17) are listed in docs/internals/protocol/sessions.md. `low` and
+ * `high` are the hosts, ordered by name.
  */
 
 import { isSameShape } from "../../disk/format.ts";
 import { type Generation, type HostId, sameBoot, sameGeneration } from "../../identity.ts";
 import type { ExtentList, HelloView } from "../contract/frames.ts";
-import { countExtents, differencesOf, extentsIn } from "./equality.ts";
-import { hasRestarted, sourceOf } from "./source.ts";
-import { hasLeft, historyIndexOf, historyIndexOfCopy, isStaleSnapshot } from "./stale-snapshot.ts";
+import { chooseSource, hasRestarted } from "./choose-source.ts";
+import { countExtents, differencesOf, extentsIn } from "./digests.ts";
+import {
+  hasSuperseded,
+  historyIndexOf,
+  historyIndexOfCopy,
+  isStaleSnapshot,
+} from "./stale-snapshot.ts";
 import type { InSyncVerdict, Refusal, Row, Verdict } from "./verdict.ts";
 
 /** Commutative: `reconnect(x, y)` and `reconnect(y, x)` are the same verdict. */
 export function reconnect(one: HelloView, two: HelloView): Verdict {
-  const [low, high] = one.host < two.host ? [one, two] : [two, one];
+  const low = one.host < two.host ? one : two;
+  const high = one.host < two.host ? two : one;
   return (
-    foreign(low, high) ??
+    /** D1: the hosts do not belong to the same pair. */
+    differentVms(low, high) ??
     otherGuest(low, high) ??
-    blank(low, high) ??
+    /** D2, D3: one disk is blank, or both are. */
+    blankDisks(low, high) ??
     checkRememberedStarts(low, high) ??
     staleStandalone(low, high) ??
+    /** D5, D6: both hosts ran standalone, or an operator's decision about that is pending. */
     splitBrain(low, high) ??
     deadDisk(low, high) ??
+    /**
+     * D7 to D10, D15, D16: one host ran standalone, and resyncs the other if they share a history.
+     */
     withOneStandalone(low, high) ??
     withQuarantined(low, high) ??
+    /**
+     * D11 to D14: neither host ran standalone. One may have missed the last change of generation.
+     */
     inSync(low, high)
   );
 }
 
-function bothWays(low: HelloView, high: HelloView): readonly (readonly [HelloView, HelloView])[] {
+function inBothOrders(
+  low: HelloView,
+  high: HelloView,
+): readonly (readonly [HelloView, HelloView])[] {
   return [[low, high] as const, [high, low] as const];
 }
 
@@ -36,20 +59,20 @@ function refusal(
   row: Row,
   code: string,
   why: string,
-  more: Partial<Pick<Refusal, "quarantine" | "keep" | "survivor">> = {},
+  overrides: Partial<Pick<Refusal, "quarantine" | "keep" | "survivor">> = {},
 ): Refusal {
-  const plain = { quarantine: [], keep: "inconsistent", survivor: null } as const;
-  return { kind: "refuse", row, code, why, ...plain, ...more };
+  const defaults = { quarantine: [], keep: "inconsistent", survivor: null } as const;
+  return { kind: "refuse", row, code, why, ...defaults, ...overrides };
 }
 
 /** The host, if it may go standalone once the session is closed. */
 function survivorOf(view: HelloView): HostId | null {
   const { right, copy } = view.page;
-  const mayGo = right === "open" || right === "elected";
-  return mayGo && copy === "in-sync" && view.diskGood ? view.host : null;
+  const mayContinue = right === "open" || right === "elected";
+  return mayContinue && copy === "in-sync" && view.diskGood ? view.host : null;
 }
 
-function foreign(low: HelloView, high: HelloView): Verdict | null {
+function differentVms(low: HelloView, high: HelloView): Verdict | null {
   const same =
     low.page.cluster === high.page.cluster &&
     low.page.vm === high.page.vm &&
@@ -59,12 +82,13 @@ function foreign(low: HelloView, high: HelloView): Verdict | null {
 
 /** After a failover the other guest would overwrite the volume. */
 function otherGuest(low: HelloView, high: HelloView): Verdict | null {
-  const [one, two] = [low, high].map(({ machine }) => machine.guestName ?? "kv");
-  const why = `${low.host} runs the guest ${one} and ${high.host} runs ${two}`;
-  return one === two ? null : refusal("D1", "other-guest", why);
+  const lowGuest = low.machine.guestName ?? "kv";
+  const highGuest = high.machine.guestName ?? "kv";
+  const why = `${low.host} runs the guest ${lowGuest} and ${high.host} runs ${highGuest}`;
+  return lowGuest === highGuest ? null : refusal("D1", "other-guest", why);
 }
 
-function blank(low: HelloView, high: HelloView): Verdict | null {
+function blankDisks(low: HelloView, high: HelloView): Verdict | null {
   const blanks = [low, high].filter((view) => view.page.copy === "blank");
   const [first] = blanks;
   if (first === undefined) return null;
@@ -86,21 +110,21 @@ function withBlankDisk(other: HelloView, empty: HelloView): Verdict {
 
 /** D4: a disk with fewer starts than the peer remembers is a stale snapshot or a clone. */
 function checkRememberedStarts(low: HelloView, high: HelloView): Verdict | null {
-  const old = bothWays(low, high).flatMap(([watcher, seen]) =>
-    isStaleSnapshot(watcher.page, seen.page) ? [{ watcher, seen }] : [],
+  const stale = inBothOrders(low, high).flatMap(([observer, peer]) =>
+    isStaleSnapshot(observer.page, peer.page) ? [{ observer, peer }] : [],
   );
-  const [first] = old;
+  const [first] = stale;
   if (first === undefined) return null;
-  const quarantine = old.map(({ seen }) => seen.host);
+  const quarantine = stale.map(({ peer }) => peer.host);
   const why = `the disk of ${quarantine.join(" and ")} is a stale snapshot or a clone`;
-  const survivor = old.length === 1 ? survivorOf(first.watcher) : null;
+  const survivor = stale.length === 1 ? survivorOf(first.observer) : null;
   return refusal("D4", "old-image", why, { quarantine, survivor });
 }
 
 /** D9: a standalone page from a generation that the pair has since left. */
 function staleStandalone(low: HelloView, high: HelloView): Verdict | null {
-  for (const [past, other] of bothWays(low, high)) {
-    if (past.page.right !== "sole" || !hasLeft(other.page, past.page)) continue;
+  for (const [past, other] of inBothOrders(low, high)) {
+    if (past.page.right !== "sole" || !hasSuperseded(other.page, past.page)) continue;
     return refusal("D9", "old-image", `${past.host} restarted from a stale snapshot`, {
       quarantine: [past.host],
       keep: "behind",
@@ -126,8 +150,8 @@ function splitBrain(low: HelloView, high: HelloView): Verdict | null {
   if (areStandalone) return { kind: "split-brain", row: isHeld || losers.length > 0 ? "D5" : "D6" };
   if (!isHeld && loser === undefined) return null;
   // The peer never went standalone, so there is nothing to discard.
-  const isVoid = !isHeld && losers.length === 1 && loser?.page.right === "sole";
-  if (isVoid && views.every(({ page }) => page.right !== "none")) return null;
+  const isDiscardVoid = !isHeld && losers.length === 1 && loser?.page.right === "sole";
+  if (isDiscardVoid && views.every(({ page }) => page.right !== "none")) return null;
   return refusal(
     "D5",
     "held",
@@ -136,10 +160,12 @@ function splitBrain(low: HelloView, high: HelloView): Verdict | null {
 }
 
 /** The discard has been carried out, so any remaining hold is void. */
-function isDiscardDone(sole: HelloView, other: HelloView): boolean {
+function isDiscardDone(standalone: HelloView, other: HelloView): boolean {
   const { right, copy, resyncFrom } = other.page;
   const isGivenUp = right === "ceded" && copy !== "in-sync";
-  return isGivenUp && sole.page.right === "sole" && sameGeneration(resyncFrom, sole.page.gen);
+  return (
+    isGivenUp && standalone.page.right === "sole" && sameGeneration(resyncFrom, standalone.page.gen)
+  );
 }
 
 /** A running VM whose disk has failed. That disk's page does not count (P23). */
@@ -161,36 +187,37 @@ function deadDisk(low: HelloView, high: HelloView): Verdict | null {
     !other.running &&
     sameBoot(other.page.vmBoot, broken.vmBoot);
   return isSameMemory
-    ? { kind: "redirect", row: "dead-disk", disk: other.host, runner: broken.host }
+    ? { kind: "redirect", row: "dead-disk", diskHost: other.host, activeHost: broken.host }
     : refusal("dead-disk", "disk-dead", `${why}, and ${other.host} has booted since`);
 }
 
 function withOneStandalone(low: HelloView, high: HelloView): Verdict | null {
-  const sole = [low, high].find((view) => view.page.right === "sole");
-  if (sole === undefined) return null;
-  const other = sole === low ? high : low;
-  const source = sole.host;
+  const standalone = [low, high].find((view) => view.page.right === "sole");
+  if (standalone === undefined) return null;
+  const other = standalone === low ? high : low;
+  const source = standalone.host;
   if (other.page.right === "none") {
     return other.page.copy === "behind"
       ? refusal("D16", "old-image", `${other.host} is in quarantine until an operator decides`)
-      : { kind: "resync", row: "D16", source, isFull: !isDeltaValid(sole, other) };
+      : { kind: "resync", row: "D16", source, isFull: !isDeltaValid(standalone, other) };
   }
   const isHalfPaired =
     other.page.right === "ceded" &&
     other.page.copy === "in-sync" &&
-    sameGeneration(other.page.parent, sole.page.gen);
+    sameGeneration(other.page.parent, standalone.page.gen);
   const mayFollow =
     other.page.right === "ceded" ||
     other.page.right === "open" ||
-    (other.page.right === "elected" && (isForced(sole.page.gen) || hasLeft(sole.page, other.page)));
-  if (mayFollow && isDeltaValid(sole, other)) {
+    (other.page.right === "elected" &&
+      (isForced(standalone.page.gen) || hasSuperseded(standalone.page, other.page)));
+  if (mayFollow && isDeltaValid(standalone, other)) {
     return { kind: "resync", row: isHalfPaired ? "D15" : "D7", source, isFull: false };
   }
-  const isDeeper = historyIndexOfCopy(sole.page, other.page) !== null;
-  if (mayFollow && (isDeeper || other.page.copy === "inconsistent")) {
+  const isInHistory = historyIndexOfCopy(standalone.page, other.page) !== null;
+  if (mayFollow && (isInHistory || other.page.copy === "inconsistent")) {
     return { kind: "resync", row: "D8", source, isFull: true };
   }
-  if (historyIndexOf(other.page, sole.page.gen) !== null) {
+  if (historyIndexOf(other.page, standalone.page.gen) !== null) {
     const why = `${source} restarted from a stale snapshot`;
     const survivor = survivorOf(other);
     return refusal("D9", "old-image", why, { quarantine: [source], keep: "behind", survivor });
@@ -203,24 +230,25 @@ export function isForced(gen: Generation | null): boolean {
   return gen?.kind === "forced" || gen?.kind === "damaged";
 }
 
-/** P18: the blocks that differ lie in the standalone one's dirty map and both intent logs. */
-function isDeltaValid(sole: HelloView, other: HelloView): boolean {
+/** P18: whether the standalone host's dirty map and both intent logs cover every difference. */
+function isDeltaValid(standalone: HelloView, other: HelloView): boolean {
   const { copy, gen, parent, resyncFrom } = other.page;
-  if (sameGeneration(resyncFrom, sole.page.gen)) return true;
+  if (sameGeneration(resyncFrom, standalone.page.gen)) return true;
   if (copy === "inconsistent") return false;
-  const { base } = sole.page;
-  const known = base === null ? [sole.page.gen] : [base.gen, base.parent, sole.page.gen];
+  const { base } = standalone.page;
+  const known =
+    base === null ? [standalone.page.gen] : [base.gen, base.parent, standalone.page.gen];
   return [gen, parent].some((own) => known.some((candidate) => sameGeneration(candidate, own)));
 }
 
 /** One copy is quarantined, and the other is not standalone. */
 function withQuarantined(low: HelloView, high: HelloView): Verdict | null {
-  const lost = [low, high].filter((view) => view.page.right === "none");
-  const [first] = lost;
+  const quarantined = [low, high].filter((view) => view.page.right === "none");
+  const [first] = quarantined;
   if (first === undefined) return null;
   const other = first === low ? high : low;
-  const survivor = lost.length === 1 ? survivorOf(other) : null;
-  const isStuck = survivor === null && lost.length === 1;
+  const survivor = quarantined.length === 1 ? survivorOf(other) : null;
+  const isStuck = survivor === null && quarantined.length === 1;
   const next = isStuck ? `: run force-boot on ${other.host} to continue with its copy` : "";
   const why = `the copy of ${first.host} is in quarantine${next}`;
   return refusal("D16", "quarantine", why, { survivor });
@@ -230,26 +258,26 @@ function inSync(low: HelloView, high: HelloView): Verdict {
   const views = [low, high];
   if (views.some((view) => view.page.copy !== "in-sync")) return withStaleCopy(low, high);
   const isRearmDue = low.mustRearm || high.mustRearm;
-  const of = (right: string): HelloView | undefined =>
+  const withRight = (right: string): HelloView | undefined =>
     views.find((view) => view.page.right === right);
-  const elected = of("elected");
-  const ceded = of("ceded");
-  const open = of("open");
+  const elected = withRight("elected");
+  const ceded = withRight("ceded");
+  const open = withRight("open");
   if (elected !== undefined && sameGeneration(elected.page.gen, ceded?.page.gen ?? null)) {
-    return compared(low, high, { row: "D11", isRearmDue: false, first: elected });
+    return compareCopies(low, high, { row: "D11", isRearmDue: false, elected });
   }
   if (
     low.page.right === "open" &&
     high.page.right === "open" &&
     sameGeneration(low.page.gen, high.page.gen)
   ) {
-    return compared(low, high, { row: "D12", isRearmDue, first: null });
+    return compareCopies(low, high, { row: "D12", isRearmDue, elected: null });
   }
   if (open !== undefined && ceded !== undefined) {
     if (sameGeneration(ceded.page.parent, open.page.gen))
-      return compared(low, high, { row: "D13", isRearmDue: false, first: open });
+      return compareCopies(low, high, { row: "D13", isRearmDue: false, elected: open });
     if (sameGeneration(open.page.parent, ceded.page.gen))
-      return compared(low, high, { row: "D14", isRearmDue, first: null });
+      return compareCopies(low, high, { row: "D14", isRearmDue, elected: null });
   }
   return withStaleCopy(low, high);
 }
@@ -259,50 +287,54 @@ function inSync(low: HelloView, high: HelloView): Verdict {
  * also finds snapshots taken since the last start, which D4 misses.
  */
 function withStaleCopy(low: HelloView, high: HelloView): Verdict {
-  for (const [old, other] of bothWays(low, high)) {
-    const isPast = historyIndexOfCopy(other.page, old.page) !== null;
+  for (const [stale, other] of inBothOrders(low, high)) {
+    const isPast = historyIndexOfCopy(other.page, stale.page) !== null;
     if (!isPast || other.page.copy !== "in-sync" || other.page.gen?.kind !== "joint") continue;
-    const why = `${old.host} restarted from an obsolete generation`;
+    const why = `${stale.host} restarted from an obsolete generation`;
     const survivor = survivorOf(other);
-    return refusal("D4", "old-image", why, { quarantine: [old.host], survivor });
+    return refusal("D4", "old-image", why, { quarantine: [stale.host], survivor });
   }
   return impossible(low, high);
 }
 
-/** Compares two copies that claim to be in sync (P18). `first` is the elected host, if any. */
-function compared(
+/** Compares two copies that claim to be in sync (P18). */
+function compareCopies(
   low: HelloView,
   high: HelloView,
-  by: {
+  context: {
     readonly row: InSyncVerdict["row"];
     readonly isRearmDue: boolean;
-    readonly first: HelloView | null;
+    readonly elected: HelloView | null;
   },
 ): Verdict {
-  const { row, isRearmDue } = by;
-  const { inside, outside } = differencesOf(low, high);
-  const synced = { kind: "par", row, isRearmDue, silent: outside } as const;
+  const { row, isRearmDue } = context;
+  const { markedCount, unmarked } = differencesOf(low, high);
+  const synced = { kind: "in-sync", row, isRearmDue, unmarked } as const;
   // Even with equal bytes, a block that fails its checksum must be rewritten.
   const isTorn = low.torn + high.torn > 0;
-  const runner =
+  const active =
     [low, high].find((view) => view.running) ??
     [low, high].find((view) => view.lockstep?.isAwaitingTakeover === true);
-  if (runner !== undefined) {
-    const standby = runner === low ? high : low;
+  if (active !== undefined) {
+    const standby = active === low ? high : low;
     // Digests miss writes that are not yet on the active host's disk.
-    const isBehind = runner.applied < runner.lastWrite;
-    const isUntold =
-      (inside > 0 && runner.doubts) || ((inside > 0 || isBehind) && hasRestarted(runner, standby));
-    if (outside.length === 0 && !isUntold && !isTorn) return { ...synced, equalise: null };
-    return { ...synced, equalise: runner.host };
+    const isBehind = active.applied < active.lastWrite;
+    // The active host resends only unacknowledged writes. These differences need a resync.
+    const isBeyondResend =
+      (markedCount > 0 && active.doubts) ||
+      ((markedCount > 0 || isBehind) && hasRestarted(active, standby));
+    if (unmarked.length === 0 && !isBeyondResend && !isTorn)
+      return { ...synced, resyncSource: null };
+    return { ...synced, resyncSource: active.host };
   }
-  if (inside === 0 && outside.length === 0 && !isTorn) return { ...synced, equalise: null };
-  const source = sourceOf(low, high, by.first);
+  if (markedCount === 0 && unmarked.length === 0 && !isTorn)
+    return { ...synced, resyncSource: null };
+  const source = chooseSource(low, high, context.elected);
   if (low.mustFetch || high.mustFetch)
-    return { ...synced, silent: [], equalise: (source ?? low).host, isRepairing: true };
-  if (source !== null) return { ...synced, equalise: source.host };
-  if (!isOnlyCorruption(outside, low, high)) {
-    const count = countExtents(outside);
+    return { ...synced, unmarked: [], resyncSource: (source ?? low).host, isRepairing: true };
+  if (source !== null) return { ...synced, resyncSource: source.host };
+  if (!isOnlyCorruption(unmarked, low, high)) {
+    const count = countExtents(unmarked);
     return refusal(
       row,
       "silent-divergence",
@@ -312,24 +344,25 @@ function compared(
   // Either copy will do: the differences are unacknowledged writes or corrupt blocks.
   return {
     ...synced,
-    equalise: low.protect === high.protect || low.protect ? low.host : high.host,
+    resyncSource: low.protect === high.protect || low.protect ? low.host : high.host,
   };
 }
 
 /** Known corrupt blocks explain every difference. They are fetched from the other copy at boot. */
 function isOnlyCorruption(
-  outside: readonly ExtentList[],
+  unmarked: readonly ExtentList[],
   low: HelloView,
   high: HelloView,
 ): boolean {
-  return outside.every(({ volume, extents }) => {
-    const rotten = new Set([...extentsIn(low.rotten, volume), ...extentsIn(high.rotten, volume)]);
-    return extents.every((extent) => rotten.has(extent));
+  return unmarked.every(({ volume, extents }) => {
+    const corrupt = new Set([...extentsIn(low.rotten, volume), ...extentsIn(high.rotten, volume)]);
+    return extents.every((extent) => corrupt.has(extent));
   });
 }
 
+/** D17: a combination that the protocol never produces. */
 function impossible(low: HelloView, high: HelloView): Verdict {
-  const say = (view: HelloView): string =>
+  const describe = (view: HelloView): string =>
     `${view.host} ${view.page.right}, ${view.page.copy}, ${view.page.gen?.id.slice(0, 8) ?? "no generation"}`;
-  return refusal("D17", "impossible", `${say(low)} beside ${say(high)}`);
+  return refusal("D17", "impossible", `${describe(low)} beside ${describe(high)}`);
 }

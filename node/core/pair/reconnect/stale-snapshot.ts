@@ -1,27 +1,39 @@
-/** Detects a disk that was restored from a snapshot or cloned. */
+/**
+ * Detects a disk that was restored from a snapshot or cloned. Such a disk looks consistent but
+ * lacks acknowledged writes.
+ *
+ * Each host counts its starts in its metadata page, and remembers its peer's count. Each page also
+ * lists its past generations. The reconnect table compares those records.
+ */
+
 import { HISTORY_MAX, type Page } from "../../disk/page.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
 
 /**
- * D4: `seen` has fewer or different starts than `watcher` remembers. If `seen` has left the
- * remembered generation, it is the watcher that is stale. The watcher's own generation is used when
- * the peer was blank, or when the watcher is current and may remember a half-persisted pairing.
+ * D4: whether `peer` has fewer or different starts than `observer` remembers.
+ *
+ * If the peer has moved past the remembered generation, it is the observer that is stale. The
+ * observer's own generation decides that in two cases: the peer was blank then, or the observer is
+ * current and may remember a pairing that only one host persisted.
  */
-export function isStaleSnapshot(watcher: Page, seen: Page): boolean {
-  const memory = watcher.peer;
-  if (memory === null || seen.right === "none") return false;
-  const isAnnouncedInPast = memory.gen !== null && historyIndexOf(seen, memory.gen) !== null;
-  const isWhole = watcher.copy === "in-sync" || watcher.copy === "ahead";
-  if (isAnnouncedInPast || ((isWhole || memory.gen === null) && hasLeft(seen, watcher)))
+export function isStaleSnapshot(observer: Page, peer: Page): boolean {
+  const remembered = observer.peer;
+  if (remembered === null || peer.right === "none") return false;
+  const hasPeerMovedOn = remembered.gen !== null && historyIndexOf(peer, remembered.gen) !== null;
+  const isObserverCurrent = observer.copy === "in-sync" || observer.copy === "ahead";
+  if (
+    hasPeerMovedOn ||
+    ((isObserverCurrent || remembered.gen === null) && hasSuperseded(peer, observer))
+  )
     return false;
-  const { starts, startId, lastStartId } = seen;
-  const isOlder = starts <= memory.starts && startId !== memory.startId;
-  const isClone = starts === memory.starts + 1 && lastStartId !== memory.startId;
+  const { starts, startId, lastStartId } = peer;
+  const isOlder = starts <= remembered.starts && startId !== remembered.startId;
+  const isClone = starts === remembered.starts + 1 && lastStartId !== remembered.startId;
   return isOlder || isClone;
 }
 
-/** Whether `other` has passed through a joint generation newer than that of `past`. */
-export function hasLeft(other: Page, past: Page): boolean {
+/** Whether both hosts have shared a newer generation than that of `past`, according to `other`. */
+export function hasSuperseded(other: Page, past: Page): boolean {
   const at = historyIndexOf(other, past.gen);
   return at !== null && other.history.slice(0, at).some(({ kind }) => kind === "joint");
 }

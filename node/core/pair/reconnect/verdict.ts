@@ -1,36 +1,42 @@
-/** Results of the reconnect table. */
+/**
+ * The possible outcomes of a handshake. reconnect.ts computes one on both hosts, and
+ * handshake/verdicts.ts carries it out. `row` names the row of the reconnect table in
+ * docs/internals/protocol/sessions.md.
+ */
+
 import type { HostId } from "../../identity.ts";
 import type { ExtentList } from "../contract/frames.ts";
 
 type RowNumber = 1 | 2 | 3 | 4 | 5 | 6 | 7 | 8 | 9 | 10 | 11 | 12 | 13 | 14 | 15 | 16 | 17;
 export type Row = `D${RowNumber}` | "dead-disk";
 
+/** The hosts cannot replicate to each other. Both keep their data and raise an alert. */
 export interface Refusal {
   readonly kind: "refuse";
   readonly row: Row;
   /** The alert's code. */
   readonly code: string;
   readonly why: string;
-  /**
-   * Hosts that write right `none`, and what their copy is then: `behind` waits for an operator,
-   * `inconsistent` may become a target by itself.
-   */
+  /** Hosts whose copy cannot be trusted. They give up their right to serve. */
   readonly quarantine: readonly HostId[];
+  /** The state of those copies: `behind` waits for an operator, `inconsistent` is resynced. */
   readonly keep: "behind" | "inconsistent";
   /** The host that continues as if its peer were lost; null if neither may. */
   readonly survivor: HostId | null;
 }
 
+/** Both hosts are recorded as in sync. Their digests show whether the copies really are. */
 export interface InSyncVerdict {
-  readonly kind: "par";
+  readonly kind: "in-sync";
   readonly row: "D11" | "D12" | "D13" | "D14";
+  /** The pair must register with the quorum service again. */
   readonly isRearmDue: boolean;
   /** The copies differ, and this host goes standalone to resync the other. */
-  readonly equalise: HostId | null;
+  readonly resyncSource: HostId | null;
   /** The hosts first repair blocks from each other, then compare their copies in a new session. */
   readonly isRepairing?: boolean;
   /** Extents that differ although no intent log names them. */
-  readonly silent: readonly ExtentList[];
+  readonly unmarked: readonly ExtentList[];
 }
 
 export type Verdict =
@@ -44,15 +50,16 @@ export type Verdict =
       readonly source: HostId;
       readonly isFull: boolean;
     }
-  /** The VM on the host `runner` is redirected to the copy on the host `disk`. */
+  /** The active host's disk has failed, and its VM continues on the copy of `diskHost`. */
   | {
       readonly kind: "redirect";
       readonly row: "dead-disk";
-      readonly disk: HostId;
-      readonly runner: HostId;
+      readonly diskHost: HostId;
+      readonly activeHost: HostId;
     }
+  /** Both hosts have run standalone, and wait for an operator. */
   | { readonly kind: "split-brain"; readonly row: "D5" | "D6" }
-  /** An operator chose. */
+  /** An operator has resolved a split brain: `loser` gives up its copy. */
   | {
       readonly kind: "discard";
       readonly row: "D5";

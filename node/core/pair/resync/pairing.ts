@@ -1,4 +1,10 @@
-/** Becoming a pair: the first protection, and T4, which ends every resync. */
+/**
+ * Pairing (T4): two hosts with equal copies start a shared generation. It ends the first protection
+ * of a VM and every resync.
+ *
+ * The source sends `pair`. The target persists that it is in sync and has ceded, and replies
+ * `paired`. The source then persists that it is elected. authority/arming.ts continues from there.
+ */
 
 import {
   HISTORY_MAX,
@@ -40,7 +46,7 @@ export function protect(host: HostState, source: HostId): void {
   closeSession(host, "the VM starts unprotected");
 }
 
-/** T4 at the source, once it is durably standalone and the target lacks nothing. */
+/** Sends `pair` once this host is durably standalone and the target lacks nothing. */
 export function pairIfDue(host: HostState): void {
   const { session } = host;
   if (session.kind !== "open" || session.step !== null || isRightChanging(host)) return;
@@ -106,7 +112,10 @@ export function onPair(
     host,
     {
       ...withoutProtection(host.pageNext),
-      ...{ gen, parent, history, vmBoot },
+      gen,
+      parent,
+      history,
+      vmBoot,
       right: "ceded",
       copy: "in-sync",
       base: null,
@@ -118,8 +127,10 @@ export function onPair(
 }
 
 /** The source may have rebooted the VM while `pair` was held. */
-function newerOf(heard: VmBoot | null, named: VmBoot | null): VmBoot | null {
-  return heard !== null && heard.n > (named?.n ?? 0) ? heard : named;
+function newerOf(fromHeartbeat: VmBoot | null, fromPairFrame: VmBoot | null): VmBoot | null {
+  return fromHeartbeat !== null && fromHeartbeat.n > (fromPairFrame?.n ?? 0)
+    ? fromHeartbeat
+    : fromPairFrame;
 }
 
 /** With nothing to copy, `pair` can arrive before the target's page is durable. */
@@ -151,7 +162,7 @@ export function onPaired(
   }
   session.step = null;
   session.peerRight = "ceded";
-  session.peerGenNow = body.gen;
+  session.peerGen = body.gen;
   if (session.resync?.side === "source") {
     const { isFull } = session.resync;
     note(host, { what: "resync", state: "done", isFull, percent: 100 });

@@ -1,6 +1,13 @@
 /**
- * The source of a resync. The guest keeps running: writes to dirty blocks stay local, and writes to
- * clean blocks are mirrored.
+ * The source of a resync: the standalone host that brings its peer's copy up to date.
+ *
+ * 1. It adds the target's write-intent log to its dirty map (`mergeIfDue`).
+ * 2. It compares the target's checksums of the dirty extents with its own (`onSums`).
+ * 3. It sends the blocks that differ (`copyIfDue`), and clears their bits once the target has
+ *    stored them (`onCopied`).
+ *
+ * The guest keeps running: writes to dirty blocks stay local, and writes to clean blocks are
+ * mirrored. pairing.ts ends the resync.
  */
 
 import { EMPTY_DIGEST } from "../../block-sum.ts";
@@ -16,7 +23,7 @@ import {
 import { mark } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import { type BodyOf, COPY_MAX, type ExtentList, type HelloView } from "../contract/frames.ts";
-import { countExtents, differencesOf, digestOf } from "../reconnect/equality.ts";
+import { countExtents, differencesOf, digestOf } from "../reconnect/digests.ts";
 import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { commit, expectRead } from "../state/commits.ts";
@@ -34,34 +41,34 @@ const GUEST_QUIET_AFTER: Milliseconds = 2_000;
 export function beginSource(
   host: HostState,
   session: OpenSession,
-  by: { readonly isFull: boolean; readonly mine: HelloView; readonly peer: HelloView },
+  handshake: { readonly isFull: boolean; readonly mine: HelloView; readonly peer: HelloView },
 ): void {
-  session.resync = new ResyncSource(by.isFull, by.peer);
-  if (!by.isFull) suspectSilent(host, by.mine, by.peer);
+  session.resync = new ResyncSource(handshake.isFull, handshake.peer);
+  if (!handshake.isFull) findUnmarkedExtents(host, handshake.mine, handshake.peer);
 }
 
 /**
  * P18: adds unmarked differences to the dirty map. This host's intents are ignored, because they
  * may be cleared before the maps are merged.
  */
-function suspectSilent(host: HostState, mine: HelloView, peer: HelloView): void {
+function findUnmarkedExtents(host: HostState, mine: HelloView, peer: HelloView): void {
   const marked = new Map(
     host.dirty.extents().map(({ volume, extents }) => [volume, new Set(extents)] as const),
   );
-  const silent = differencesOf({ ...mine, intents: [] }, peer)
-    .outside.map(({ volume, extents }) => ({
+  const unmarked = differencesOf({ ...mine, intents: [] }, peer)
+    .unmarked.map(({ volume, extents }) => ({
       volume,
       extents: extents.filter((extent) => marked.get(volume)?.has(extent) !== true),
     }))
     .filter(({ extents }) => extents.length > 0);
-  if (silent.length > 0) suspect(host, silent);
+  if (unmarked.length > 0) reportUnmarked(host, unmarked);
 }
 
 /** Alerts, and keeps the extents for the next dirty map. */
-export function suspect(host: HostState, silent: readonly ExtentList[]): void {
+export function reportUnmarked(host: HostState, unmarked: readonly ExtentList[]): void {
   mark(host, "silent-divergence");
-  alertDivergence(host, counted(countExtents(silent), "extent"));
-  host.dirty.suspect(silent);
+  alertDivergence(host, counted(countExtents(unmarked), "extent"));
+  host.dirty.suspect(unmarked);
 }
 
 function alertDivergence(host: HostState, what: string): void {
@@ -126,7 +133,7 @@ function holesOf(
  * The merged map is durable. Queued local writes are marked too, or a newer write to the same block
  * would be mirrored without them.
  */
-export function merged(host: HostState, session: OpenSession): void {
+export function onMergeDurable(host: HostState, session: OpenSession): void {
   const { resync } = session;
   if (resync?.side !== "source") return;
   const ops = host.dirty.addWrites(host.writer.notBegun());
@@ -146,13 +153,13 @@ export function onSums(host: HostState, session: OpenSession, body: BodyOf<"sums
   if (resync?.side !== "source" || resync.phase !== "copying") return;
   sendStream(host, session, { kind: "sums-next" });
   const { volume, first, sums } = body;
-  const silent: number[] = [];
+  const unmarked: number[] = [];
   for (const [at, sum] of sums.entries()) {
     const lba = first + at;
     const key = blockKey(volume, lba);
     const isEqual = sum === host.checksums.of(volume, lba);
     if (!host.dirty.has(volume, lba)) {
-      if (!isEqual && !isWriteInFlight(host, key)) silent.push(lba);
+      if (!isEqual && !isWriteInFlight(host, key)) unmarked.push(lba);
       continue;
     }
     if (isEqual && !host.writer.isPending(key) && !resync.isCopying(key))
@@ -163,7 +170,7 @@ export function onSums(host: HostState, session: OpenSession, body: BodyOf<"sums
     resync.compared(blockKey(volume, extentOf(lba)));
   }
   commitClearingIfDue(host, volume);
-  if (silent.length > 0) copySilent(host, resync, volume, silent);
+  if (unmarked.length > 0) copyUnmarkedBlocks(host, resync, volume, unmarked);
   reportProgress(host, resync);
 }
 
@@ -175,7 +182,7 @@ function isWriteInFlight(host: HostState, key: BlockKey): boolean {
 }
 
 /** P18: extent digests hide an unmarked difference next to a dirty block. */
-function copySilent(
+function copyUnmarkedBlocks(
   host: HostState,
   resync: Readonly<ResyncSource>,
   volume: VolumeId,
@@ -192,12 +199,12 @@ function commitClearingIfDue(host: HostState, volume: VolumeId): void {
 }
 
 /**
- * Input waits, or the resync would not end while this guest writes. The pause lasts at most a step
- * timeout, which covers both disks' queues.
+ * Whether input must wait, because the guest rewrites the last blocks faster than they are copied.
+ * The pause lasts at most a step timeout, which covers both disks' queues.
  */
 export function mustPauseInput({ session, config, handshake, now }: HostState): boolean {
   if (session.kind !== "open" || session.resync?.side !== "source") return false;
-  return session.resync.isOutrun(config.timing.stepTimeout + 3 * handshake.roundTrip, now);
+  return session.resync.isOutrunByGuest(config.timing.stepTimeout + 3 * handshake.roundTrip, now);
 }
 
 /** Reads as many blocks as the window allows. Blocks with a write in flight wait. */
@@ -233,10 +240,10 @@ export function sendCopies(
 ): void {
   const { volume } = read;
   const bad = read.blocks.filter(({ isBad }) => isBad);
-  const [rotten] = bad;
-  if (rotten !== undefined) {
+  const [firstCorrupt] = bad;
+  if (firstCorrupt !== undefined) {
     mark(host, "bad-block-at-source");
-    const detail = `${volume}/${rotten.lba} does not match its checksum: the target cannot become current`;
+    const detail = `${volume}/${firstCorrupt.lba} does not match its checksum: the target cannot become current`;
     alert(host, "bad-block", detail);
     const { resync } = session;
     if (resync?.side === "source")
@@ -248,10 +255,7 @@ export function sendCopies(
   if (blocks.length > 0) sendStream(host, session, { kind: "copy", volume, blocks });
 }
 
-/**
- * P22: the bit of a block goes when the block is durable at the target and was not touched since it
- * was read.
- */
+/** P22: clears a block's dirty bit if the guest has not written to it since it was read. */
 export function onCopied(host: HostState, session: OpenSession, body: BodyOf<"copied">): void {
   const { resync } = session;
   if (resync?.side !== "source") return;
@@ -278,7 +282,7 @@ function reportProgress(host: HostState, resync: Readonly<ResyncSource>): void {
   note(host, { what: "resync", state: "progress", isFull: resync.isFull, percent });
 }
 
-/** Everything is at the target: T4 may begin. */
+/** Whether the target has every block, so that the hosts may pair (T4). */
 export function isCopied(host: HostState, { resync }: OpenSession): boolean {
   return resync?.side === "source" && resync.isDrained && host.dirty.isEmpty;
 }

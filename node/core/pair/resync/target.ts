@@ -1,4 +1,9 @@
-/** The target of a resync (T3). Its copy cannot boot from the first copied block until T4. */
+/**
+ * The target of a resync (T3): the host whose copy is brought up to date.
+ *
+ * It gives up its right to serve, marks its copy inconsistent, sends its checksums, and stores the
+ * blocks that arrive. The copy cannot boot until the hosts have paired again (pairing.ts).
+ */
 
 import type { DiskOp } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
@@ -23,7 +28,7 @@ function targetOf(
     : null;
 }
 
-/** T3: once nothing of an older session is in flight. */
+/** T3: gives up this host's right to serve, once nothing of an older session is in flight. */
 export function stepDownIfDue(host: HostState): void {
   const target = targetOf(host);
   if (target === null || target.resync.phase !== "stopping") return;
@@ -65,13 +70,13 @@ export function onMerged(host: HostState, session: OpenSession, body: BodyOf<"me
   host.writer.hold(true);
   persistTwice(
     host,
-    { ...host.pageNext, copy: "inconsistent", resyncFrom: session.peerGenNow },
+    { ...host.pageNext, copy: "inconsistent", resyncFrom: session.peerGen },
     { kind: "inconsistent", session: session.id },
     host.intents.clearAll(),
   );
 }
 
-export function receive(host: HostState, session: OpenSession): void {
+export function beginReceiving(host: HostState, session: OpenSession): void {
   const { resync } = session;
   if (resync?.side !== "target") return;
   resync.beginReceiving();
@@ -84,8 +89,8 @@ export function onSumsNext(host: HostState): void {
 }
 
 /**
- * One frame a step: all at once would keep the source, and the guest that runs there, busy for tens
- * of milliseconds.
+ * Sends one frame per step. All at once would keep the source, and the guest that runs there, busy
+ * for tens of milliseconds.
  */
 export function sendChecksumsIfDue(host: HostState): void {
   const target = targetOf(host);

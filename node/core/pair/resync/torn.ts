@@ -1,7 +1,10 @@
 /**
- * Resolves blocks that may be torn (docs/internals/protocol/storage.md, "Damage found at start").
- * *Sealing* accepts such a block by rewriting its checksum. It is the last resort, because a sealed
- * corrupt block would be booted and copied over the peer's good one.
+ * Resolves blocks that failed their checksum at start, and that a power failure may have torn
+ * (docs/internals/protocol/storage.md, "Damage found at start").
+ *
+ * Each is first requested from the peer. Sealing accepts a block as it is, by rewriting its
+ * checksum. That is the last resort, because a sealed corrupt block would be booted and copied over
+ * the peer's good one.
  */
 
 import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
@@ -27,7 +30,7 @@ export function resolveTornIfDue(host: HostState): void {
 function endRepairIfDue(host: HostState): void {
   const session = syncedSession(host);
   const { torn } = host.corrupt;
-  if (session?.verdict.kind !== "par" || session.verdict.isRepairing !== true) return;
+  if (session?.verdict.kind !== "in-sync" || session.verdict.isRepairing !== true) return;
   if (torn.fetch?.session !== session.id || torn.fetch.pending.size > 0) return;
   if (host.disk.commits.size > 0) return;
   torn.wasFetched = true;

@@ -1,8 +1,14 @@
+/**
+ * Ends the session with the peer, along with any resync or lockstep join in it. Modules call
+ * `closeSession` whenever the session is in doubt, since the next handshake restores a known state.
+ * A host whose VM has failed also withdraws here, so that its peer takes over.
+ */
+
 import { alert, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { markUnackedDirty } from "../storage/complete.ts";
-import { cutLockstep, dropShadow } from "./end-lockstep.ts";
+import { dropShadow, suspendLockstep } from "./end-lockstep.ts";
 import { pathOf } from "./paths.ts";
 import { sendUnordered } from "./send.ts";
 
@@ -59,7 +65,7 @@ export function closeSession(host: HostState, why: string): void {
   host.lease.sessionClosed();
   host.writer.hold(false);
   if (session.kind === "open" && session.resync !== null) leaveResync(host, session);
-  cutLockstep(host);
+  suspendLockstep(host);
   // A standby in lockstep keeps its own machine's writes.
   if (host.vm.kind !== "running" && host.shadow === null) host.writer.dropQueued();
 }

@@ -1,36 +1,42 @@
-/** Ends lockstep and moves, by request or with their session. */
+/**
+ * Ends lockstep and migrations, on request or because their session has closed. The active host
+ * calls `leaveLockstep`, then `endLockstep` once the standby can no longer take over from memory.
+ * The standby calls `dropShadow`.
+ */
 
 import { acknowledge } from "../../vm/output.ts";
+import { isLockstepOn } from "../state/active-lockstep.ts";
 import { emit, isLockstepWanted, note, noteOperator } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { isLockstepOn } from "../state/lockstep.ts";
 import { JOIN_WAIT_MAX } from "../state/protection.ts";
 import { sendStream } from "./send.ts";
 
 /** Releases everything that was waiting for the standby. */
 export function endLockstep(host: HostState, why: string): void {
   const { vm } = host;
-  if (vm.kind !== "running" || vm.lock === null) return;
-  const { lock } = vm;
-  vm.lock = null;
+  if (vm.kind !== "running" || vm.lockstep === null) return;
+  const { lockstep } = vm;
+  vm.lockstep = null;
   host.mirror.distrustPeer();
-  for (const { marks } of lock.takeMarks(Number.POSITIVE_INFINITY)) acknowledge(host, vm, marks);
-  if (lock.phase !== "freezing")
+  for (const { marks } of lockstep.takeReceipts(Number.POSITIVE_INFINITY))
+    acknowledge(host, vm, marks);
+  if (lockstep.phase !== "freezing")
     note(host, { what: "lockstep", state: "off", entry: vm.last, why });
 }
 
 /** Asks the standby to drop its machine. It could still take over until it confirms. */
 export function leaveLockstep(host: HostState, why: string): void {
   const { vm, session } = host;
-  if (vm.kind !== "running" || vm.lock === null || vm.lock.phase === "leaving") return;
-  const { lock } = vm;
-  if (lock.phase === "on" && host.now - lock.since >= JOIN_WAIT_MAX) host.protection.provedStable();
+  if (vm.kind !== "running" || vm.lockstep === null || vm.lockstep.phase === "leaving") return;
+  const { lockstep } = vm;
+  if (lockstep.phase === "on" && host.now - lockstep.since >= JOIN_WAIT_MAX)
+    host.protection.provedStable();
   // Leaving by request, or after a migration at Level 2, is no failure.
-  if (lock.phase !== "on" || isLockstepWanted(host)) host.protection.joinFailed(host.now);
-  if (session.kind === "open" && lock.phase !== "freezing")
+  if (lockstep.phase !== "on" || isLockstepWanted(host)) host.protection.joinFailed(host.now);
+  if (session.kind === "open" && lockstep.phase !== "freezing")
     sendStream(host, session, { kind: "leave-lockstep", level: host.protection.level, why });
   // Nothing depends on the standby during a join.
-  if (lock.phase === "on") lock.leave();
+  if (lockstep.phase === "on") lockstep.leave();
   else endLockstep(host, why);
 }
 
@@ -57,12 +63,12 @@ export function endMove(host: HostState, why: string): void {
 }
 
 /** The session ended. Established lockstep can resume or take over; a join is abandoned. */
-export function cutLockstep(host: HostState): void {
+export function suspendLockstep(host: HostState): void {
   const { vm, shadow } = host;
   if (shadow !== null && !shadow.isKept) dropShadow(host, "the session ended");
   if (vm.kind !== "running" || isLockstepOn(vm)) return;
   // The copy itself may have overloaded the link.
-  if (vm.lock !== null) {
+  if (vm.lockstep !== null) {
     host.protection.joinFailed(host.now);
     host.protection.joinBy(host.now + host.policy.flapBackOffMaxMs);
   }

@@ -1,4 +1,8 @@
-/** Heartbeats, which renew the lease and the promise (P4 to P6). */
+/**
+ * Heartbeats between the hosts (P4 to P6). The active host sends one on every path. An
+ * acknowledgement renews its lease, and is the peer's promise not to boot the VM meanwhile
+ * (state/lease.ts). `mayIntake` decides from that whether this host may accept input.
+ */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";
 import { mark } from "../../vm/host.ts";
@@ -9,16 +13,13 @@ import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
 import { resetWriteNumbers } from "../storage/writer.ts";
 import { closeSession } from "./close.ts";
-import { isLower, isPeerRunning, sendUnordered } from "./send.ts";
-import { favoursPeer, seenServices } from "./services.ts";
+import { hasLowerName, isPeerRunning, sendUnordered } from "./send.ts";
+import { favoursPeer, reachableServices } from "./services.ts";
 
-/**
- * Heartbeats go out from the active host, or while none runs from the host whose turn it is to
- * boot.
- */
+/** The active host sends the heartbeats. While no VM runs, the host that is to boot it does. */
 function isHeartbeatSender(host: HostState, session: OpenSession): boolean {
   if (host.vm.kind !== "none") return true;
-  return session.turn === host.config.host && !isPeerRunning(session, host);
+  return session.bootHost === host.config.host && !isPeerRunning(session, host);
 }
 
 export function heartbeatIfDue(host: HostState): void {
@@ -35,7 +36,7 @@ export function heartbeatIfDue(host: HostState): void {
 export function sendHeartbeat(host: HostState, session: OpenSession): void {
   const seq = host.lease.beat(host.now);
   const vmBoot = host.vm.kind === "running" ? host.vm.vmBoot : null;
-  const seen = seenServices(host);
+  const seen = reachableServices(host);
   const body = {
     kind: "beat",
     seq,
@@ -58,10 +59,10 @@ export function onHeartbeat(
     mark(host, "beat-of-an-ended-boot");
     return;
   }
-  if (beat.seq < session.peerBeat) mark(host, "beat-overtaken");
+  if (beat.seq < session.peerHeartbeatSeq) mark(host, "beat-overtaken");
   else applyHeartbeat(host, session, beat);
   if (host.session !== session) return;
-  const promised = mayConfirm(host, session, beat.vmBoot);
+  const promised = mayPromise(host, session, beat.vmBoot);
   if (promised) host.lease.promise(host.now);
   sendUnordered(host, path, session.id, {
     kind: "beat-ok",
@@ -71,7 +72,7 @@ export function onHeartbeat(
     right: rightOf(host),
     vmBoot: host.page.vmBoot,
     intentsEmpty: host.intents.count === 0,
-    seen: seenServices(host),
+    seen: reachableServices(host),
     lanSilentFor: Math.round(host.lan.silentFor),
     flushMs: host.disk.flushMs || undefined,
   });
@@ -79,8 +80,8 @@ export function onHeartbeat(
 
 /** Only the newest heartbeat counts. One from a slower path could name an earlier boot. */
 function applyHeartbeat(host: HostState, session: OpenSession, beat: BodyOf<"beat">): void {
-  session.peerBeat = beat.seq;
-  session.peerSeen = beat.seen;
+  session.peerHeartbeatSeq = beat.seq;
+  session.peerServices = beat.seen;
   session.peerFlushMs = beat.flushMs ?? 0;
   session.isFavoured = beat.favoursPeer;
   session.peerBoot = beat.vmBoot;
@@ -92,20 +93,20 @@ function applyHeartbeat(host: HostState, session: OpenSession, beat: BodyOf<"bea
  * resync target that has stepped down.
  */
 function isFollowing({ verdict, resync }: OpenSession): boolean {
-  if (verdict.kind === "par") return true;
+  if (verdict.kind === "in-sync") return true;
   return resync?.side === "target" && resync.phase !== "stopping";
 }
 
-/** P6. A host that sends heartbeats makes no promise, or each would wait for the other. */
-function mayConfirm(host: HostState, session: OpenSession, vmBoot: VmBoot | null): boolean {
+/** P6: a host that sends heartbeats makes no promise, or each would wait for the other. */
+function mayPromise(host: HostState, session: OpenSession, vmBoot: VmBoot | null): boolean {
   const { verdict } = session;
   if (host.vm.kind !== "none" || host.claim.pending !== null || !host.disk.isGood) return false;
   // If both hosts are configured as preferred, the lower one boots.
-  if (vmBoot === null && session.turn === host.config.host && isLower(host)) return false;
+  if (vmBoot === null && session.bootHost === host.config.host && hasLowerName(host)) return false;
   if (verdict.kind === "redirect") return isStandalone(host) && sameBoot(host.page.vmBoot, vmBoot);
   return (
-    verdict.kind === "par" &&
-    verdict.equalise === null &&
+    verdict.kind === "in-sync" &&
+    verdict.resyncSource === null &&
     host.eligibility.barred === null &&
     copyOf(host) === "in-sync"
   );
@@ -130,33 +131,33 @@ export function onHeartbeatAck(
   host: HostState,
   session: OpenSession,
   path: PathState,
-  answer: BodyOf<"beat-ok">,
+  ack: BodyOf<"beat-ok">,
 ): void {
-  session.peerSeen = answer.seen;
-  session.peerFlushMs = answer.flushMs ?? 0;
-  session.peerLanSilentFor = answer.lanSilentFor;
-  session.peerIntentsEmpty = answer.intentsEmpty;
-  const sentAt = host.lease.answered(answer.seq, host.now);
+  session.peerServices = ack.seen;
+  session.peerFlushMs = ack.flushMs ?? 0;
+  session.peerLanSilentFor = ack.lanSilentFor;
+  session.peerIntentsEmpty = ack.intentsEmpty;
+  const sentAt = host.lease.answered(ack.seq, host.now);
   if (sentAt === undefined) {
     mark(host, "beat-ok-late");
     return;
   }
   path.roundTrip = host.now - sentAt;
-  if (answer.gen?.id === session.peerGenNow?.id) session.peerRight = answer.right;
-  if (!answer.promised || !isAckValid(host, session, answer)) return;
+  if (ack.gen?.id === session.peerGen?.id) session.peerRight = ack.right;
+  if (!ack.promised || !isAckValid(host, session, ack)) return;
   host.lease.extend(sentAt);
 }
 
 function isAckValid(
   host: HostState,
-  { verdict, turn }: OpenSession,
-  answer: BodyOf<"beat-ok">,
+  { verdict, bootHost }: OpenSession,
+  ack: BodyOf<"beat-ok">,
 ): boolean {
   if (verdict.kind === "redirect")
-    return host.vm.kind === "running" && sameBoot(answer.vmBoot, host.vm.vmBoot);
+    return host.vm.kind === "running" && sameBoot(ack.vmBoot, host.vm.vmBoot);
   // After a handover the peer's lease counts, not this host's.
-  const isHandedOver = host.vm.kind === "none" && turn !== host.config.host;
-  return verdict.kind === "par" && !isHandedOver && copyOf(host) === "in-sync";
+  const isHandedOver = host.vm.kind === "none" && bootHost !== host.config.host;
+  return verdict.kind === "in-sync" && !isHandedOver && copyOf(host) === "in-sync";
 }
 
 /** P2: this host may accept input of its VM now. */

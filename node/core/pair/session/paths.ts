@@ -1,5 +1,7 @@
 /**
- * Failure detection (P27). Silence is counted in on-time ticks, so a paused host suspects no one.
+ * Failure detection (P27): how long each path to the peer has been silent, and whether all are. The
+ * host calls `countSilence` on each tick. Only ticks that come on time count, so a host that was
+ * paused does not suspect its peer.
  */
 
 import { mark } from "../../vm/host.ts";
@@ -7,7 +9,7 @@ import type { PathId } from "../contract/frames.ts";
 import { alert } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { PathState } from "../state/session.ts";
-import { isLower } from "./send.ts";
+import { hasLowerName } from "./send.ts";
 
 export function pathOf(host: HostState, id: PathId): PathState | undefined {
   return host.paths.find((path) => path.config.id === id);
@@ -32,19 +34,20 @@ export function countSilence(host: HostState): number {
   return gap;
 }
 
+/** A host that is stalled for half of this many milliseconds raises an alert. */
 const STARVED_WINDOW = 2_000;
 
 function noteStarved(host: HostState, gap: number): void {
   if (host.now - host.ticks.starved.from > STARVED_WINDOW) {
-    host.ticks.starved = { from: host.now - gap, uncounted: 0, isReported: false };
+    host.ticks.starved = { from: host.now - gap, lostMs: 0, isReported: false };
   }
-  host.ticks.starved.uncounted += gap;
-  if (host.ticks.starved.uncounted > STARVED_WINDOW / 2 && !host.ticks.starved.isReported) {
+  host.ticks.starved.lostMs += gap;
+  if (host.ticks.starved.lostMs > STARVED_WINDOW / 2 && !host.ticks.starved.isReported) {
     host.ticks.starved.isReported = true;
     alert(
       host,
       "watcher-starved",
-      `this host was stalled for ${Math.round(host.ticks.starved.uncounted)} ms of the last 2 s, which delays failure detection`,
+      `this host was stalled for ${Math.round(host.ticks.starved.lostMs)} ms of the last 2 s, which delays failure detection`,
     );
   }
 }
@@ -61,7 +64,7 @@ export const isUpAlink = ({ config, conn }: PathState): boolean =>
 export function mustSendHello(host: HostState): boolean {
   return (
     host.handshake.isRequired &&
-    isLower(host) &&
+    hasLowerName(host) &&
     host.suspicion.exclusion === null &&
     host.paths.some(isUpAlink)
   );
@@ -69,7 +72,7 @@ export function mustSendHello(host: HostState): boolean {
 
 /** The higher host waits for a hello, which comes late from a peer that starts on a slow disk. */
 export function isAwaitingHello(host: HostState): boolean {
-  if (!host.handshake.isRequired || isLower(host) || host.suspicion.exclusion !== null)
+  if (!host.handshake.isRequired || hasLowerName(host) || host.suspicion.exclusion !== null)
     return false;
   // A quorum service knows whether the peer is standalone.
   if (host.page.right === "open" && host.page.arbiter !== null) return false;
@@ -95,7 +98,7 @@ function isSilent(host: HostState, path: PathState, isAllRefused: boolean): bool
   return isAllRefused || path.silentFor >= timing.redial;
 }
 
-/** Milliseconds. Long failure timeouts are no reason to leave clients waiting. */
+/** A cap in milliseconds, since a long failure timeout is no reason to leave clients waiting. */
 const LAN_LOST_MAX = 350;
 
 /** No switch is reachable. On a LAN that is two missed probes. */

@@ -1,4 +1,8 @@
-/** Frames to the peer, and small questions about the open session. */
+/**
+ * Sends frames to the peer. `sendStream` numbers a frame and uses the session's link, so it arrives
+ * in order or the session ends. `sendUnordered` is for handshakes, heartbeats and `bye`, which may
+ * use any path.
+ */
 
 import { type RandomId, sameBoot } from "../../identity.ts";
 import type { PeerBody, PeerFrame } from "../contract/frames.ts";
@@ -6,7 +10,8 @@ import { emit } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
 
-export function isLower(host: HostState): boolean {
+/** Breaks ties between the hosts. For example, the one with the lower name opens each session. */
+export function hasLowerName(host: HostState): boolean {
   return host.config.host < host.config.peer;
 }
 
@@ -50,9 +55,9 @@ export function sendUnordered(
 }
 
 /** Whether the peer runs a boot other than this host's. */
-export function isPeerRunning(session: OpenSession, own: HostState): boolean {
+export function isPeerRunning(session: OpenSession, host: HostState): boolean {
   return (
     session.peerBoot !== null &&
-    !(own.vm.kind === "running" && sameBoot(own.vm.vmBoot, session.peerBoot))
+    !(host.vm.kind === "running" && sameBoot(host.vm.vmBoot, session.peerBoot))
   );
 }

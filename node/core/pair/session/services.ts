@@ -1,4 +1,7 @@
-/** This host's connections to the quorum services: what it sees of them, and requests. */
+/**
+ * This host's connections to the quorum services: sends requests and heartbeats, and tracks which
+ * services are reachable. authority/quorum-replies.ts handles the replies.
+ */
 
 import type { Arbiter } from "../../disk/page.ts";
 import type { ServiceId } from "../../identity.ts";
@@ -11,22 +14,22 @@ export function serviceOf(host: HostState, id: ServiceId): ServiceState | undefi
   return host.services.find((service) => service.id === id);
 }
 
-/** Heartbeats of a service that may be missed before it counts as unseen. */
+/** Heartbeats of a service that may be missed before it counts as unreachable. */
 export const HEARTBEATS_MISSED = 3;
 
 /**
- * How long a quorum service must stay unseen to count as lost, so that the whole detection takes
+ * How long a quorum service must stay unreachable to count as lost, so that the whole detection takes
  * `quorumLost`.
  */
-export function unseenUntilLost(host: HostState): number {
+export function serviceLossDelay(host: HostState): number {
   return host.config.timing.quorumLost - HEARTBEATS_MISSED * host.config.timing.quorumBeat;
 }
 
 /** Services that replied recently and whose record is known. */
-export function seenServices(host: HostState): readonly ServiceId[] {
+export function reachableServices(host: HostState): readonly ServiceId[] {
   const since = host.now - HEARTBEATS_MISSED * host.config.timing.quorumBeat;
   return host.services
-    .filter(({ record, heardAt }) => record !== null && heardAt !== null && heardAt > since)
+    .filter(({ record, repliedAt }) => record !== null && repliedAt !== null && repliedAt > since)
     .map(({ id }) => id);
 }
 
@@ -36,24 +39,31 @@ export function seenServices(host: HostState): readonly ServiceId[] {
  */
 export function favoursPeer(host: HostState, session: OpenSession): boolean {
   const isCutOff =
-    host.vm.kind === "running" && session.peerSeen.length > 0 && seenServices(host).length === 0;
+    host.vm.kind === "running" &&
+    session.peerServices.length > 0 &&
+    reachableServices(host).length === 0;
   // Hosts notice a service's failure or return a few heartbeats apart.
-  if (!host.claim.onlyPeerSees.hasHeld(isCutOff, host.now, unseenUntilLost(host) / 2)) return false;
+  if (!host.claim.onlyPeerReachesService.hasHeld(isCutOff, host.now, serviceLossDelay(host) / 2))
+    return false;
   const isLagging = host.replicationLag.laggingFor > host.config.timing.stepTimeout / 2;
-  return host.lease.tooFarSince === null && !isLagging;
+  return host.lease.acksLateSince === null && !isLagging;
 }
 
 /** @returns the number of the request, or null when the service is not connected */
-export function ask(host: HostState, service: ServiceState, body: QuorumRequest): number | null {
+export function sendRequest(
+  host: HostState,
+  service: ServiceState,
+  body: QuorumRequest,
+): number | null {
   if (service.conn === null) return null;
   const request = service.nextRequest;
   service.nextRequest += 1;
-  repeat(host, service, request, body);
+  resendRequest(host, service, request, body);
   return request;
 }
 
 /** Sends a request again under its old number. */
-export function repeat(
+export function resendRequest(
   host: HostState,
   service: ServiceState,
   request: number,
@@ -91,9 +101,9 @@ export function serviceUp(host: HostState, service: ServiceState, conn: number):
   if (host.isStarted) watchService(host, service);
 }
 
-/** On each connection, as soon as this host has read its page. */
+/** Subscribes to the service's record. Call it on each connection, once the page is loaded. */
 export function watchService(host: HostState, service: ServiceState): void {
-  ask(host, service, watchBody(host, service));
+  sendRequest(host, service, watchBody(host, service));
   reportForcedBoot(host, service);
 }
 
@@ -101,13 +111,13 @@ export function watchService(host: HostState, service: ServiceState): void {
 function reportForcedBoot(host: HostState, service: ServiceState): void {
   const { gen, hold } = host.page;
   const isForced = gen?.kind === "forced" || gen?.kind === "damaged" || hold?.kind === "keep";
-  if (isForced) override(host, service);
+  if (isForced) overrideRecord(host, service);
 }
 
 /** Overwrites the service's record with this host's generation, if the host is standalone. */
-export function override(host: HostState, service: ServiceState): void {
+export function overrideRecord(host: HostState, service: ServiceState): void {
   const { right, gen } = host.page;
-  if (right === "sole" && gen !== null) ask(host, service, { kind: "override", gen });
+  if (right === "sole" && gen !== null) sendRequest(host, service, { kind: "override", gen });
 }
 
 export function heartbeatServices(host: HostState): void {
@@ -115,7 +125,11 @@ export function heartbeatServices(host: HostState): void {
     if (service.conn === null || host.now - service.heartbeatAt < host.config.timing.quorumBeat)
       continue;
     service.heartbeatAt = host.now;
-    ask(host, service, service.record === null ? watchBody(host, service) : { kind: "beat" });
+    sendRequest(
+      host,
+      service,
+      service.record === null ? watchBody(host, service) : { kind: "beat" },
+    );
   }
 }
 

@@ -1,4 +1,8 @@
-/** P33: a session leaves a slow A-link for a faster one. */
+/**
+ * P33: moves replication to the other A-link when the session's link has become much slower. The
+ * active host compares the round trips of its heartbeats on every step. It closes the session on
+ * the faster link, where the next one then opens.
+ */
 
 import { mark } from "../../vm/host.ts";
 import { alert } from "../state/context.ts";
@@ -36,15 +40,16 @@ export function leaveSlowPathIfDue(host: HostState): void {
 
 /** A copy queues on its link by design (P31), and a new session would restart it. */
 function mayLeave({ vm, move }: HostState, session: OpenSession): boolean {
-  if (vm.kind !== "running" || (vm.lock !== null && vm.lock.phase !== "on")) return false;
+  if (vm.kind !== "running" || (vm.lockstep !== null && vm.lockstep.phase !== "on")) return false;
   return session.resync === null && session.step === null && move.handover === null;
 }
 
 function fasterPath(host: HostState, session: OpenSession): PathState | null {
-  const own = pathOf(host, session.path)?.roundTrip ?? 0;
+  const current = pathOf(host, session.path)?.roundTrip ?? 0;
   const { beat } = host.config.timing;
-  if (own <= beat) return null;
+  if (current <= beat) return null;
   const isFaster = (path: PathState): boolean =>
-    isUpAlink(path) && 2 * Math.max(path.roundTrip ?? own, path.silentFor - beat) + beat < own;
+    isUpAlink(path) &&
+    2 * Math.max(path.roundTrip ?? current, path.silentFor - beat) + beat < current;
   return host.paths.find(isFaster) ?? null;
 }

@@ -1,4 +1,7 @@
-/** Stops the VM on this host. */
+/**
+ * Stops the VM on this host, and withdraws it from the switches. Any module may call `stopVm` when
+ * this host has lost the right to serve or its machine has failed.
+ */
 
 import { withdraw } from "../../vm/sessions.ts";
 import { commit } from "../state/commits.ts";

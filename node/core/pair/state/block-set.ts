@@ -1,9 +1,13 @@
+/**
+ * A sparse set of block addresses, for the dirty map. Neighbouring blocks share a bit mask, because
+ * a plain `Set` of a large volume would take 100 MB.
+ */
+
 import type { Lba } from "../../units.ts";
 
 /** Half a word, so that a mask stays a small integer. */
 const BITS = 16;
 
-/** A set of blocks. Neighbours share an entry, since a `Set` of a large volume takes 100 MB. */
 export class BlockSet {
   readonly #masks = new Map<number, number>();
   #size = 0;

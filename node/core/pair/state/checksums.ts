@@ -1,4 +1,8 @@
-/** The CRC-32 of every block, kept in memory so that comparing copies needs no disk reads. */
+/**
+ * The checksum of every block, kept in memory so that comparing copies needs no disk reads. Callers
+ * `set` a checksum whenever they submit a block. A handshake compares the `digests` of extents, and
+ * a resync the checksums within those that differ.
+ */
 
 import { EMPTY_DIGEST, sumOfWords } from "../../block-sum.ts";
 import type { VolumeId } from "../../identity.ts";
@@ -38,8 +42,9 @@ export class Checksums {
       const sums = found.get(id) ?? new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
       invariant(sums.length === blocks, "a volume has one sum for each block");
       const digests = new Uint32Array(Math.ceil(blocks / BLOCKS_PER_EXTENT));
+      digests.fill(EMPTY_DIGEST);
       // The last extent may be shorter, and so have another digest.
-      const stale = new Set([digests.fill(EMPTY_DIGEST).length - 1]);
+      const stale = new Set([digests.length - 1]);
       for (let lba = 0; found.has(id) && lba < blocks; lba += 1) {
         if (sums[lba] === ZERO_BLOCK_SUM) continue;
         this.#filled += 1;
@@ -51,12 +56,12 @@ export class Checksums {
 
   /** Call this when the block is submitted to the disk. */
   set(volume: VolumeId, lba: Lba, sum: number): void {
-    const own = this.#volumes.get(volume);
-    invariant(own !== undefined && lba < own.sums.length, "a block lies in its volume");
-    if (own.sums[lba] === sum) return;
-    this.#filled += Number(sum !== ZERO_BLOCK_SUM) - Number(own.sums[lba] !== ZERO_BLOCK_SUM);
-    own.sums[lba] = sum;
-    own.stale.add(extentOf(lba));
+    const table = this.#volumes.get(volume);
+    invariant(table !== undefined && lba < table.sums.length, "a block lies in its volume");
+    if (table.sums[lba] === sum) return;
+    this.#filled += Number(sum !== ZERO_BLOCK_SUM) - Number(table.sums[lba] !== ZERO_BLOCK_SUM);
+    table.sums[lba] = sum;
+    table.stale.add(extentOf(lba));
   }
 
   of(volume: VolumeId, lba: Lba): number {
@@ -69,14 +74,15 @@ export class Checksums {
   }
 
   digestOf(volume: VolumeId, extent: number): number | undefined {
-    const own = this.#volumes.get(volume);
-    if (own?.stale.delete(extent) === true) own.digests[extent] = digest(own.sums, extent);
-    return own?.digests[extent];
+    const table = this.#volumes.get(volume);
+    if (table?.stale.delete(extent) === true) table.digests[extent] = digest(table.sums, extent);
+    return table?.digests[extent];
   }
 
   /** Checksums of the blocks of `count` extents, in order. */
   ofExtents(volume: VolumeId, first: number, count: number): number[] {
-    const [from, to] = [first * BLOCKS_PER_EXTENT, (first + count) * BLOCKS_PER_EXTENT];
+    const from = first * BLOCKS_PER_EXTENT;
+    const to = (first + count) * BLOCKS_PER_EXTENT;
     return [...(this.#volumes.get(volume)?.sums.subarray(from, to) ?? [])];
   }
 
@@ -87,12 +93,12 @@ export class Checksums {
   digests(): readonly number[] {
     const all: number[] = [];
     const isPacked = this.#shapes.some(({ blocks }) => blocks > SMALL_BLOCKS_MAX);
-    for (const own of this.#volumes.values()) {
-      for (const extent of own.stale) own.digests[extent] = digest(own.sums, extent);
-      own.stale.clear();
-      for (const one of own.digests) {
+    for (const table of this.#volumes.values()) {
+      for (const extent of table.stale) table.digests[extent] = digest(table.sums, extent);
+      table.stale.clear();
+      for (const extentDigest of table.digests) {
         const last = all.at(-1) ?? 0;
-        if (!isPacked || one !== EMPTY_DIGEST) all.push(one);
+        if (!isPacked || extentDigest !== EMPTY_DIGEST) all.push(extentDigest);
         else if (last < 0) all[all.length - 1] = last - 1;
         else all.push(-1);
       }

@@ -1,4 +1,9 @@
-/** This host's claim to continue standalone, and the registration that a claim starts from. */
+/**
+ * This host's claim: its request to a quorum service for permission to continue standalone
+ * (authority/claims.ts). A claim is valid only while the pair is registered with that service, or
+ * armed. This also tracks when it must register again (authority/arming.ts).
+ */
+
 import type { Generation, ServiceId } from "../../identity.ts";
 import { Stopwatch } from "../../stopwatch.ts";
 import type { Instant } from "../../units.ts";
@@ -21,7 +26,7 @@ export class Claim {
   /** Runs while either host cannot reach the pair's quorum service. */
   readonly serviceLost = new Stopwatch();
   /** Runs while the peer reaches a quorum service and this host reaches none. */
-  readonly onlyPeerSees = new Stopwatch();
+  readonly onlyPeerReachesService = new Stopwatch();
   /** Runs while both hosts reach the preferred service but are registered with the other. */
   readonly preferredBack = new Stopwatch();
 

@@ -1,4 +1,10 @@
-/** Submits changes to the disk, and keeps the metadata pages in order. */
+/**
+ * Submits changes to this host's disk. Callers pass a continuation, which host/durable.ts runs once
+ * the change is durable.
+ *
+ * The metadata page holds the host's protocol state, and has two slots on the disk that are written
+ * in turn. `host.pageNext` is the page last submitted, and becomes `host.page` when it is durable.
+ */
 
 import type { DiskOp } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
@@ -7,10 +13,14 @@ import { emit } from "./context.ts";
 import type { AfterPage, Continuation, ReadContinuation } from "./disk-health.ts";
 import type { HostState } from "./host-state.ts";
 
-export function commit(host: HostState, ops: readonly DiskOp[], then: Continuation): number {
+export function commit(
+  host: HostState,
+  ops: readonly DiskOp[],
+  continuation: Continuation,
+): number {
   const token = host.disk.nextToken();
   if (!host.disk.isGood) return token;
-  host.disk.submitted(token, then, host.now);
+  host.disk.submitted(token, continuation, host.now);
   host.corrupt.overwrite(ops);
   // Bits that wait to be cleared go first: what `ops` sets stays set.
   emit(host, { kind: "commit", token, ops: [...host.dirty.takeClearings(), ...ops] });
@@ -18,16 +28,13 @@ export function commit(host: HostState, ops: readonly DiskOp[], then: Continuati
 }
 
 /** Reads come back as an event with this token. */
-export function expectRead(host: HostState, then: ReadContinuation): number {
+export function expectRead(host: HostState, continuation: ReadContinuation): number {
   const token = host.disk.nextToken();
-  host.disk.reads.set(token, then);
+  host.disk.reads.set(token, continuation);
   return token;
 }
 
-/**
- * Gives a new page to the disk; `after` follows when it is durable. `ops` go into the same commit,
- * before the page.
- */
+/** Submits a new page. `ops` go into the same commit, and `after` runs once that is durable. */
 export function persistPage(
   host: HostState,
   given: Page,
@@ -79,11 +86,12 @@ export function persistStart(
 }
 
 /** A page is durable in one slot. Returns whether the host may act on it. */
-export function pageStored(host: HostState, page: Page, then: AfterPage): boolean {
+export function pageStored(host: HostState, page: Page, continuation: AfterPage): boolean {
   host.pages.shift();
   writeNextPage(host);
   // Standalone needs both slots: if this one were corrupted, the dirty map would be ignored.
-  if (then.kind === "again" && then.why === "sole" && host.page.right !== "sole") return false;
+  if (continuation.kind === "again" && continuation.why === "sole" && host.page.right !== "sole")
+    return false;
   host.page = page;
   return true;
 }

@@ -1,11 +1,17 @@
-/** Compares the checksums of two machines that execute the same log. */
+/**
+ * Detects that the two machines in lockstep have diverged.
+ *
+ * Each machine reports a running checksum of its execution (a chain) and checksums of memory pages,
+ * by log entry. The active host passes its own and the standby's to `add`, in any order. A checksum
+ * waits here until its counterpart arrives.
+ */
 
 import type { ChainSum, PageSum } from "../../machine/entry.ts";
 
 /** Checksums awaiting comparison. This exceeds the standby's maximum lag. */
 const KEPT_MAX = 8_192;
 /** Keys per entry: one for the chain and one for each of up to 1,024 memory pages. */
-const PAGES = 2_048;
+const KEYS_PER_ENTRY = 2_048;
 
 export interface MachineSums {
   readonly chains: readonly ChainSum[];
@@ -26,21 +32,22 @@ export class Comparison {
   add(whose: "own" | "peer", { chains, pages }: MachineSums): string | null {
     if (this.differsAt !== null) return null;
     const { own, peer } = this.#waiting;
-    const [mine, theirs] = whose === "own" ? [own, peer] : [peer, own];
-    const named = [
-      ...chains.map(({ i, sum }) => [i * PAGES, sum] as const),
-      ...pages.map(({ i, page, sum }) => [i * PAGES + 1 + page, sum] as const),
+    const reporter = whose === "own" ? own : peer;
+    const counterpart = whose === "own" ? peer : own;
+    const keyed = [
+      ...chains.map(({ i, sum }) => [i * KEYS_PER_ENTRY, sum] as const),
+      ...pages.map(({ i, page, sum }) => [i * KEYS_PER_ENTRY + 1 + page, sum] as const),
     ];
     let { compared } = this;
-    for (const [key, sum] of named) {
-      const other = theirs.get(key);
+    for (const [key, sum] of keyed) {
+      const other = counterpart.get(key);
       if (other === undefined) {
-        mine.set(key, sum);
+        reporter.set(key, sum);
         continue;
       }
-      theirs.delete(key);
-      if (other !== sum) return nameOf(key);
-      if (key % PAGES === 0) compared = Math.max(compared, key / PAGES);
+      counterpart.delete(key);
+      if (other !== sum) return describeKey(key);
+      if (key % KEYS_PER_ENTRY === 0) compared = Math.max(compared, key / KEYS_PER_ENTRY);
     }
     // Advance only now: a page can differ even when the entry's chain matches.
     this.compared = compared;
@@ -70,7 +77,7 @@ function trim(waiting: Map<number, number>): void {
   }
 }
 
-function nameOf(key: number): string {
-  const page = (key % PAGES) - 1;
-  return `after entry ${Math.floor(key / PAGES)}${page < 0 ? "" : `, page ${page}`}`;
+function describeKey(key: number): string {
+  const page = (key % KEYS_PER_ENTRY) - 1;
+  return `after entry ${Math.floor(key / KEYS_PER_ENTRY)}${page < 0 ? "" : `, page ${page}`}`;
 }

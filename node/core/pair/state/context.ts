@@ -1,4 +1,15 @@
-/** Effects and queries shared by the pair's modules. */
+/**
+ * Helpers that all of the pair's modules use: functions that emit effects, and questions about the
+ * host's state.
+ *
+ * A host's right says what it may do without its peer, and is stored in its metadata page:
+ *
+ * - `open`: it may ask a quorum service for permission to continue standalone.
+ * - `elected`: it may continue without asking, because its peer has ceded.
+ * - `ceded`: it may not continue.
+ * - `sole`: it is standalone.
+ * - `none`: its copy is blank or cannot be trusted.
+ */
 
 import { type CopyState, type Right, UNPROTECTED } from "../../disk/page.ts";
 import type { HostEffect, HostNote } from "../contract/contract.ts";
@@ -71,15 +82,15 @@ export function isRightChanging(host: HostState): boolean {
 /**
  * The session, if it carries the VM's writes: in sync, redirected, or resyncing after the merge.
  */
-export function flowSession(host: HostState): OpenSession | null {
+export function replicationSession(host: HostState): OpenSession | null {
   const { session } = host;
   if (session.kind !== "open") return null;
   switch (session.verdict.kind) {
-    case "par":
+    case "in-sync":
     case "redirect":
       return session;
     case "resync":
-      return isFlowing(session) ? session : null;
+      return isResyncMirroring(session) ? session : null;
     case "refuse":
     case "protect":
     case "split-brain":
@@ -88,7 +99,7 @@ export function flowSession(host: HostState): OpenSession | null {
   }
 }
 
-function isFlowing({ resync }: OpenSession): boolean {
+function isResyncMirroring({ resync }: OpenSession): boolean {
   if (resync === null) return false;
   return resync.side === "source"
     ? resync.phase === "copying"
@@ -98,7 +109,7 @@ function isFlowing({ resync }: OpenSession): boolean {
 /** The session, if it is open and its hosts are in sync. */
 export function syncedSession(host: HostState): OpenSession | null {
   const { session } = host;
-  return session.kind === "open" && session.verdict.kind === "par" ? session : null;
+  return session.kind === "open" && session.verdict.kind === "in-sync" ? session : null;
 }
 
 /** The VM runs on the peer's copy. */
@@ -106,7 +117,7 @@ export function isRedirected({ session, config }: HostState): boolean {
   return (
     session.kind === "open" &&
     session.verdict.kind === "redirect" &&
-    session.verdict.runner === config.host
+    session.verdict.activeHost === config.host
   );
 }
 
@@ -117,16 +128,16 @@ export function isLockstepWanted(host: HostState): boolean {
   return handover === null ? level === 3 : handover.isLive;
 }
 
-/** At Level 3 a failover is one from memory only while lockstep is on. */
+/** Whether the VM has the requested protection. Level 3 needs lockstep to be on. */
 export function isAtLevel(host: HostState): boolean {
   const { vm, shadow } = host;
   const { level } = host.protection;
   if (level === 2) return true;
-  return vm.kind === "running" ? vm.lock?.phase === "on" : shadow?.phase === "on";
+  return vm.kind === "running" ? vm.lockstep?.phase === "on" : shadow?.phase === "on";
 }
 
-/** The session in which the peer's machine can follow the VM: in sync, or to end a redirect. */
-export function followingSession(host: HostState): OpenSession | null {
+/** The session, if it allows lockstep: the hosts are in sync, or the VM uses the peer's disk. */
+export function lockstepSession(host: HostState): OpenSession | null {
   const { session } = host;
   return session.kind === "open" && session.verdict.kind === "redirect"
     ? session

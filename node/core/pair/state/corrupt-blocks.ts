@@ -1,4 +1,8 @@
-/** Blocks known to fail their checksum, until they are overwritten. */
+/**
+ * The blocks of this host's disk that are known to fail their checksum. They are found at start, by
+ * a read or by the scrub, and forgotten once a commit overwrites them. The checksum that each
+ * should have identifies a good copy from the peer.
+ */
 
 import type { CorruptBlock, DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";

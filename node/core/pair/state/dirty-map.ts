@@ -1,6 +1,7 @@
 /**
- * The dirty map: blocks that the peer lacks while this host is standalone. Methods that set bits
- * return the ops that persist them.
+ * The dirty map: the blocks that the peer lacks while this host is standalone. Writes set bits, and
+ * a resync clears each one once the peer has the block. Methods that set bits return the disk ops
+ * that persist them, and the caller commits those.
  */
 
 import type { DiskContents, DiskOp } from "../../disk/ops.ts";

@@ -1,4 +1,11 @@
-/** Calls in flight to this host's disk, and whether the disk still answers them. */
+/**
+ * Tracks the calls in flight to this host's disk, and how promptly it completes them.
+ *
+ * Each commit or read has a token and a continuation, which host/durable.ts runs when the call
+ * completes. health/failed-disk.ts reads the timings to decide when the disk is slow, stalled or
+ * fit for use again. Durations here grow only with on-time ticks, so a paused host does not blame
+ * its disk.
+ */
 
 import type { Page } from "../../disk/page.ts";
 import type { RandomId, VolumeId } from "../../identity.ts";
@@ -28,6 +35,7 @@ export type Continuation =
     }
   | { readonly kind: "mapped"; readonly session: RandomId };
 
+/** The action to run once a metadata page is durable. The `say-` kinds send that frame. */
 export type AfterPage =
   | { readonly kind: "nothing" }
   /** The same page goes to the other slot, and then this follows. */
@@ -60,9 +68,9 @@ export class DiskHealth {
   readonly reads = new Map<number, ReadContinuation>();
   /** When a commit last completed. */
   answeredAt: Instant = 0;
-  /** Counted time for which commits have been waiting and none has completed. */
+  /** Time for which commits have been waiting and none has completed. */
   silentFor: Milliseconds = 0;
-  /** Counted time since the peer's disk was last about as slow as this one, or slower. */
+  /** Time since the peer's disk was last about as slow as this one, or slower. */
   outpacedFor: Milliseconds = Number.POSITIVE_INFINITY;
   #lastSlowFlush: Milliseconds = 0;
   #spareFor: Milliseconds = 0;
@@ -107,10 +115,10 @@ export class DiskHealth {
     return this.#token;
   }
 
-  submitted(token: number, then: Continuation, now: Instant): void {
+  submitted(token: number, continuation: Continuation, now: Instant): void {
     this.#timed ??= { token, at: now };
     if (this.commits.size === 0) this.silentFor = 0;
-    this.commits.set(token, then);
+    this.commits.set(token, continuation);
   }
 
   completed(token: number, now: Instant): void {
@@ -126,10 +134,10 @@ export class DiskHealth {
     this.answeredAt = now;
   }
 
-  tick(counted: Milliseconds, peerFlushMs: Milliseconds): void {
-    this.silentFor = this.commits.size === 0 ? 0 : this.silentFor + counted;
-    this.#unreadableFor = this.readError === null ? 0 : this.#unreadableFor + counted;
-    this.outpacedFor = this.flushMs < SPEED_UP_MIN * peerFlushMs ? 0 : this.outpacedFor + counted;
+  tick(elapsed: Milliseconds, peerFlushMs: Milliseconds): void {
+    this.silentFor = this.commits.size === 0 ? 0 : this.silentFor + elapsed;
+    this.#unreadableFor = this.readError === null ? 0 : this.#unreadableFor + elapsed;
+    this.outpacedFor = this.flushMs < SPEED_UP_MIN * peerFlushMs ? 0 : this.outpacedFor + elapsed;
   }
 
   /** The disk is working, or the peer could not take over. */
@@ -138,9 +146,9 @@ export class DiskHealth {
   }
 
   /** The disk is unfit and the peer could take over. Returns true after `grace` of that. */
-  spare(counted: Milliseconds, grace: Milliseconds): boolean {
+  spare(elapsed: Milliseconds, grace: Milliseconds): boolean {
     const isOver = this.#spareFor >= grace;
-    this.#spareFor += counted;
+    this.#spareFor += elapsed;
     return isOver;
   }
 
@@ -160,6 +168,7 @@ export class DiskHealth {
   }
 }
 
+/** How many probes in a row a failed disk must pass. */
 const PROBES_MIN = 3;
 const PROBES_MAX = 24;
 /** A disk that fails again within this time must pass twice as many probes. */

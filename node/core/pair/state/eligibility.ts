@@ -1,10 +1,18 @@
-/** Whether this host may boot the VM or claim, and its back-off after the VM failed here. */
+/**
+ * Whether this host may boot the VM or claim the right to continue standalone.
+ *
+ * A host is barred when a handshake finds its copy unusable, or when the VM has failed on it. After
+ * a VM failure it tries again with exponential back-off. guest/boot.ts and authority/claims.ts
+ * check `barred` before they act.
+ */
 
 import type { ReadBlock } from "../../disk/ops.ts";
 import type { RandomId } from "../../identity.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
 
+/** The reasons for a bar that ends after a back-off. */
 const VM_FAILURES: readonly string[] = ["guest-trapped", "machine-hangs", "bad-block"];
+/** Also the time that a VM must run before its earlier failures are forgotten. */
 const BACK_OFF_MAX: Milliseconds = 60_000;
 const NO_BACK_OFF = { wait: 0, until: Number.NEGATIVE_INFINITY };
 
@@ -59,10 +67,10 @@ export class Eligibility {
   /** Doubles the back-off after a repeated failure. Returns true when the VM stays down here. */
   vmFailed(boot: RandomId | null, now: Instant, firstWait: Milliseconds): boolean {
     const { wait: before, until } = this.backOff;
-    const isAgain = now - until < BACK_OFF_MAX;
-    this.#failures = isAgain ? this.#failures + 1 : 1;
+    const isRepeated = now - until < BACK_OFF_MAX;
+    this.#failures = isRepeated ? this.#failures + 1 : 1;
     const isLeftDown = this.#failures > this.#crashLimit;
-    const wait = isAgain ? Math.min(2 * before, BACK_OFF_MAX) : firstWait;
+    const wait = isRepeated ? Math.min(2 * before, BACK_OFF_MAX) : firstWait;
     this.backOff = { wait, until: isLeftDown ? Number.POSITIVE_INFINITY : now + wait };
     this.failedBoot = boot;
     return isLeftDown;

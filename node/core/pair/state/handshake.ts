@@ -1,4 +1,8 @@
-/** Progress of the handshake that opens a session. The host with the lower name sends first. */
+/**
+ * The state of the handshake that opens a session: when the next attempt is due, which link it
+ * uses, and how long replies take. The host with the lower name sends the first `hello`.
+ * handshake/hello.ts drives the exchange, and reports each step to this class.
+ */
 
 import type { RandomId } from "../../identity.ts";
 import { Stopwatch } from "../../stopwatch.ts";
@@ -13,7 +17,7 @@ export interface PendingHello {
   readonly view: HelloView;
 }
 
-/** Milliseconds between two moves to a faster A-link. The wait doubles from one to the other. */
+/** Milliseconds between two moves to a faster link. The wait doubles from `first` up to `max`. */
 const MOVE_BACK_OFF = { first: 2_000, max: 60_000 } as const;
 
 export class Handshake {
@@ -93,7 +97,7 @@ export class Handshake {
     return true;
   }
 
-  /** Counts a reply. Returns true once replies have gone unconfirmed for `limit`. */
+  /** Records that this host replied to a hello. True once none has been confirmed for `limit`. */
   replying(now: Instant, limit: Milliseconds): boolean {
     const before = this.#unconfirmed;
     const since = before !== null && now - before.last <= limit ? before.since : now;

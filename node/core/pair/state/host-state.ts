@@ -1,6 +1,9 @@
 /**
- * A host's memory for one VM. Each part has one owner. `Readonly` parts change only through their
- * own methods; the others name the module that writes them.
+ * Everything that a host keeps in memory for one VM. `createHost` makes one `HostState`, and every
+ * function of the protocol takes it as its first argument.
+ *
+ * `Readonly` parts change only through their own methods. The others name the module that writes
+ * them.
  */
 
 import type { DiskOp } from "../../disk/ops.ts";
@@ -55,14 +58,16 @@ export class HostState extends CopyParts {
   readonly config: HostConfig;
   readonly policy: Policy;
 
-  /** The current step (host/). */
+  /** The time of the current step (host/host.ts). */
   now: Instant = 0;
   /** Another event follows at once, so batches wait for it. */
   isMoreDue = false;
+  /** The effects of the current step. */
   out: HostEffect[] = [];
   isStarted = false;
   derived: DerivedState = "starting";
   reportedLevel: HostConfig["level"];
+  /** Random identifiers from the driver, since the core has no randomness of its own. */
   readonly ids: RandomId[] = [];
 
   /** The durable metadata page (state/commits.ts). */
@@ -99,15 +104,15 @@ export class HostState extends CopyParts {
   /** The last tick, and time lost to late ticks (session/paths.ts). */
   readonly ticks: {
     last: Instant | null;
-    starved: { from: Instant; uncounted: number; isReported: boolean };
-  } = { last: null, starved: { from: 0, uncounted: 0, isReported: false } };
+    starved: { from: Instant; lostMs: number; isReported: boolean };
+  } = { last: null, starved: { from: 0, lostMs: 0, isReported: false } };
 
   /** Started in guest/boot.ts or lockstep/takeover.ts, stopped in session/stop-vm.ts. */
   vm: VmState = { kind: "none" };
   /** The standby's copy of the peer's running VM (lockstep/). `vm` is `none` meanwhile. */
   shadow: Readonly<Shadow> | null = null;
-  /** Time spent at entry `exec`, and boots in a row that hung (lockstep/hang.ts). */
-  machineStill = { exec: 0, for: 0, hung: 0 };
+  /** How long the machine has been at entry `exec`, and how many boots hung (lockstep/hang.ts). */
+  machineStall = { exec: 0, duration: 0, hungBoots: 0 };
 
   constructor(given: HostConfig) {
     super(given);
@@ -122,7 +127,7 @@ export class HostState extends CopyParts {
     this.eligibility = new Eligibility(this.policy.guestCrashLimit);
     this.rejoin = new Rejoin(config.timing.rejoin, this.policy.flapBackOffMaxMs);
     this.protection = new Protection(config);
-    this.paths = config.paths.map((it) => new PathState(it));
+    this.paths = config.paths.map((path) => new PathState(path));
     this.services = config.services.map((id) => new ServiceState(id));
   }
 }

@@ -1,9 +1,13 @@
-/** The active host's log entries that the standby has not acknowledged. */
+/**
+ * The entries of the VM's input log that the standby has not acknowledged. In lockstep the active
+ * host appends each entry before it executes it, and resends these in a new session. Input waits
+ * while the log `isFull`.
+ */
 
 import type { Entry } from "../../machine/entry.ts";
 import { BLOCK_SIZE } from "../../units.ts";
 
-/** Bounds of the log (LS4). */
+/** Bounds of the unacknowledged log (LS4), which limit its memory and the time to resend it. */
 const ENTRIES_MAX = 1_024;
 const BYTES_MAX = 4 * 1024 * 1024;
 /** Bytes of overhead per segment, which dominate when many clients send little. */

@@ -1,6 +1,9 @@
 /**
- * The write-intent log: extents in which the copies may differ. A bit is durable before a block of
- * its extent is written (P1). Methods that change bits return the ops that persist the change.
+ * The write-intent log, as in DRBD's activity log: one bit for each extent in which the two copies
+ * may differ because a write is in flight. After a crash only those extents need a resync.
+ *
+ * A bit is durable before a block of its extent is written (P1). Methods that change bits return
+ * the disk ops that persist the change, and the caller commits them.
  */
 
 import type { DiskContents, DiskOp } from "../../disk/ops.ts";
@@ -66,19 +69,20 @@ export class IntentLog {
     }
   }
 
+  /** Sets the bits of these writes. Returns no ops if all were set already. */
   register(writes: readonly GuestWrite[], now: Instant): readonly DiskOp[] {
-    const cold = new Map<VolumeId, number[]>();
+    const newlySet = new Map<VolumeId, number[]>();
     for (const write of writes) {
       const extents = entryOf(this.#extents, write.volume, () => new Map<number, Intent>());
       const extent = extentOf(write.lba);
       const known = extents.get(extent);
       if (known === undefined) {
         const set = [extent, ...this.#ahead(write.volume, extents, extent)];
-        for (const one of set) extents.set(one, { lastWrite: write.number, lastAt: now });
-        entryOf(cold, write.volume, () => []).push(...set);
+        for (const other of set) extents.set(other, { lastWrite: write.number, lastAt: now });
+        entryOf(newlySet, write.volume, () => []).push(...set);
       } else touch(known, write, now);
     }
-    return [...cold].map(([volume, set]) => ({ op: "intents", volume, set, clear: [] }));
+    return [...newlySet].map(([volume, set]) => ({ op: "intents", volume, set, clear: [] }));
   }
 
   /** A queued write keeps the bit of its extent, because the peer may have it already (P16). */
@@ -90,7 +94,7 @@ export class IntentLog {
   }
 
   /** Intents with unknown write numbers may expire once `lastWrite` is complete (P17). */
-  numberUnknown(lastWrite: number): void {
+  assignUnknown(lastWrite: number): void {
     for (const extents of this.#extents.values()) {
       for (const intent of extents.values()) {
         if (intent.lastWrite === UNKNOWN_WRITE) intent.lastWrite = lastWrite;
@@ -132,7 +136,7 @@ export class IntentLog {
     if (!set.has(extent - 1) || this.count + AHEAD > this.#capacity) return [];
     const end = Math.ceil(blocksOf(this.#volumes, volume) / BLOCKS_PER_EXTENT);
     const ahead = Array.from({ length: AHEAD - 1 }, (_, index) => extent + 1 + index);
-    return ahead.filter((one) => one < end && !set.has(one));
+    return ahead.filter((other) => other < end && !set.has(other));
   }
 }
 

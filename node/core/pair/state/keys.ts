@@ -1,4 +1,7 @@
-/** A block, or an extent, of any volume as one number. */
+/**
+ * Compact ways to name blocks. A `BlockKey` packs a volume and a block or extent into one number,
+ * for use in sets and maps. `BlockRuns` is a run-length encoding of many blocks, for use in frames.
+ */
 
 import type { VolumeId } from "../../identity.ts";
 import type { VolumeShape } from "../../machine/entry.ts";

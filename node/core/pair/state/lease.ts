@@ -1,8 +1,15 @@
-/** The lease that confirmed heartbeats give this host, and its promise to the peer (P4 to P6). */
+/**
+ * The lease that keeps two hosts from serving at once (P4 to P6).
+ *
+ * The active host may accept input until `lease` ms after it sent a heartbeat that the peer
+ * acknowledged. With each acknowledgement, the peer promises not to boot the VM for slightly
+ * longer. A host has both sides here, and session/heartbeats.ts updates them.
+ */
 
 import type { Timing } from "../../timing.ts";
 import type { Instant } from "../../units.ts";
 
+/** Far more than fit into a lease, so an older acknowledgement could not extend it. */
 const HEARTBEATS_KEPT = 64;
 
 export class Lease {
@@ -10,8 +17,8 @@ export class Lease {
   /** This host neither boots nor accepts input before this. */
   promiseUntil: Instant = 0;
   heartbeatAt: Instant = 0;
-  /** Since when confirmations have been too late for one lease to last until the next. */
-  tooFarSince: Instant | null = null;
+  /** Since when acknowledgements have been too late for one lease to last until the next. */
+  acksLateSince: Instant | null = null;
   readonly #timing: Timing;
   readonly #sent = new Map<number, Instant>();
   #seq = 0;
@@ -33,8 +40,8 @@ export class Lease {
   answered(seq: number, now: Instant): Instant | undefined {
     const sentAt = this.#sent.get(seq);
     if (sentAt === undefined) return undefined;
-    const isTooFar = now - sentAt + this.#timing.beat >= this.#timing.lease;
-    this.tooFarSince = isTooFar ? (this.tooFarSince ?? now) : null;
+    const isLate = now - sentAt + this.#timing.beat >= this.#timing.lease;
+    this.acksLateSince = isLate ? (this.acksLateSince ?? now) : null;
     return sentAt;
   }
 
@@ -48,10 +55,10 @@ export class Lease {
     return this.until !== null && now < this.until;
   }
 
-  /** The VM moves to the peer. Confirmations still in flight must not renew the lease. */
+  /** The VM moves to the peer. Acknowledgements still in flight must not renew the lease. */
   surrender(): void {
     this.until = null;
-    this.tooFarSince = null;
+    this.acksLateSince = null;
     this.#sent.clear();
   }
 
@@ -68,7 +75,7 @@ export class Lease {
   takeTurn(now: Instant): void {
     this.endPromise(now);
     this.heartbeatAt = now;
-    this.tooFarSince = null;
+    this.acksLateSince = null;
   }
 
   sessionOpened(now: Instant): void {

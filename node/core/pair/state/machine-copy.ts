@@ -1,4 +1,8 @@
-/** The transfer of a frozen machine to the standby, in paced parts. */
+/**
+ * Sends a snapshot of the VM's memory to the standby when it joins in lockstep. lockstep/join.ts
+ * reads the snapshot from the machine piece by piece, and `take` cuts those into frames at a pace
+ * that leaves room for other traffic.
+ */
 
 import type { Instant, Milliseconds } from "../../units.ts";
 import { Pacer } from "./pacer.ts";
@@ -46,7 +50,8 @@ export class MachineCopy {
     const inFlight = this.#inFlight.reduce((sum, { bytes }) => sum + bytes, 0);
     const size = this.#pacer.allowance(inFlight, WINDOW_MAX, now);
     if (size === 0) return null;
-    const [bytes, rest] = [unsent.bytes.subarray(0, size), unsent.bytes.subarray(size)];
+    const bytes = unsent.bytes.subarray(0, size);
+    const rest = unsent.bytes.subarray(size);
     this.#unsent = rest.length === 0 ? null : { bytes: rest, isLast: unsent.isLast };
     this.#inFlight.push({ bytes: bytes.length, sentAt: now });
     this.#pacer.sent(bytes.length, rateKBps, now);

@@ -1,6 +1,10 @@
 /**
- * The progress of one boot's writes on the two copies. Writes and flushes are numbered from 1 in
- * each boot. A write is complete when it is durable on every copy that counts (P2).
+ * Tracks how far the writes of the VM's current boot have got on the two disks. Writes and flushes
+ * are numbered from 1 in each boot.
+ *
+ * mirror/mirror.ts reports each write and each acknowledgement of the peer. A write is complete
+ * when it is durable on every copy that counts (P2). guest/run.ts releases a reply to a client once
+ * `completedFlush` covers it.
  */
 
 import type { GuestWrite, MachineResult, RestoredMachine } from "../../machine/entry.ts";
@@ -9,6 +13,7 @@ import type { BodyOf } from "../contract/frames.ts";
 
 type Wrote = BodyOf<"wrote">;
 
+/** How often idle intent bits are cleared. Each time may cost a flush. */
 const TIDY_EVERY: Milliseconds = 250;
 
 export class Mirror {
@@ -42,8 +47,8 @@ export class Mirror {
     const before = this.lastWrite;
     this.lastWrite = writes.at(-1)?.number ?? before;
     for (let flush = this.flushes + 1; flush <= flushes; flush += 1) {
-      const inside = writes.findLast(({ epoch }) => epoch <= flush);
-      this.#flushEnds.push({ flush, upTo: inside?.number ?? before });
+      const lastOfEpoch = writes.findLast(({ epoch }) => epoch <= flush);
+      this.#flushEnds.push({ flush, upTo: lastOfEpoch?.number ?? before });
     }
     this.flushes = flushes;
   }
@@ -102,20 +107,20 @@ export class Mirror {
     this.#differsFrom = Number.POSITIVE_INFINITY;
   }
 
-  /** A new session begins, in which the peer reports writes up to `stated` as durable. */
-  resume(stated: number): void {
+  /** A new session begins, in which the peer reports writes up to `reported` as durable. */
+  resume(reported: number): void {
     // Writes that the standby's machine made ahead of this one will be sent again.
-    const believed = Math.min(stated, this.#differsFrom - 1);
-    this.peerDurable = Math.min(Math.max(this.peerDurable, believed), this.lastWrite);
+    const trusted = Math.min(reported, this.#differsFrom - 1);
+    this.peerDurable = Math.min(Math.max(this.peerDurable, trusted), this.lastWrite);
     this.#dropUnacked(this.peerDurable);
     this.#sums.clear();
     this.#cleanSent = 0;
   }
 
-  /** Completes the writes up to `here`, this host's last durable one, that the peer has too. */
-  settle(here: number): void {
+  /** Completes the writes up to `localDurable`, this host's last durable one, that the peer has too. */
+  settle(localDurable: number): void {
     const [first] = this.#unacked;
-    const completed = Math.min(here, first === undefined ? here : first.number - 1);
+    const completed = Math.min(localDurable, first === undefined ? localDurable : first.number - 1);
     if (completed > this.completed) this.completed = completed;
     for (let end = this.#flushEnds[0]; end !== undefined; end = this.#flushEnds[0]) {
       if (end.upTo > this.completed) return;
@@ -196,7 +201,7 @@ export class Mirror {
   }
 
   #dropUnacked(upTo: number): void {
-    const rest = this.#unacked.findIndex(({ number }) => number > upTo);
-    this.#unacked = rest === -1 ? [] : this.#unacked.slice(rest);
+    const firstLater = this.#unacked.findIndex(({ number }) => number > upTo);
+    this.#unacked = firstLater === -1 ? [] : this.#unacked.slice(firstLater);
   }
 }

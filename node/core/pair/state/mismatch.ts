@@ -1,13 +1,18 @@
-/** What a host knows after the two machines in lockstep have diverged. */
+/**
+ * What a host knows after the two machines in lockstep have diverged: where it happened, whether
+ * the standby's disk can be trusted, and which machine an operator chose. lockstep/mismatch.ts acts
+ * on it.
+ */
+
 import type { HostId } from "../../identity.ts";
 
 export class Mismatch {
   /** The machine that an operator chose, until that choice takes effect. */
   choice: "own" | "peer" | null = null;
   /** The only host that restarted while both were halted. Its copy may be corrupt. */
-  worn: HostId | null = null;
+  firstRestarted: HostId | null = null;
   /** Where the active host found that this standby's machine diverged. */
-  differedAt: string | null = null;
+  divergedAt: string | null = null;
   /** The copy that the standby's machine wrote. It is `doubted` until the disks are compared. */
   peerCopy: "trusted" | "doubted" | "wrong" = "trusted";
 
@@ -19,23 +24,23 @@ export class Mismatch {
     this.choice = null;
   }
 
-  blameRestart(host: HostId | null): void {
-    this.worn = host;
+  setFirstRestarted(host: HostId | null): void {
+    this.firstRestarted = host;
   }
 
   diverged(where: string): void {
-    this.differedAt = where;
+    this.divergedAt = where;
   }
 
   machineReplaced(): void {
-    this.differedAt = null;
+    this.divergedAt = null;
   }
 
   markCopyUnverified(): void {
     if (this.peerCopy === "trusted") this.peerCopy = "doubted";
   }
 
-  rateCopy(rating: "trusted" | "wrong"): void {
-    this.peerCopy = rating;
+  setPeerCopy(state: "trusted" | "wrong"): void {
+    this.peerCopy = state;
   }
 }

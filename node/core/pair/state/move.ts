@@ -1,4 +1,7 @@
-/** A planned move of the VM to the peer, and the drain that may follow it. */
+/**
+ * The state of a planned move of the VM to the peer, and of the drain that may follow it. An
+ * operator's command begins a move, and guest/handover.ts carries it out.
+ */
 
 import type { VmBoot } from "../../identity.ts";
 import type { Instant } from "../../units.ts";

@@ -1,7 +1,11 @@
 /**
  * P31: paces a bulk copy that shares its connection with heartbeats and the guest's writes. As in
  * LEDBAT, the window grows while acknowledgements are prompt and shrinks when a queue builds up.
+ *
+ * The sender asks for an `allowance` before each frame, and reports what it `sent` and what was
+ * `acknowledged`.
  */
+
 import { BLOCK_SIZE, type Instant, type Milliseconds } from "../../units.ts";
 
 const WINDOW_MIN = 2 * BLOCK_SIZE;

@@ -1,4 +1,8 @@
-/** The requested protection level, and when the standby may next try to join in lockstep. */
+/**
+ * The protection level that an operator has requested for the VM, and the progress towards it: a
+ * `protect` or `unprotect` command (host/protect.ts), and the back-off between attempts to start
+ * lockstep (lockstep/join.ts).
+ */
 
 import { needsOf } from "../../admission/reservations.ts";
 import { type Page, UNPROTECTED } from "../../disk/page.ts";
@@ -30,6 +34,7 @@ export class Protection {
   level: Level;
   /** An operator's `level` command awaits its result. */
   isLevelChangePending = false;
+  /** No lockstep join starts before this. */
   joinAt: Instant = 0;
   postponedAt: Instant = Number.NEGATIVE_INFINITY;
   #joinWait: Milliseconds = JOIN_WAIT;

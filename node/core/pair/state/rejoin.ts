@@ -1,4 +1,8 @@
-/** The back-off between resyncs. */
+/**
+ * Delays a resync while the links flap, because each interrupted resync stalls the guest's writes.
+ * session/close.ts reports lost sessions, and resync/source.ts starts copying once a session has
+ * lasted for `wait`.
+ */
 
 import type { RandomId } from "../../identity.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
@@ -7,6 +11,7 @@ import type { Instant, Milliseconds } from "../../units.ts";
 const FLAP_WINDOW: Milliseconds = 300_000;
 /** This many link losses in a row, each within this time of the last, raise an alert. */
 const FLAP_ALERT = { losses: 3, within: 10_000 } as const;
+/** The wait after discarded blocks could not be saved, for example on a full disk. */
 const SAVE_RETRY: Milliseconds = 5_000;
 
 export class Rejoin {
@@ -16,9 +21,9 @@ export class Rejoin {
   saveAt: Instant = 0;
   readonly #firstWait: Milliseconds;
   readonly #longestWait: Milliseconds;
-  #losses = { count: 0, at: 0, peerStart: null as RandomId | null };
+  #losses = { count: 0, at: 0, peerStartId: null as RandomId | null };
   #lostAt: Instant = 0;
-  #peerStart: RandomId | null = null;
+  #peerStartId: RandomId | null = null;
 
   constructor(firstWait: Milliseconds, longestWait: Milliseconds) {
     this.#firstWait = Math.min(firstWait, longestWait);
@@ -27,19 +32,19 @@ export class Rejoin {
   }
 
   /** A session's link failed. Returns true at the moment it counts as flapping. */
-  linkLost(peerStart: RandomId | null, now: Instant): boolean {
+  linkLost(peerStartId: RandomId | null, now: Instant): boolean {
     const last = this.#losses;
-    const isAgain = last.peerStart === peerStart && now - last.at < FLAP_ALERT.within;
-    this.#losses = { count: isAgain ? last.count + 1 : 1, at: now, peerStart };
+    const isRepeated = last.peerStartId === peerStartId && now - last.at < FLAP_ALERT.within;
+    this.#losses = { count: isRepeated ? last.count + 1 : 1, at: now, peerStartId };
     return this.#losses.count === FLAP_ALERT.losses;
   }
 
   /** Losing the same peer process again points to the link, and doubles the wait. */
-  interrupted(peerStart: RandomId | null, now: Instant): void {
-    const isFlap = this.#peerStart === peerStart && now - this.#lostAt < FLAP_WINDOW;
+  interrupted(peerStartId: RandomId | null, now: Instant): void {
+    const isFlap = this.#peerStartId === peerStartId && now - this.#lostAt < FLAP_WINDOW;
     this.wait = isFlap ? Math.min(2 * this.wait, this.#longestWait) : this.#firstWait;
     this.#lostAt = now;
-    this.#peerStart = peerStart;
+    this.#peerStartId = peerStartId;
   }
 
   saveFailed(now: Instant): void {

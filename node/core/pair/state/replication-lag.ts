@@ -1,4 +1,9 @@
-/** Measures how long the peer takes to acknowledge, one sample at a time and across sessions. */
+/**
+ * Measures how long the peer takes to acknowledge writes and log entries. On each tick,
+ * authority/slow-peer.ts passes how far this host has sent and how far the peer has acknowledged.
+ * One sample is timed at a time, also across sessions.
+ */
+
 import type { Milliseconds } from "../../units.ts";
 
 /** A position in the mirror and in the lockstep log. */
@@ -8,16 +13,16 @@ export interface Position {
 }
 
 export class ReplicationLag {
-  /** Counted time since a sample was last acknowledged within the limit. */
+  /** Time since a sample was last acknowledged within the limit. */
   laggingFor: Milliseconds = 0;
   #sample: Position | null = null;
   #age: Milliseconds = 0;
 
   /** Returns whether the current sample is older than `limit`. */
-  tick(counted: Milliseconds, sent: Position, acked: Position, limit: Milliseconds): boolean {
+  tick(elapsed: Milliseconds, sent: Position, acked: Position, limit: Milliseconds): boolean {
     const sample = this.#sample;
-    this.#age += counted;
-    this.laggingFor += counted;
+    this.#age += elapsed;
+    this.laggingFor += elapsed;
     if (sample !== null && (acked.write < sample.write || acked.entry < sample.entry)) {
       return this.#age > limit;
     }

@@ -1,4 +1,9 @@
-/** Progress of a resync on its source. */
+/**
+ * The progress of a resync on the host that has the current copy. resync/source.ts drives it.
+ *
+ * A block is queued when the target's checksum differs, is in flight from `takeBatch` until
+ * `acknowledged`, and is queued again if the guest wrote to it meanwhile.
+ */
 
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, type Instant, type Milliseconds } from "../../units.ts";
 import type { ExtentList, HelloView } from "../contract/frames.ts";
@@ -9,9 +14,9 @@ import { ResyncWindow } from "./resync-window.ts";
 /** Bounds the work of one step when every queued block is being written. */
 const SCANNED_MAX = 64;
 /** With this many blocks left, the resync is nearly done. */
-const NEAR = 512;
+const NEARLY_DONE_BLOCKS = 512;
 /** How long a guest may keep rewriting the last blocks before its input pauses. */
-const NEAR_MAX: Milliseconds = 1_000;
+const PAUSE_INPUT_AFTER: Milliseconds = 1_000;
 
 /** A block that is being read, or was sent and is not acknowledged. */
 interface BlockInFlight {
@@ -30,14 +35,15 @@ export class ResyncSource {
   readonly pacer = new Pacer();
   readonly window = new ResyncWindow();
   /**
-   * `unready`: the target steps down. `merging`: the maps are in flight. `copying`: writes to clean
-   * blocks are mirrored.
+   * - `unready`: the target is giving up its right to serve.
+   * - `merging`: its intent log is being added to this host's dirty map.
+   * - `copying`: dirty blocks are copied, and writes to clean blocks are mirrored.
    */
   phase: "unready" | "merging" | "copying" = "unready";
   /** The target's intent log, once it is ready. */
   intents: readonly ExtentList[] | null = null;
   /** Extents whose checksums the target has not sent yet. */
-  readonly #unseen = new Set<BlockKey>();
+  readonly #uncompared = new Set<BlockKey>();
   #extents = 0;
   #reportedTenth = 0;
   /** From `#head` on: blocks known to differ, not yet read. Shifting a long array is slow. */
@@ -47,7 +53,7 @@ export class ResyncSource {
   /** Corrupt dirty blocks. Only a new write repairs them. */
   readonly #corrupt = new Set<BlockKey>();
   /** The fewest blocks left so far near the end. Detects a guest that outruns the copy. */
-  #near: { readonly left: number; readonly since: Instant } | null = null;
+  #fewestLeft: { readonly left: number; readonly since: Instant } | null = null;
   #copiedTo: number | null = null;
 
   constructor(isFull: boolean, target: HelloView) {
@@ -64,7 +70,7 @@ export class ResyncSource {
   }
 
   get isDrained(): boolean {
-    return this.phase === "copying" && this.#unseen.size === 0 && this.#blocksLeft === 0;
+    return this.phase === "copying" && this.#uncompared.size === 0 && this.#blocksLeft === 0;
   }
 
   get #blocksLeft(): number {
@@ -85,14 +91,14 @@ export class ResyncSource {
 
   beginCopy(dirty: readonly ExtentList[]): void {
     for (const { volume, extents } of dirty) {
-      for (const extent of extents) this.#unseen.add(blockKey(volume, extent));
+      for (const extent of extents) this.#uncompared.add(blockKey(volume, extent));
     }
-    this.#extents = this.#unseen.size;
+    this.#extents = this.#uncompared.size;
     this.phase = "copying";
   }
 
   compared(extent: BlockKey): void {
-    this.#unseen.delete(extent);
+    this.#uncompared.delete(extent);
   }
 
   enqueue(key: BlockKey): void {
@@ -147,20 +153,26 @@ export class ResyncSource {
   }
 
   /** Whether to pause input now. A pause lasts until fewer blocks are left, or for `pause`. */
-  isOutrun(pause: Milliseconds, now: Instant): boolean {
+  isOutrunByGuest(pause: Milliseconds, now: Instant): boolean {
     const left = this.#blocksLeft;
-    if (this.phase !== "copying" || this.#unseen.size > 0 || left === 0 || left > NEAR) {
-      this.#near = null;
+    if (
+      this.phase !== "copying" ||
+      this.#uncompared.size > 0 ||
+      left === 0 ||
+      left > NEARLY_DONE_BLOCKS
+    ) {
+      this.#fewestLeft = null;
       return false;
     }
-    if (this.#near === null || left < this.#near.left) this.#near = { left, since: now };
-    return (now - this.#near.since) % (NEAR_MAX + pause) >= NEAR_MAX;
+    if (this.#fewestLeft === null || left < this.#fewestLeft.left)
+      this.#fewestLeft = { left, since: now };
+    return (now - this.#fewestLeft.since) % (PAUSE_INPUT_AFTER + pause) >= PAUSE_INPUT_AFTER;
   }
 
   /** The percentage done, once for each new tenth. Otherwise null. */
   takeProgress(): number | null {
     if (this.#extents === 0) return null;
-    const left = this.#unseen.size + this.#blocksLeft / BLOCKS_PER_EXTENT;
+    const left = this.#uncompared.size + this.#blocksLeft / BLOCKS_PER_EXTENT;
     const percent = Math.max(0, Math.floor(100 * (1 - left / this.#extents)));
     const tenth = Math.floor(percent / 10);
     if (tenth <= this.#reportedTenth) return null;

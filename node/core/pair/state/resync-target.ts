@@ -1,4 +1,7 @@
-/** Progress of a resync on its target. */
+/**
+ * The progress of a resync on the host whose copy is outdated: which checksums it still has to
+ * send, and which stored blocks it has to acknowledge. resync/target.ts drives it.
+ */
 
 import type { VolumeId } from "../../identity.ts";
 import type { Instant } from "../../units.ts";
@@ -27,9 +30,11 @@ const COPIED_AT_ONCE = COPIED_MAX / 2;
 export class ResyncTarget {
   readonly side = "target";
   /**
-   * `stopping`: writes of an older session are in flight. `stepping-down`: the page that gives up
-   * this host's right is in flight. `unmerged`: the source merges the maps. `merging`: the page
-   * `inconsistent` is in flight.
+   * - `stopping`: writes of an older session are still in flight.
+   * - `stepping-down`: this host is persisting that it gives up its right to serve.
+   * - `unmerged`: the source is adding this host's intent log to its dirty map.
+   * - `merging`: this host is persisting that its copy is inconsistent.
+   * - `receiving`: it sends checksums and stores blocks.
    */
   phase: "stopping" | "stepping-down" | "unmerged" | "merging" | "receiving" = "stopping";
   readonly #unsent: ExtentRun[] = [];

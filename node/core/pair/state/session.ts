@@ -1,4 +1,9 @@
-/** Connections to the peer and the quorum services, and the session between the hosts. */
+/**
+ * A host's connections: its paths to the peer, its quorum services, and the session with the peer.
+ *
+ * A session starts with a handshake (handshake/hello.ts), carries one ordered stream of frames, and
+ * ends in session/close.ts. These classes are plain data, which those modules change directly.
+ */
 
 import type { Right } from "../../disk/page.ts";
 import type { Generation, HostId, RandomId, ServiceId, VmBoot } from "../../identity.ts";
@@ -10,11 +15,12 @@ import type { Verdict } from "../reconnect/verdict.ts";
 import type { ResyncSource } from "./resync-source.ts";
 import type { ResyncTarget } from "./resync-target.ts";
 
+/** One network path to the peer: a replication link (A-link) or the management link. */
 export class PathState {
   readonly config: PathConfig;
   /** Connection in use; null while down. */
   conn: number | null = null;
-  /** Accumulated by the watcher's ticks since the last valid frame, or since the path went down. */
+  /** Time since the last valid frame, or since the path went down. See `countSilence`. */
   silentFor = 0;
   /** The last connection has carried no frame yet. */
   isUnproven = false;
@@ -28,23 +34,24 @@ export class PathState {
   }
 }
 
+/** The connection to one quorum service, and the last record that it reported. */
 export class ServiceState {
   readonly id: ServiceId;
   conn: number | null = null;
   record: QuorumRecord | null = null;
   connectedAt: Instant = 0;
-  heardAt: Instant | null = null;
+  repliedAt: Instant | null = null;
   nextRequest = 1;
   heartbeatAt: Instant = 0;
   /** Its record looked stale once, which a delayed reply could explain. */
-  isDoubted = false;
+  isRecordSuspect = false;
 
   constructor(id: ServiceId) {
     this.id = id;
   }
 }
 
-/** A transition that waits for the peer or the service. */
+/** A change of generation that awaits the reply of the peer or of a quorum service. */
 export interface PendingStep {
   readonly kind: "pair" | "register" | "cede";
   readonly gen: Generation;
@@ -59,7 +66,7 @@ export interface ServiceRequestRef {
   readonly request: number;
 }
 
-/** A completed exchange of hellos. `view` is the peer's. */
+/** A completed handshake. `mine` is the state that this host reported, and `view` the peer's. */
 export interface Hellos {
   readonly path: PathId;
   readonly conn: number;
@@ -70,7 +77,7 @@ export interface Hellos {
 
 export type SessionState =
   | { readonly kind: "none" }
-  /** The opening hello is out. */
+  /** This host has sent the opening hello, and awaits the reply. */
   | {
       readonly kind: "hello-sent";
       readonly path: PathId;
@@ -80,8 +87,8 @@ export type SessionState =
       readonly since: Instant;
     }
   /**
-   * The hello is answered; the session opens at the opener's first frame, which proves that its
-   * hello was not a late one.
+   * This host has replied to a hello. The session opens with the peer's next frame, which proves
+   * that the hello was not an old one.
    */
   | ({ readonly kind: "answered"; readonly since: Instant } & Hellos)
   | OpenSession;
@@ -92,20 +99,22 @@ export class OpenSession {
   readonly path: PathId;
   readonly conn: number;
   readonly openedAt: Instant;
-  /** Becomes `par` when a pairing ends. */
+  /** The outcome of the handshake. It becomes `in-sync` when a resync ends. */
   verdict: Verdict;
+  /** The numbers of the last frames on the ordered stream. */
   sent = 0;
   received = 0;
   peerRight: Right;
-  peerGenNow: Generation | null;
+  peerGen: Generation | null;
   /** The boot that runs on the peer, or null. */
   peerBoot: VmBoot | null;
   /** Highest boot number in the peer's page; 0: none. */
-  readonly peerBootN: number;
+  readonly peerBootNumber: number;
   peerIntentsEmpty: boolean;
-  /** Highest number of a heartbeat of the peer; 0: none was received. */
-  peerBeat = 0;
-  peerSeen: readonly ServiceId[];
+  /** The highest sequence number of the peer's heartbeats; 0 before the first. */
+  peerHeartbeatSeq = 0;
+  /** The quorum services that the peer reaches. */
+  peerServices: readonly ServiceId[];
   /** The peer's newest heartbeat asks this host to be the elected one (P32). */
   isFavoured = false;
   /** This host has asked that of the peer in this session, and so must accept its `cede`. */
@@ -115,18 +124,16 @@ export class OpenSession {
   /** The peer's `DiskHealth.flushMs`. */
   peerFlushMs: Milliseconds = 0;
   /** Why the hosts' machines are incompatible for lockstep; null if they match. */
-  readonly unlike: string | null;
-  /** The alert has been raised. */
+  readonly incompatibility: string | null;
+  /** The alert about that incompatibility has been raised. */
   isIncompatibilityReported = false;
   step: PendingStep | null = null;
-  /**
-   * A `cede` that came while a page was in flight, or that was refused for the VM that ran here.
-   */
+  /** A `cede` request that waits for a page write, or for the VM to leave this host. */
   heldCede: { readonly gen: Generation; readonly from: RandomId | null } | null = null;
   /** A `pair` that arrived before the page `inconsistent` was durable, as no block differed. */
   heldPair: { readonly body: BodyOf<"pair">; readonly from: RandomId | null } | null = null;
   /** The host that boots the VM: the preferred one, or the receiver of a handover. */
-  turn: HostId;
+  bootHost: HostId;
   /** The boot that the peer handed over. Its late heartbeats are ignored. */
   endedBoot: RandomId | null = null;
   resync: Readonly<ResyncSource> | Readonly<ResyncTarget> | null = null;
@@ -141,22 +148,22 @@ export class OpenSession {
   constructor(
     { id, path, conn, mine, view }: Hellos,
     verdict: Verdict,
-    unlike: string | null,
+    incompatibility: string | null,
     { now, config }: { readonly now: Instant; readonly config: HostConfig },
   ) {
     this.id = id;
     this.path = path;
     this.conn = conn;
     this.openedAt = now;
-    this.verdict = keptVerdict(verdict);
+    this.verdict = withUniformShape(verdict);
     this.peerRight = view.page.right;
-    this.peerGenNow = view.page.gen;
+    this.peerGen = view.page.gen;
     this.peerBoot = view.running ? view.vmBoot : null;
-    this.peerBootN = view.page.vmBoot?.n ?? 0;
+    this.peerBootNumber = view.page.vmBoot?.n ?? 0;
     this.peerIntentsEmpty = view.intents.length === 0;
-    this.peerSeen = view.seen;
-    this.unlike = unlike;
-    this.turn = config.preferred;
+    this.peerServices = view.seen;
+    this.incompatibility = incompatibility;
+    this.bootHost = config.preferred;
     this.levelSent = mine.running ? mine.level : null;
   }
 }
@@ -166,21 +173,21 @@ export type OpeningSession = Extract<SessionState, { readonly kind: "hello-sent"
 type FieldOf<Union> = Union extends unknown ? keyof Union : never;
 
 /**
- * A verdict as a session keeps it. Every step reads it twenty times, which is fast only if all
- * kinds share one hidden class.
+ * Gives every kind of verdict the same fields. Each step reads the verdict twenty times, which is
+ * fast in V8 only if all kinds share one hidden class.
  */
-export function keptVerdict(verdict: Verdict): Verdict {
+export function withUniformShape(verdict: Verdict): Verdict {
   const blank: Record<FieldOf<Verdict>, undefined> = {
     kind: undefined,
     row: undefined,
-    equalise: undefined,
+    resyncSource: undefined,
     isRepairing: undefined,
     isRearmDue: undefined,
-    silent: undefined,
+    unmarked: undefined,
     source: undefined,
     isFull: undefined,
-    disk: undefined,
-    runner: undefined,
+    diskHost: undefined,
+    activeHost: undefined,
     keeper: undefined,
     loser: undefined,
     code: undefined,

@@ -1,45 +1,54 @@
-/** The standby's copy of the running VM, which executes the active host's log. */
+/**
+ * The shadow VM: the standby's copy of the running VM in lockstep. It executes the active host's
+ * input log, and its output goes to no client.
+ *
+ * lockstep/standby.ts appends the entries that arrive, and runs them between `beginBatch` and
+ * `endBatch`. On a failover, lockstep/takeover.ts makes the shadow this host's VM.
+ */
 
 import type { ChainSum, Entry, MachineResult } from "../../machine/entry.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
 import type { RunningVm } from "./vm.ts";
 
 /** Most entries in a batch. */
-const RUN_MAX = 1_024;
+const BATCH_MAX = 1_024;
 /**
  * Limits of a batch while catching up. Progress is reported after each batch, so a long one would
  * look like a hang.
  */
-const RUN_MAX_BEHIND = 64;
-const RUN_BEHIND_MS: Milliseconds = 100;
+const CATCH_UP_BATCH_MAX = 64;
+const CATCH_UP_BATCH_MS: Milliseconds = 100;
 
 export class Shadow {
   /**
-   * `receiving`: its copy arrives. `restoring`: a machine is made of it. `following`: it executes
-   * silently. `on`: it writes this host's copy, and may take over from memory.
+   * - `receiving`: the snapshot of the active host's machine is arriving.
+   * - `restoring`: a machine is being built from it.
+   * - `following`: the machine executes the log to catch up, and its writes are dropped.
+   * - `on`: it writes this host's disk, and may take over from memory.
    */
   phase: "receiving" | "restoring" | "following" | "on" = "receiving";
   /** `last` is the highest entry received. `exec` is 0 before there is a machine. */
   readonly vm: RunningVm;
   /** When the last entry arrived. */
-  heardAt: Instant;
+  lastEntryAt: Instant;
+  /** The entry at which the guest crashed (a WebAssembly trap). */
   trappedAt: number | null = null;
   /** The checksum after the last executed entry. */
   sum: ChainSum | null = null;
   /** This host passed the VM on and has no confirmation. */
   isAwaitingTakeover = false;
   readonly #parts: Uint8Array[] = [];
-  /** Received and not given to the machine. */
+  /** Entries that were received and not yet executed. */
   readonly #queue: Entry[] = [];
   #batch: { readonly entries: readonly Entry[]; readonly since: Instant } = NO_BATCH;
   /** Time per entry in the last batch. */
-  #pace: Milliseconds = RUN_BEHIND_MS;
+  #timePerEntry: Milliseconds = CATCH_UP_BATCH_MS;
   #hasDiverged = false;
   #hasTriedTakeover = false;
 
-  constructor(vm: RunningVm, heardAt: Instant) {
+  constructor(vm: RunningVm, lastEntryAt: Instant) {
     this.vm = vm;
-    this.heardAt = heardAt;
+    this.lastEntryAt = lastEntryAt;
   }
 
   /** The VM that ran here was passed to the peer. It can be taken back until the peer confirms. */
@@ -51,7 +60,9 @@ export class Shadow {
     return shadow;
   }
 
-  /** Whether the machine outlives its session. A trapped one does, to report the trap. */
+  /**
+   * Whether the machine outlives its session. One whose guest crashed does, to report the crash.
+   */
   get isKept(): boolean {
     return this.phase === "on" && !this.#hasDiverged;
   }
@@ -86,20 +97,23 @@ export class Shadow {
   /** Returns false, and takes nothing, if the entries leave a gap. */
   append(entries: readonly Entry[], now: Instant): boolean {
     const { vm } = this;
-    const fresh = entries.filter(({ i }) => i > vm.last);
-    if (fresh[0] !== undefined && fresh[0].i !== vm.last + 1) return false;
-    for (const entry of fresh) {
+    const newEntries = entries.filter(({ i }) => i > vm.last);
+    if (newEntries[0] !== undefined && newEntries[0].i !== vm.last + 1) return false;
+    for (const entry of newEntries) {
       this.#queue.push(entry);
       vm.last = entry.i;
       vm.lastT = Math.max(vm.lastT, entry.t);
     }
-    this.heardAt = now;
+    this.lastEntryAt = now;
     return true;
   }
 
   beginBatch(now: Instant): readonly Entry[] {
-    const paced = Math.max(1, Math.min(RUN_MAX_BEHIND, Math.floor(RUN_BEHIND_MS / this.#pace)));
-    const entries = this.#queue.splice(0, this.phase === "on" ? RUN_MAX : paced);
+    const catchUpSize = Math.max(
+      1,
+      Math.min(CATCH_UP_BATCH_MAX, Math.floor(CATCH_UP_BATCH_MS / this.#timePerEntry)),
+    );
+    const entries = this.#queue.splice(0, this.phase === "on" ? BATCH_MAX : catchUpSize);
     this.#batch = { entries, since: now };
     this.vm.isBusy = true;
     return entries;
@@ -109,7 +123,7 @@ export class Shadow {
   endBatch(result: MachineResult, now: Instant): readonly Entry[] {
     const { entries, since } = this.#batch;
     this.#batch = NO_BATCH;
-    this.#pace = (now - since) / Math.max(1, entries.length);
+    this.#timePerEntry = (now - since) / Math.max(1, entries.length);
     this.vm.isBusy = false;
     this.vm.timerAt = result.timerAt;
     this.vm.exec = result.exec;

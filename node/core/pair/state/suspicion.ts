@@ -1,4 +1,11 @@
-/** Whether this host treats its peer as lost. */
+/**
+ * Whether this host treats its peer as lost, which lets it try to continue standalone.
+ *
+ * A peer is suspected while all its paths are silent, or while it is excluded. Any module may call
+ * `exclude` for a peer that responds but is of no use, such as one whose disk has failed.
+ * authority/suspect.ts calls `update` on every step.
+ */
+
 import type { Instant } from "../../units.ts";
 
 export class Suspicion {

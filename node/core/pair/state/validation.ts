@@ -1,4 +1,7 @@
-/** Progress of the periodic component checks and of the scrub. Written in health/. */
+/**
+ * The progress of the periodic health checks and of the scrub, which reads the disk in slices to
+ * find corrupt blocks. This is plain data, which health/validation.ts and health/scrub.ts change.
+ */
 
 import type { ScrubSlice } from "../../disk/scrub.ts";
 import type { Lba, Milliseconds } from "../../units.ts";
@@ -8,7 +11,7 @@ import type { ComponentHealth } from "../contract/health.ts";
 export const CHECK_EVERY: Milliseconds = 250;
 
 export class ValidationState {
-  /** Counted time since the last round. */
+  /** Time since the last round. */
   waited: Milliseconds = 0;
   rounds = 0;
   /** The disk check in flight. */

@@ -1,11 +1,14 @@
-/** The VM of one host: none, one that boots, or one that runs. */
+/**
+ * The state of the VM on one host: absent, booting or running. guest/boot.ts takes it through those
+ * states, and session/stop-vm.ts ends it.
+ */
 
 import type { ReadBlock } from "../../disk/ops.ts";
 import type { VmBoot } from "../../identity.ts";
 import type { BootBlock } from "../../machine/entry.ts";
 import { Vm } from "../../vm/state.ts";
+import type { ActiveLockstep } from "./active-lockstep.ts";
 import type { BlockKey } from "./keys.ts";
-import type { ActiveLockstep } from "./lockstep.ts";
 
 export type VmState =
   | { readonly kind: "none" }
@@ -15,9 +18,11 @@ export type VmState =
       readonly readToken: number;
       isPageDurable: boolean;
       blocks: BootBlock[] | null;
-      /** Blocks asked of the peer, since they do not match their checksums here. */
-      readonly rotten: Map<BlockKey, number>;
-      /** Those of them that the peer lacks too. */
+      /**
+       * Corrupt blocks that were requested from the peer, with the checksum that each should have.
+       */
+      readonly fetching: Map<BlockKey, number>;
+      /** The requested blocks of which the peer has no good copy either. */
       readonly lost: Set<BlockKey>;
       /** The corrupt blocks, as they were read. */
       bad: readonly ReadBlock[];
@@ -27,5 +32,5 @@ export type VmState =
 
 export class RunningVm extends Vm {
   /** Null at Level 2 and while standalone. */
-  lock: Readonly<ActiveLockstep> | null = null;
+  lockstep: Readonly<ActiveLockstep> | null = null;
 }

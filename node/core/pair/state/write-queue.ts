@@ -1,8 +1,10 @@
 /**
- * Guest writes that are queued for this host's disk. They are committed in rounds, one at a time. A
- * round is the longest run of queued writes of one epoch without two of the same block. So no write
- * of epoch k+1 reaches a disk before epoch k is durable there (P15), and overlapping writes keep
- * their order (P14).
+ * Guest writes that are queued for this host's disk. storage/writer.ts commits them in rounds, one
+ * round at a time.
+ *
+ * An epoch is the writes between two flushes of the guest. A round is the longest run of queued
+ * writes of one epoch that has no block twice. So an epoch reaches the disk only after the previous
+ * one is durable (P15), and writes to one block keep their order (P14).
  */
 
 import type { RandomId } from "../../identity.ts";

@@ -22,7 +22,7 @@ import type { HostState } from "../state/host-state.ts";
  */
 export function markIntentsDirty({ intents, dirty }: HostState): DiskOp[] {
   const ops = [...intents.byVolume()].flatMap(([volume, set]) => dirty.addExtents(volume, set));
-  intents.numberUnknown(0);
+  intents.assignUnknown(0);
   return [...ops, ...dirty.addSuspects()];
 }
 

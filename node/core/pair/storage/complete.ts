@@ -73,7 +73,7 @@ export function isQuiescent(host: HostState, vm: RunningVm): boolean {
     !vm.isBusy &&
     vm.backlog.length === 0 &&
     vm.held.length === 0 &&
-    (vm.lock === null || !vm.lock.hasHeldMarks) &&
+    (vm.lockstep === null || !vm.lockstep.hasHeldReceipts) &&
     isAllComplete(host)
   );
 }

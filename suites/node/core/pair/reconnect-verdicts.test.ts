@@ -43,7 +43,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
   ],
   [
     "two builds of one guest mirror each other",
-    { kind: "par" },
+    { kind: "in-sync" },
     open("a"),
     open("b", { machine: { ...MACHINE, guest: "newer" } }),
   ],
@@ -97,7 +97,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
   ],
   [
     "a VM whose disk is dead is redirected to the copy that holds its boot",
-    { kind: "redirect", disk: "b", runner: "a" },
+    { kind: "redirect", diskHost: "b", activeHost: "a" },
     open("a", { running: true, diskGood: false, vmBoot: boot(4) }),
     view("b", { ...standalone("b", s3, g2).page, vmBoot: boot(4) }),
   ],
@@ -257,16 +257,21 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
     synced("a", "open", g1),
     standalone("b", gen(99, "9"), gen(98, "8"), FULL_HISTORY),
   ],
-  ["equal, in-sync copies boot", { kind: "par", equalise: null, silent: [] }, open("a"), open("b")],
+  [
+    "equal, in-sync copies boot",
+    { kind: "in-sync", resyncSource: null, unmarked: [] },
+    open("a"),
+    open("b"),
+  ],
   [
     "with no VM, a difference is repaired from the copy with more writes",
-    { kind: "par", equalise: "b", silent: [] },
+    { kind: "in-sync", resyncSource: "b", unmarked: [] },
     open("a", { ...DIFFERS, intents: [{ volume: 0, extents: [0] }], applied: 4 }),
     open("b", { applied: 5 }),
   ],
   [
     "a newer boot counts for more than the number of writes",
-    { kind: "par", equalise: "a" },
+    { kind: "in-sync", resyncSource: "a" },
     view(
       "a",
       { ...open("a").page, vmBoot: boot(3) },
@@ -276,7 +281,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
   ],
   [
     "the only host that kept its power is the source, whatever the other reports",
-    { kind: "par", equalise: "b" },
+    { kind: "in-sync", resyncSource: "b" },
     view(
       "a",
       { ...open("a").page, starts: 2, startId: "y", lastStartId: "x", peer: firstStartRecord("z") },
@@ -286,19 +291,19 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
   ],
   [
     "the elected host is the source, even with fewer writes",
-    { kind: "par", row: "D11", equalise: "a" },
+    { kind: "in-sync", row: "D11", resyncSource: "a" },
     synced("a", "elected", g2, null, { ...DIFFERS, intents: [{ volume: 0, extents: [0] }] }),
     synced("b", "ceded", g2, null, { applied: 5 }),
   ],
   [
     "a difference inside the intent logs needs no resync while the VM runs",
-    { kind: "par", equalise: null, silent: [] },
+    { kind: "in-sync", resyncSource: null, unmarked: [] },
     open("a", { ...DIFFERS, running: true, intents: [{ volume: 0, extents: [0] }] }),
     open("b"),
   ],
   [
     "a restarted standby is resynced, since an intent bit may hide a restored disk",
-    { kind: "par", equalise: "a", silent: [] },
+    { kind: "in-sync", resyncSource: "a", unmarked: [] },
     view(
       "a",
       {
@@ -311,7 +316,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
   ],
   [
     "a difference outside the intent logs is reported, and the active copy wins",
-    { kind: "par", equalise: "b", silent: [{ volume: 0, extents: [0] }] },
+    { kind: "in-sync", resyncSource: "b", unmarked: [{ volume: 0, extents: [0] }] },
     open("a", DIFFERS),
     open("b", { running: true }),
   ],

@@ -145,7 +145,7 @@ await t.test("no verdict lets the hosts continue from an outdated copy", async (
           const two = view("b", { right: otherRight, copy: otherCopy, gen: g2 });
           const verdict = reconnect(one, two);
           t.same(reconnect(two, one), verdict, "symmetric");
-          if (verdict.kind === "par") {
+          if (verdict.kind === "in-sync") {
             count += 1;
             t.equal(
               `${copy} ${otherCopy}`,

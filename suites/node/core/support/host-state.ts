@@ -13,7 +13,7 @@ export function newHost(config: Partial<HostConfig> = {}): HostState {
 /** Opens a session that can send, and that has only the given fields besides. */
 export function openSession(host: HostState, fields: object): OpenSession {
   const stream = { kind: "open", id: "session", path: "alink0", conn: 1, sent: 0 };
-  const session = { ...stream, resync: null, unlike: null, ...fields } as OpenSession;
+  const session = { ...stream, resync: null, incompatibility: null, ...fields } as OpenSession;
   host.session = session;
   return session;
 }

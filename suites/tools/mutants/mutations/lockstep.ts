@@ -33,12 +33,12 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
         file: RUNNER,
         find: "    sendLog(host, host.session, entries);\n",
         replace:
-          "    sendLog(host, host.session, entries);\n  if (isLockstepOn(vm)) lock.log.received = vm.last;\n",
+          "    sendLog(host, host.session, entries);\n  if (isLockstepOn(vm)) lockstep.log.received = vm.last;\n",
       },
       {
         file: RUNNER,
-        find: "ActiveLockstep, knownToStandby }",
-        replace: "ActiveLockstep, isLockstepOn, knownToStandby }",
+        find: "ActiveLockstep, receivedByStandby }",
+        replace: "ActiveLockstep, isLockstepOn, receivedByStandby }",
       },
     ],
   },
@@ -48,8 +48,8 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: RUNNER,
-        find: "if (result.exec <= knownToStandby(vm)) acknowledge",
-        replace: "if (knownToStandby(vm) >= 0) acknowledge",
+        find: "if (result.exec <= receivedByStandby(vm)) acknowledge",
+        replace: "if (receivedByStandby(vm) >= 0) acknowledge",
       },
     ],
   },
@@ -69,8 +69,8 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     rule: "LS6",
     edits: [
       {
-        file: "node/core/pair/state/lockstep.ts",
-        find: "return Math.min(known, vm.lock.comparison.compared);",
+        file: "node/core/pair/state/active-lockstep.ts",
+        find: "return Math.min(known, vm.lockstep.comparison.compared);",
         replace: "return known;",
       },
     ],
@@ -81,9 +81,9 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: SUMS,
-        find: "      mine.set(key, sum);\n",
+        find: "      reporter.set(key, sum);\n",
         replace:
-          "        mine.set(key, sum);\n      if (key % PAGES === 0) compared = Math.max(compared, key / PAGES);\n",
+          "        reporter.set(key, sum);\n      if (key % KEYS_PER_ENTRY === 0) compared = Math.max(compared, key / KEYS_PER_ENTRY);\n",
       },
     ],
   },
@@ -106,7 +106,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
         file: END,
         find: '  if (vm.kind !== "running" || isLockstepOn(vm)) return;',
         replace:
-          '  if (vm.kind === "running" && vm.lock !== null) {\n    host.mirror.forgetUnacked(Number.MAX_SAFE_INTEGER);\n    completeWrites(host);\n  }\n  if (vm.kind !== "running" || isLockstepOn(vm)) return;',
+          '  if (vm.kind === "running" && vm.lockstep !== null) {\n    host.mirror.forgetUnacked(Number.MAX_SAFE_INTEGER);\n    completeWrites(host);\n  }\n  if (vm.kind !== "running" || isLockstepOn(vm)) return;',
       },
     ],
   },
@@ -116,7 +116,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: JOIN,
-        find: "if (!isQuiescent(host, vm) || lock.exec < vm.last) {",
+        find: "if (!isQuiescent(host, vm) || lockstep.exec < vm.last) {",
         replace: "if (vm.isBusy) {",
       },
     ],
@@ -204,8 +204,8 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: TAKEOVER,
-        find: "vm.lock = ActiveLockstep.established(vm.last, host.now);",
-        replace: "vm.lock = ActiveLockstep.established(Number.MAX_SAFE_INTEGER, host.now);",
+        find: "vm.lockstep = ActiveLockstep.established(vm.last, host.now);",
+        replace: "vm.lockstep = ActiveLockstep.established(Number.MAX_SAFE_INTEGER, host.now);",
       },
     ],
   },
@@ -226,7 +226,7 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: END,
-        find: '  if (lock.phase === "on") lock.leave();\n  else endLockstep(host, why);\n',
+        find: '  if (lockstep.phase === "on") lockstep.leave();\n  else endLockstep(host, why);\n',
         replace: "  endLockstep(host, why);\n",
       },
     ],

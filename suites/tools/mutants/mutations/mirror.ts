@@ -12,8 +12,8 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/state/mirror.ts",
-        find: "Math.min(here, first === undefined ? here : first.number - 1)",
-        replace: "first === undefined ? here : Math.max(here, first.number - 1)",
+        find: "Math.min(localDurable, first === undefined ? localDurable : first.number - 1)",
+        replace: "first === undefined ? localDurable : Math.max(localDurable, first.number - 1)",
       },
     ],
   },
@@ -81,7 +81,7 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/state/intent-log.ts",
-        find: 'return [...cold].map(([volume, set]) => ({ op: "intents", volume, set, clear: [] }));',
+        find: 'return [...newlySet].map(([volume, set]) => ({ op: "intents", volume, set, clear: [] }));',
         replace: "return [];",
       },
     ],

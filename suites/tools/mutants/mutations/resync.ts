@@ -53,14 +53,14 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     rule: "P19",
     edits: [
       {
-        file: "node/core/pair/reconnect/source.ts",
-        find: "return isLowAnew ? high : low;",
-        replace: "return isLowAnew ? low : high;",
+        file: "node/core/pair/reconnect/choose-source.ts",
+        find: "return hasLowRestarted ? high : low;",
+        replace: "return hasLowRestarted ? low : high;",
       },
       {
-        file: "node/core/pair/reconnect/source.ts",
-        find: "lesser(({ filled }) => (filled === 0 ? 1 : 0)) ??",
-        replace: "running ?? lesser(({ filled }) => (filled === 0 ? 1 : 0)) ??",
+        file: "node/core/pair/reconnect/choose-source.ts",
+        find: "withLowest((view) => Number(isEmpty(view))) ??",
+        replace: "keptRunning ?? withLowest((view) => Number(isEmpty(view))) ??",
       },
     ],
   },
@@ -124,8 +124,8 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/resync/target.ts",
-        find: '{ ...host.pageNext, copy: "inconsistent", resyncFrom: session.peerGenNow }',
-        replace: "{ ...host.pageNext, resyncFrom: session.peerGenNow }",
+        find: '{ ...host.pageNext, copy: "inconsistent", resyncFrom: session.peerGen }',
+        replace: "{ ...host.pageNext, resyncFrom: session.peerGen }",
       },
     ],
   },
@@ -135,8 +135,9 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: RECONNECT,
-        find: "  const source = sole.host;\n",
-        replace: "  const source = other.applied > sole.applied ? other.host : sole.host;\n",
+        find: "  const source = standalone.host;\n",
+        replace:
+          "  const source = other.applied > standalone.applied ? other.host : standalone.host;\n",
       },
     ],
   },
@@ -145,9 +146,9 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     rule: "P18, P19",
     edits: [
       {
-        file: "node/core/pair/reconnect/equality.ts",
-        find: "if (one.digests[at] === two.digests[at]) continue;",
-        replace: "if (one.digests[at] !== undefined) continue;",
+        file: "node/core/pair/reconnect/digests.ts",
+        find: "if (leftDigests[at] === rightDigests[at]) continue;",
+        replace: "if (leftDigests[at] !== undefined) continue;",
       },
     ],
   },
@@ -157,8 +158,8 @@ export const RESYNC_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: RECONNECT,
-        find: "if (inside === 0 && outside.length === 0 && !isTorn) return",
-        replace: "if (outside.length === 0) return",
+        find: "if (markedCount === 0 && unmarked.length === 0 && !isTorn)",
+        replace: "if (unmarked.length === 0)",
       },
     ],
   },

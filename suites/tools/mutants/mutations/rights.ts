@@ -4,7 +4,7 @@ import type { Mutation } from "./mutation.ts";
 const BOOT = "node/core/pair/guest/boot.ts";
 const CLAIMS = "node/core/pair/authority/claims.ts";
 const LEASE = "node/core/pair/session/heartbeats.ts";
-const STEPS = "node/core/pair/authority/steps.ts";
+const STEPS = "node/core/pair/authority/arming.ts";
 
 const HUNG_SERVICE = {
   why: "The quorum service must answer the pre-vote, but not the claim",
@@ -85,8 +85,8 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: STEPS,
-        find: "(isCrossing && !isLower(host))",
-        replace: "(isCrossing && isLower(host))",
+        find: "(isCrossing && !hasLowerName(host))",
+        replace: "(isCrossing && hasLowerName(host))",
       },
     ],
     beyondPlans: {
@@ -112,9 +112,9 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: STEPS,
-        find: "  const { instance, counter } = answer.record;\n",
+        find: "  const { instance, counter } = reply.record;\n",
         replace:
-          '  const { instance, counter } = answer.record;\n  sendStream(host, session, { kind: "armed", gen: step.gen, arbiter: { service: service.id, instance, counter } }, host.page.gen?.id ?? null);\n',
+          '  const { instance, counter } = reply.record;\n  sendStream(host, session, { kind: "armed", gen: step.gen, arbiter: { service: service.id, instance, counter } }, host.page.gen?.id ?? null);\n',
       },
     ],
   },

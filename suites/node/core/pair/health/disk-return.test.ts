@@ -61,10 +61,10 @@ await t.test("the reload waits while the VM can still move to the peer", async (
   const waits = (right: Right, waitedMs: number, session?: object): boolean => {
     const host = failed(right);
     for (let probes = 0; probes < 3; probes += 1) diskProbed(host, null);
-    const vm = { kind: "running", vmBoot: { id: "boot", n: 1 }, lock: null };
+    const vm = { kind: "running", vmBoot: { id: "boot", n: 1 }, lockstep: null };
     Object.assign(host, { vm, now: waitedMs });
     if (session !== undefined)
-      openSession(host, { verdict: { kind: "redirect", runner: "a" }, ...session });
+      openSession(host, { verdict: { kind: "redirect", activeHost: "a" }, ...session });
     retryDisk(host);
     return host.out.at(-1)?.kind === "probe-disk";
   };
@@ -73,6 +73,6 @@ await t.test("the reload waits while the VM can still move to the peer", async (
   t.notOk(waits("open", stepTimeout));
   t.ok(waits("open", 9_999, {}), "for the migration of a redirected VM");
   t.notOk(waits("open", 10_000, {}));
-  t.notOk(waits("open", 0, { unlike: "another engine" }), "not if the peer cannot run it");
+  t.notOk(waits("open", 0, { incompatibility: "another engine" }), "not if the peer cannot run it");
   t.notOk(waits("sole", 0), "nor if this is the only current copy");
 });

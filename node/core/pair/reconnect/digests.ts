@@ -1,4 +1,8 @@
-/** Finds where two copies differ from their handshake digests. */
+/**
+ * Finds the extents in which two copies differ. Each host sends one digest per extent in its
+ * handshake, so the comparison reads no disk. A difference is expected where a write-intent log
+ * marks the extent, because a write was in flight. Anywhere else it means damage.
+ */
 
 import { EMPTY_DIGEST } from "../../block-sum.ts";
 import type { VolumeId } from "../../identity.ts";
@@ -6,46 +10,47 @@ import { BLOCKS_PER_EXTENT, EXTENTS_MAX } from "../../units.ts";
 import type { ExtentList, HelloView } from "../contract/frames.ts";
 
 export interface Difference {
-  /** Extents that differ and that an intent log names. */
-  readonly inside: number;
+  /** The number of extents that differ and are in an intent log. */
+  readonly markedCount: number;
   /** Extents that differ and are in neither intent log. */
-  readonly outside: readonly ExtentList[];
+  readonly unmarked: readonly ExtentList[];
 }
 
 const unpackedViews = new WeakMap<HelloView, HelloView>();
 
-/** The view with one digest for each extent (see `Checksums.digests`). */
+/** Expands the runs of empty extents that `Checksums.digests` packs into negative numbers. */
 function unpacked(view: HelloView): HelloView {
   const known = unpackedViews.get(view);
   if (known !== undefined) return known;
   const digests: number[] = [];
-  for (const one of view.digests) {
-    if (one >= 0) digests.push(one);
-    for (let left = one; left < 0 && digests.length < EXTENTS_MAX; left += 1)
+  for (const digest of view.digests) {
+    if (digest >= 0) digests.push(digest);
+    for (let empty = -digest; empty > 0 && digests.length < EXTENTS_MAX; empty -= 1)
       digests.push(EMPTY_DIGEST);
   }
   unpackedViews.set(view, { ...view, digests });
   return unpacked(view);
 }
 
-/** Hosts with the same volumes. */
+/** Both hosts must have the same volumes. */
 export function differencesOf(left: HelloView, right: HelloView): Difference {
-  const [one, two] = [unpacked(left), unpacked(right)];
-  let inside = 0;
+  const leftDigests = unpacked(left).digests;
+  const rightDigests = unpacked(right).digests;
+  let markedCount = 0;
   let at = 0;
-  const outside: ExtentList[] = [];
-  for (const { id, blocks } of one.page.volumes) {
-    const named = new Set([...extentsIn(one.intents, id), ...extentsIn(two.intents, id)]);
+  const unmarked: ExtentList[] = [];
+  for (const { id, blocks } of left.page.volumes) {
+    const marked = new Set([...extentsIn(left.intents, id), ...extentsIn(right.intents, id)]);
     const found: number[] = [];
     const count = Math.ceil(blocks / BLOCKS_PER_EXTENT);
     for (let extent = 0; extent < count; extent += 1, at += 1) {
-      if (one.digests[at] === two.digests[at]) continue;
-      if (named.has(extent)) inside += 1;
+      if (leftDigests[at] === rightDigests[at]) continue;
+      if (marked.has(extent)) markedCount += 1;
       else found.push(extent);
     }
-    if (found.length > 0) outside.push({ volume: id, extents: found });
+    if (found.length > 0) unmarked.push({ volume: id, extents: found });
   }
-  return { inside, outside };
+  return { markedCount, unmarked };
 }
 
 interface Extent {
@@ -64,9 +69,9 @@ export function digestOf(view: HelloView, at: Extent): number | undefined {
 }
 
 /** Whether both hosts hold the same bytes there. */
-export function isExtentEqual(one: HelloView, two: HelloView, at: Extent): boolean {
-  const digest = digestOf(one, at);
-  return digest !== undefined && digest === digestOf(two, at);
+export function isExtentEqual(left: HelloView, right: HelloView, at: Extent): boolean {
+  const digest = digestOf(left, at);
+  return digest !== undefined && digest === digestOf(right, at);
 }
 
 export function extentsIn(lists: readonly ExtentList[], volume: number): readonly number[] {

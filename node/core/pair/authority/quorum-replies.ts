@@ -1,16 +1,20 @@
-/** Handles the quorum services' replies. */
+/**
+ * Handles the replies of the quorum services. Each reply carries the service's record for this VM.
+ * That is first checked against this host's metadata page, to detect a service that has lost its
+ * state. Replies to claims and registrations then go to claims.ts and arming.ts.
+ */
 
 import { sameGeneration } from "../../identity.ts";
 import type { QuorumAnswer, QuorumFrame } from "../../quorum/messages.ts";
 import { mark } from "../../vm/host.ts";
 import { historyIndexOf } from "../reconnect/stale-snapshot.ts";
-import { currentQuorumService, override, seenCounter } from "../session/services.ts";
+import { currentQuorumService, overrideRecord, seenCounter } from "../session/services.ts";
 import { persistPage } from "../state/commits.ts";
 import { alert } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ServiceState } from "../state/session.ts";
-import { answerClaim, cancelClaim } from "./claims.ts";
-import { answerRegistration } from "./steps.ts";
+import { onRegistrationReply } from "./arming.ts";
+import { cancelClaim, onClaimReply } from "./claims.ts";
 
 /** Requests end with their connection (P10). */
 export function serviceDown(host: HostState, service: ServiceState, conn: number): void {
@@ -20,7 +24,7 @@ export function serviceDown(host: HostState, service: ServiceState, conn: number
     cancelClaim(host, "the service's connection closed");
 }
 
-export function onAnswer(
+export function onQuorumReply(
   host: HostState,
   service: ServiceState,
   frame: QuorumFrame<QuorumAnswer>,
@@ -29,21 +33,21 @@ export function onAnswer(
     mark(host, "answer-of-another-vm");
     return;
   }
-  service.heardAt = host.now;
+  service.repliedAt = host.now;
   const { body } = frame;
   if (body.kind === "beat-ok") return;
-  if (!noteRecord(host, service, body)) return;
+  if (!acceptRecord(host, service, body)) return;
   switch (body.kind) {
     case "record":
       return;
     case "registered":
     case "stale":
-      answerRegistration(host, service, frame.request, body);
+      onRegistrationReply(host, service, frame.request, body);
       return;
     case "grant":
     case "refused":
     case "behind":
-      answerClaim(host, service, frame.request, body);
+      onClaimReply(host, service, frame.request, body);
       return;
   }
 }
@@ -52,7 +56,7 @@ export function onAnswer(
  * Stores the service's record and checks it against this host's page. Returns false for a record
  * older than one seen before, which must not be acted on.
  */
-function noteRecord(
+function acceptRecord(
   host: HostState,
   service: ServiceState,
   body: Exclude<QuorumAnswer, { kind: "beat-ok" }>,
@@ -61,37 +65,37 @@ function noteRecord(
   const seen = seenCounter(host, service.id);
   const { right, gen } = host.page;
   // A replaced store that already records this host's grant.
-  const isTold =
+  const recordsOwnGrant =
     right === "sole" && record.holder === host.config.host && sameGeneration(record.gen, gen);
-  const isForgetful =
+  const hasLostState =
     seen !== null &&
-    !isTold &&
+    !recordsOwnGrant &&
     (record.instance !== seen.instance || record.counter < seen.counter);
-  if (!isForgetful) service.isDoubted = false;
-  if (isForgetful && body.kind === "record" && !service.isDoubted) {
+  if (!hasLostState) service.isRecordSuspect = false;
+  if (hasLostState && body.kind === "record" && !service.isRecordSuspect) {
     // The peer may have reported a newer counter while this reply was in flight. Ask again first.
-    service.isDoubted = true;
+    service.isRecordSuspect = true;
     service.record = null;
     return false;
   }
-  if (isForgetful && body.kind !== "behind" && body.kind !== "registered") {
+  if (hasLostState && body.kind !== "behind" && body.kind !== "registered") {
     mark(host, "service-forgot");
     const detail = `${service.id} is at ${record.counter}, this host saw ${seen.counter}`;
     alert(host, "quorum-behind", detail);
     host.claim.requireRearm();
     service.record = record;
     // Only this host can tell a reset service that the generation was already granted.
-    if (record.holder === null) override(host, service);
+    if (record.holder === null) overrideRecord(host, service);
     return body.kind === "stale" || body.kind === "record";
   }
   service.record = record;
   const { page } = host;
   // The service missed this host going standalone, and could still grant the peer's claim.
   if (right === "sole" && record.holder === null && historyIndexOf(page, record.gen) !== null)
-    override(host, service);
-  const isOwnArbiter = page.right === "open" && page.arbiter?.service === service.id;
-  if (isOwnArbiter && body.kind !== "grant") rememberCounter(host);
-  if (isOwnArbiter && (record.gen?.id !== page.gen?.id || record.holder !== null))
+    overrideRecord(host, service);
+  const isPairService = page.right === "open" && page.arbiter?.service === service.id;
+  if (isPairService && body.kind !== "grant") rememberCounter(host);
+  if (isPairService && (record.gen?.id !== page.gen?.id || record.holder !== null))
     host.claim.requireRearm();
   return true;
 }

@@ -1,6 +1,13 @@
 /**
- * Arming (T5) and disarming (T6) the pair. Each step is requested once and ends with its reply, a
- * timeout or the session. `from` is the generation that the step starts from (P7).
+ * Keeps an in-sync pair able to survive the loss of a host, with or without a quorum service.
+ *
+ * - Arming (T5) registers the pair with a service. Either host may then claim the right to
+ *   continue.
+ * - Disarming (T6) elects one host in advance, for example when the service is lost. The other
+ *   cedes.
+ *
+ * Each transition starts a new generation. It is requested once, and ends with its reply, a timeout
+ * or the session. `from` is the generation that it starts from (P7).
  */
 
 import { withNextGeneration } from "../../disk/page.ts";
@@ -9,13 +16,18 @@ import type { QuorumAnswer } from "../../quorum/messages.ts";
 import { drawId, mark } from "../../vm/host.ts";
 import type { BodyOf } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
-import { isLower, sendStream } from "../session/send.ts";
-import { ask, favoursPeer, seenServices, unseenUntilLost } from "../session/services.ts";
+import { hasLowerName, sendStream } from "../session/send.ts";
+import {
+  favoursPeer,
+  reachableServices,
+  sendRequest,
+  serviceLossDelay,
+} from "../session/services.ts";
 import { persistPage, persistTwice } from "../state/commits.ts";
 import { isHalted, isRightChanging, rightOf, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PendingStep, ServiceState } from "../state/session.ts";
-import { isDiskAnswering, mayStayArmed, nextGeneration, withHigherNumber } from "./claims.ts";
+import { isDiskResponding, mayStayArmed, nextGeneration, withHigherNumber } from "./claims.ts";
 
 export function endStepIfLate(host: HostState): void {
   const { session } = host;
@@ -24,7 +36,7 @@ export function endStepIfLate(host: HostState): void {
   closeSession(host, `${session.step.kind} was not answered`);
 }
 
-function isFree(host: HostState, session: OpenSession): boolean {
+function mayStartStep(host: HostState, session: OpenSession): boolean {
   return session.step === null && !isRightChanging(host) && host.eligibility.barred === null;
 }
 
@@ -33,11 +45,11 @@ function isFree(host: HostState, session: OpenSession): boolean {
  */
 export function armIfDue(host: HostState): void {
   const session = syncedSession(host);
-  if (session === null || !isFree(host, session) || rightOf(host) !== "elected") return;
+  if (session === null || !mayStartStep(host, session) || rightOf(host) !== "elected") return;
   if (resyncSourceOf(session) === host.config.host || session.isLeaving) return;
   // An elected active host needs no lease.
-  if (host.vm.kind === "running" && host.lease.tooFarSince !== null) return;
-  const service = servicesSeenByBoth(host, session)[0];
+  if (host.vm.kind === "running" && host.lease.acksLateSince !== null) return;
+  const service = servicesReachedByBoth(host, session)[0];
   if (service === undefined || service.record === null) {
     if (mayStayArmed(host.config) || isMovingElection(host, session))
       armWithoutQuorum(host, session);
@@ -45,7 +57,11 @@ export function armIfDue(host: HostState): void {
   }
   const next = nextGeneration(host, "joint", drawId(host));
   const gen = withHigherNumber(next, [service.record.gen]);
-  const request = ask(host, service, { kind: "register", gen, counter: service.record.counter });
+  const request = sendRequest(host, service, {
+    kind: "register",
+    gen,
+    counter: service.record.counter,
+  });
   if (request === null || service.conn === null) return;
   session.step = {
     kind: "register",
@@ -79,16 +95,19 @@ function armWithoutQuorum(host: HostState, session: OpenSession): void {
 }
 
 /** In the configured order. */
-function servicesSeenByBoth(host: HostState, session: OpenSession): readonly ServiceState[] {
-  const seen = seenServices(host);
+function servicesReachedByBoth(host: HostState, session: OpenSession): readonly ServiceState[] {
+  const reachable = reachableServices(host);
   return host.services.filter(
     ({ id, conn, record }) =>
-      conn !== null && record !== null && seen.includes(id) && session.peerSeen.includes(id),
+      conn !== null &&
+      record !== null &&
+      reachable.includes(id) &&
+      session.peerServices.includes(id),
   );
 }
 
 export function resyncSourceOf({ verdict }: OpenSession): HostId | null {
-  return verdict.kind === "par" && verdict.isRepairing !== true ? verdict.equalise : null;
+  return verdict.kind === "in-sync" && verdict.isRepairing !== true ? verdict.resyncSource : null;
 }
 
 /**
@@ -97,7 +116,7 @@ export function resyncSourceOf({ verdict }: OpenSession): HostId | null {
  */
 export function leavePairIfDue(host: HostState): void {
   const session = syncedSession(host);
-  if (session === null || !isFree(host, session) || rightOf(host) !== "elected") return;
+  if (session === null || !mayStartStep(host, session) || rightOf(host) !== "elected") return;
   if (isHalted(host)) return;
   const isDifferent = resyncSourceOf(session) === host.config.host;
   if (!isDifferent && !session.isLeaving) return;
@@ -105,24 +124,24 @@ export function leavePairIfDue(host: HostState): void {
   host.suspicion.excludeAsGone(isDifferent ? "the copies differ" : "it leaves", host.now);
 }
 
-export function answerRegistration(
+export function onRegistrationReply(
   host: HostState,
   service: ServiceState,
   request: number,
-  answer: QuorumAnswer & { kind: "registered" | "stale" },
+  reply: QuorumAnswer & { kind: "registered" | "stale" },
 ): void {
   const session = syncedSession(host);
   const step = session?.step ?? null;
-  if (session === null || step?.kind !== "register" || !isAnswerTo(step, service, request)) {
+  if (session === null || step?.kind !== "register" || !isReplyTo(step, service, request)) {
     mark(host, "registration-answer-late");
     return;
   }
   session.step = null;
-  if (answer.kind === "stale") {
+  if (reply.kind === "stale") {
     mark(host, "registration-stale");
     return;
   }
-  const { instance, counter } = answer.record;
+  const { instance, counter } = reply.record;
   host.claim.rearmed();
   persistTwice(
     host,
@@ -136,16 +155,16 @@ export function answerRegistration(
 }
 
 /** Each service counts the requests of each connection from 1. */
-function isAnswerTo({ asked }: PendingStep, { id, conn }: ServiceState, request: number): boolean {
+function isReplyTo({ asked }: PendingStep, { id, conn }: ServiceState, request: number): boolean {
   return asked?.service === id && asked.conn === conn && asked.request === request;
 }
 
-/** Repeated on D14 with the same generations. */
+/** Tells the peer that the pair is armed. A handshake repeats this if it was lost (D14). */
 export function sendArmed(host: HostState, session: OpenSession): void {
   const { gen, arbiter, parent } = host.page;
   if (gen === null || parent === null) return;
   session.peerRight = "open";
-  session.peerGenNow = gen;
+  session.peerGen = gen;
   sendStream(host, session, { kind: "armed", gen, arbiter }, parent.id);
 }
 
@@ -160,7 +179,7 @@ export function onArmed(
     return;
   }
   session.peerRight = "open";
-  session.peerGenNow = body.gen;
+  session.peerGen = body.gen;
   persistPage(
     host,
     { ...withNextGeneration(host.pageNext, body.gen), right: "open", arbiter: body.arbiter },
@@ -173,11 +192,11 @@ export function disarmIfDue(host: HostState): void {
   const session = syncedSession(host);
   if (session === null || rightOf(host) !== "open") return;
   const why = whyDisarm(host, session);
-  if (why === null || !isRequester(host, session) || !isFree(host, session)) return;
+  if (why === null || !isRequester(host, session) || !mayStartStep(host, session)) return;
   // The peer will leave this generation, so it must first be durable in both slots here.
   if (session.peerRight !== "open" || host.pages.length > 0) return;
   // A host that cannot persist its election would block a peer that has ceded.
-  if (host.disk.silentFor > 0 || !isDiskAnswering(host)) return;
+  if (host.disk.silentFor > 0 || !isDiskResponding(host)) return;
   const gen = nextGeneration(host, "joint", drawId(host));
   session.step = {
     kind: "cede",
@@ -189,6 +208,7 @@ export function disarmIfDue(host: HostState): void {
   sendStream(host, session, { kind: "cede", gen });
 }
 
+/** These complete the names of coverage points. `equalise` means that the copies need a resync. */
 type DisarmReason = "equalise" | "leave" | "arbiter-lost" | "too-far" | "rearm" | "preferred-back";
 
 function whyDisarm(host: HostState, session: OpenSession): DisarmReason | null {
@@ -203,42 +223,45 @@ function whyDisarm(host: HostState, session: OpenSession): DisarmReason | null {
   return isBack ? "preferred-back" : null;
 }
 
-/** Leases arrive too late to keep the VM serving. An elected host needs none. */
+/** Whether leases arrive too late to keep the VM serving. An elected host needs none. */
 function isTooFar(host: HostState, { openedAt }: OpenSession): boolean {
   const { vm, now, config } = host;
-  const { tooFarSince } = host.lease;
-  if (vm.kind !== "running" || tooFarSince === null) return false;
-  return now - Math.max(tooFarSince, openedAt) >= config.timing.quorumLost;
+  const { acksLateSince } = host.lease;
+  if (vm.kind !== "running" || acksLateSince === null) return false;
+  return now - Math.max(acksLateSince, openedAt) >= config.timing.quorumLost;
 }
 
 /** The host that asks is elected: usually the active host, else the lower one. */
 function isRequester(host: HostState, session: OpenSession): boolean {
-  const equaliser = resyncSourceOf(session);
-  if (equaliser !== null) return equaliser === host.config.host;
+  const source = resyncSourceOf(session);
+  if (source !== null) return source === host.config.host;
   if (session.isLeaving) return true;
   if (session.isLeaveSent) return false;
   if (host.vm.kind !== "none") return !favoursPeer(host, session);
-  return session.peerBoot === null ? isLower(host) : session.isFavoured;
+  return session.peerBoot === null ? hasLowerName(host) : session.isFavoured;
 }
 
-/** Another service arbitrates, and the preferred one has been seen by both for `quorumBack`. */
+/**
+ * The pair uses another service, and both hosts have reached the preferred one for `quorumBack`.
+ */
 function isPreferredBack(host: HostState, session: OpenSession): boolean {
   const [preferred] = host.services;
   const arbiter = host.page.arbiter?.service;
-  const isSeen =
+  const isReachable =
     preferred !== undefined &&
     arbiter !== undefined &&
     arbiter !== preferred.id &&
-    servicesSeenByBoth(host, session).includes(preferred);
-  return host.claim.preferredBack.hasHeld(isSeen, host.now, host.config.timing.quorumBack);
+    servicesReachedByBoth(host, session).includes(preferred);
+  return host.claim.preferredBack.hasHeld(isReachable, host.now, host.config.timing.quorumBack);
 }
 
 function isServiceLost(host: HostState, session: OpenSession): boolean {
   // Armed only to move the election, which must now finish.
   if (host.page.arbiter === null) return !mayStayArmed(host.config);
   const arbiter = host.page.arbiter.service;
-  const isSeen = seenServices(host).includes(arbiter) && session.peerSeen.includes(arbiter);
-  return host.claim.serviceLost.hasHeld(!isSeen, host.now, unseenUntilLost(host));
+  const isReachable =
+    reachableServices(host).includes(arbiter) && session.peerServices.includes(arbiter);
+  return host.claim.serviceLost.hasHeld(!isReachable, host.now, serviceLossDelay(host));
 }
 
 export function onCede(
@@ -251,13 +274,13 @@ export function onCede(
     session.heldCede = { gen: body.gen, from };
     return;
   }
-  const isMeant = rightOf(host) === "open" && from === host.page.gen?.id;
+  const isForThisGeneration = rightOf(host) === "open" && from === host.page.gen?.id;
   const keepsElection = host.vm.kind !== "none" && !session.hasFavouredPeer;
   const isCrossing = session.step?.kind === "cede";
   // When requests cross, the higher host's wins, so that only one host cedes.
-  if (!isMeant || keepsElection || (isCrossing && !isLower(host))) {
+  if (!isForThisGeneration || keepsElection || (isCrossing && !hasLowerName(host))) {
     mark(host, "cede-ignored");
-    if (isMeant && keepsElection) {
+    if (isForThisGeneration && keepsElection) {
       // The active host asks instead. It cedes after all if the VM moves away first.
       host.claim.requireRearm();
       session.heldCede = { gen: body.gen, from };
@@ -297,7 +320,7 @@ export function onCeded(
   }
   session.step = null;
   session.peerRight = "ceded";
-  session.peerGenNow = body.gen;
+  session.peerGen = body.gen;
   persistPage(
     host,
     { ...withNextGeneration(host.pageNext, body.gen), right: "elected", arbiter: null },
