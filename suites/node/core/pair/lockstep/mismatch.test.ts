@@ -199,7 +199,7 @@ await t.test("keeping a halted host that restarted with a damaged copy needs --d
   for (const [told, again] of HOSTS.flatMap((host) => turns.map((turn) => [host, turn] as const))) {
     const world = haltedPair(t);
     // The operator may keep the damaged copy.
-    allowViolations(world, "no-lost-ack", "peer-current");
+    allowViolations(world, "no-lost-ack", "peer-current", "damage-contained");
     at(world, 2_000, () => {
       // As startup leaves a corrupt block: with a new checksum, like a torn one.
       for (const lba of world.hosts.b.disk.blocks.keys())
