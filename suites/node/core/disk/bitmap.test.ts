@@ -1,3 +1,4 @@
+/** A bitmap sector that fails its CRC has unknown bits. It must count as all set, which is safe. */
 import { crc32 } from "node:zlib";
 import t from "tap";
 import { openBitmap } from "../../../../node/core/disk/bitmap.ts";

@@ -1,7 +1,11 @@
 /**
  * A corrupt block or checksum entry costs neither the service nor any other block, as long as one
- * host has the good data. An operator can boot a copy that cannot be repaired. Scripted on two host
- * cores (support/world.ts); times are virtual milliseconds.
+ * host has the good data. An operator can boot a copy that cannot be repaired.
+ *
+ * The tests script two host cores, `a` and `b`, on a virtual clock in milliseconds
+ * (support/world.ts). Each starts from an in-sync pair in which `a` runs the VM. Without a
+ * reachable quorum service, one host is `elected` to continue alone and the other has `ceded`. A
+ * standalone host has the right `sole`.
  */
 import t from "tap";
 import { BLOCK_SIZE, type Lba } from "../../../../node/core/units.ts";
@@ -39,10 +43,10 @@ function corruptEntry({ hosts }: World, name: Host, lba: Lba): void {
 }
 
 /**
- * Both hosts have block 131. `b` dies at 10,000, when every extent is cold. `a` serves standalone,
+ * Both hosts have block 131. `b` dies at 10,000, when no write is recent. `a` serves standalone,
  * and writes other blocks.
  */
-function alone(lbaOf = (number: number): Lba => number % 7): World {
+function standalone(lbaOf = (number: number): Lba => number % 7): World {
   const world = pairWithWrites();
   world.lbaOf = (number) => (number < 12 ? 128 + number : lbaOf(number));
   at(world, 10_000, () => crash(world, "b"));
@@ -50,12 +54,12 @@ function alone(lbaOf = (number: number): Lba => number % 7): World {
   return world;
 }
 
-/** Like `alone`. Then `a` loses power at 12,000, and its block 131 is corrupted. */
+/** Like `standalone`. Then `a` loses power at 12,000, and its block 131 is corrupted. */
 function withCorruptBlock(): {
   readonly world: World;
   readonly required: Map<number, readonly [number, number]>;
 } {
-  const world = alone();
+  const world = standalone();
   const required = new Map<number, readonly [number, number]>();
   at(world, 12_000, () => {
     for (const [lba, write] of completedWritesOf(world, "a")) required.set(lba, write);
@@ -66,26 +70,26 @@ function withCorruptBlock(): {
 }
 
 await t.test("a standalone host fetches a corrupt block from its returning peer", (t) => {
-  // Both return at 13,000: `a` is standalone, and `b` its resync target. `a` finds the block at
-  // boot.
-  // Bug: it fetched blocks only from an in-sync peer, so it withdrew for ever although `b` had that
-  // block.
+  // Both hosts return at 13,000. `a` finds the corrupt block when it boots the VM. `b` is out
+  // of date, but still has that block.
+  // The risk: `a` asks only an in-sync peer for blocks, and never boots.
   const { world, required } = withCorruptBlock();
   at(world, 13_000, () => {
     for (const host of HOSTS) startHost(world, host);
   });
   at(world, 13_005, () => openLinks(world));
   runTo(world, 25_000);
-  t.ok(required.has(131), "the block was complete");
+  t.ok(required.has(131), "the write of the block was acknowledged");
   t.match(statusOf(world, "a"), { barred: null, running: true, acceptsInput: true }, "a serves");
-  for (const host of HOSTS) t.same(missingOn(world, host, required), [], `all of it is on ${host}`);
+  for (const host of HOSTS)
+    t.same(missingOn(world, host, required), [], `${host} has every acknowledged write`);
   assertDuplex(t, world, "a");
   t.end();
 });
 
 await t.test("an operator can boot the only copy although it has a corrupt block", (t) => {
-  // `b` is gone for good, and the block bars `a` until an operator decides.
-  // Bug: every command was refused, because a standalone host "boots without force".
+  // `b` is gone for good, and `a` refuses to boot until an operator decides.
+  // The risk: force-boot is refused, because a standalone host normally needs none.
   const { world } = withCorruptBlock();
   at(world, 13_000, () => startHost(world, "a"));
   runTo(world, 14_000);
@@ -98,11 +102,11 @@ await t.test("an operator can boot the only copy although it has a corrupt block
 });
 
 await t.test("a forced copy keeps new data in a block that was once corrupt", (t) => {
-  // 1. Standalone `a` restarts, finds block 131 corrupt, and keeps its bytes for an operator.
-  // 2. `b` returns with the block. `a` boots, and the pair is in sync. 3. The guest rewrites block
-  // 131. 4. The peer and the quorum service fail, and `a` is forced.
-  // Bug: the bytes from step 1 overwrote the new data, and the intact copy was marked damaged.
-  const world = alone();
+  // 1. `a` restarts standalone, finds block 131 corrupt, and keeps its bytes for a forced boot.
+  // 2. `b` returns and supplies the block. The guest later rewrites it.
+  // 3. `b` and the quorum service fail, and an operator forces `a` to boot.
+  // The risk: the bytes from step 1 overwrite the new data.
+  const world = standalone();
   at(world, 12_000, () => {
     crash(world, "a");
     corruptBlock(world, 131);
@@ -132,15 +136,14 @@ await t.test("a forced copy keeps new data in a block that was once corrupt", (t
 });
 
 await t.test("a block that the peer has is repaired, even if another needs a forced boot", (t) => {
-  // 1. Standalone `a` writes block 130. Both hosts have 131. Both blocks are corrupted on `a`,
-  // which restarts. 2. `b` returns, and `a` requests both from it. 3. `b`'s 130 is an older
-  // version, so `a` abandons the boot. 4. The operator has to boot the damaged copy.
-  // Bug: `a` had ignored the reply for 131. The corrupt 131 got a new checksum, and was copied over
-  // the only good one.
-  const world = alone(() => 130);
+  // 1. `a` is standalone and writes block 130. Blocks 130 and 131 are corrupted on it.
+  // 2. `b` returns. It has block 131, but only an older version of 130, so `a` cannot boot.
+  // 3. An operator forces `a` to boot the damaged copy.
+  // The risk: `a` ignores the good block 131, and copies its corrupt one to `b`.
+  const world = standalone(() => 130);
   runTo(world, 13_000);
   const required = new Map([...completedWritesOf(world, "a")].filter(([lba]) => lba === 131));
-  t.equal(required.size, 1, "the block was complete on both");
+  t.equal(required.size, 1, "the write of the block was acknowledged on both");
   crash(world, "a");
   for (const lba of [130, 131]) corruptBlock(world, lba);
   at(world, 14_000, () => {
@@ -153,41 +156,44 @@ await t.test("a block that the peer has is repaired, even if another needs a for
   sendCommand(world, "a", { op: "force-boot", damaged: true, wallMs: 1 });
   runTo(world, 30_000);
   t.match(statusOf(world, "a"), { running: true, acceptsInput: true });
-  for (const host of HOSTS) t.same(missingOn(world, host, required), [], `it is on ${host}`);
+  for (const host of HOSTS) t.same(missingOn(world, host, required), [], `${host} has block 131`);
   t.end();
 });
 
-await t.test("without a quorum service, a cold block of the elected host is corrupted", (t) => {
-  // The intact copy is on the host that ceded, so the election moves to it without a service.
+await t.test(
+  "without a quorum service, the peer takes over from an elected host with a corrupt block",
+  (t) => {
+    // The intact copy is on the host that ceded, so the election must move to that host.
+    const world = pairWithWrites();
+    at(world, 1_500, () => cutService(world));
+    runTo(world, 9_990);
+    t.match(statusOf(world, "a"), { right: "elected", running: true });
+    const required = completedWritesOf(world, "a");
+    at(world, 10_000, () => {
+      crash(world, "a");
+      corruptBlock(world, 3, 7);
+    });
+    at(world, 11_000, () => startHost(world, "a"));
+    at(world, 11_005, () => openLinks(world));
+    runTo(world, 20_000);
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
+    for (const host of HOSTS)
+      t.same(missingOn(world, host, required), [], `${host} has every acknowledged write`);
+    t.end();
+  },
+);
+
+await t.test("without a quorum service, the elected host repairs a corrupt checksum entry", (t) => {
+  // 1. The quorum service is down, and `a` is elected.
+  // 2. Both hosts lose power, and a checksum entry of `a` is corrupted.
+  // 3. They reconnect with equal data.
+  // The risk: `a` cannot verify the block of `b` without its own entry, and neither host boots.
   const world = pairWithWrites();
   at(world, 1_500, () => cutService(world));
   runTo(world, 9_990);
   t.match(statusOf(world, "a"), { right: "elected", running: true });
   const required = completedWritesOf(world, "a");
-  at(world, 10_000, () => {
-    crash(world, "a");
-    corruptBlock(world, 3, 7);
-  });
-  at(world, 11_000, () => startHost(world, "a"));
-  at(world, 11_005, () => openLinks(world));
-  runTo(world, 20_000);
-  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b serves");
-  for (const host of HOSTS) t.same(missingOn(world, host, required), [], `all of it is on ${host}`);
-  t.end();
-});
-
-await t.test("without a quorum service, a checksum entry of the elected host is corrupted", (t) => {
-  // 1. The quorum service is down, and `a` is elected. 2. Both hosts lose power, and one of `a`'s
-  // checksum entries is corrupted. 3. They reconnect with equal bytes. At boot, `a` requests the
-  // block from `b`.
-  // Bug: with the expected checksum unknown, no reply was accepted. `a` withdrew for ever and `b`
-  // had ceded, even after the service returned.
-  const world = pairWithWrites();
-  at(world, 1_500, () => cutService(world));
-  runTo(world, 9_990);
-  t.match(statusOf(world, "a"), { right: "elected", running: true });
-  const required = completedWritesOf(world, "a");
-  t.ok(required.has(3), "the block was complete");
+  t.ok(required.has(3), "the write of the block was acknowledged");
   at(world, 10_000, () => {
     for (const host of HOSTS) crash(world, host);
     corruptEntry(world, "a", 3);
@@ -199,16 +205,16 @@ await t.test("without a quorum service, a checksum entry of the elected host is 
   at(world, 13_000, () => healService(world));
   runTo(world, 20_000);
   assertDuplex(t, world, "a");
-  for (const host of HOSTS) t.same(missingOn(world, host, required), [], `all of it is on ${host}`);
+  for (const host of HOSTS)
+    t.same(missingOn(world, host, required), [], `${host} has every acknowledged write`);
   t.notOk(world.hosts.a.disk.corrupt.has(3), "the entry is repaired");
   t.end();
 });
 
-await t.test("a standalone host has a corrupt checksum entry, and its peer returns", (t) => {
-  // As above, but the entry is corrupt, not the block.
-  // Bug: the bar from the handshake lasted until the next session, which never came. `b` was
-  // resynced, but the barred host neither booted nor armed.
-  const world = alone();
+await t.test("a standalone host with a corrupt checksum entry boots when its peer returns", (t) => {
+  // The block itself is intact, and `b` has the same bytes.
+  // The risk: `a` resyncs `b`, but still refuses to boot.
+  const world = standalone();
   at(world, 12_000, () => {
     crash(world, "a");
     corruptEntry(world, "a", 131);
@@ -223,11 +229,10 @@ await t.test("a standalone host has a corrupt checksum entry, and its peer retur
 });
 
 await t.test("the standby can boot although a checksum entry was corrupt when it rejoined", (t) => {
-  // 1. `b` dies, and one of its checksum entries is corrupted. 2. It returns and notices. The bytes
-  // are equal, so nothing is copied. 3. The pair is duplex for ten seconds. 4. `a` dies, and `b` is
-  // granted.
-  // Bug: the entry was never repaired. `b` had no peer to ask and barred itself, although its data
-  // was intact.
+  // 1. `b` dies, and one of its checksum entries is corrupted.
+  // 2. It returns. The data is equal, so the resync copies nothing.
+  // 3. Ten seconds later `a` dies.
+  // The risk: the entry is never repaired, and `b` refuses to boot although its data is intact.
   const world = pairWithWrites();
   at(world, 10_000, () => {
     crash(world, "b");
@@ -238,7 +243,7 @@ await t.test("the standby can boot although a checksum entry was corrupt when it
   runTo(world, 20_000);
   assertDuplex(t, world, "a");
   const required = completedWritesOf(world, "a");
-  t.ok(required.has(3), "the block was complete");
+  t.ok(required.has(3), "the write of the block was acknowledged");
   at(world, 20_000, () => crash(world, "a"));
   runTo(world, 25_000);
   t.match(statusOf(world, "b"), { barred: null, running: true, acceptsInput: true }, "b serves");

@@ -1,6 +1,10 @@
 /**
- * A corrupt checksum entry for an intact block costs neither the service nor redundancy. Scripted
- * on two host cores (support/world.ts); times are virtual milliseconds.
+ * A corrupt checksum entry of an intact block costs neither the service nor the redundancy.
+ *
+ * The tests script two host cores, `a` and `b`, on a virtual clock in milliseconds
+ * (support/world.ts). Each starts from an in-sync pair in which `a` runs the VM. Without a
+ * reachable quorum service, one host is `elected` to continue alone and the other has `ceded`. A
+ * standalone host has the right `sole`.
  */
 import t from "tap";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
@@ -23,17 +27,19 @@ import {
   startHost,
   statusOf,
 } from "../support/world.ts";
-import { at, type Disk, HOSTS, type Host, runTo, type World } from "../support/world-state.ts";
+import { at, HOSTS, type Host, runTo, type World } from "../support/world-state.ts";
+import { trackSlots } from "./two-slots.ts";
 
+/** Corrupts a block's checksum entry, and leaves its bytes intact. */
 function corruptEntry(world: World, host: Host, lba: number): void {
   const { disk } = world.hosts[host];
   disk.table.delete(lba);
   disk.corrupt.add(lba);
 }
 
-await t.test("one entry on each host, after a power failure of both", (t) => {
-  // Bug: each block was reported as different, so both hosts stopped with `silent-divergence`. Each
-  // could have confirmed its block with the other's checksum.
+await t.test("the pair recovers from a power failure that corrupts an entry on each host", (t) => {
+  // Each host can confirm its block with the checksum that the other holds.
+  // The risk: both blocks count as differing, and both hosts stop.
   const world = pairWithWrites();
   at(world, 10_000, () => {
     for (const host of HOSTS) crash(world, host);
@@ -49,34 +55,36 @@ await t.test("one entry on each host, after a power failure of both", (t) => {
   t.end();
 });
 
-await t.test("one entry on the elected host, after the VM moved to its peer", (t) => {
-  // 1. The quorum service is down, and `a` is elected. 2. The VM moves to `b`, which has ceded and
-  // cannot go standalone. 3. `a` restarts with a corrupt entry.
-  // Bug: the equal copies seemed to differ, so `a` acknowledged no heartbeat. The VM hung until the
-  // service returned.
-  const world = pairWithWrites();
-  at(world, 1_500, () => cutService(world));
-  at(world, 4_000, () => sendCommand(world, "a", { op: "switch-over" }));
-  runTo(world, 9_990);
-  t.match(statusOf(world, "a"), { right: "ceded", running: false });
-  t.match(statusOf(world, "b"), { right: "elected", running: true, acceptsInput: true });
-  at(world, 10_000, () => {
-    crash(world, "a");
-    corruptEntry(world, "a", 3);
-  });
-  at(world, 10_050, () => startHost(world, "a"));
-  at(world, 10_055, () => openLinks(world));
-  runTo(world, 15_000);
-  t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b keeps serving");
-  t.end();
-});
+await t.test(
+  "the active host keeps serving when its standby restarts with a corrupt entry",
+  (t) => {
+    // 1. The quorum service is down, and the VM moves to `b`.
+    // 2. `a` restarts with a corrupt entry.
+    // The risk: the equal copies seem to differ, and the VM hangs until the quorum service
+    // returns.
+    const world = pairWithWrites();
+    at(world, 1_500, () => cutService(world));
+    at(world, 4_000, () => sendCommand(world, "a", { op: "switch-over" }));
+    runTo(world, 9_990);
+    t.match(statusOf(world, "a"), { right: "ceded", running: false });
+    t.match(statusOf(world, "b"), { right: "elected", running: true, acceptsInput: true });
+    at(world, 10_000, () => {
+      crash(world, "a");
+      corruptEntry(world, "a", 3);
+    });
+    at(world, 10_050, () => startHost(world, "a"));
+    at(world, 10_055, () => openLinks(world));
+    runTo(world, 15_000);
+    t.match(statusOf(world, "b"), { running: true, acceptsInput: true }, "b keeps serving");
+    t.end();
+  },
+);
 
 await t.test("a forced boot rewrites a corrupt entry with the block's real checksum", (t) => {
-  // 1. Standalone `a` rewrites block 130. 2. Its entry is corrupted. `a` restarts, and marks the
-  // block in memory with the complement of its checksum. 3. `b` returns with an older version, so
-  // `a` bars itself. 4. The operator forces the copy.
-  // Bug: the complement was written to disk. A real disk would fail that block again at once; here
-  // it was copied to `b` for ever.
+  // 1. `a` is standalone and rewrites block 130. Its entry is corrupted, and `a` restarts.
+  // 2. `b` returns with an older version of the block, so `a` refuses to boot.
+  // 3. An operator forces the boot.
+  // The risk: a wrong checksum is stored, and the resync copies the block for ever.
   const world = pairWithWrites();
   world.lbaOf = (number) => (number < 12 ? 128 + number : 130);
   at(world, 10_000, () => crash(world, "b"));
@@ -103,11 +111,11 @@ await t.test("a forced boot rewrites a corrupt entry with the block's real check
   t.end();
 });
 
-await t.test("the active host wrote to the same extent while the standby was down", (t) => {
-  // 1. `b` dies, and its entry for block 3 is corrupted. 2. Standalone `a` writes block 5 of the
-  // same extent. 3. `b` returns. The extent's digests differ, so they confirm nothing, and only
-  // block 5 is copied. 4. The pair is duplex. 5. `a` dies, and `b` is granted.
-  // Bug: `b` found the entry, had no peer to ask, and barred itself.
+await t.test("a resync repairs an entry even if it has no reason to copy that block", (t) => {
+  // 1. `b` dies, and its entry for block 3 is corrupted.
+  // 2. `a` writes block 5. The extent now differs, so comparing it cannot confirm block 3.
+  // 3. `b` returns and is resynced. Then `a` dies.
+  // The risk: only block 5 is copied, and `b` finds the entry when it has no peer to ask.
   const world = pairWithWrites();
   world.lbaOf = (number) => (number < 12 ? number % 7 : 5);
   at(world, 10_000, () => {
@@ -131,33 +139,16 @@ await t.test("the active host wrote to the same extent while the standby was dow
   t.end();
 });
 
-/** Each applied record overwrites the older slot (docs/internals/protocol/disk-format.md). */
-function appliedOf(disk: Disk): { readonly corruptNewest: () => void } {
-  let [older, newest]: Disk["applied"][] = [null, disk.applied];
-  Object.defineProperty(disk, "applied", {
-    enumerable: true,
-    get: () => newest,
-    set: (applied: Disk["applied"]) => {
-      [older, newest] = [newest ?? null, applied];
-    },
-  });
-  return {
-    corruptNewest: () => {
-      newest = older;
-    },
-  };
-}
-
 await t.test(
-  "a former active host rejoins, has a sector corrupted, and restarts during a write",
+  "a corrupt applied record does not make a standby claim a write that it lacks",
   (t) => {
-    // 1. The links are cut. `a` makes writes up to 18 that `b` never gets, and dies. `b` takes over
-    // the same boot from memory, at write 11. 2. `a` returns and is resynced. One slot of its
-    // applied record says 0, the other 18. 3. The slot with 0 is corrupted, and `a` restarts during
-    // write 12.
-    // Bug: it reported that write as applied.
+    // 1. In lockstep, the links are cut. `a` makes writes up to number 18 and dies. `b` takes
+    //    over after write 11, and continues the numbering.
+    // 2. `a` returns and is resynced, which resets its record of the last applied write to 0.
+    // 3. The newest slot of that record is corrupted, and `a` restarts during write 12.
+    // The risk: the older slot still says 18, so `a` reports write 12 as durable.
     const world = pairInLockstep();
-    const slots = appliedOf(world.hosts.a.disk);
+    const slots = trackSlots(world.hosts.a.disk, "applied");
     world.lbaOf = (number) => (world.now >= 9_000 ? 300 : number % 7);
     at(world, 3_000, () => cutLinks(world));
     inputEvery(world, 3_001, 3_100, 10);
@@ -167,13 +158,13 @@ await t.test(
     at(world, 6_000, () => sendCommand(world, "b", { op: "level", level: 2 }));
     runTo(world, 8_990);
     assertDuplex(t, world, "b");
-    let isUnproven = false;
+    let wasAcknowledgedEarly = false;
     world.afterEach = () => {
-      const [own, other] = [world.hosts.b, world.hosts.a].map((it) => it.disk.blocks.has(300));
+      const isOnlyOnB = world.hosts.b.disk.blocks.has(300) && !world.hosts.a.disk.blocks.has(300);
       const { right, acceptsInput, completed } = statusOf(world, "b");
-      if (isUnproven || !acceptsInput || right === "sole" || completed < 12 || !own || other)
+      if (wasAcknowledgedEarly || !acceptsInput || right === "sole" || completed < 12 || !isOnlyOnB)
         return;
-      isUnproven = true;
+      wasAcknowledgedEarly = true;
       crash(world, "b");
     };
     at(world, 9_000, () => input(world));
@@ -183,7 +174,10 @@ await t.test(
     });
     at(world, 9_005, () => openLinks(world));
     runTo(world, 12_000);
-    t.notOk(isUnproven, "the write is not acknowledged to the client while only `b` has it");
+    t.notOk(
+      wasAcknowledgedEarly,
+      "the write is not acknowledged to the client while only `b` has it",
+    );
     t.end();
   },
 );

@@ -1,11 +1,17 @@
 /**
- * If the newest metadata page is corrupted, the host falls back to the older slot. That must never
- * restore a right that it gave up. The scripted disks hold one page, so a test restores the
- * previous page that the core wrote. Scripted on two host cores (support/world.ts); times are
- * virtual milliseconds.
+ * A host stores its metadata page in two slots that it writes in turn. If the newest slot is
+ * corrupt, it starts from the older one. That must never give it back a permission to serve, or
+ * cost an acknowledged write.
+ *
+ * The tests script two host cores, `a` and `b`, on a virtual clock in milliseconds
+ * (support/world.ts). Each starts from an in-sync pair in which `a` runs the VM. The page's field
+ * `right` says what a host may do without its peer:
+ *
+ * - `open`: continue if the quorum service grants it the VM.
+ * - `elected`: continue without asking, because the peer has `ceded`, that is, agreed not to.
+ * - `sole`: it is standalone already.
  */
 import t from "tap";
-import type { Page } from "../../../../node/core/disk/page.ts";
 import { corruptNewest, pagesOf } from "../support/pages.ts";
 import {
   alertCodesOf,
@@ -30,13 +36,14 @@ import {
   startHost,
   statusOf,
 } from "../support/world.ts";
-import { at, createWorld, type Disk, HOSTS, runTo } from "../support/world-state.ts";
+import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
+import { trackSlots } from "./two-slots.ts";
 
-await t.test("a host that was elected before the pair armed still asks the quorum service", (t) => {
-  // 1. `b` is resynced, and `a`'s last two pages are `elected` and `open` (T4, T5). 2. The slot
-  // with `open` is corrupted. 3. Site `a` loses power and its link. `b` is granted, and serves.
-  // 4. `a` returns before the link does.
-  // Bug: its disk said `elected`, so it needed no grant and served its stale copy alongside `b`.
+await t.test("a stale `elected` page does not let a host serve beside its peer", (t) => {
+  // 1. `b` is resynced. At the end of that, `a` writes the page `elected` and then `open`.
+  // 2. `a` loses power. The quorum service grants `b` the VM, and `b` serves.
+  // 3. The newest slot of `a` is corrupted, and `a` starts while its links are down.
+  // The risk: `a` reads `elected`, needs no grant and serves its stale copy.
   const world = resyncingPair();
   const pages = pagesOf(world, "a");
   runTo(world, 13_000);
@@ -53,11 +60,10 @@ await t.test("a host that was elected before the pair armed still asks the quoru
   t.end();
 });
 
-await t.test("a host that was drained is granted nothing", (t) => {
-  // 1. `b` is drained and has ceded. `a` is elected and goes standalone, without the quorum
-  // service. 2. The slot with `ceded` is corrupted. 3. `b` starts while its links to `a` are down.
-  // Bug: its disk said `open` and the record had no holder, so `b` was granted the old generation
-  // and served a stale copy alongside `a`.
+await t.test("a drained host with a corrupt slot gets no grant", (t) => {
+  // 1. `b` is drained and cedes. `a` becomes standalone without asking the quorum service.
+  // 2. The newest slot of `b` is corrupted, and `b` starts while its links are down.
+  // The risk: `b` reads `open`, is granted the VM and serves its stale copy.
   const world = pairWithWrites();
   const pages = pagesOf(world, "b");
   at(world, 3_000, () => sendCommand(world, "b", { op: "drain" }));
@@ -76,11 +82,11 @@ await t.test("a host that was drained is granted nothing", (t) => {
   t.end();
 });
 
-await t.test("an elected host that steps down for a forced peer stays down", (t) => {
-  // 1. There is no quorum service. Elected `a` dies, and `b` is forced and serves. 2. `a` returns
-  // and steps down. While the resync waits, one slot says `ceded` and the other `elected`. 3. `a`
-  // loses power, and the slot with `ceded` is corrupted. 4. It starts while its links are down.
-  // Bug: it served its stale copy alongside `b`.
+await t.test("a host that stepped down for its force-booted peer stays down", (t) => {
+  // 1. There is no quorum service. `a` is elected and dies. An operator forces `b` to boot.
+  // 2. `a` returns and cedes, to be resynced.
+  // 3. `a` loses power, its newest slot is corrupted, and it starts while its links are down.
+  // The risk: `a` reads `elected` and serves its stale copy.
   const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
   at(world, 2_000, () => crash(world, "a"));
   at(world, 2_500, () => sendCommand(world, "b", FORCE));
@@ -100,10 +106,11 @@ await t.test("an elected host that steps down for a forced peer stays down", (t)
   t.end();
 });
 
-await t.test("a partly resynced copy boots only as a damaged one", (t) => {
-  // 1. `b` is being resynced. Its newest slot says `inconsistent`, the other `behind`. 2. Both
-  // hosts lose power, `a` for good, and the newest slot is corrupted. 3. An operator forces `b`.
-  // Bug: its mix of old and new blocks booted as a consistent copy, without an alert.
+await t.test("a partly resynced copy with a corrupt slot refuses a plain force-boot", (t) => {
+  // 1. A resync has begun to overwrite `b`, whose page marks the copy `inconsistent`.
+  // 2. Both hosts lose power, `a` for good. The newest slot of `b` is corrupted.
+  // 3. An operator forces `b` to boot, without `--damaged`.
+  // The risk: `b` reads `behind`, and boots a mix of old and new blocks without an alert.
   const world = pairWithWrites();
   at(world, 2_000, () => crash(world, "b"));
   inputEvery(world, 2_500, 2_900, 50);
@@ -127,10 +134,10 @@ await t.test("a partly resynced copy boots only as a damaged one", (t) => {
   t.end();
 });
 
-await t.test("a host that is halted by a mismatch stays halted after a restart", (t) => {
-  // 1. The machines differ, and both hosts wait for an operator. 2. Both lose power, and the slot
-  // that records the halt is corrupted on `b`. 3. `b` starts first.
-  // Bug: it was granted, booted a copy that no operator had chosen, and overwrote `a`'s.
+await t.test("a host that a lockstep mismatch halted stays halted with a corrupt slot", (t) => {
+  // 1. The two machines diverge, and both hosts halt until an operator chooses one.
+  // 2. Both lose power, and the newest slot of `b` is corrupted. `b` starts first.
+  // The risk: `b` is granted the VM, boots a copy that nobody chose and overwrites that of `a`.
   const world = pairWithWrites(createWorld(undefined, { release: "received", mismatch: "stop" }));
   at(world, 1_000, () => sendCommand(world, "a", { op: "level", level: 3 }));
   runTo(world, 1_500);
@@ -149,50 +156,31 @@ await t.test("a host that is halted by a mismatch stays halted after a restart",
   t.end();
 });
 
-await t.test(
-  "a weaker right is reported once, with its reason, though both slots are written",
-  (t) => {
-    const world = pairWithWrites();
-    const pages = pagesOf(world, "b");
-    runTo(world, 3_000);
-    const before = world.notes.length;
-    sendCommand(world, "b", { op: "drain" });
-    runTo(world, 3_500);
-    const ceded = world.notes
-      .slice(before)
-      .flatMap(({ host, note }) =>
-        host === "b" && note.what === "page" && note.right === "ceded" ? [note.why] : [],
-      );
-    t.same(ceded, ["say-ceded"]);
-    t.ok(pages.filter(({ right }) => right === "ceded").length >= 2, "both slots say so");
-    t.end();
-  },
-);
+await t.test("ceding writes both slots, and is reported once", (t) => {
+  const world = pairWithWrites();
+  const pages = pagesOf(world, "b");
+  runTo(world, 3_000);
+  const before = world.notes.length;
+  sendCommand(world, "b", { op: "drain" });
+  runTo(world, 3_500);
+  const ceded = world.notes
+    .slice(before)
+    .flatMap(({ host, note }) =>
+      host === "b" && note.what === "page" && note.right === "ceded" ? [note.why] : [],
+    );
+  t.same(ceded, ["say-ceded"]);
+  t.ok(pages.filter(({ right }) => right === "ceded").length >= 2, "both slots say so");
+  t.end();
+});
 
-/** Tracks both slots across restarts: each durable page overwrites the older one. */
-function slotsOf(disk: Disk): { readonly corruptNewest: () => void } {
-  let [older, newest]: (Page | null)[] = [null, disk.page];
-  Object.defineProperty(disk, "page", {
-    enumerable: true,
-    get: () => newest,
-    set: (page: Page | null) => {
-      [older, newest] = [newest ?? null, page];
-    },
-  });
-  return {
-    corruptNewest: () => {
-      newest = older;
-    },
-  };
-}
-
-await t.test("the newest slot of an elected standby is corrupted", (t) => {
-  // 1. There is no quorum service. `a` is elected, and the VM has moved to `b`. 2. `a` restarts
-  // twice. The second time it writes only one page, with its new start, which `b` records. 3. `a`
-  // restarts again with that slot unreadable, so it falls back to the previous start.
-  // Bug: D4 quarantined `a` as a stale snapshot. `b` had ceded, and got no more leases.
+await t.test("a corrupt slot does not make an elected standby look like a stale snapshot", (t) => {
+  // 1. There is no quorum service. `a` is elected, and the VM moves to `b`.
+  // 2. `a` restarts twice. Each start is counted in its page, and `b` remembers the count.
+  // 3. `a` restarts with its newest slot corrupt, so its count is lower than `b` remembers.
+  // The risk: `a` is quarantined as a restored snapshot, and `b`, which has ceded, must stop
+  // too.
   const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
-  const slots = slotsOf(world.hosts.a.disk);
+  const slots = trackSlots(world.hosts.a.disk, "page");
   at(world, 1_000, () => sendCommand(world, "a", { op: "switch-over" }));
   inputEvery(world, 2_000, 20_000, 100);
   for (const time of [3_000, 5_000]) {
@@ -215,93 +203,95 @@ await t.test("the newest slot of an elected standby is corrupted", (t) => {
   t.end();
 });
 
-await t.test("a standalone host loses power twice, and its newest slot is corrupted", (t) => {
-  // 1. `b` is down, and `a` serves standalone. 2. `b` returns, and the links flap, so `a` knows
-  // that it is behind. 3. `a` loses power. It starts and connects to `b`, which records that
-  // start. It loses power again before the VM boots, with one page written. 4. That slot is
-  // corrupted. 5. `a` starts for good.
-  const world = pairWithWrites();
-  const slots = slotsOf(world.hosts.a.disk);
-  at(world, 5_000, () => crash(world, "b"));
-  inputEvery(world, 5_500, 8_000, 50);
-  at(world, 8_000, () => startHost(world, "b"));
-  at(world, 8_005, () => openLinks(world));
-  at(world, 8_100, () => cutLinks(world));
-  at(world, 8_110, () => openLinks(world));
-  runTo(world, 8_200);
-  const required = completedWritesOf(world, "a");
-  t.match(statusOf(world, "a"), { right: "sole", running: true });
-  at(world, 8_200, () => crash(world, "a"));
-  at(world, 8_500, () => startHost(world, "a"));
-  at(world, 8_505, () => openLinks(world));
-  at(world, 8_600, () => {
-    crash(world, "a");
-    slots.corruptNewest();
-  });
-  at(world, 9_000, () => startHost(world, "a"));
-  at(world, 9_005, () => openLinks(world));
-  runTo(world, 20_000);
-  const say = alertCodesOf(world, 8_000).join();
-  t.match(
-    statusOf(world, "a"),
-    { running: true, acceptsInput: true },
-    `\`a\` serves (alerts: ${say})`,
-  );
-  if (!statusOf(world, "a").running) sendCommand(world, "b", FORCE);
-  runTo(world, 25_000);
-  t.same(
-    missingOn(world, "b", required),
-    [],
-    "the acknowledged writes survive, also after an operator's command",
-  );
-  t.end();
-});
-
 await t.test(
-  "a redirected VM's peer has booted since, and the slot that records it is corrupted",
+  "a standalone host keeps its writes after two power losses and a corrupt slot",
   (t) => {
-    // 1. `a`'s disk dies, and its VM is redirected to the copy on standalone `b`. 2. The links are
-    // cut. `b` starts boot 2, and serves. 3. `b` loses power, and its newest slot is corrupted. The
-    // other says boot 1. 4. `b` and the links return.
-    // Bug: neither host saw boot 2, so `a`'s old VM resumed on top of its writes.
+    // 1. `b` is down, and `a` serves standalone. `b` returns, but flapping links delay its
+    //    resync.
+    // 2. `a` loses power, starts and connects to `b`, which remembers that start.
+    // 3. `a` loses power again, the slot that records the start is corrupted, and `a` starts.
+    // The risk: `a` is taken for a restored snapshot, and the older copy of `b` replaces its own.
     const world = pairWithWrites();
-    const slots = slotsOf(world.hosts.b.disk);
-    at(world, 2_000, () => {
-      world.hosts.a.disk.isDead = true;
-      input(world);
+    const slots = trackSlots(world.hosts.a.disk, "page");
+    at(world, 5_000, () => crash(world, "b"));
+    inputEvery(world, 5_500, 8_000, 50);
+    at(world, 8_000, () => startHost(world, "b"));
+    at(world, 8_005, () => openLinks(world));
+    at(world, 8_100, () => cutLinks(world));
+    at(world, 8_110, () => openLinks(world));
+    runTo(world, 8_200);
+    const required = completedWritesOf(world, "a");
+    t.match(statusOf(world, "a"), { right: "sole", running: true });
+    at(world, 8_200, () => crash(world, "a"));
+    at(world, 8_500, () => startHost(world, "a"));
+    at(world, 8_505, () => openLinks(world));
+    at(world, 8_600, () => {
+      crash(world, "a");
+      slots.corruptNewest();
     });
-    runTo(world, 3_000);
-    t.match(statusOf(world, "a"), { running: true, acceptsInput: true, derived: "redirect" });
-    cutLinks(world);
-    inputEvery(world, 4_000, 4_900, 50);
-    runTo(world, 5_000);
-    t.match(statusOf(world, "b"), { right: "sole", running: true, acceptsInput: true });
-    const required = completedWritesOf(world, "b");
-    t.ok(required.size > 5, "clients were answered");
-    crash(world, "b");
-    slots.corruptNewest();
-    startHost(world, "b");
-    at(world, 5_005, () => openLinks(world));
-    inputEvery(world, 6_000, 6_900, 50);
-    runTo(world, 8_000);
-    t.match(statusOf(world, "a"), { acceptsInput: false }, "`a`'s old VM does not resume");
-    t.same(missingOn(world, "b", required), [], "the acknowledged writes survive");
+    at(world, 9_000, () => startHost(world, "a"));
+    at(world, 9_005, () => openLinks(world));
+    runTo(world, 20_000);
+    const alerts = alertCodesOf(world, 8_000).join();
+    t.match(
+      statusOf(world, "a"),
+      { running: true, acceptsInput: true },
+      `\`a\` serves (alerts: ${alerts})`,
+    );
+    if (!statusOf(world, "a").running) sendCommand(world, "b", FORCE);
+    runTo(world, 25_000);
+    t.same(
+      missingOn(world, "b", required),
+      [],
+      "the acknowledged writes survive, also after an operator's command",
+    );
     t.end();
   },
 );
 
-await t.test("the VM has moved, and its new host loses power and a slot", (t) => {
-  // 1. There is no quorum service. `a` is elected, and the VM moves to `b`. 2. `a` arms the pair
-  // briefly. `b` writes `open` to one slot, which takes 50 ms, and at once asks `a` to cede. 3. `a`
-  // cedes. 4. `b` loses power while writing the second slot, and the first is corrupted.
-  // Bug: when both returned, each had ceded, `b` two generations before `a`.
+await t.test("a corrupt slot does not hide a newer boot from a suspended VM", (t) => {
+  // 1. The disk of `a` dies. Its VM keeps running, on the disk of `b`.
+  // 2. The links are cut, which suspends that VM. `b` boots the VM anew and serves.
+  // 3. `b` loses power, the slot that records its boot is corrupted, and the hosts reconnect.
+  // The risk: neither host knows of the new boot, so the old VM resumes on top of its writes.
+  const world = pairWithWrites();
+  const slots = trackSlots(world.hosts.b.disk, "page");
+  at(world, 2_000, () => {
+    world.hosts.a.disk.isDead = true;
+    input(world);
+  });
+  runTo(world, 3_000);
+  t.match(statusOf(world, "a"), { running: true, acceptsInput: true, derived: "redirect" });
+  cutLinks(world);
+  inputEvery(world, 4_000, 4_900, 50);
+  runTo(world, 5_000);
+  t.match(statusOf(world, "b"), { right: "sole", running: true, acceptsInput: true });
+  const required = completedWritesOf(world, "b");
+  t.ok(required.size > 5, "clients were answered");
+  crash(world, "b");
+  slots.corruptNewest();
+  startHost(world, "b");
+  at(world, 5_005, () => openLinks(world));
+  inputEvery(world, 6_000, 6_900, 50);
+  runTo(world, 8_000);
+  t.match(statusOf(world, "a"), { acceptsInput: false }, "`a`'s old VM does not resume");
+  t.same(missingOn(world, "b", required), [], "the acknowledged writes survive");
+  t.end();
+});
+
+await t.test("a host serves after the target of a switch-over loses power and a slot", (t) => {
+  // 1. There is no quorum service, so a switch-over to `b` must also move the election to it.
+  // 2. Both hosts first become `open`, which `a` signals with the message `armed`.
+  // 3. `b` takes 50 ms for each slot. It writes `open` to one, and asks `a` to cede.
+  // 4. `b` loses power before the second slot, and the first is corrupted.
+  // The risk: both hosts then read `ceded`, and neither serves.
   const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
-  const slots = slotsOf(world.hosts.b.disk);
+  const slots = trackSlots(world.hosts.b.disk, "page");
   inputEvery(world, 1_000, 12_000, 50);
-  let isMoved = false;
+  let hasFailed = false;
   world.onSend = (frame, from) => {
-    if (isMoved || world.now < 2_000 || from !== "a" || frame.body.kind !== "armed") return frame;
-    isMoved = true;
+    if (hasFailed || world.now < 2_000 || from !== "a" || frame.body.kind !== "armed") return frame;
+    hasFailed = true;
     world.commitTime = (host) => (host === "b" ? 50 : 0.5);
     at(world, world.now + 120, () => {
       t.match(statusOf(world, "b"), { durableRight: "open" });
@@ -315,7 +305,7 @@ await t.test("the VM has moved, and its new host loses power and a slot", (t) =>
   };
   at(world, 2_000, () => sendCommand(world, "a", { op: "switch-over" }));
   runTo(world, 12_000);
-  t.ok(isMoved);
+  t.ok(hasFailed);
   t.ok(
     statusOf(world, "a").acceptsInput || statusOf(world, "b").acceptsInput,
     `9 s later a host serves (alerts: ${alertCodesOf(world, 2_000).join()})`,
@@ -323,23 +313,24 @@ await t.test("the VM has moved, and its new host loses power and a slot", (t) =>
   t.end();
 });
 
-await t.test("the VM has moved, and its former host loses power and a slot", (t) => {
-  // 1. There is no quorum service. `a` is elected, and the VM moves to `b`. 2. `a` arms the pair
-  // briefly. It writes `open` to one slot, which takes 50 ms, and tells `b`, which writes `open`
-  // too. 3. `a` loses power while the second slot still says `elected`, and the first is corrupted.
-  // Bug: `a` returned as `elected` in a generation that `b` had left, like a stale snapshot. `b`
-  // was `open`, with no quorum service to ask.
+await t.test("a host serves after the source of a switch-over loses power and a slot", (t) => {
+  // 1. There is no quorum service, so a switch-over to `b` must also move the election to it.
+  // 2. `a` takes 50 ms for each slot. It writes `open` to one, and sends `armed`.
+  // 3. `b` becomes `open` too. `a` loses power before the second slot, and the first is
+  //    corrupted.
+  // The risk: `a` reads an outdated `elected` and is quarantined, and `b` has no service to
+  // ask.
   const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
-  const slots = slotsOf(world.hosts.a.disk);
+  const slots = trackSlots(world.hosts.a.disk, "page");
   inputEvery(world, 1_000, 12_000, 50);
-  let isMoved = false;
+  let hasFailed = false;
   at(world, 2_000, () => sendCommand(world, "a", { op: "switch-over" }));
   world.onSend = (frame, from) => {
-    if (isMoved || world.now < 2_000 || from !== "a") return frame;
-    // Once `a` knows that the VM has moved, its next page is the one that arms the pair.
+    if (hasFailed || world.now < 2_000 || from !== "a") return frame;
+    // Once the VM has moved, the next page of `a` is the one that says `open`.
     if (statusOf(world, "b").running) world.commitTime = (host) => (host === "a" ? 50 : 0.5);
     if (frame.body.kind !== "armed") return frame;
-    isMoved = true;
+    hasFailed = true;
     at(world, world.now + 20, () => {
       t.match(statusOf(world, "b"), { running: true, durableRight: "open" });
       crash(world, "a");
@@ -351,7 +342,7 @@ await t.test("the VM has moved, and its former host loses power and a slot", (t)
     return frame;
   };
   runTo(world, 12_000);
-  t.ok(isMoved);
+  t.ok(hasFailed);
   t.ok(
     statusOf(world, "a").acceptsInput || statusOf(world, "b").acceptsInput,
     `9 s later a host serves (alerts: ${alertCodesOf(world, 2_000).join()})`,
@@ -359,13 +350,13 @@ await t.test("the VM has moved, and its former host loses power and a slot", (t)
   t.end();
 });
 
-await t.test("the links are cut, and the granted host loses power before its second slot", (t) => {
-  // 1. `a` has a write that `b` lacks, and is granted. It writes `sole` to one slot. 2. `a` loses
-  // power before the other, and the first is corrupted, so it is `open` again. 3. They reconnect
-  // in sync. `b` has not restarted, so its copy wins.
-  // Bug: the client had got its reply after the first slot.
+await t.test("a granted host acknowledges nothing until both slots say standalone", (t) => {
+  // 1. The links are cut while `a` has a write that `b` lacks. `a` is granted the VM.
+  // 2. `a` writes `sole` to one slot, loses power before the other, and the first is corrupted.
+  // 3. The hosts reconnect as an in-sync pair. `b` has not restarted, so its copy wins.
+  // The risk: the client got its reply after the first slot, and that write is now lost.
   const world = pairWithWrites();
-  const slots = slotsOf(world.hosts.a.disk);
+  const slots = trackSlots(world.hosts.a.disk, "page");
   world.lbaOf = (number) => (world.now >= 2_990 ? 300 : number % 7);
   at(world, 2_990, () => {
     world.commitTime = (name) => (name === "a" ? 20 : 0.5);
@@ -373,10 +364,10 @@ await t.test("the links are cut, and the granted host loses power before its sec
   at(world, 3_000, () => cutLinks(world));
   at(world, 3_000.1, () => input(world));
   let required = new Map() as ReturnType<typeof completedWritesOf>;
-  let isDone = false;
+  let hasFailed = false;
   world.afterEach = () => {
-    if (isDone || world.now < 3_000 || world.hosts.a.disk.page?.right !== "sole") return;
-    isDone = true;
+    if (hasFailed || world.now < 3_000 || world.hosts.a.disk.page?.right !== "sole") return;
+    hasFailed = true;
     at(world, world.now + 10, () => {
       required = completedWritesOf(world, "a");
       kill(world, "a");
@@ -388,7 +379,7 @@ await t.test("the links are cut, and the granted host loses power before its sec
   };
   runTo(world, 12_000);
   const name = statusOf(world, "a").running ? "a" : "b";
-  t.ok(isDone);
+  t.ok(hasFailed);
   t.same(missingOn(world, name, required), [], "the acknowledged writes survive");
   t.end();
 });

@@ -89,7 +89,7 @@ const SUPERBLOCKS: readonly {
   { title: "other volumes", identity: { volumes: [{ id: 0, blocks: 9 }] }, code: "FOREIGN_DISK" },
   { title: "a bad magic", flip: 0, code: "BAD_SUPERBLOCK" },
   { title: "a bad length", flip: 18, code: "BAD_SUPERBLOCK" },
-  { title: "a bad text", flip: 40, code: "BAD_SUPERBLOCK" },
+  { title: "corrupt JSON", flip: 40, code: "BAD_SUPERBLOCK" },
 ];
 
 for (const { title, identity, flip, code } of SUPERBLOCKS) {
@@ -107,7 +107,7 @@ for (const { title, identity, flip, code } of SUPERBLOCKS) {
 }
 
 /** Keeps only the sectors of the writes that `keeps` selects. */
-function cutShort(
+function interrupted(
   before: MemoryDisk,
   writes: readonly Written[],
   keeps: (write: number, sector: number) => boolean,
@@ -134,19 +134,23 @@ await t.test(
       const result = createStore(whole, crc32, MANY_VOLUMES).open();
       if (!result.ok || result.finishFormat === null) throw new Error("a blank disk is formatted");
       const format = [...whole.written];
-      const unsealed = copyOf(whole);
+      const withoutSuperblock = copyOf(whole);
       whole.written.length = 0;
       result.finishFormat();
-      const finishFormat = [...whole.written];
-      t.ok((finishFormat[0]?.bytes.length ?? 0) > 512, "the superblock has several sectors");
+      const superblock = [...whole.written];
+      t.ok((superblock[0]?.bytes.length ?? 0) > 512, "the superblock has several sectors");
       for (let round = 0; round < 64; round += 1) {
         const torn = [
-          cutShort(
+          interrupted(
             before,
             format,
             (write, sector) => ((round >> ((write + sector) % 6)) & 1) === 1,
           ),
-          cutShort(unsealed, finishFormat, (_write, sector) => ((round >> sector) & 1) === 1),
+          interrupted(
+            withoutSuperblock,
+            superblock,
+            (_write, sector) => ((round >> sector) & 1) === 1,
+          ),
         ];
         for (const disk of torn) {
           const { contents } = opened(disk, MANY_VOLUMES);
@@ -162,7 +166,6 @@ await t.test(
 
 await t.test("a disk with the maximum number of volumes is formatted and reopened", (t) => {
   // A superblock has 4,064 bytes for its JSON, and a volume takes more than 80.
-  // Bug: from about 46 volumes, the assertion "a record fits its slot" failed at every start.
   const volumes = Array.from({ length: VOLUMES_MAX }, (_, id) => ({ id, blocks: 70 }));
   const identity = { cluster: "c-1", host: "a", vm: "vm1", volumes };
   const last = layoutOf(identity).volumes.at(-1);

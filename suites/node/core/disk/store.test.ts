@@ -53,9 +53,9 @@ await t.test("a page write torn at any sector leaves the older page or the new o
         const torn = copyOf(before);
         const [from, to] = part === "head" ? [0, cut * 512] : [cut * 512, write.bytes.length];
         torn.bytes.set(write.bytes.subarray(from, to), write.offset + from);
-        const isWhole = to - from === write.bytes.length;
+        const isComplete = to - from === write.bytes.length;
         const found = opened(torn);
-        t.equal(found.contents.page?.starts, isWhole ? 9 : sequenceBefore, `${part} ${cut}`);
+        t.equal(found.contents.page?.starts, isComplete ? 9 : sequenceBefore, `${part} ${cut}`);
         found.store.apply([{ op: "page", page: page(10) }]);
         t.equal(contentsOf(torn).page?.starts, 10, "and the next page goes to the right slot");
       }
@@ -64,7 +64,7 @@ await t.test("a page write torn at any sector leaves the older page or the new o
   t.end();
 });
 
-await t.test("with both page slots bad there is no page", (t) => {
+await t.test("a disk with both page slots corrupt has no page", (t) => {
   const disk = memoryDisk();
   const { store } = opened(disk);
   store.apply([{ op: "page", page: page(1) }]);
@@ -102,7 +102,7 @@ await t.test(
   },
 );
 
-await t.test("bits are found as they were set and cleared, in touched sectors only", (t) => {
+await t.test("bitmaps are read back as written, and only changed sectors are written", (t) => {
   const disk = memoryDisk();
   const { store } = opened(disk);
   store.apply([
@@ -131,7 +131,7 @@ const BAD_SECTORS: readonly {
   readonly damage: (disk: MemoryDisk) => void;
 }[] = [
   {
-    title: "rotten",
+    title: "corrupt",
     damage: ({ bytes }) => bytes.fill(0x10, FIRST.dirty + 512, FIRST.dirty + 513),
   },
   {
@@ -201,7 +201,7 @@ const DAMAGES: readonly { readonly title: string; readonly damage: (bytes: Uint8
   ];
 
 for (const { title, damage } of DAMAGES) {
-  await t.test(`a block with ${title} is in both lists, as it was read`, (t) => {
+  await t.test(`a block with ${title} is returned as read, and reported as bad`, (t) => {
     const disk = memoryDisk();
     opened(disk).store.apply([block(0, 1, 7), block(0, 2, 7), block(3, 1, 7)]);
     damage(disk.bytes);
@@ -250,7 +250,7 @@ await t.test("the audit's reader finds what the store wrote", (t) => {
     [false, true, true],
   );
   const other = copyOf(disk);
-  // Both pages say `sole`, since one disk is the other's copy.
+  // Both disks claim to be standalone, since one disk is the other's copy.
   const same = auditDisks(disk, other, { isSplitExpected: true });
   t.same([same.check.verdict, same.compared, same.bad], ["pass", 2, []]);
   opened(other).store.apply([block(0, 130, 5), block(3, 9, 6)]);

@@ -1,3 +1,9 @@
+/**
+ * Asynchronous replication from a primary site to a recovery site, and the promotion of that site.
+ * The replica must always hold a state that the source once had. The tests run both sites in
+ * memory, over a link that they can block (sites.ts). A fingerprint is a hash of a site's whole
+ * volume.
+ */
 import t from "tap";
 import { forkRandom } from "../../../../harness/workload/forked-random.ts";
 import { recoverCopy } from "../../../../node/core/dr/copy.ts";
@@ -7,6 +13,7 @@ import { GUEST_BLOCKS, Sites, TestSite } from "./sites.ts";
 const PLANNED = { op: "dr-failover", force: false } as const;
 const FORCED = { op: "dr-failover", force: true } as const;
 
+/** Two sites that both hold this many written blocks. */
 function synced(blocks = 20): Sites {
   const sites = new Sites().run(500);
   sites.primary.write(0, blocks);
@@ -32,8 +39,8 @@ await t.test(
       primary.write(4_085 + random.below(20), count);
       states.push(primary.device.fingerprint());
       if (random.below(40) === 0) primary.sent.shift();
-      sites.isJammed = step < 250 && random.below(10) === 0;
-      sites.run(sites.isJammed ? random.below(3_000) : 10);
+      sites.isBlocked = step < 250 && random.below(10) === 0;
+      sites.run(sites.isBlocked ? random.below(3_000) : 10);
     }
     sites.run(1_000);
     t.ok(new Set(found).size > 30, "many states were checked");
@@ -47,10 +54,10 @@ await t.test(
   },
 );
 
-await t.test("a jammed WAN holds a bounded number of blocks, and the lag shows it", async (t) => {
+await t.test("a blocked WAN holds a bounded number of blocks, and the lag shows it", async (t) => {
   const sites = synced();
   const { primary, recovery } = sites;
-  sites.isJammed = true;
+  sites.isBlocked = true;
   for (let step = 0; step < 10; step += 1) {
     primary.write(300 * step, 300);
     sites.run(100);
@@ -60,7 +67,7 @@ await t.test("a jammed WAN holds a bounded number of blocks, and the lag shows i
   );
   t.ok(queued.length <= 2 * BUFFER_BLOCKS, `${queued.length} of 3000 blocks`);
   t.ok(Number(primary.last("dr-lag")?.["lagMs"]) >= 750);
-  sites.isJammed = false;
+  sites.isBlocked = false;
   sites.run(2_000);
   t.equal(recovery.device.fingerprint(), primary.device.fingerprint());
   t.has(primary.last("dr-lag"), { lagMs: 0, link: "streaming" });
@@ -68,9 +75,9 @@ await t.test("a jammed WAN holds a bounded number of blocks, and the lag shows i
 
 await t.test("after an outage only the changed blocks are sent", async (t) => {
   const sites = synced(200);
-  sites.isJammed = true;
+  sites.isBlocked = true;
   sites.run(3_000).primary.write(10, 7);
-  sites.isJammed = false;
+  sites.isBlocked = false;
   t.has(sites.run(500).primary.last("dr-synced"), { differing: 7, written: 200 });
 });
 
@@ -82,46 +89,52 @@ await t.test("a write is shipped only once it is durable at the source", async (
   t.equal(sites.run(500).recovery.device.fingerprint(), before);
 });
 
-await t.test("a planned failover moves every write and saves nothing", async (t) => {
-  const sites = synced();
-  const { primary, recovery } = sites;
-  t.equal(recovery.site.onCommand(PLANNED), null);
-  for (; primary.site.record?.role === "active" && primary.now < 5_000; sites.run(10))
-    primary.write(3);
-  const last = primary.device.fingerprint();
-  sites.run(1_000);
-  t.has(recovery.site.record, { role: "active", epoch: 2, parentEpoch: 1, isForced: false });
-  t.has(primary.site.record, { role: "replica", epoch: 2 });
-  t.equal(recovery.device.fingerprint(), last);
-  t.same(primary.saved, []);
-  t.match(recovery.site.onCommand(PLANNED), "already active");
-});
+await t.test(
+  "a planned failover ships every write, so none has to be saved to a file",
+  async (t) => {
+    const sites = synced();
+    const { primary, recovery } = sites;
+    t.equal(recovery.site.onCommand(PLANNED), null);
+    while (primary.site.record?.role === "active" && primary.now < 5_000) {
+      primary.write(3);
+      sites.run(10);
+    }
+    const last = primary.device.fingerprint();
+    sites.run(1_000);
+    t.has(recovery.site.record, { role: "active", epoch: 2, parentEpoch: 1, isForced: false });
+    t.has(primary.site.record, { role: "replica", epoch: 2 });
+    t.equal(recovery.device.fingerprint(), last);
+    t.same(primary.saved, []);
+    t.match(recovery.site.onCommand(PLANNED), "already active");
+  },
+);
 
 await t.test("without the WAN a planned failover is refused", async (t) => {
   const sites = synced();
-  sites.isJammed = true;
+  sites.isBlocked = true;
   sites.run(3_000).recovery.site.onCommand(PLANNED);
   t.match(sites.run(10).recovery.last("operator"), { state: "refused", why: "--force" });
-  sites.isJammed = false;
+  sites.isBlocked = false;
   t.equal(sites.run(1_000).primary.site.record?.role, "active");
 });
 
 await t.test("an empty copy cannot be promoted", async (t) => {
   const sites = new Sites();
-  sites.isJammed = true;
+  sites.isBlocked = true;
   t.match(sites.run(100).recovery.site.onCommand(FORCED), "no complete copy");
 });
 
 await t.test("a returning site is overwritten only after its writes were saved", async (t) => {
   const sites = synced();
   const { primary, recovery } = sites;
-  sites.isJammed = true;
+  sites.isBlocked = true;
   primary.write(15, 10);
   recovery.site.onCommand(FORCED);
   sites.run(100).recovery.write(5, 2);
-  const [unshipped, promoted] = [primary.device.fingerprint(), recovery.device.fingerprint()];
+  const unshipped = primary.device.fingerprint();
+  const promoted = recovery.device.fingerprint();
   primary.saveError = "ENOSPC";
-  sites.isJammed = false;
+  sites.isBlocked = false;
   t.has(sites.run(1_000).primary.last("alert"), { code: "dr-save-failed" });
   t.equal(primary.device.fingerprint(), unshipped);
   primary.saveError = null;

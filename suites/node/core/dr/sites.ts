@@ -1,4 +1,8 @@
-/** Two sites on in-memory disks, joined by a link that the test controls. */
+/**
+ * Two disaster recovery sites on in-memory disks, joined by a link that the test controls. A test
+ * writes through `primary.write`, advances the virtual clock with `run`, and inspects each site's
+ * disk and reported events.
+ */
 import type { Random } from "../../../../harness/workload/forked-random.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { DrConfig, WanEffect } from "../../../../node/core/dr/contract/messages.ts";
@@ -129,14 +133,14 @@ export class Sites {
   primary = new TestSite("primary");
   readonly recovery = new TestSite("recovery");
   /** Frames queue up in `sent`. */
-  isJammed = false;
+  isBlocked = false;
   #conn = 0;
 
   run(ms: number): this {
     const both = [this.primary, this.recovery];
     for (let passed = 0; passed < ms; passed += 10) {
       for (const site of both) site.tick();
-      if (this.isJammed) continue;
+      if (this.isBlocked) continue;
       for (const effect of this.primary.sent.splice(0)) this.recovery.receive(effect);
       for (const effect of this.recovery.sent.splice(0)) this.primary.receive(effect);
       if (both.every(({ wan }) => wan.links.has(this.#conn))) continue;

@@ -1,5 +1,7 @@
 /**
- * Two hosts can claim one VM while their views differ. Only the holder of the token may boot it.
+ * Two hosts of a pool can claim the same stopped VM while their views of the pool differ. The
+ * shared storage grants one of them a fencing token, and only that host may boot the VM. The tests
+ * feed one host the storage's replies, and look at what it sends back.
  */
 import t from "tap";
 import { type PoolConfig, type PoolEffect, STORAGE } from "../../../../node/core/pool/contract.ts";
@@ -30,7 +32,9 @@ function requestsAfter(outcome: Ownership) {
     return host.step({ kind: "message", peer: STORAGE, message }, { now, wallMs: now });
   };
   const requestsIn = (effects: readonly PoolEffect[]) =>
-    effects.flatMap((it) => (it.kind === "send" && it.peer === STORAGE ? [it.message] : []));
+    effects.flatMap((effect) =>
+      effect.kind === "send" && effect.peer === STORAGE ? [effect.message] : [],
+    );
   read(0, STOPPED);
   const claimed = requestsIn(read(300, STOPPED));
   return { claimed, later: requestsIn(read(400, outcome)) };

@@ -1,4 +1,9 @@
-/** Leases, fencing tokens and the survival rule, driven message by message. */
+/**
+ * A pool never runs a VM on two hosts. The shared storage leases each VM to one host and rejects
+ * outdated fencing tokens. A host fences itself, by stopping its VMs, when it loses its lease or
+ * the largest partition. The tests drive these parts message by message, with times in
+ * milliseconds.
+ */
 
 import t from "tap";
 import { blankPage, type Page } from "../../../../node/core/disk/page.ts";

@@ -1,6 +1,12 @@
+/**
+ * A disk fails under a running host and is then repaired or replaced. The host must take it back
+ * without a restart, and clients must not notice. The tests simulate a pair with host a active. A
+ * `delta` resync copies only the blocks that changed meanwhile.
+ */
 import t from "tap";
 import { run } from "./run.ts";
 
+/** No reboot of the VM, no reset connection and no unanswered request. */
 const UNNOTICED = { boots: 0, resets: 0, unserved: 0 };
 const broken = (on: string, more: object) => ({
   atMs: 0,
@@ -28,11 +34,11 @@ for (const [level, on, fault, resync] of [
       maxDowntimeMs: 1_500,
       alerts: ["disk-dead", "not-redundant"],
     };
-    const { problems, named } = await run([broken(on, fault)], { level, expect });
+    const { problems, eventsNamed } = await run([broken(on, fault)], { level, expect });
     t.same(problems, []);
-    t.same(named("exit"), [], "no process restarts");
+    t.same(eventsNamed("exit"), [], "no process restarts");
     t.same(
-      named("reattached").map(({ source }) => source),
+      eventsNamed("reattached").map(({ source }) => source),
       [`host ${on}`],
     );
   });
@@ -59,8 +65,10 @@ await t.test("an earlier slow handshake does not reboot the VM when its disk fai
 
 await t.test("a disk below slowDiskMs stays in service", async (t) => {
   const topology = { policy: { slowDiskMs: 300 } };
-  const { problems, named } = await run([broken("b", { how: "slow", slowMs: 110 })], { topology });
-  t.same([...problems, ...named("alert")], []);
+  const { problems, eventsNamed } = await run([broken("b", { how: "slow", slowMs: 110 })], {
+    topology,
+  });
+  t.same([...problems, ...eventsNamed("alert")], []);
 });
 
 await t.test("the last disk is kept although it is slow or unreadable", async (t) => {
@@ -70,14 +78,14 @@ await t.test("the last disk is kept although it is slow or unreadable", async (t
     broken("a", { atMs: 2_000, how: "slow", slowMs: 120 }),
   ];
   const expect = { boots: 0, alerts: ["disk-unreadable", "disk-slow"] };
-  const { problems, named } = await run(steps, { converge: "service", expect });
-  t.same([...problems, ...named("reattached")], []);
+  const { problems, eventsNamed } = await run(steps, { converge: "service", expect });
+  t.same([...problems, ...eventsNamed("reattached")], []);
 });
 
 await t.test("the VM comes back when both disks fail and are repaired", async (t) => {
-  const { problems, named } = await run([broken("a", {}), broken("b", {})]);
+  const { problems, eventsNamed } = await run([broken("a", {}), broken("b", {})]);
   t.same(problems, []);
-  t.equal(named("reattached").length, 2);
+  t.equal(eventsNamed("reattached").length, 2);
 });
 
 await t.test("the scrub repairs a corrupt block on either host, unless it is off", async (t) => {
@@ -88,13 +96,13 @@ await t.test("the scrub repairs a corrupt block on either host, unless it is off
     [2, "a"],
     [3, "b"],
   ] as const) {
-    const { problems, named } = await run(corrupt(on), {
+    const { problems, eventsNamed } = await run(corrupt(on), {
       level,
       expect: { ...UNNOTICED, alone: 0 },
     });
     t.same(problems, []);
     t.same(
-      named("repaired").map(({ source }) => source),
+      eventsNamed("repaired").map(({ source }) => source),
       [`host ${on}`],
     );
   }

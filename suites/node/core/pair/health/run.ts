@@ -1,3 +1,7 @@
+/**
+ * Runs a scenario in the simulator for the tests of this folder. `run` returns the checks that did
+ * not pass, and a way to look up the recorded events by name.
+ */
 import { planRun } from "../../../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../../../chaos/plan/scenario.ts";
 import { runScenario } from "../../../../../chaos/run/run.ts";
@@ -51,10 +55,10 @@ export async function run(
     },
   );
   const problems = verdict.checks
-    .filter((it) => it.verdict !== "pass")
-    .map((it) => `${it.name}: ${it.why}`);
+    .filter((check) => check.verdict !== "pass")
+    .map((check) => `${check.name}: ${check.why}`);
   return {
     problems,
-    named: (name: RunEvent["what"]) => events().filter(({ what }) => what === name),
+    eventsNamed: (name: RunEvent["what"]) => events().filter(({ what }) => what === name),
   };
 }

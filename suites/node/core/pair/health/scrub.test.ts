@@ -36,9 +36,9 @@ for (const [on, part, how] of CASES) {
   const peer = on === "a" ? "b" : "a";
   await t.test(`${how} in the ${part} of ${on} is repaired before ${peer} fails`, async (t) => {
     const steps = [damage(on, part, how, 1_500), replaceDisk(peer, 1_500), restart(on, 3_000)];
-    const { problems, named } = await run(steps);
+    const { problems, eventsNamed } = await run(steps);
     t.same(problems, []);
-    const codes = named("alert").map((event) => event["code"]);
+    const codes = eventsNamed("alert").map((event) => event["code"]);
     const expected = part === "data" ? ["bad-block", "blocks-repaired"] : ["bad-metadata"];
     t.same(codes.slice(0, expected.length), expected);
     t.notOk(codes.includes("quarantine"), "the repaired disk passes the checks at start");
@@ -55,9 +55,11 @@ const eraseChecksums = (forMs: number) => ({
 });
 
 await t.test("the scrub reports an erased sector of the checksum table", async (t) => {
-  const { problems, named } = await run([eraseChecksums(3_000)], BULKY);
+  const { problems, eventsNamed } = await run([eraseChecksums(3_000)], BULKY);
   t.same(problems, []);
-  t.match(named("alert"), [{ source: "host a", code: "bad-metadata", detail: /checksum table/ }]);
+  t.match(eventsNamed("alert"), [
+    { source: "host a", code: "bad-metadata", detail: /checksum table/ },
+  ]);
 });
 
 await t.test("a resync copies blocks whose checksums were erased on the source", async (t) => {
@@ -76,8 +78,8 @@ await t.test(
     const wait = { atMs: 12_000, fault: "pause-host", on: "b", forMs: 1 };
     const stallsOf = async (steps: object[], policy: object) => {
       const options = { topology: { policy }, converge: "safety-only" };
-      const { named } = await run([...steps, replaceDisk("b", 10), wait], options);
-      return named("alert").filter((event) => event["code"] === "resync-stalled");
+      const { eventsNamed } = await run([...steps, replaceDisk("b", 10), wait], options);
+      return eventsNamed("alert").filter((event) => event["code"] === "resync-stalled");
     };
     t.match(await stallsOf([damage("a", "data", "garble", 10)], {}), [
       {

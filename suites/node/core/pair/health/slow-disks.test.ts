@@ -1,4 +1,8 @@
-/** P35: a slow disk is given up only for a faster one. Host a is active. */
+/**
+ * A host gives up its slow disk only if the peer's is much faster (rule P35). Otherwise the pair
+ * would lose its redundancy and gain no speed. Host a is active, and times are virtual
+ * milliseconds.
+ */
 import t from "tap";
 import { DEFAULT_POLICY } from "../../../../../node/core/pair/contract/policy.ts";
 import { crash, pairWithWrites } from "../../support/schedules.ts";
@@ -6,20 +10,20 @@ import { inputEvery, statusOf } from "../../support/world.ts";
 import { at, createWorld, type Host, runTo, type World } from "../../support/world-state.ts";
 import { run } from "./run.ts";
 
-/** Commit times, by the time since the fault began. */
+/** How long a commit takes on each host, by the time since the fault began. */
 type Disks = Record<Host, (sinceMs: number) => number>;
 
-const FROM = 2_000;
+const FAULT_AT = 2_000;
 const always = (ms: number) => () => ms;
 
 function slowed(disks: Disks, forMs: number): World {
   const policies = { release: "received", mismatch: "keep-active" } as const;
   const world = pairWithWrites(createWorld(undefined, { ...policies, policy: DEFAULT_POLICY }));
-  at(world, FROM, () => {
-    world.commitTime = (host) => disks[host](world.now - FROM);
+  at(world, FAULT_AT, () => {
+    world.commitTime = (host) => disks[host](world.now - FAULT_AT);
   });
-  inputEvery(world, FROM + 1, FROM + forMs, 50);
-  runTo(world, FROM + forMs);
+  inputEvery(world, FAULT_AT + 1, FAULT_AT + forMs, 50);
+  runTo(world, FAULT_AT + forMs);
   return world;
 }
 
@@ -49,7 +53,11 @@ await t.test("both disks stay in service while neither is much faster", async (t
     "both stall": { a: (ms) => (ms < 1_000 ? 2_500 : 1), b: (ms) => (ms < 1_000 ? 2_500 : 1) },
   };
   for (const [name, disks] of Object.entries(cases)) t.equal(firstToDrop(disks), undefined, name);
-  t.equal(firstToDrop({ a: always(1_200), b: always(1_800) }, 8_000), undefined, "P30 waits too");
+  t.equal(
+    firstToDrop({ a: always(1_200), b: always(1_800) }, 8_000),
+    undefined,
+    "nor is a slow peer dropped",
+  );
 });
 
 await t.test("a disk that is much slower than the other is given up", async (t) => {
@@ -61,10 +69,10 @@ await t.test("a disk that is much slower than the other is given up", async (t) 
 
 await t.test("an unreadable disk is given up although the other is slow", async (t) => {
   const broken = { atMs: 0, fault: "break-disk", forMs: 2_000 };
-  const { problems, named } = await run([
+  const { problems, eventsNamed } = await run([
     { ...broken, on: "a", how: "slow", slowMs: 150 },
     { ...broken, on: "b", how: "read-error" },
   ]);
   t.same(problems, []);
-  t.match(named("reattached"), { length: 1, 0: { source: "host b" } });
+  t.match(eventsNamed("reattached"), { length: 1, 0: { source: "host b" } });
 });

@@ -1,3 +1,7 @@
+/**
+ * The periodic health checks find a failed component even while the VM is idle, and `faultline
+ * status` explains it. The tests simulate a pair without clients.
+ */
 import t from "tap";
 import { healthLines } from "../../../../../chaos/cli/cluster/vm-text.ts";
 import { healthAlerts } from "../../../../../chaos/live/alerts/alerts.ts";
@@ -39,7 +43,7 @@ await t.test("a failed link of an idle pair is named within 2 s, and clears", as
       await rig.until(rig.now() + 2 * SECOND);
       // The standby notices only the direction in which it receives heartbeats.
       t.same(
-        problems().filter((it) => it !== "b alink1"),
+        problems().filter((problem) => problem !== "b alink1"),
         expected,
         `${link} ${direction}`,
       );

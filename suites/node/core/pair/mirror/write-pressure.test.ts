@@ -1,7 +1,11 @@
 /**
- * However much a guest writes at once, and even if it never flushes, nothing waits for ever and no
- * queue grows without bound. The tests alter the guest's writes before they reach the core.
- * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * The mirror under heavy or faulty writes. However much a guest writes at once, and even if it
+ * never flushes, nothing waits for ever and no queue grows without bound. A write that the standby
+ * stored wrongly is never acknowledged as mirrored.
+ *
+ * The tests script two host cores, `a` and `b`, on a virtual clock in milliseconds
+ * (support/world.ts). Each starts from an in-sync pair in which `a` runs the VM. An epoch is the
+ * writes between two guest flushes.
  */
 import t from "tap";
 import { sumOfBlock } from "../../../../../node/core/block-sum.ts";
@@ -39,6 +43,11 @@ function changeResults(
     host === "a" ? change(result, bootNumber) : result;
 }
 
+/** The tests corrupt byte 100 of block 300. */
+function doCopiesDiffer({ hosts }: World): boolean {
+  return hosts.a.disk.blocks.get(300)?.[100] !== hosts.b.disk.blocks.get(300)?.[100];
+}
+
 /** Adds `more` writes, each to its own block, to the epoch of the first write after `since`. */
 function burst(world: World, since: Instant, more: number): void {
   let added = 0;
@@ -61,12 +70,9 @@ function burst(world: World, since: Instant, more: number): void {
 }
 
 await t.test("an epoch whose transfer outlasts the failure timeout completes", (t) => {
-  // At 100 Mbit/s, the guest writes 900 blocks and flushes once, which takes 300 ms to send. `b`
-  // waits for the whole epoch, so it acknowledges nothing, and that A-link's heartbeats queue
-  // behind the writes.
-  // Bug: `a` timed the link out, `b` dropped the partial epoch, and each new session started over.
-  // The other links proved `b` alive, so no host went standalone. The flush never completed, and
-  // eight epochs later the VM stopped accepting input.
+  // At 100 Mbit/s, the guest writes 900 blocks and flushes once. Sending them takes 300 ms, and
+  // heartbeats on that link queue behind them.
+  // The risk: the link times out, and each new session starts the epoch again.
   const world = pairWithWrites();
   limitRate(world, 12_500);
   burst(world, 2_000, 900);
@@ -79,10 +85,9 @@ await t.test("an epoch whose transfer outlasts the failure timeout completes", (
 });
 
 await t.test("a guest that never flushes is still throttled by its disk", (t) => {
-  // The guest updates a counter in one block, and never flushes. Each write of the block needs its
-  // own commit: the disk does 20 a second, but 1,000 inputs arrive.
-  // Bug: only incomplete flushes held input back, so the queue and the unacknowledged writes grew
-  // by 4 KiB per input until a host ran out of memory.
+  // The guest updates one block 1,000 times a second, and its disk makes 20 commits a second.
+  // The risk: only incomplete flushes hold input back, so the queue grows until memory runs
+  // out.
   const world = pairWithWrites();
   changeResults(world, (result) => ({
     ...result,
@@ -102,37 +107,44 @@ await t.test("a guest that never flushes is still throttled by its disk", (t) =>
   t.end();
 });
 
-await t.test("the standby stores wrong bytes while the quorum service is briefly down", (t) => {
-  // 1. The quorum service is down from 3,000, with the pair still armed. 2. `b` stores wrong bytes
-  // for write 12, and acknowledges with their checksum. `a` excludes `b`, but gets no grant. 3. The
-  // exclusion expires after a `stepTimeout`, and the hosts reconnect. `b` reports write 12 as
-  // applied. 4. The service returns, and the pair is armed. 5. `a` dies.
-  // Bug: `b` served the wrong bytes.
+await t.test("a write that the standby stored wrongly is not complete after a reconnect", (t) => {
+  // 1. The quorum service is down. `b` stores wrong bytes for write 12, and reports their
+  //    checksum.
+  // 2. `a` drops `b`, but cannot become standalone, so the hosts reconnect. `b` reports write
+  //    12 as stored.
+  // 3. The quorum service returns, and `a` dies.
+  // The risk: `b` serves the wrong bytes.
   const world = pairWithWrites();
-  let changed = 0;
+  let corruptedWrite = 0;
   world.lbaOf = (number) => (number >= 12 ? 300 : number % 7);
   world.onSend = (frame, from) => {
     const { body } = frame;
-    if (from !== "a" || changed > 0 || body.kind !== "write" || world.now < 3_000) return frame;
-    changed = body.write.number;
+    if (from !== "a" || corruptedWrite > 0 || body.kind !== "write" || world.now < 3_000)
+      return frame;
+    corruptedWrite = body.write.number;
     const data = body.write.data.slice();
     data[100] = 7;
     return { ...frame, body: { ...body, write: { ...body.write, data, sum: sumOfBlock(data) } } };
   };
-  let isUnproven = false;
-  let wasAlone = false;
+  let wasAcknowledgedEarly = false;
+  let wasStandalone = false;
   world.afterEach = () => {
     const { right, completed } = statusOf(world, "a");
-    wasAlone ||= changed > 0 && right === "sole";
-    const [own, other] = [world.hosts.a, world.hosts.b].map((it) => it.disk.blocks.get(300)?.[100]);
-    if (changed > 0 && !wasAlone && completed >= changed && own !== other) isUnproven = true;
+    wasStandalone ||= corruptedWrite > 0 && right === "sole";
+    if (
+      corruptedWrite > 0 &&
+      !wasStandalone &&
+      completed >= corruptedWrite &&
+      doCopiesDiffer(world)
+    )
+      wasAcknowledgedEarly = true;
   };
   at(world, 3_000, () => cutService(world));
   at(world, 3_100, () => input(world));
   at(world, 7_000, () => healService(world));
   runTo(world, 11_900);
-  t.equal(changed, 12);
-  t.notOk(isUnproven, "write 12 is not acknowledged to the client while only `a` has it");
+  t.equal(corruptedWrite, 12);
+  t.notOk(wasAcknowledgedEarly, "write 12 is not acknowledged to the client while only `a` has it");
   const written12 = world.hosts.a.disk.blocks.get(300)?.[100];
   at(world, 12_000, () => crash(world, "a"));
   runTo(world, 13_000);
@@ -146,11 +158,10 @@ await t.test("the standby stores wrong bytes while the quorum service is briefly
 });
 
 await t.test("a late heartbeat from a boot that hung does not break a later switch-over", (t) => {
-  // 1. mgmt is 40 ms slower than the A-links. 2. `a`'s machine hangs in the first batch of boot 1.
-  // After 5 s it is replaced by boot 2, in the same session. 3. `b` follows boot 2 and stores its
-  // first write. 4. A heartbeat of boot 1 arrives over mgmt. 5. Much later an operator moves the VM
-  // to `b`.
-  // Bug: in step 4, `b` went back to boot 1 for 10 ms.
+  // 1. The management link is 40 ms slower than the replication links.
+  // 2. The machine of `a` hangs and is rebooted. `b` stores the first write of boot 2.
+  // 3. A heartbeat of boot 1 arrives over the slow link. Much later the VM is moved to `b`.
+  // The risk: `b` returns to boot 1 for a moment, and keeps an intent bit that blocks the move.
   const world = startedPair();
   world.runTime = () => (world.now < 1_000 ? 1e9 : 0.1);
   world.delay = (link) => (link === "mgmt" ? 40 : 0.3);
@@ -158,7 +169,7 @@ await t.test("a late heartbeat from a boot that hung does not break a later swit
   runTo(world, 19_990);
   t.match(statusOf(world, "a"), { running: true, acceptsInput: true, derived: "duplex" });
   t.same(statusOf(world, "a").intents, [], "nothing was written for 10 s");
-  t.same(statusOf(world, "b").intents, [], "so no extent is warm here either");
+  t.same(statusOf(world, "b").intents, [], "so `b` has no intent bits either");
   at(world, 20_000, () => sendCommand(world, "a", { op: "switch-over" }));
   runTo(world, 40_000);
   t.match(
@@ -169,14 +180,13 @@ await t.test("a late heartbeat from a boot that hung does not break a later swit
   t.end();
 });
 
-await t.test("a VM boots during pairing, and the target's disk is slow", (t) => {
-  // 1. The guest is idle. `b` was down, but lacks nothing. 2. Both start. `a`, which was
-  // standalone, starts boot 2 as the hosts connect. `pair` directly follows `merged`, and names
-  // boot 1. 3. `b` holds `pair` for the 12 ms that it needs to persist `inconsistent`. Meanwhile a
-  // heartbeat names boot 2, and `b` follows it. 4. `b` handles `pair`. 5. The first write of boot 2
-  // arrives before the next heartbeat.
-  // Bug: in step 4, `b` went back to boot 1.
-  for (let met = 11_270; met < 11_290; met += 1) {
+await t.test("a boot at the end of a resync does not break a later switch-over", (t) => {
+  // 1. Both hosts start, and `b` lacks nothing. `a` begins boot 2 as they connect.
+  // 2. The message `pair`, which ends the resync, names boot 1. It waits for the slow disk of
+  //    `b`.
+  // 3. Meanwhile a heartbeat tells `b` of boot 2. Then `b` handles `pair`.
+  // The risk: `b` returns to boot 1, and keeps an intent bit that blocks the move.
+  for (let connectAt = 11_270; connectAt < 11_290; connectAt += 1) {
     const world = pairWithWrites();
     at(world, 10_000, () => crash(world, "b"));
     at(world, 11_000, () => crash(world, "a"));
@@ -185,7 +195,7 @@ await t.test("a VM boots during pairing, and the target's disk is slow", (t) => 
       world.runTime = () => 9;
       world.commitTime = (host) => (host === "b" ? 4 : 3);
     });
-    at(world, met, () => openLinks(world));
+    at(world, connectAt, () => openLinks(world));
     at(world, 14_000, () => {
       world.runTime = () => 0.1;
       world.commitTime = () => 0.5;
@@ -193,7 +203,11 @@ await t.test("a VM boots during pairing, and the target's disk is slow", (t) => 
     inputEvery(world, 15_000, 15_500, 50);
     runTo(world, 19_990);
     t.match(statusOf(world, "a"), { running: true, acceptsInput: true, derived: "duplex" });
-    t.same(statusOf(world, "b").intents, [], "nothing was written for 4 s, so no extent is warm");
+    t.same(
+      statusOf(world, "b").intents,
+      [],
+      "nothing was written for 4 s, so no intent bit is set",
+    );
     at(world, 20_000, () => sendCommand(world, "a", { op: "switch-over" }));
     runTo(world, 30_000);
     t.match(
@@ -205,11 +219,10 @@ await t.test("a VM boots during pairing, and the target's disk is slow", (t) => 
   t.end();
 });
 
-await t.test("a clean block in a dirty extent is written while the target sends checksums", (t) => {
-  // 1. `b` was down, and every other extent has one dirty block. 2. `b` sends its checksums extent
-  // by extent. 3. The guest writes a clean block of the last extent. `b` stores and acknowledges
-  // it, while `a`'s disk takes 40 ms. 4. That extent's checksums arrive. `b` has the new block,
-  // `a`'s table has the old one, and no write is unacknowledged.
+await t.test("a mirrored write during a resync is not reported as divergence", (t) => {
+  // 1. `b` was down. At the start of its resync it sends its checksums, extent by extent.
+  // 2. The guest writes a block of the last extent. `b` stores it at once, and `a` takes 40 ms.
+  // 3. The checksums of that extent arrive, and differ from those that `a` has stored so far.
   const world = pairWithWrites();
   let isMerged = false;
   world.lbaOf = (number) => (isMerged ? 64 * 14 + 5 : (number * 128) % 1_024);
@@ -230,20 +243,19 @@ await t.test("a clean block in a dirty extent is written while the target sends 
   t.end();
 });
 
-await t.test("the standby stores wrong bytes, and the link breaks during the resend", (t) => {
-  // 1. The quorum service is down. 2. `b` stores wrong bytes for write 12. `a` excludes `b`, but
-  // gets no grant. 3. They reconnect, and `a` resends write 12. alink0 breaks before it arrives.
-  // 4. They reconnect over alink1, and `b` reports write 12 as applied. 5. `a` dies before it is
-  // standalone.
+await t.test("a wrongly stored write is not complete if its resend is lost", (t) => {
+  // 1. The quorum service is down. `b` stores wrong bytes for write 12, and `a` drops it.
+  // 2. They reconnect and `a` resends the write, but the link breaks before it arrives.
+  // 3. They reconnect over the other link, and `b` reports write 12 as stored.
   const world = pairWithWrites();
-  let changed = 0;
+  let corruptedWrite = 0;
   let resent = 0;
   world.lbaOf = (number) => (number >= 12 ? 300 : number % 7);
   world.onSend = (frame, from) => {
     const { body } = frame;
     if (from !== "a" || body.kind !== "write" || world.now < 3_000) return frame;
-    if (changed === 0) {
-      changed = body.write.number;
+    if (corruptedWrite === 0) {
+      corruptedWrite = body.write.number;
       const data = body.write.data.slice();
       data[100] = 7;
       return { ...frame, body: { ...body, write: { ...body.write, data, sum: sumOfBlock(data) } } };
@@ -255,25 +267,29 @@ await t.test("the standby stores wrong bytes, and the link breaks during the res
     }
     return frame;
   };
-  let isUnproven = false;
-  let wasAlone = false;
+  let wasAcknowledgedEarly = false;
+  let wasStandalone = false;
   world.afterEach = () => {
     const { right, completed } = statusOf(world, "a");
-    wasAlone ||= changed > 0 && right === "sole";
-    const [own, other] = [world.hosts.a, world.hosts.b].map((it) => it.disk.blocks.get(300)?.[100]);
-    if (changed > 0 && !wasAlone && completed >= changed && own !== other) {
-      if (!isUnproven) {
+    wasStandalone ||= corruptedWrite > 0 && right === "sole";
+    if (
+      corruptedWrite > 0 &&
+      !wasStandalone &&
+      completed >= corruptedWrite &&
+      doCopiesDiffer(world)
+    ) {
+      if (!wasAcknowledgedEarly) {
         crash(world, "a");
         healService(world);
       }
-      isUnproven = true;
+      wasAcknowledgedEarly = true;
     }
   };
   at(world, 3_000, () => cutService(world));
   at(world, 3_100, () => input(world));
   runTo(world, 11_900);
-  t.equal(changed, 12);
-  t.notOk(isUnproven, "write 12 is not acknowledged to the client while only `a` has it");
+  t.equal(corruptedWrite, 12);
+  t.notOk(wasAcknowledgedEarly, "write 12 is not acknowledged to the client while only `a` has it");
   t.equal(
     world.hosts.b.disk.blocks.get(300)?.[100],
     0,
@@ -287,7 +303,7 @@ await t.test("the standby stores wrong bytes, and the link breaks during the res
  * `number` is 0 until then.
  */
 function corruptWrite(world: World): { readonly number: number } {
-  const spoilt = { number: 0 };
+  const corrupted = { number: 0 };
   world.lbaOf = (number) => (world.now >= 3_000 ? 300 : number % 7);
   const host = world.hosts.b;
   runTo(world, 2_990);
@@ -297,8 +313,8 @@ function corruptWrite(world: World): { readonly number: number } {
     step: (event) => {
       if (event.kind !== "machine-result" || world.now < 3_000) return core.step(event);
       const writes = event.result.writes.map((write) => {
-        if (spoilt.number !== 0) return write;
-        spoilt.number = write.number;
+        if (corrupted.number !== 0) return write;
+        corrupted.number = write.number;
         const data = write.data.slice();
         data[100] = 7;
         return { ...write, data, sum: sumOfBlock(data) };
@@ -306,26 +322,25 @@ function corruptWrite(world: World): { readonly number: number } {
       return core.step({ ...event, result: { ...event.result, writes } });
     },
   };
-  return spoilt;
+  return corrupted;
 }
 
 /**
  * Kills `a` if it completes the corrupted write while `b` holds other bytes and `a` was never
  * standalone.
  */
-function killUnproven(
+function killOnEarlyAck(
   world: World,
-  spoilt: { readonly number: number },
+  corrupted: { readonly number: number },
   then = (): void => undefined,
 ): { readonly isFound: boolean } {
   const found = { isFound: false };
-  let wasAlone = false;
+  let wasStandalone = false;
   world.afterEach = () => {
-    if (spoilt.number === 0 || found.isFound) return;
+    if (corrupted.number === 0 || found.isFound) return;
     const { right, completed } = statusOf(world, "a");
-    wasAlone ||= right === "sole";
-    const [own, other] = [world.hosts.a, world.hosts.b].map((it) => it.disk.blocks.get(300)?.[100]);
-    if (wasAlone || completed < spoilt.number || own === other) return;
+    wasStandalone ||= right === "sole";
+    if (wasStandalone || completed < corrupted.number || !doCopiesDiffer(world)) return;
     found.isFound = true;
     crash(world, "a");
     then();
@@ -333,17 +348,17 @@ function killUnproven(
   return found;
 }
 
-await t.test("the standby's machine writes wrong bytes, ahead of the active machine", (t) => {
+await t.test("in lockstep, a wrong write of the faster standby is not acknowledged", (t) => {
   const world = pairInLockstep();
-  const spoilt = corruptWrite(world);
+  const corrupted = corruptWrite(world);
   world.sumOf = (name, entry) =>
-    name === "b" && spoilt.number > 0 && world.now < 4_000 ? -entry : entry;
+    name === "b" && corrupted.number > 0 && world.now < 4_000 ? -entry : entry;
   world.runTime = (name) => (name === "a" ? 10 : 0.1);
-  const unproven = killUnproven(world, spoilt, () => healService(world));
+  const earlyAck = killOnEarlyAck(world, corrupted, () => healService(world));
   at(world, 3_000, () => cutService(world));
   at(world, 3_100, () => input(world));
   runTo(world, 11_900);
-  t.notOk(unproven.isFound, "the write is not acknowledged to the client while only `a` has it");
+  t.notOk(earlyAck.isFound, "the write is not acknowledged to the client while only `a` has it");
   t.equal(
     world.hosts.b.disk.blocks.get(300)?.[100],
     0,
@@ -352,19 +367,19 @@ await t.test("the standby's machine writes wrong bytes, ahead of the active mach
   t.end();
 });
 
-await t.test("the machines differ, and the standby's disk takes 20 ms for its write", (t) => {
+await t.test("in lockstep, a wrong write on the standby's slow disk is not acknowledged", (t) => {
   const world = pairInLockstep();
-  const spoilt = corruptWrite(world);
+  const corrupted = corruptWrite(world);
   world.sumOf = (name, entry) =>
     name === "b" && world.now >= 3_000 && world.now < 4_000 ? -entry : entry;
-  const unproven = killUnproven(world, spoilt);
+  const earlyAck = killOnEarlyAck(world, corrupted);
   at(world, 3_000, () => {
     world.commitTime = (name) => (name === "b" ? 20 : 0.5);
   });
   at(world, 3_100, () => input(world));
   runTo(world, 8_000);
-  t.ok(spoilt.number > 0);
-  t.notOk(unproven.isFound, "the write is not acknowledged to the client while only `a` has it");
+  t.ok(corrupted.number > 0);
+  t.notOk(earlyAck.isFound, "the write is not acknowledged to the client while only `a` has it");
   t.equal(
     world.hosts.b.disk.blocks.get(300)?.[100],
     0,

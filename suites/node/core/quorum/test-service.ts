@@ -1,6 +1,7 @@
 /**
- * A quorum service whose store is its last durable list of records. Its effects are returned as
- * lines of text.
+ * A quorum service for tests, with builders for its requests. Its store is the last list of records
+ * that the test has declared durable by calling `persisted`. Effects are returned as lines of text,
+ * with each record as `generation/holder/counter`.
  */
 import type { Generation, HostId } from "../../../../node/core/identity.ts";
 import type {
@@ -34,9 +35,9 @@ export const GRANTED: QuorumRecord = {
   counter: 2,
 };
 
-interface Bench {
+interface TestService {
   /** Host a has connections 1 and 3, host b has 2. */
-  ask(conn: number, body: QuorumRequest, request?: number): readonly string[];
+  send(conn: number, body: QuorumRequest, request?: number): readonly string[];
   step(event: QuorumEvent): readonly string[];
   /** Completes the persist in progress. */
   persisted(): readonly string[];
@@ -44,13 +45,16 @@ interface Bench {
   readonly pending: () => readonly QuorumRecord[] | null;
 }
 
-interface BenchOptions {
+interface ServiceOptions {
   /** The cluster id in the hosts' frames. */
   readonly cluster?: string;
   readonly confirmAfterRestart?: boolean;
 }
 
-export function bench(records: readonly QuorumRecord[], options: BenchOptions = {}): Bench {
+export function startService(
+  records: readonly QuorumRecord[],
+  options: ServiceOptions = {},
+): TestService {
   const { cluster = CLUSTER, confirmAfterRestart = false } = options;
   let store = records;
   let pending: Extract<QuorumEffect, { kind: "persist" }> | null = null;
@@ -64,13 +68,13 @@ export function bench(records: readonly QuorumRecord[], options: BenchOptions = 
   const step = (event: QuorumEvent): readonly string[] =>
     service.step(event).map((effect) => {
       if (effect.kind === "persist") pending = effect;
-      return told(effect);
+      return formatEffect(effect);
     });
   const hosts: Readonly<Record<number, HostId>> = { 1: "a", 2: "b", 3: "a" };
   for (const conn of [1, 2]) step({ kind: "connected", conn, host: hosts[conn] ?? "", vm: "vm1" });
   return {
     step,
-    ask: (conn, body, request = 1) => {
+    send: (conn, body, request = 1) => {
       const host = hosts[conn] ?? "";
       const frame: QuorumFrame<QuorumRequest> = { cluster, vm: "vm1", host, request, body };
       return step({ kind: "frame", conn, frame });
@@ -87,16 +91,16 @@ export function bench(records: readonly QuorumRecord[], options: BenchOptions = 
   };
 }
 
-function told(effect: QuorumEffect): string {
+function formatEffect(effect: QuorumEffect): string {
   switch (effect.kind) {
     case "send": {
       const { body, host, request } = effect.frame;
-      const record = body.kind === "beat-ok" ? "" : ` ${briefly(body.record)}`;
+      const record = body.kind === "beat-ok" ? "" : ` ${formatRecord(body.record)}`;
       const why = body.kind === "behind" ? ` ${body.why}` : "";
       return `${effect.conn} ${host}#${request} ${body.kind}${record}${why}`;
     }
     case "persist":
-      return `persist ${effect.records.map(briefly).join(" ")}`;
+      return `persist ${effect.records.map(formatRecord).join(" ")}`;
     case "note":
       return `note ${effect.what}`;
     default:
@@ -104,7 +108,7 @@ function told(effect: QuorumEffect): string {
   }
 }
 
-const briefly = ({ gen, holder, counter }: QuorumRecord): string =>
+const formatRecord = ({ gen, holder, counter }: QuorumRecord): string =>
   `${gen?.id ?? "-"}/${holder ?? "-"}/${counter}`;
 
 export const claim = (from: string, to: string, seen: QuorumSeen = null): QuorumRequest => ({
