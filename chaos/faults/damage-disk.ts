@@ -72,6 +72,7 @@ export const damageDisk = defineFault({
     return {
       ...outage,
       target: `${host} (${spec.how} in its ${spec.part})`,
+      host,
       proof() {
         const { hasBitten, why } = outage.proof();
         return { hasBitten: hasBitten && damage.hasBitten, why: `${why}, ${damage.why}` };

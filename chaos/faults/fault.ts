@@ -112,6 +112,8 @@ export interface Proof {
 export interface ActiveFault {
   /** The resolved name of the plan's target. Several names are joined into one string. */
   readonly target: string;
+  /** The host that was hit, where `target` also describes the damage. */
+  readonly host?: string;
   /** Run clock immediately before the injecting call: the fault instant. */
   readonly at: Micros;
   /** Partial heals that precede the full heal, in order. */

@@ -179,7 +179,8 @@ class Timeline {
   #resolve(on: string): string {
     if (on !== "same" && on !== "other") return on;
     const { hosts } = this.#rig.topology;
-    const last = this.#injections.all.findLast(({ target }) => hosts.includes(target))?.target;
+    const hit = this.#injections.all.map(({ active }) => active.host ?? active.target);
+    const last = hit.findLast((name) => hosts.includes(name));
     if (last === undefined) return on;
     return on === "same" ? last : (hosts.find((host) => host !== last) ?? on);
   }

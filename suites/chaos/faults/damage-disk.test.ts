@@ -5,7 +5,10 @@
 import t from "tap";
 import { DAMAGES } from "../../../chaos/faults/damage-disk.ts";
 import { type Cluster, startCluster } from "../../../chaos/index.ts";
+import { planRun } from "../../../chaos/plan/plan.ts";
+import { parseScenario } from "../../../chaos/plan/scenario.ts";
 import { planDraws } from "../../../harness/workload/plan-draws.ts";
+import { verdictOf } from "../passes.ts";
 
 const out = t.testdir();
 const ROUNDS = Number(process.env["FAULTLINE_DAMAGE_ROUNDS"] ?? 1);
@@ -122,4 +125,18 @@ await t.test("a block that no copy can supply is reported when it is accepted", 
     alerts.map((alert) => alert["detail"]),
     [/the only current one/, /had no intact copy.*acknowledged writes may be lost/],
   );
+});
+
+await t.test("`other` is the peer of the damaged host, whatever was hit before", async (t) => {
+  const when = { after: "recovered", plusMs: 300 };
+  const steps = [
+    { atMs: 0, fault: "restart-host", on: "a", forMs: 50 },
+    { when, fault: "damage-disk", on: "b", part: "headers", how: "garble", forMs: 50 },
+    { when, fault: "blank-disk", on: "other", forMs: 50 },
+  ];
+  const text = JSON.stringify({ steps, workload: "short", converge: "duplex" });
+  const plan = planRun(parseScenario(text, "other.json"), { seed: 1, bed: "sim" });
+  const { verdict, recovery } = await verdictOf(plan);
+  t.equal(verdict, "pass");
+  t.equal(recovery.find(({ fault }) => fault === "blank-disk")?.target, "a");
 });
