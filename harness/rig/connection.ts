@@ -95,6 +95,8 @@ export interface Endpoint {
 export interface ReusableDeployment {
   /** The same object in every run that uses these servers. */
   readonly identity: object;
+  /** Hides the system's own secrets. It would not recognize one that has been cut or wrapped. */
+  readonly redact?: (text: string) => string;
   /** Starts another copy of the system, with data of its own. The caller must stop it. */
   startCopy?(): Promise<{ readonly tunnel: Endpoint["tunnel"]; stop(): Promise<unknown> }>;
 }

@@ -85,7 +85,11 @@ export class StackSystem {
         containers.all.every((container) => containers.isReady(container)) && !bed.links.hasCuts,
       onMisuse: (message) => this.#servers.onMisuse(message),
     });
-    const deployment = { identity: bed.project, startCopy: () => this.#copy.start() };
+    const deployment = {
+      identity: bed.project,
+      redact: stack.redact,
+      startCopy: () => this.#copy.start(),
+    };
     this.#copy = new FreshCopy(context, (own) => startStack(stack, spec, own));
     this.#servers = new StackServers(bed, this.#watch, { ...context, stack, spec, deployment });
     this.#clients = new ExternalClients(bed, this.#watch, this.#servers);

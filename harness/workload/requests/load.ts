@@ -4,6 +4,7 @@
  */
 import { NEW_WRITE_KEY, UNREADABLE } from "../../record/read-back-codes.ts";
 import type { Clock, Ending, Endpoint, SystemSession } from "../../rig/connection.ts";
+import { hideSecrets } from "../../support/secrets.ts";
 import { type Choice, readBack } from "../choice.ts";
 import { HttpSender, PING, requestEndpoint } from "../clients/http.ts";
 import type { WorkloadOptions } from "../contract.ts";
@@ -151,6 +152,7 @@ export class RequestLoad {
 
   #readerOf(application: Application, target: Endpoint): Reader {
     const { clock, timeoutMs = 0 } = this.#setting;
+    const { redact = String } = target.deployment ?? {};
     const isClosed = (): boolean => this.#isClosed;
     const via = new HttpSender(target, Math.max(timeoutMs, READ_TIMEOUT_MS));
     this.#senders.push(via);
@@ -162,6 +164,7 @@ export class RequestLoad {
       now: () => clock.now() / 1_000,
       pause: (ms) => clock.until(isClosed, clock.now() + ms * 1_000),
       isClosed,
+      hideSecrets: (text) => redact(hideSecrets(text)),
     };
   }
 

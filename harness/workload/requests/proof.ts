@@ -46,7 +46,7 @@ async function requireFound(reader: Reader, read: Request, write: Exchange): Pro
   const why = `${read.at}: the read did not find the write with id ${write.id}`;
   const hint =
     "The read must reply with a 2xx whose body holds the id. A listing must fit one page.";
-  throw refusal(reader.application.file, why, [write, search.last], hint);
+  throw refusal(reader, why, [write, search.last], hint);
 }
 
 async function requireNoEcho(reader: Reader, read: Request, write: Exchange): Promise<void> {
@@ -64,7 +64,7 @@ async function requireNoEcho(reader: Reader, read: Request, write: Exchange): Pr
   const why = `${read.at}: the read found id ${id}, which was never written`;
   const hint =
     "The reply repeats the request. Read by a key from the write's reply, or list all writes.";
-  throw refusal(application.file, why, [write, search.last], hint);
+  throw refusal(reader, why, [write, search.last], hint);
 }
 
 /** Learns where a form leads after a stored write, and tests that it leads elsewhere otherwise. */
@@ -92,7 +92,7 @@ async function learnRedirect(
   const why = `${file.write.at}: a write without the login's cookies is not stored, but gets a redirect like one that is`;
   const hint =
     "State what acknowledges a write, as in # @expect header Location contains /orders/.";
-  throw refusal(file, why, [second, stranger], hint);
+  throw refusal(reader, why, [second, stranger], hint);
 }
 
 async function proveListing(reader: Reader, read: Request, readyMs: number): Promise<number> {
@@ -113,7 +113,7 @@ async function proveListing(reader: Reader, read: Request, readyMs: number): Pro
   if (another !== null && search.counts.has(another.id) && !search.hasDisplaced) return median;
   const why = `${read.at}: without any fault, the read lists only ${counts.length} of ${writes.length} writes`;
   const hint = "If it has pages, ask for a larger one, or read one write by its id.";
-  throw refusal(application.file, why, [search.last], hint);
+  throw refusal(reader, why, [search.last], hint);
 }
 
 /** Null if there was nothing left to send, or the load was closed. */
@@ -123,12 +123,11 @@ async function untilServed(
   noun: string,
   send: () => Promise<Exchange | null>,
 ): Promise<Exchange | null> {
-  const { file } = reader.application;
   const began = reader.now();
   for (let done = await send(); done !== null && !reader.isClosed(); done = await send()) {
     const { request, reply, failure, missing } = done;
     if (missing !== undefined)
-      throw refusal(file, `${lacking(missing)} in this exchange`, [done], "Correct the path.");
+      throw refusal(reader, `${lacking(missing)} in this exchange`, [done], "Correct the path.");
     if (failure === null) return done;
     const isRefused = reply !== null && reply.status < 500;
     // A proxy replies with 404 until it knows its backend, and GraphQL with a 200 while it starts.
@@ -136,9 +135,9 @@ async function untilServed(
     if (reader.now() - began > (mayBeStarting ? readyMs : REFUSED_FOR_MS)) {
       const why = `${request.at}: the ${noun} failed before any fault (${failure.error})`;
       const advice = "Correct the request. If this reply means success, say so with # @expect.";
-      if (isRefused) throw refusal(file, why, [done], advice);
+      if (isRefused) throw refusal(reader, why, [done], advice);
       const hint = "Check the URL and its port, and the logs in the run folder.";
-      throw refusal(file, why, [done], hint, "WORKLOAD_FAILED");
+      throw refusal(reader, why, [done], hint, "WORKLOAD_FAILED");
     }
     await reader.pause(RETRY_MS);
   }

@@ -1,5 +1,4 @@
 /** Looks for writes with a file's read, while queues drain. */
-import { hideSecrets } from "../../support/secrets.ts";
 import type { HttpSender } from "../clients/http.ts";
 import { type Application, type Exchange, lacking, type Write } from "./application.ts";
 import { idsIn, type Listing, listingOf, nextId } from "./ids.ts";
@@ -15,6 +14,8 @@ export interface Reader {
   /** Ends early if the load is closed. */
   pause(ms: number): Promise<unknown>;
   isClosed(): boolean;
+  /** Hides the secrets of the file and of the system. Call it before a text is cut or wrapped. */
+  hideSecrets(text: string): string;
 }
 
 /** The proof and the read-back measure nothing, and a long listing is slow. */
@@ -153,7 +154,8 @@ export class Search {
     this.last = await application.read(via, this.#read, first);
     const { reply, failure } = this.last;
     if (failure !== null && !this.#meansAbsent(this.last)) {
-      const said = hideSecrets(reply?.body ?? "")
+      const said = this.#reader
+        .hideSecrets(reply?.body ?? "")
         .replace(/\s+/g, " ")
         .trim()
         .slice(0, BODY_MAX);

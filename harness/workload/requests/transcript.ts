@@ -1,11 +1,11 @@
 /** The error that refuses a request file, with the exchanges that show why. Secrets are hidden. */
 import { HarnessError, type HarnessErrorCode } from "../../support/errors.ts";
-import { HIDDEN, hideSecrets } from "../../support/secrets.ts";
+import { HIDDEN } from "../../support/secrets.ts";
 import type { Exchange } from "./application.ts";
 import { hasErrors } from "./expectations.ts";
-import type { RequestFile } from "./file.ts";
 import { mapLeaves, parseJson } from "./json.ts";
 import { SEE_REFERENCE } from "./mistake.ts";
+import type { Reader } from "./search.ts";
 import { render } from "./variables.ts";
 
 /** Five lines of a terminal. */
@@ -14,20 +14,19 @@ const SHOWN_MAX = 400;
 const LONG_WORD = /\S{60}(?=\S)/g;
 
 export function refusal(
-  file: RequestFile,
+  reader: Reader,
   why: string,
   exchanges: readonly (Exchange | null)[],
   hint: string,
   code: HarnessErrorCode = "BAD_REQUESTS",
 ): HarnessError {
-  const shown = exchanges.flatMap((exchange) =>
-    exchange ? linesOf(exchange, file.setup.includes(exchange.request)) : [],
-  );
+  const shown = exchanges.flatMap((exchange) => (exchange ? linesOf(exchange, reader) : []));
   return new HarnessError(code, [why, ...shown].join("\n"), { hint: `${hint} ${SEE_REFERENCE}` });
 }
 
 /** Leaves out headers and the body of a setup, which may spell out a password. */
-function linesOf({ request, id, values, reply, failure }: Exchange, isSetup: boolean): string[] {
+function linesOf({ request, id, values, reply, failure }: Exchange, reader: Reader): string[] {
+  const isSetup = reader.application.file.setup.includes(request);
   const secret = request.parts.filter(({ from }) => from === "environment" || from === "setup");
   const masked = new Map([...values, ...secret.map((part) => [part, HIDDEN] as const)]);
   const { status, headers, body = "" } = reply ?? {};
@@ -40,7 +39,7 @@ function linesOf({ request, id, values, reply, failure }: Exchange, isSetup: boo
     `< ${isSecret && body !== "" ? mapLeaves(parseJson(body) ?? "", () => HIDDEN) : body}`,
   ];
   return lines
-    .map((line) => hideSecrets(line).replace(/\s+/g, " ").trim())
+    .map((line) => reader.hideSecrets(line).replace(/\s+/g, " ").trim())
     .filter(({ length }) => length > 1)
     .map((line) => (line.length > SHOWN_MAX ? `${line.slice(0, SHOWN_MAX)}…` : line))
     .map((line) => line.replace(LONG_WORD, "$&\n"));

@@ -70,16 +70,18 @@ interface Setting {
   readonly copy?: Shop;
   /** The clock jumps over each pause of the load. */
   readonly skipsPauses?: boolean;
+  /** Hides the secrets of the system, as those of a compose file. */
+  readonly redact?: (text: string) => string;
 }
 
 /** The load after its proof. */
 export async function proved(t: Test, shop: Shop, text: string, setting: Setting = {}) {
-  const { copy } = setting;
+  const { copy, redact = String } = setting;
   const startCopy = async () => {
     const port = await (copy ?? shop).listen(t);
     return { tunnel: () => connect(port, "127.0.0.1"), stop: async () => undefined };
   };
-  const deployment = { identity: shop, ...(copy && { startCopy }) };
+  const deployment = { identity: shop, redact, ...(copy && { startCopy }) };
   const target = { ...endpointOf(await shop.listen(t)), deployment };
   const file = parseRequestFile(text, "/a.http", { PASSWORD });
   const nextRun = () => startRun(t, file, target, setting);

@@ -223,3 +223,24 @@ await t.test("no secret is shown, even if the application repeats it", async (t)
   t.match(await refusal(t, shop, file.replaceAll("$.token", "$.jwt")), `/login\n< 200\n${shape}`);
   t.equal(hideSecrets("user 7 opened sesame"), "user 7 opened sesame");
 });
+
+await t.test("no part of a system's secret is shown where a reply is cut or wrapped", async (t) => {
+  const secret = "QZ-signing-key-ZQ";
+  const redact = (text: string): string => text.replaceAll(secret, "[secret]");
+  // Each length puts the secret across one of the places where a quote is cut or wrapped.
+  for (const length of [50, 110, 390]) {
+    const failing = replying("GET", () => [500, `${"x".repeat(length)}${secret}`]);
+    const broken = new Shop();
+    failing(broken);
+    const error = await proved(t, broken, fileOf(BY_NUMBER), { redact }).catch(String);
+    t.match(error, /< 500\n< x{50}/);
+    t.notMatch(error, /QZ|ZQ/, "before the faults");
+
+    const shop = new Shop();
+    const load = await proved(t, shop, fileOf(BY_NUMBER), { redact });
+    await load.write(1);
+    failing(shop);
+    t.match(await load.judge(), { durability: /^unknown.*x{50}/ });
+    t.notMatch(JSON.stringify(load.history.lines), /QZ|ZQ/, "in the read-back");
+  }
+});
