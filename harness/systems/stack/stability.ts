@@ -54,7 +54,7 @@ export async function watchStability(
     if (!container.isRunning && container.crashesSinceFault >= LOOP_CRASHES) looping.add(container);
     if (container.isRunning)
       return performance.now() - (container.restartedAt ?? -stableMs) >= stableMs;
-    return container.isKilled || container.isFinished || !container.isRestarted;
+    return container.isKilled || container.isFinished || !container.isRestartDue;
   };
   const open = (): readonly Container[] =>
     all.filter((container) => !isSettled(container) && !looping.has(container));

@@ -27,6 +27,7 @@ if (role === "web") serve(() => ask("LPUSH jobs 1"));
 if (role === "worker") work();
 if (role === "monitor") setInterval(() => ask("PING"), 500);
 if (role === "slow") setTimeout(() => serve(() => true), isRestart ? restartMs : 0);
+if (role === "quit") serve(() => true), isRestart && setTimeout(() => process.exit(0), restartMs);
 if (role === "loop") serve(() => true), isRestart && setTimeout(() => {
   throw new Error("cannot log in as " + process.env.DB_PASSWORD);
 }, restartMs);`;
@@ -78,6 +79,14 @@ await t.test(
     t.match(checksOf(latestVerdict(dir)), { stability: /^fail: web keeps crashing/ });
   },
 );
+
+await t.test("an exit with 0 is no crash that on-failure restarts", options, async (t) => {
+  const dir = t.testdir(project(`\n  web: ${service("quit 100", ", restart: on-failure")}`));
+  const ran = await inProject(dir, `run restart/web ${RUN} --deadline 1s`);
+  t.equal(ran.status, 1);
+  t.notMatch(ran.out, /restarted by Docker/);
+  t.match(checksOf(latestVerdict(dir)), { processes: /^fail: .*web ended with status 0/ });
+});
 
 await t.test("a late recovery is reported with its time and the flag", options, async (t) => {
   const dir = t.testdir(project(`\n  web: ${service("slow 6000")}`));

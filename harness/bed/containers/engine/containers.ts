@@ -39,6 +39,8 @@ export class Container {
   lives = 0;
   /** Docker restarts it after a crash. */
   isRestarted = false;
+  /** Docker also restarts it after an exit with status 0, which `on-failure` does not. */
+  isRestartedAfterSuccess = false;
   /** A fault has crashed it, and only Docker may start it. */
   isLeftToDocker = false;
   /** When it last started during this run, by `performance.now`. */
@@ -61,6 +63,11 @@ export class Container {
   constructor(node: ContainerNode, project: RunProject) {
     this.node = node;
     this.name = project.containerOf(node.name);
+  }
+
+  /** Its restart policy applies to its last exit. */
+  get isRestartDue(): boolean {
+    return this.status === 0 ? this.isRestartedAfterSuccess : this.isRestarted;
   }
 }
 
@@ -124,6 +131,7 @@ export class Containers {
       if (kind === "CMD-SHELL") container.check = ["/bin/sh", "-c", ...words];
       container.intervalMs = (config.Healthcheck?.Interval ?? 0) / 1e6 || INTERVAL_MS;
       container.isRestarted = policy !== "" && policy !== "no";
+      container.isRestartedAfterSuccess = container.isRestarted && policy !== "on-failure";
     }
   }
 
@@ -351,16 +359,16 @@ export class Containers {
   }
 
   #takeExit(container: Container, status: number): void {
-    const { isKilled, isRestarted, node } = container;
+    const { isKilled, node } = container;
     const isFinished = status === 0 && !this.hasFault;
     Object.assign(container, { isRunning: false, isPaused: false, health: "unknown" });
     Object.assign(container, { status, isFinished });
     if (this.#phase !== "running" || isFinished) return;
-    const isCrash = !isKilled && isRestarted;
+    const isCrash = !isKilled && container.isRestartDue;
     if (isCrash) this.crashes.push(node.name);
     container.crashesSinceFault += Number(isCrash);
     const how = status === KILLED ? { status: null, signal: "SIGKILL" } : { status, signal: null };
-    const exit = { ...how, process: node.name, expected: isKilled || isRestarted };
+    const exit = { ...how, process: node.name, expected: isKilled || isCrash };
     this.exits.push(exit);
     this.#observer.onExit(isCrash ? { ...exit, isCrash } : exit);
   }
