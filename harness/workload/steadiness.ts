@@ -5,7 +5,8 @@
  * Probes are taken in the order in which they were sent. Service is steady when:
  * - the latest probes were served, apart from as many failures as the baseline had;
  * - their latency is level, so no queue is building up or draining;
- * - no later probe has waited longer than they did.
+ * - no later probe has waited longer than they did;
+ * - if service came back and failed again, enough probes have been served to rule out luck.
  *
  * The probe calls `sent` for each slot, and the returned function when that slot ends.
  */
@@ -17,6 +18,11 @@ import type { ProbeStatus } from "../rig/client.ts";
  * reply, and a fast one learns nothing from more than the maximum.
  */
 const WINDOW = { us: 500_000, min: 5, max: 20 } as const;
+/**
+ * Five probes in a row are soon served by luck if half of all requests fail, as with one broken
+ * replica of two. After a relapse, this many must be, at any rate.
+ */
+export const PROBES_AFTER_RELAPSE = WINDOW.max;
 /** A queue that drains at twice the probe's rate lowers the latency by half of the elapsed time. */
 const LEVEL_SHARE = 0.25;
 /** A smaller change of latency is scheduling noise. */
@@ -34,7 +40,7 @@ interface Sample {
 const latencyOf = ({ sentAt, endedAt }: Sample): Micros => (endedAt ?? sentAt) - sentAt;
 
 /** How many probes show that service is steady. */
-export function windowSize(periodUs: number): number {
+function windowSize(periodUs: number): number {
   return Math.min(WINDOW.max, Math.max(WINDOW.min, Math.ceil(WINDOW.us / periodUs)));
 }
 
@@ -51,6 +57,10 @@ export class SteadinessMeter {
   /** The failures in a window that are normal for this system. */
   #tolerated = 0;
   #servedSince: Micros | null = null;
+  /** The probes that have ended since then. */
+  #probesSince = 0;
+  /** How often a probe failed after a served one, since the baseline. Null until its end. */
+  #outages: number | null = null;
 
   constructor(periodUs: number) {
     this.periodUs = periodUs;
@@ -69,11 +79,13 @@ export class SteadinessMeter {
   }
 
   beginBaseline(): void {
+    this.#outages = null;
     this.#atBaseline = { replies: this.#replies, failures: this.#failures };
     this.#tolerated = this.#failuresAt(FAILED_SHARE_MAX);
   }
 
   endBaseline(): void {
+    this.#outages ??= 0;
     const failures = this.#failures - this.#atBaseline.failures;
     const all = failures + this.#replies - this.#atBaseline.replies;
     this.#tolerated = this.#failuresAt(Math.min(FAILED_SHARE_MAX, failures / Math.max(1, all)));
@@ -101,6 +113,8 @@ export class SteadinessMeter {
     const last = this.#window.at(-1);
     if (first === undefined || last?.isServed !== true) return false;
     if (this.#window.length < windowSize(this.periodUs) || this.#servedSince === null) return false;
+    const hasRelapsed = (this.#outages ?? 0) > 1;
+    if (hasRelapsed && this.#probesSince < PROBES_AFTER_RELAPSE) return false;
     const drift = Math.abs(latencyOf(last) - (latencies[0] ?? 0));
     const isLevel = drift <= Math.max(LEVEL_NOISE_US, LEVEL_SHARE * (last.sentAt - first.sentAt));
     const waitedUs = now - (this.#open[0]?.sentAt ?? now);
@@ -111,11 +125,15 @@ export class SteadinessMeter {
   #settle(): void {
     for (let next = this.#open[0]; next?.endedAt != null; next = this.#open[0]) {
       this.#open.shift();
+      const beginsOutage = !next.isServed && this.#window.at(-1)?.isServed === true;
+      if (beginsOutage && this.#outages !== null) this.#outages += 1;
       this.#window.push(next);
       while (this.#window.length > windowSize(this.periodUs)) this.#window.shift();
       const failures = this.#window.reduce((sum, { isServed }) => sum + Number(!isServed), 0);
       if (failures > this.#tolerated) this.#servedSince = null;
       else this.#servedSince ??= this.#window.find(({ isServed }) => isServed)?.endedAt ?? null;
+      this.#probesSince =
+        this.#servedSince === null ? 0 : Math.max(this.#probesSince + 1, this.#window.length);
     }
   }
 }

@@ -7,7 +7,7 @@ import type { Micros } from "../../../harness/record/types.ts";
 import { TIMEOUT_MS } from "../../../harness/rig/connection.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { windowSize } from "../../../harness/workload/steadiness.ts";
+import { PROBES_AFTER_RELAPSE } from "../../../harness/workload/steadiness.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { describeHosts, waitForConvergence } from "./converge.ts";
 import type { Injections } from "./injections.ts";
@@ -109,7 +109,7 @@ async function awaitService(
   const { periodUs, backlogUs } = status;
   const dueAt = deadline + backlogUs;
   const timeoutUs = 1_000 * (plan.workload.spec.timeoutMs ?? TIMEOUT_MS);
-  if (!(await rig.waitFor(isBack, dueAt + windowSize(periodUs) * periodUs + timeoutUs)))
+  if (!(await rig.waitFor(isBack, dueAt + PROBES_AFTER_RELAPSE * periodUs + timeoutUs)))
     return false;
   return (workload.probeStatus?.()?.servedSince ?? 0) <= dueAt + periodUs;
 }

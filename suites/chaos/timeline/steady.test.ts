@@ -4,6 +4,7 @@ import type { Plan } from "../../../chaos/plan/plan.ts";
 import { withObservedDeadline } from "../../../chaos/run/timeline/recovery.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { SteadinessMeter } from "../../../harness/workload/steadiness.ts";
 import { DEADLINE_MS, type Model, OUTAGES, runModel } from "./model-application.ts";
 
 const SEEDS = 150;
@@ -51,6 +52,30 @@ await t.test("an application that stays down fails", async (t) => {
 await t.test("an application that recovers after the deadline fails", async (t) => {
   const late = await runModel({ ...SLOW, outage: "refuse", outageMs: DEADLINE_MS + 1_000 });
   t.match(late, { verdict: "fail", why: /not served steadily within 20 s/ });
+});
+
+await t.test("at a low rate, a few lucky replies after a relapse are no recovery", async (t) => {
+  const periodUs = 200_000;
+  /** @param probes those after the baseline: `+` is served, and `-` fails */
+  const isSteadyAfter = (probes: string): boolean => {
+    const meter = new SteadinessMeter(periodUs);
+    let now = 0;
+    const send = (outcomes: string): void => {
+      for (const outcome of outcomes) {
+        now += periodUs;
+        meter.sent(now)(outcome === "+", now + 1_000);
+      }
+    };
+    meter.beginBaseline();
+    send("++++++++");
+    meter.endBaseline();
+    send(probes);
+    return meter.status(now).isSteady;
+  };
+  t.equal(isSteadyAfter("-----+++++"), true, "one outage");
+  t.equal(isSteadyAfter("-----+-++--+++++"), false);
+  t.equal(isSteadyAfter(`-----+-${"+".repeat(19)}`), false);
+  t.equal(isSteadyAfter(`-----+-${"+".repeat(20)}`), true);
 });
 
 await t.test("at a low rate, the downtime ends with the first reply", async (t) => {
