@@ -1,4 +1,10 @@
-/** The random faults for a system that Faultline only sees from outside, such as etcd. */
+/**
+ * The random faults for a system that Faultline only sees from outside, such as etcd.
+ *
+ * Durations scale with the system's failover time: `brief` ends well before a failover, `long`
+ * outlasts it, `span` may do either, and `shareOf` picks between two percentages of it. `chance`
+ * takes a probability in thousandths. An entry that a list repeats is picked more often.
+ */
 
 import type { Family } from "../../harness/rig/profiles.ts";
 import { SHAPES } from "../faults/partition.ts";
@@ -16,6 +22,7 @@ import {
   span,
 } from "./fault-choices.ts";
 
+/** A cut drops bytes (`blackhole`), holds them until the heal (`jam`) or refuses connections. */
 const CUTS = ["blackhole", "blackhole", "jam", "refuse"] as const;
 const ONE_WAY = ["out", "in"] as const;
 const DISK_ERRORS = ["offline", "write-error", "full"] as const;
@@ -108,7 +115,10 @@ const killWitness: DrawFault = (choices) => ({
   forMs: outage(choices),
 });
 
-/** An adapter's nodes change sites with their first leader. A stack's services stay where they are. */
+/**
+ * Picks a site. With a primary, placement depends on which node leads first, so the plan names the
+ * site itself. Without one, placement is fixed, and a node's name stands for its site.
+ */
 const site = (choices: FaultChoices): string =>
   oneOf(choices, choices.hasPrimary ? ["site-a", "site-b"] : choices.topology.hosts);
 

@@ -1,7 +1,12 @@
 /**
- * The client side of a switch whose VM is a native guest. It connects a `Forwarder` to the VM's
- * address, the hosts' route leases and the link loops. The switch process calls `follow` after each
- * step of its core, which still decides where the VM is.
+ * Forwards clients to a native guest: an unmodified program, such as PostgreSQL, that a host runs.
+ * This is part of the switch, the process that owns the VM's address and sends clients to the
+ * active host. It calls `follow` after each step of its core, which decides where the VM is.
+ *
+ * A `Forwarder` carries the bytes. This class supplies its other two inputs:
+ * - Route leases. A host must keep renewing one, or clients no longer reach its guest.
+ * - Link loops. Client traffic bypasses the links' proxies, so a `LinkLoop` for each link applies
+ *   that link's delay and faults to it.
  */
 import type { HostId } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
@@ -75,7 +80,7 @@ export class GuestRoute {
     this.forwarder.follow({ host, vmBoot, path: path?.links ?? null });
   }
 
-  /** @param links every link that has neither distance nor a fault */
+  /** @param links every link that has neither a configured delay nor a fault */
   setClearLinks(links: readonly string[]): void {
     for (const [link, loop] of this.#loops) loop.isClear = links.includes(link);
   }

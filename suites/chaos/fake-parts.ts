@@ -1,13 +1,13 @@
-/** What the bed in memory consists of, and what it can be told to do wrong. */
+/** The parts of the in-memory fake cluster, and the defects that a test can switch on. */
 
 import type { DiskSource, Hardware, LinkName } from "../../harness/rig/rig.ts";
 import { realClock } from "../../harness/workload/real-clock.ts";
 import { buildDisk } from "../harness/check/disk-builder.ts";
 
 export interface Wrongs {
-  /** The pair never gets duplex. */
+  /** The hosts never get in sync. */
   readonly neverDuplex?: boolean;
-  /** The kill is answered as if done, and the host lives on. */
+  /** The kill reports success, but the host keeps running. */
   readonly killMisses?: boolean;
   /** The kill throws. */
   readonly killThrows?: boolean;
@@ -17,14 +17,14 @@ export interface Wrongs {
   readonly losesWrite?: boolean;
   /** A block differs but is not marked. */
   readonly diverges?: boolean;
-  /** A block differs that was written a moment ago: both disks name its extent. */
+  /** A recently written block differs, and both write-intent logs cover it. */
   readonly differsWarm?: boolean;
-  /** A block differs from the second look on. */
+  /** A block differs from the second audit on. */
   readonly divergesLate?: boolean;
-  /** The teardown leaves this. */
+  /** The teardown reports this leftover. */
   readonly leaves?: string;
   readonly teardownThrows?: boolean;
-  /** A rule of the core throws while the load runs. */
+  /** An invariant of the core throws while the load runs. */
   readonly breaksRule?: boolean;
   /** No I/O reaches a disk while it is broken. */
   readonly diskIdle?: boolean;
@@ -36,13 +36,13 @@ export interface Wrongs {
   readonly leaksOn?: string;
   /** The signal is sent and the host runs on. */
   readonly pauseMisses?: boolean;
-  /** The disk that is put in place of another one holds the same. */
+  /** A replacement disk has the same contents as the old one. */
   readonly sameDisk?: boolean;
   /** The disk cannot be exchanged. */
   readonly diskStuck?: boolean;
   /** A flipped bit goes undetected. */
   readonly flipsUnseen?: boolean;
-  /** A host that comes back stays a stranger. */
+  /** A restarted host never rejoins the pair. */
   readonly neverRejoins?: boolean;
   /** Operators are refused. */
   readonly disobeys?: boolean;

@@ -1,6 +1,7 @@
 /**
- * A bed in memory with a clock of its own: a pair that takes over 200 ms after its active host was killed or hangs, whose host is redundant
- * again 300 ms after it came back, and clients that write a new key every 2 ms. It does exactly what it is told to do wrong.
+ * An in-memory fake cluster with its own clock. The standby takes over 200 ms after the active host
+ * is killed or hangs, and a restarted host is redundant after 300 ms. Clients write a new key every
+ * 2 ms. It has only the defects that a test selects (`Wrongs`).
  */
 
 import { asRunEvent, type FieldsOf } from "../../harness/record/events.ts";
@@ -50,7 +51,7 @@ class Bed implements Partial<FakeRig> {
   readonly #runDir: string;
   readonly #dead = new Set<string>();
   readonly #paused = new Set<string>();
-  /** Hosts on their way back: when they began. */
+  /** When each rejoining host began to rejoin. */
   readonly #returning = new Map<string, Micros>();
   readonly #stopped = new Map<string, number>();
   readonly #delayed = new Map<string, number>();
@@ -147,7 +148,7 @@ class Bed implements Partial<FakeRig> {
     this.#leave(process);
   }
 
-  /** The host serves no more; its peer goes on. */
+  /** The host stops serving, and its peer continues. */
   #leave(process: string): void {
     if (!HOSTS.includes(process) || this.#wrongs.noTakeover === true) return;
     if (process === this.#active) this.#takeoverAt = this.#now + TAKEOVER;

@@ -1,15 +1,15 @@
-/** What each fault does to a bed in memory, as the bed tells it. */
+/** The calls that each fault makes to the in-memory fake cluster. */
 import type { BuiltInFault, FaultSpec } from "../../chaos/faults/registry.ts";
 import type { Wrongs } from "./fake-parts.ts";
 
 export interface FaultCase {
   readonly spec: FaultSpec;
-  /** What the rig was told at the injection. */
+  /** The calls made by the injection. */
   readonly injected: readonly string[];
-  /** What it was told at the heal; a second heal tells it at most the same. */
+  /** The calls made by the heal. A second heal may only repeat them. */
   readonly healed: readonly string[];
   readonly target: string;
-  /** With this the fault takes no effect. */
+  /** The defect that keeps the fault from taking effect. */
   readonly ineffective: Wrongs;
   readonly why: RegExp;
 }

@@ -35,10 +35,7 @@ async function batch(args: readonly string[], proxy: "as found" | "embedded") {
   return { exitCode, summary: v.parse(summary, JSON.parse(stdout)) };
 }
 
-/**
- * Real time does not repeat: what a run that failed has to tell must be told before its folder
- * goes.
- */
+/** A real run does not repeat exactly, so a failure is traced before its folder is removed. */
 async function traceOf(record: string): Promise<readonly string[]> {
   const { stdout } = await faultline(["trace", record, "--history", "--wide"]);
   return stdout.split("\n");

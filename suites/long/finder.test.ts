@@ -1,4 +1,4 @@
-/** The finder's one command on a server with planted bugs, and on the same server without them. */
+/** Random plans on a server with injected bugs, and on the same server without them. */
 import t from "tap";
 import type { ShrunkRun } from "../../chaos/experiments/shrink/shrink-run.ts";
 import { faultline } from "../support/command.ts";

@@ -37,7 +37,7 @@ await t.test("of two clusters that start under one name, one is kept and found",
   t.equal((await start("down", "--cluster", "twin")).exitCode, 0);
 });
 
-await t.test("a command that needs the peer gets it when the fault's time is over", async (t) => {
+await t.test("a command that needs the peer succeeds once the fault expires", async (t) => {
   await up(t, "timed");
   await json("fault", "pause-host", "--on", "standby", "--for", "3s");
   await until(t, "the other one goes on alone", /"sole"/);

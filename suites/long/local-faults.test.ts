@@ -49,7 +49,7 @@ await t.test("a host behind a wrapper is paused with it", async (t) => {
   t.ok(await isOver(options.runDir), "no process");
 });
 
-await t.test("a next life that is stopped at its begin is no failure of the rig", async (t) => {
+await t.test("pausing a process as it restarts does not break the run", async (t) => {
   const rig = await startLocal(SPEC, optionsFor(t));
   t.teardown(() => rig.teardown());
   await rig.kill("a");

@@ -53,8 +53,8 @@ interface Life {
 }
 
 /**
- * One life of several boots; returns a sentence when a boot found what no prefix of the commands
- * explains.
+ * Runs several boots on one volume. Returns an error message if a boot finds a state that no prefix
+ * of the commands explains.
  */
 function liveThrough({ seed, volumeBlocks, entries, forget }: Life): string | null {
   const chance = chanceFrom(seed);
@@ -220,7 +220,7 @@ await t.test(
   },
 );
 
-await t.test("a disk that loses flushed writes is found out", async (t) => {
+await t.test("a disk that loses flushed writes is detected", async (t) => {
   for (const volumeBlocks of [256, 64]) {
     const found = failures(20, { volumeBlocks, entries: 40, forget: 2 });
     t.ok(found.length > 0, `some lost reply shows on ${volumeBlocks} blocks`);

@@ -24,7 +24,7 @@ import {
 t.setTimeout(240_000);
 await findProxy({ env: process.env, onProgress: (line) => t.comment(line) });
 
-await t.test("a process that was killed has another life, in its own place", async (t) => {
+await t.test("a killed process restarts in the same place", async (t) => {
   const options = optionsFor(t);
   const rig = await startLocal(SPEC, options);
   t.teardown(() => rig.teardown());
@@ -99,7 +99,7 @@ await t.test("a process stays paused until it is resumed", async (t) => {
   t.ok(await isOver(options.runDir), "no process, no watcher");
 });
 
-await t.test("a slow link proves that it is, and only while it does", async (t) => {
+await t.test("a delay is observed on a link until it is healed", async (t) => {
   const rig = await start(t);
   const [slow = "", other = ""] = LINKS;
   await rig.delay([slow], { latencyMs: 30, jitterMs: 5, rateKBps: 0 }, "both");

@@ -30,7 +30,7 @@ t.setTimeout(900_000);
 const out = mkdtempSync(join(tmpdir(), "faultline-hostile-"));
 t.teardown(() => rmSync(out, { recursive: true, force: true }));
 
-/** Ends when the other side has had enough, at the latest after 3 s. */
+/** Ends when the server closes the connection, or after 3 s. */
 function dial(address: string, then: (socket: Socket) => void): Promise<void> {
   const [host = "", port] = address.split(":");
   return new Promise((resolve) => {
@@ -68,8 +68,8 @@ sec-websocket-key: ${"A".repeat(22)}==
 `.replaceAll("\n", "\r\n");
 
 /**
- * By hand, for a WebSocket costs this process more than the server. True: the connection was open,
- * and the other side ended it for the frame.
+ * Uses a raw socket, since a WebSocket client would cost this process more than it costs the
+ * server. True if the connection opened and the server closed it because of the frame.
  */
 async function sendFrame(address: string, frame: Buffer | string): Promise<boolean> {
   const payload = Buffer.from(frame);
@@ -83,7 +83,7 @@ async function sendFrame(address: string, frame: Buffer | string): Promise<boole
       if (!answer.toString().startsWith("HTTP/1.1 101")) return;
       socket.write(Buffer.concat([head, payload]));
       socket.once("close", () => {
-        // Not by our own patience.
+        // Our own timeout does not count.
         isEnded = socket.readableEnded || socket.errored !== null;
       });
     });
@@ -124,7 +124,7 @@ async function inTurns<Item>(
   await Promise.all(Array.from({ length: atOnce }, worker));
 }
 
-await t.test("strangers change nothing", async (t) => {
+await t.test("unauthenticated peers change nothing", async (t) => {
   const cluster = await startCluster({ name: "hostile", out, seed: 11 });
   t.teardown(() => cluster.close());
   await cluster.load("short");
@@ -133,7 +133,7 @@ await t.test("strangers change nothing", async (t) => {
   t.ok(targets.length >= 10, `${targets.length} addresses: ${targets.join(" ")}`);
   const from = cluster.events().length;
 
-  // One a connection, for none outlives its first.
+  // One frame for each connection, since the first one closes it.
   const frames = Array.from({ length: FRAMES }, (_, nth) => nth);
   const targetOf = (nth: number): string => targets[nth % targets.length] ?? "";
   let judged = 0;
@@ -181,7 +181,7 @@ await t.test("strangers change nothing", async (t) => {
   );
   const bad = operations.filter(({ op, end }) => end.kind !== "ok" && !refused.has(op));
   t.ok(operations.length > 1_000, `${operations.length} operations`);
-  // What was under way when the cluster ended has no end.
+  // Operations in flight when the cluster stopped never complete.
   const last = (operations.at(-1)?.invokedAt ?? 0) - 1_000_000;
   const missed = bad.filter(({ invokedAt }) => invokedAt < last);
   t.ok(missed.length <= 1, `${missed.length} of them were not answered`);

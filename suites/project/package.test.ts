@@ -1,8 +1,7 @@
 /**
- * Goal: the packed package works in somebody's own project: a scenario by command, and a suite on
- * the public API with plain tap.
- * Method: `npm pack`, installed beside tap into an empty project; the suite is the one that
- * docs/guides/suites.md shows. Needs the npm registry.
+ * The packed package works in a user's project: the CLI runs a scenario, and plain tap runs the
+ * suite from docs/guides/suites.md. It is installed into an empty project, which needs the npm
+ * registry.
  */
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

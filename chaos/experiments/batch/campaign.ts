@@ -1,4 +1,8 @@
-/** A campaign's progress, saved in a file so that it can be resumed. */
+/**
+ * The progress of a campaign: one scenario or random profile, run for a range of seeds. It is saved
+ * in a file so that it can be resumed. Seeds finish out of order: all below `next` are complete, as
+ * are those in `early`. `marks` counts how often each coverage point was reached.
+ */
 
 import { dirname } from "node:path";
 import { sumOfTallies } from "../../../harness/check/fault-tally.ts";
@@ -77,7 +81,7 @@ export class Campaign {
     });
   }
 
-  /** Seeds that are not through. */
+  /** The number of unfinished seeds, but at least 1. */
   left(): number {
     const { first, last, done } = this.#state;
     return Math.max(1, last - first + 1 - done);

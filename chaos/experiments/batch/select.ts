@@ -12,7 +12,8 @@ const SCENARIO_FILE = /\.(ya?ml|json)$/;
 /**
  * A plain name or file is returned as it is; loading it reports whether it exists.
  *
- * @param cells the scenarios of the system's service table
+ * @param cells the scenarios generated for a compose file, named `<fault>/<service>`. Each is one
+ *   cell of the table of services and faults that `run` prints.
  * @throws UsageError if a glob or folder holds no scenario
  */
 export function expandPattern(

@@ -33,9 +33,9 @@ const messageSchema = v.pipe(
 );
 
 export interface PageOptions {
-  /** Where the commands in hints are typed. */
+  /** Selects the cluster in the commands that error hints suggest. */
   readonly place?: CommandPlace;
-  /** Of a system without VMs. */
+  /** The client that measures latency, for a system without VMs. */
   readonly client?: ProbeClient | undefined;
 }
 

@@ -1,4 +1,7 @@
-/** The bed `containers`: each node is a container, whose network belongs to a holder. */
+/**
+ * The test bed `containers`. Each node is a container. Its network namespace belongs to a holder: a
+ * sidecar container that injects network faults.
+ */
 import { join } from "node:path";
 import type { Hit, Traffic } from "../../record/event-fields.ts";
 import type { Micros } from "../../record/types.ts";

@@ -1,4 +1,7 @@
-/** Creates the containers, and starts the holders and then the services. */
+/**
+ * Starts a copy of the user's compose project. Each service gets a holder: a sidecar container that
+ * owns its network namespace and injects network faults. Holders start before the services.
+ */
 
 import { createHash } from "node:crypto";
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
@@ -30,7 +33,7 @@ ENTRYPOINT ["node", "--max-semi-space-size=1", "--v8-pool-size=1", "/holder.mjs"
 `;
 
 /**
- * Returns once every service is healthy, with the run clock at which the time for that ends.
+ * Waits until every service is healthy. Returns the startup deadline, on the run's clock.
  * @throws HarnessError NO_DOCKER, COMPOSE_FAILED, PROCESS_EXITED, PROCESS_NOT_READY
  */
 export async function bringUp(

@@ -131,7 +131,7 @@ export class SimLink<Forward, Backward> {
   mend(): void {
     const kind = this.#cut?.kind;
     this.#cut = null;
-    // Bytes that vanished never return, so what lost some cannot go on.
+    // Dropped bytes are never resent, so a connection that lost some cannot continue.
     if (kind === "blackhole") this.#closeAll();
     else for (const connection of this.#connections) this.#applyCut(connection);
   }

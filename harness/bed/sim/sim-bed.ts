@@ -73,7 +73,7 @@ export class SimBed implements Bed {
     for (const link of this.#links.values()) link.ready(name);
   }
 
-  /** Processes that stood still read their connections again. */
+  /** Processes that were paused read their connections again. */
   resumed(...names: readonly string[]): void {
     for (const link of this.#links.values()) for (const name of names) link.resumed(name);
   }

@@ -1,4 +1,7 @@
-/** The delay and rate limit injected into each direction of a link. */
+/**
+ * The delay, packet loss and rate limit injected into each direction of a simulated link. The link
+ * (link.ts) asks for the extra delay of each item that it carries: a handshake, a frame or a close.
+ */
 import { wireBytesOf } from "../../record/tcp.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Carried } from "../../rig/bed.ts";
@@ -12,32 +15,32 @@ export type Way = Exclude<Direction, "both">;
 
 export type Slowness = ReturnType<typeof createSlowness>;
 
-/** Resolution of a chance. */
+/** The number of distinct values that `random` can return. */
 const DRAWS = 100_000_000;
 
 /** @param distanceUs the link's own one-way delay, which jitter can shorten to zero */
 export function createSlowness(draws: Draws, distanceUs: Micros) {
-  const put = new Map<Way, LinkDelay>();
-  let felt = 0;
-  /** Null until it is first asked for, because a frame has to be encoded to know its size. */
+  const injected = new Map<Way, LinkDelay>();
+  let delayedItems = 0;
+  /** Bytes sent each way. Counting needs each frame encoded, so it starts on first request. */
   let carried: Record<Way, number> | null = null;
   const random = (): number => draws.below(DRAWS) / DRAWS;
-  const lossOf = (way: Way): number => put.get(way)?.lossPercent ?? 0;
+  const lossOf = (way: Way): number => injected.get(way)?.lossPercent ?? 0;
   return {
-    /** In place of what was there. */
-    set(by: LinkDelay, direction: Direction): void {
+    /** Replaces the fault in that direction. */
+    set(delay: LinkDelay, direction: Direction): void {
       const ways: readonly Way[] = direction === "both" ? ["forward", "backward"] : [direction];
-      for (const way of ways) put.set(way, by);
+      for (const way of ways) injected.set(way, delay);
     },
-    clear: (): void => put.clear(),
-    /** Items that waited for it. */
-    felt: (): number => felt,
-    /** Added to the way of the next item. */
+    clear: (): void => injected.clear(),
+    /** How many items were delayed. This is the evidence that the fault took effect. */
+    felt: (): number => delayedItems,
+    /** The extra delay of the next item in this direction. */
     added(way: Way): Micros {
-      const by = put.size === 0 ? undefined : put.get(way);
-      if (by === undefined) return 0;
-      felt += 1;
-      const { latencyMs, jitterMs, spikes = [] } = by;
+      const delay = injected.size === 0 ? undefined : injected.get(way);
+      if (delay === undefined) return 0;
+      delayedItems += 1;
+      const { latencyMs, jitterMs, spikes = [] } = delay;
       const jitterUs = Math.round(1_000 * jitterMs);
       const jitter = jitterUs === 0 ? 0 : draws.between(-jitterUs, jitterUs);
       let stall = 0;
@@ -47,7 +50,7 @@ export function createSlowness(draws: Draws, distanceUs: Micros) {
       return Math.max(-distanceUs, Math.round(1_000 * latencyMs) + jitter) + stall;
     },
     /** Whether packets are lost in either direction. */
-    isLossy: (): boolean => put.size > 0 && lossOf("forward") + lossOf("backward") > 0,
+    isLossy: (): boolean => injected.size > 0 && lossOf("forward") + lossOf("backward") > 0,
     /** @param baseUs the link's one-way delay without faults */
     connection: (clock: SimClock, baseUs: Micros): LossyConnection =>
       new LossyConnection({
@@ -55,7 +58,7 @@ export function createSlowness(draws: Draws, distanceUs: Micros) {
         after: (ms, act) => clock.after(Math.ceil(1_000 * ms), act),
         random,
         pathOf: (way) => ({
-          delayMs: baseUs / 1_000 + (put.get(way)?.latencyMs ?? 0),
+          delayMs: baseUs / 1_000 + (injected.get(way)?.latencyMs ?? 0),
           lossPercent: lossOf(way),
         }),
       }),
@@ -65,7 +68,7 @@ export function createSlowness(draws: Draws, distanceUs: Micros) {
     },
     /** Counts an item, and gives the time to serialize it. Only frames have a size. */
     sending(way: Way, item: Item<unknown>): Micros {
-      const rateKBps = put.size === 0 ? 0 : (put.get(way)?.rateKBps ?? 0);
+      const rateKBps = injected.size === 0 ? 0 : (injected.get(way)?.rateKBps ?? 0);
       if ((rateKBps === 0 && carried === null) || item.kind !== "frame") return 0;
       const bytes = item.parcel.size();
       if (carried !== null) carried[way] += wireBytesOf(bytes);

@@ -23,7 +23,7 @@ function conflict(steps: readonly (Step | undefined)[], reason: string): Conflic
   return { reason, operations: steps.flatMap((step) => step?.operation ?? []) };
 }
 
-/** A list that holds an element twice, or a register whose old value returned for good. */
+/** A list that holds an element twice, or a register whose old value came back permanently. */
 export function explainDuplicate(all: readonly Operation[]): Conflict | null {
   const [first] = regressionsOf(all);
   if (first?.write !== undefined && isDuplicate(first) && first.read.node === first.newer.node) {

@@ -1,10 +1,10 @@
-/** Finds reads of a register that returned a value after a newer one was in place. */
+/** Finds stale reads of a register: reads that returned a value which had already been replaced. */
 import type { Operation } from "../operations.ts";
 import { registerValue } from "./models.ts";
 
 export interface Regression {
   readonly read: Operation;
-  /** Wrote or read another value, after the read's own was in place and before the read began. */
+  /** Shows another value. It began after the stale value was seen, and ended before `read`. */
   readonly newer: Operation;
   /** The write of the read's value. Absent if the key read as missing. */
   readonly write: Operation | undefined;
@@ -12,10 +12,10 @@ export interface Regression {
   readonly isTransient: boolean;
 }
 
-/** @returns none if the key was deleted or a value written twice: a value then names no one write */
+/** Finds none after a delete or a repeated value, since each value must identify one write. */
 export function regressionsOf(operations: readonly Operation[]): readonly Regression[] {
   const updates = operations.filter(({ f, end }) => f !== "read" && end.kind !== "fail");
-  const writes = new Map(updates.map((read) => [read.value, read]));
+  const writes = new Map(updates.map((update) => [update.value, update]));
   if (writes.size < updates.length || updates.some(({ f }) => f !== "write" && f !== "cas"))
     return [];
   const done = operations
@@ -24,7 +24,7 @@ export function regressionsOf(operations: readonly Operation[]): readonly Regres
       return operation.end.kind === "ok" ? { operation, value, at: operation.end.at } : [];
     })
     .sort((left, right) => left.at - right.at);
-  const inPlaceAt = new Map(done.toReversed().map(({ value, at }) => [value, at]));
+  const firstSeenAt = new Map(done.toReversed().map(({ value, at }) => [value, at]));
   const reads = done
     .filter(({ operation }) => operation.f === "read")
     .sort((left, right) => left.operation.invokedAt - right.operation.invokedAt);
@@ -35,22 +35,25 @@ export function regressionsOf(operations: readonly Operation[]): readonly Regres
   return reads.flatMap(({ operation: read, value, at }) => {
     for (let next = done[ended]; next && next.at < read.invokedAt; next = done[++ended]) {
       const all = [...latest, next].sort((a, b) => b.operation.invokedAt - a.operation.invokedAt);
-      latest = [all[0], all.find((read) => read.value !== all[0]?.value)].flatMap(
-        (read) => read ?? [],
+      latest = [all[0], all.find((other) => other.value !== all[0]?.value)].flatMap(
+        (found) => found ?? [],
       );
     }
-    const newer = latest.find((read) => read.value !== value);
-    const since = value === null ? -Infinity : (inPlaceAt.get(value) ?? Infinity);
+    const newer = latest.find((other) => other.value !== value);
+    const since = value === null ? -Infinity : (firstSeenAt.get(value) ?? Infinity);
     if (newer === undefined || newer.operation.invokedAt <= since) return [];
     const isTransient = (lastReadAt.get(newer.value) ?? -Infinity) > at;
     return { read, newer: newer.operation, write: writes.get(value), isTransient };
   });
 }
 
-/** A write that ends sooner was hardly retried. A stale read of another node explains it better. */
+/** A faster write was probably not retried, so a stale replica is the likelier cause. */
 const RETRY_US = 100_000;
 
-/** The old value returned for good, and its write was still open when it had been replaced. */
+/**
+ * Whether a retry probably applied the old write twice: its value came back permanently, and the
+ * write was still in flight when the newer operation began.
+ */
 export function isDuplicate({ write, newer, isTransient }: Regression): boolean {
   if (write === undefined || isTransient) return false;
   if (write.end.kind === "info") return true;

@@ -3,9 +3,9 @@ import type { Operation } from "../operations.ts";
 
 /** Stands for every state that no operation observed. */
 export const UNSEEN = -1;
-/** In place of a state that a step needs. */
+/** As the state that a step requires: any state will do. */
 export const ANY = -2;
-/** In place of the state after a step that cannot come here. */
+/** As the state after a step: the step is not possible in the current state. */
 export const NOWHERE = -3;
 
 /** One operation as the search sees it. */

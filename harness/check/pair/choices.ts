@@ -1,7 +1,10 @@
 /**
- * Checks that only an operator decides which copy survives a split brain, or which machine survives
- * a mismatch, and that the hosts obey. The other checks excuse writes lost on the discarded side,
- * so they would miss a wrong choice.
+ * Checks that only an operator decides which copy survives a split brain, and that the hosts obey.
+ * The same holds for a mismatch, where two VMs in lockstep have diverged and both hosts halt. The
+ * other checks excuse writes lost on the discarded side, so they would miss a wrong choice.
+ *
+ * A `page` event means that a host persisted its metadata. In it, `n` is the generation number, and
+ * `right: "sole"` means standalone. A `state` event gives the host's state in `derived`.
  */
 import { eventsNamed, type StoredEvent } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
@@ -19,11 +22,11 @@ export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResul
   const commands = eventsNamed(events, ASKED).filter(
     ({ source, op }) => source === "harness" && op === "resolve",
   );
-  const unrequested = unchosen(events, commands);
+  const unrequested = unrequestedStandalone(events, commands);
   if (unrequested !== null) return [{ name, verdict: "fail", why: unrequested }];
   const periods = solePeriods(events);
   for (const own of periods) {
-    if (!own.isGivenUp || isOldImage(own, events)) continue;
+    if (!own.isGivenUp || isStaleSnapshot(own, events)) continue;
     const other = periods.find((one) => areSplit(own, one));
     if (other === undefined) continue;
     const since = Math.max(own.from, other.from);
@@ -43,7 +46,7 @@ export function checkChoices(recorded: readonly RunEvent[]): readonly CheckResul
  * The host's disk is a stale snapshot of a generation it had left. That is not a side of a split
  * brain, and is discarded without a command.
  */
-function isOldImage({ host, n, from }: SolePeriod, events: readonly RunEvent[]): boolean {
+function isStaleSnapshot({ host, n, from }: SolePeriod, events: readonly RunEvent[]): boolean {
   return events.some(
     (event) =>
       event.at < from &&
@@ -69,32 +72,32 @@ function hasReportedSplit(
   );
 }
 
-/** States of a pair that is whole again. */
-const WHOLE: readonly unknown[] = ["duplex", "joining", "pre-elected"];
+/** States in which the two hosts replicate again, so that an earlier mismatch is over. */
+const REPLICATING: readonly unknown[] = ["duplex", "joining", "pre-elected"];
 
 /** Finds a halted host that went standalone without being chosen after the mismatch. */
-function unchosen(
+function unrequestedStandalone(
   events: readonly RunEvent[],
   commands: readonly StoredEvent<"asked">[],
 ): string | null {
   const stopped = new Set<string>();
   /** The halted hosts that have persisted the mismatch. */
-  const noted = new Set<string>();
+  const persisted = new Set<string>();
   let since: Micros | null = null;
   for (const { source, what, derived, right, at, process } of events) {
     // A host that exits before persisting the mismatch restarts unaware of it.
-    if (what === "exit" && typeof process === "string" && !noted.has(process))
+    if (what === "exit" && typeof process === "string" && !persisted.has(process))
       stopped.delete(process);
     const host = nameOf(source, "host");
     if (host === null) continue;
-    if (what === "page" && stopped.has(host)) noted.add(host);
+    if (what === "page" && stopped.has(host)) persisted.add(host);
     if (what === "state" && derived === "stopped") {
       since ??= at;
       stopped.add(host);
-    } else if (what === "state" && WHOLE.includes(derived)) {
+    } else if (what === "state" && REPLICATING.includes(derived)) {
       since = null;
       stopped.clear();
-      noted.clear();
+      persisted.clear();
     }
     if (what !== "page" || right !== "sole" || since === null || !stopped.has(host)) continue;
     const from = since;

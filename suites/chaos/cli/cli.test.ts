@@ -286,7 +286,7 @@ await t.test("doctor warns where more wants to run than there are cores", (t) =>
 
 await t.test("a suite leaves its records where --out says, and they are listed", async (t) => {
   symlinkSync(join(process.cwd(), "node_modules"), join(cwd, "node_modules"));
-  // With other plugins tap builds itself anew.
+  // With other plugins tap rebuilds itself.
   copyFileSync(".taprc", join(cwd, ".taprc"));
   symlinkSync(join(process.cwd(), ".config"), join(cwd, ".config"));
   const api = pathToFileURL(join(process.cwd(), "dist/chaos/index.js")).href;

@@ -81,7 +81,7 @@ await t.test("a stopped campaign resumes where it was", async (t) => {
   const args = ["--seeds", "1..400", "--profile", "calm", "--jobs", "1"];
   const run = sim(...args);
   const file = join(cwd, ".faultline/sim/calm-1-400.json");
-  // It is saved while it runs, at first perhaps before any seed is through.
+  // It is saved while it runs, at first perhaps before any seed has finished.
   const isBegun = (): boolean => existsSync(file) && (readCampaign(file)?.done ?? 0) > 0;
   t.ok(await eventually(isBegun, 60_000), "it is saved while it runs");
   run.kill("SIGINT");

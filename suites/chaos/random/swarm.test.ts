@@ -1,8 +1,7 @@
 /**
- * Goal: a seed of a profile is a plan that can be written down, read and run, always the same one;
- * what it draws for one step moves no other; and it passes.
- * Method: plans of many seeds compared as data; the first ones run in simulated time, in this
- * process.
+ * A profile and a seed always give the same plan, which can be stored, loaded and run. The random
+ * choices for one step do not affect another. Plans of many seeds are compared as data, and the
+ * first few must pass in the simulator.
  */
 
 import t from "tap";
@@ -71,7 +70,7 @@ await t.test("plans erase and garble every part of a disk, running and stopped",
   t.end();
 });
 
-await t.test("plans vary the load, the timeout and the line", (t) => {
+await t.test("plans vary the load, the timeout and the link quality", (t) => {
   const plans = SEEDS.map((seed) => plan("everything", seed));
   const loads = plans.map(({ workload }) => workload.spec);
   const steps = plans.flatMap((drawn) => drawn.steps);
@@ -98,8 +97,8 @@ await t.test("plans vary the load, the timeout and the line", (t) => {
 });
 
 await t.test("a pair without a quorum service keeps its disks", (t) => {
-  // It is never so whole that a copy may go: each such step waited for that in vain, and a run of a
-  // dozen of them had overwritten most of what it was to read back.
+  // Such a pair is never redundant enough to lose a copy. A step that damages data would wait for
+  // that in vain, while the load overwrites the keys that the run must read back.
   const plans = SEEDS.map((seed) => plan("disk", seed));
   const bare = plans.filter(({ topology }) => topology.quorum === "none");
   t.ok(bare.length > 30, `${bare.length} plans have none`);
@@ -112,11 +111,10 @@ await t.test("a pair without a quorum service keeps its disks", (t) => {
   t.end();
 });
 
-await t.test("what a seed comes to does not depend on how fast this machine is", async (t) => {
-  // A campaign that was suspended for minutes found the checker's time spent: the seed was
-  // `unknown`, and passed when it was repeated.
+await t.test("a seed's verdict does not depend on the speed of this machine", async (t) => {
+  // With a wall-clock budget for the checker, suspending a campaign would make a seed `unknown`.
   const drawn = planSwarm("everything", { seed: 6_695, bed: "sim" });
-  // The real one is the prototype's.
+  // Deleting the stub uncovers the real `now` on the prototype.
   t.teardown(() => Reflect.deleteProperty(performance, "now"));
   let hours = 0;
   performance.now = () => {

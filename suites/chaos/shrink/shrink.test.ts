@@ -1,7 +1,6 @@
 /**
- * Goal: a plan that fails is reduced to one of which nothing can be left out, by runs alone, none
- * of them made twice; and a scenario says the same.
- * Method: no bed: a function says which plans fail, and counts how often it is asked.
+ * Shrinking reduces a failing plan until no step can be removed, and runs no plan twice. The result
+ * can be written as a scenario. No cluster runs here: a predicate decides which plans fail.
  */
 import fc from "fast-check";
 import t from "tap";
@@ -32,7 +31,7 @@ const LONG = completePlan({
 
 const numbers = (count: number): readonly number[] => Array.from({ length: count }, (_, n) => n);
 
-await t.test("ddmin leaves what is needed and nothing else", async (t) => {
+await t.test("delta debugging (ddmin) keeps only the items that the failure needs", async (t) => {
   let asked = 0;
   const needs = (wanted: readonly number[]) => (part: readonly number[]) => {
     asked += 1;
@@ -49,9 +48,9 @@ await t.test("ddmin leaves what is needed and nothing else", async (t) => {
   t.same(await ddmin(numbers(5), needs([0, 1, 2, 3, 4])), numbers(5));
 });
 
-await t.test("ddmin: of what is left no single item can go, whatever fails", async (t) => {
+await t.test("ddmin's result is 1-minimal for any predicate", async (t) => {
   const count = 9;
-  // Any set of parts may fail: nothing says that more items fail more.
+  // The predicate is not monotonic: a superset of a failing set may pass.
   const isFailing = (salt: number, part: readonly number[]): boolean =>
     part.length === count || (part.reduce((sum, item) => sum * 31 + item, salt) >>> 0) % 3 === 0;
   await fc.assert(
@@ -131,7 +130,7 @@ await t.test(
   },
 );
 
-await t.test("what is needed stays, field for field", async (t) => {
+await t.test("each field that the failure needs is kept", async (t) => {
   const first = completePlan({
     ...LONG,
     steps: [
@@ -167,7 +166,7 @@ await t.test("what is needed stays, field for field", async (t) => {
   t.equal(free.shrunk.plan.steps[1]?.when, null, "a moment becomes the instant that it came at");
 });
 
-await t.test("steps that were not taken go at once; time that is over ends it", async (t) => {
+await t.test("unexecuted steps are dropped first, and a timeout ends the search", async (t) => {
   const isFailing = ({ steps }: Plan): boolean => steps.length >= 3;
   const plain = await shrink(LONG, isFailing, { most: 1 });
   t.equal(plain.plans.length, 1);
@@ -185,7 +184,7 @@ await t.test("steps that were not taken go at once; time that is over ends it", 
   t.same(none.shrunk.plan, LONG, "where nothing helps the plan stays");
 });
 
-await t.test("numbers of steps follow the steps that are left", (t) => {
+await t.test("references to steps are renumbered when steps are removed", (t) => {
   const scenario = parseScenario(
     `{name: x, title: X, level: 2, beds: [sim], topology: {quorum: one}, workload: short, converge: service, budget: inside,
       checks: [durability], expect: {mustNotBoot: [2, 4], inResync: [1]}, steps: [
@@ -207,7 +206,7 @@ await t.test("numbers of steps follow the steps that are left", (t) => {
   t.end();
 });
 
-await t.test("a reason names what failed, and of a broken rule which", (t) => {
+await t.test("a reason lists the failed checks and the violated invariant", (t) => {
   const check = (name: string, verdict: "pass" | "fail" | "unknown", why = "") => ({
     name,
     verdict,
@@ -227,7 +226,7 @@ await t.test("a reason names what failed, and of a broken rule which", (t) => {
   t.end();
 });
 
-await t.test("a scenario says all of any random plan, and names what it cannot say", (t) => {
+await t.test("random plans round-trip as scenarios, and omitted fields are listed", (t) => {
   for (const profile of PROFILES) {
     for (let seed = 1; seed <= 10; seed += 1) {
       const plan = planSwarm(profile, { seed, bed: "sim" });
@@ -260,7 +259,7 @@ await t.test("a scenario says all of any random plan, and names what it cannot s
   t.end();
 });
 
-await t.test("what only goes together in a scenario is asked for together", (t) => {
+await t.test("a scenario is refused if a field lacks another that it requires", (t) => {
   const text = (step: string, more = "") =>
     `{name: x, title: X, level: 2, beds: [sim], topology: {quorum: one}, workload: short, converge: service, budget: inside,
       checks: [durability], steps: [${step}]${more}}`;

@@ -1,6 +1,6 @@
 /**
- * Goal: an outage fails `liveness` exactly when a host was able to serve.
- * Method: written records of a duplex pair whose faults begin at 1 s and are healed at 7 s.
+ * An outage fails `liveness` exactly when a host was able to serve. The records are built by hand:
+ * both hosts start in sync, and the faults begin at 1 s and are healed at 7 s.
  */
 
 import t from "tap";

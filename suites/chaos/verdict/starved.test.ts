@@ -32,7 +32,7 @@ await t.test("steal and stalls count by themselves", async (t) => {
   t.match(await wasStarved({ ...IDLE, stallShare: 0.8 }, unused), /stalled for 80 %/);
 });
 
-await t.test("the watch sees a process that stands still", async (t) => {
+await t.test("the watch detects a stalled process", async (t) => {
   const watch = watchMachine();
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 500);
   const reading = watch.stop();

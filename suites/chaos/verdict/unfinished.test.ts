@@ -1,6 +1,6 @@
 /**
- * Goal: an unfinished run fails only on what would also fail a finished one.
- * Method: written events, and the records of passing simulated runs cut off at many instants.
+ * An unfinished run fails only on what would also fail a finished one. The inputs are hand-built
+ * events, and records of passing simulated runs that are truncated at many points.
  */
 import t from "tap";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";

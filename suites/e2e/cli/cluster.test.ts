@@ -1,6 +1,7 @@
 /**
- * Goal: a cluster is kept, broken by hand, mended, looked at and ended by commands that find it; nobody else can touch it, and nothing of it is left.
- * Method: the built command with real processes; each command in a process of its own.
+ * The CLI starts a live cluster, injects and heals faults, inspects it and stops it. Requests
+ * without the cluster's secret are refused, and nothing is left behind. Each command runs as its
+ * own process, against real hosts.
  */
 import { mkdirSync, readdirSync, readFileSync, rmdirSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -31,7 +32,7 @@ await t.test("without a cluster every command says how to start one", async (t) 
   t.match(stdout, /--on --how --slow --replace --restart/);
 });
 
-await t.test("a cluster is broken by hand, mended, audited and ended", async (t) => {
+await t.test("commands inject and heal faults, audit and stop the cluster", async (t) => {
   const { running, cluster } = await up(t, "demo");
   t.equal(statSync(join(FOLDER, "demo.json")).mode & 0o777, 0o600);
   const [at] = cluster.clients;
@@ -42,7 +43,7 @@ await t.test("a cluster is broken by hand, mended, audited and ended", async (t)
 
   const cut = await json("fault", "blackhole-link", "--on", "a>b/alink0", "--for", "300ms");
   t.match(cut, { id: 1, state: "active", forMs: 300 });
-  // Which one that is, a busy machine may have changed.
+  // On a busy machine the VM may have moved, so either host can be active.
   const killed = await json("fault", "kill-host", "--on", "active");
   t.match(killed, { id: 2, target: /^[ab]$/ });
   await until(t, "the other host goes on", /"sole"/);
@@ -80,7 +81,7 @@ await t.test("a cluster is broken by hand, mended, audited and ended", async (t)
   t.equal(again.exitCode, 3);
   t.match(again.stderr, /\[CLUSTER_EXISTS\]/);
 
-  await refusesStrangers(t, cluster);
+  await refusesUnauthorized(t, cluster);
   t.match((await start("down")).stdout, /has ended/);
   const { exitCode, stdout } = await running;
   t.equal(exitCode, 0);
@@ -96,7 +97,7 @@ await t.test("a cluster is broken by hand, mended, audited and ended", async (t)
   }
 });
 
-await t.test("a cluster whose keeper is killed leaves no secret, port or file", async (t) => {
+await t.test("killing `faultline up` leaves no secret, port or file", async (t) => {
   const { running, cluster } = await up(t, "killed");
   running.kill("SIGKILL");
   await running;
@@ -134,7 +135,7 @@ await t.test("commands that up prints find its cluster, and its status fits any 
   t.end();
 });
 
-/** Rows that a terminal of so many columns shows in the end. It knows what the status uses. */
+/** The final rows of a terminal this wide. Emulates only the escapes that the status uses. */
 function shownBy(text: string, columns: number): readonly string[] {
   const rows: string[] = [];
   let [row, wraps] = [0, true];
@@ -170,7 +171,7 @@ async function recoversFromExits(t: Test, { runDir }: ClusterFile): Promise<void
   await until(t, "heal starts the host", BOTH_DUPLEX);
 }
 
-async function refusesStrangers(t: Test, { control, secret }: ClusterFile): Promise<void> {
+async function refusesUnauthorized(t: Test, { control, secret }: ClusterFile): Promise<void> {
   const url = `http://${control.address}:${control.port}/`;
   const body = JSON.stringify({ op: "down" });
   const statusOf = async (headers: Record<string, string>, text = body): Promise<number> =>

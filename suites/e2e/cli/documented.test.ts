@@ -1,7 +1,6 @@
 /**
- * Goal: what the pages on each use tell a reader to type works as they say.
- * Method: the commands are taken from the pages and run in their order, in an empty folder that
- * holds the files which the pages show.
+ * The commands in the manual work as documented. They are extracted from the pages and run in
+ * order, in a folder that holds only the files which the pages show.
  */
 import {
   existsSync,
@@ -23,10 +22,7 @@ const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-documented-")));
 t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
 t.setTimeout(600_000);
 
-/**
- * Each line of the fenced blocks of this language, or of none, that calls the program, its comment
- * cut off.
- */
+/** The `faultline` commands in a page's code blocks of language `of`, without their comments. */
 function commandsIn(page: string, of = ""): readonly string[] {
   const text = readFileSync(`docs/${page}`, "utf8");
   const fenced = [...text.matchAll(/^```(\w*)\n([\s\S]*?)^```$/gm)];
@@ -44,8 +40,8 @@ function shell(command: string) {
   return execa("sh", ["-c", `exec ${own}`], { ...options, timeout: 240_000 });
 }
 
-/** What a refusal by a running cluster is judged by: its state, and what its hosts said before. */
-async function tellWhatRuns(t: Test): Promise<void> {
+/** Prints the cluster's status and its hosts' logs, to diagnose a failed command. */
+async function printClusterState(t: Test): Promise<void> {
   t.comment((await shell("faultline status")).stdout);
   for (const host of ["a", "b"]) {
     t.comment((await shell(`faultline logs ${host}`)).stdout.split("\n").slice(-60).join("\n"));
@@ -54,17 +50,17 @@ async function tellWhatRuns(t: Test): Promise<void> {
 
 async function works(t: Test, command: string): Promise<void> {
   const { exitCode, stdout, stderr } = await shell(command);
-  if (exitCode !== 0) await tellWhatRuns(t);
+  if (exitCode !== 0) await printClusterState(t);
   t.equal(exitCode, 0, `${command}: ${stdout.slice(0, 500)} ${stderr.slice(-500)}`);
 }
 
-await t.test("in CI", async (t) => {
+await t.test("the commands of the CI guide succeed", async (t) => {
   const commands = commandsIn("guides/ci.md");
   t.ok(commands.length >= 3, commands.join("; "));
   for (const command of commands) await works(t, command);
 });
 
-await t.test("how far apart", async (t) => {
+await t.test("the commands of the distance guide succeed", async (t) => {
   const commands = commandsIn("guides/distance.md", "sh");
   t.ok(commands.length > 0);
   const replies = Array.from(
@@ -81,7 +77,7 @@ await t.test("how far apart", async (t) => {
 
 /**
  * A cluster that is up and has been written to, as the page does it with redis-cli.
- * @returns its command, which ends with it
+ * @returns the `up` process, which exits when the cluster stops
  */
 async function keep(t: Test, up: string) {
   const running = shell(up);
@@ -95,18 +91,18 @@ async function keep(t: Test, up: string) {
   t.teardown(() => client.close());
   client.send("SET k v\r\n");
   t.ok(await eventually(() => client.received() === "+OK\r\n"));
-  // Somebody uses it all the time.
+  // Keep a client active throughout.
   const uses = setInterval(() => client.send("GET k\r\n"), 20);
   t.teardown(() => clearInterval(uses));
-  // In an object: a promise of a command would be awaited with this function.
+  // Wrapped in an object, or the caller would await the end of the process.
   return { ended: running };
 }
 
 const BOTH_REDUNDANT = /a +redundant(, runs the VM)?\n.*b +redundant(,|\n)/;
 
 /**
- * Each block of the page that starts a cluster, in their order. `says`: what `status` comes to.
- * `audited`: it says so before the disks are compared.
+ * Each block of the page that starts a cluster, in order. `status` must come to match `says`, and
+ * must match `audited` before the disks are compared.
  */
 const SESSIONS = [
   { up: "up --data", says: /a +redundant/, audited: null },
@@ -115,7 +111,7 @@ const SESSIONS = [
   { up: "--peer-loss continue", says: /in split brain/, audited: BOTH_REDUNDANT },
 ] as const;
 
-await t.test("every block that starts a cluster is known here", (t) => {
+await t.test("every block that starts a cluster has a test case", (t) => {
   const starts = commandsIn("reference/cluster.md", "sh").filter((line) =>
     /faultline up /.test(line),
   );

@@ -1,7 +1,7 @@
 /**
- * The local bed starts, injects faults with evidence that they took effect, names each way that a
- * process can fail to start, and always cleans up. Fake processes (fixtures/fake-process.js) stand
- * in for hosts, quorum service and switch, behind the real Toxiproxy.
+ * The `local` test bed runs a cluster as processes on this machine. It injects faults with evidence
+ * that they took effect, reports why a process failed to start, and always cleans up. Fake
+ * processes (fixtures/fake-process.js) stand in for the nodes, behind the real Toxiproxy.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";
@@ -40,19 +40,19 @@ async function startWithWorkload(t: Test, mode: string): Promise<{ rig: Rig; run
   return { rig, runDir: options.runDir };
 }
 
-await t.test("a bed comes up, tells what its hosts said, and leaves nothing", async (t) => {
+await t.test("a test bed starts, records its hosts' events, and leaves nothing", async (t) => {
   const options = optionsFor(t);
   const rig = await startLocal(SPEC, options);
   const cluster = clusterOf(options.runDir);
   t.match(rig.proxy, /^toxiproxy 2\.12\.0$/);
-  const isHeard = (): boolean => rig.hosts().every(({ derived }) => derived === "duplex");
-  t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "both hosts report events");
+  const areBothDuplex = (): boolean => rig.hosts().every(({ derived }) => derived === "duplex");
+  t.ok(await rig.waitFor(areBothDuplex, rig.now() + SECOND), "both hosts report events");
   t.same(rig.hosts(), [
     { host: "a", alive: true, derived: "duplex", right: "open", runs: true, suspended: false },
     { host: "b", alive: true, derived: "duplex", right: "open", runs: false, suspended: false },
   ]);
   t.same(
-    ["active", "standby", "quorum", "site-b", "s1"].map((it) => rig.resolve(it)),
+    ["active", "standby", "quorum", "site-b", "s1"].map((role) => rig.resolve(role)),
     [...["a", "b", "q1", "b", "s1"]],
   );
   t.throws(() => rig.resolve("nobody"), { code: "BAD_SCENARIO" });
@@ -98,9 +98,9 @@ await t.test("a bed comes up, tells what its hosts said, and leaves nothing", as
 
 await t.test("killing ends exactly one process at a known instant", async (t) => {
   const rig = await start(t);
-  // Last of what a host says here: its page and its VM are known by then.
-  const isHeard = (): boolean => rig.hosts().every(({ derived }) => derived === "duplex");
-  t.ok(await rig.waitFor(isHeard, rig.now() + SECOND), "both hosts report events");
+  // A fake host reports `duplex` (in sync) last, after its metadata and its VM.
+  const areBothDuplex = (): boolean => rig.hosts().every(({ derived }) => derived === "duplex");
+  t.ok(await rig.waitFor(areBothDuplex, rig.now() + SECOND), "both hosts report events");
   const before = rig.now();
   const at = await rig.kill(rig.resolve("active"));
   t.ok(at >= before && at <= rig.now(), "the instant lies around the call");
@@ -117,7 +117,7 @@ await t.test("killing ends exactly one process at a known instant", async (t) =>
 });
 
 for (const kind of ["refuse", "blackhole", "jam"] as const) {
-  await t.test(`a cut by ${kind} proves that it bit, and only while it does`, async (t) => {
+  await t.test(`a ${kind} cut blocks probes until it is healed`, async (t) => {
     const rig = await start(t);
     t.same(
       LINKS.map((link) => rig.stopped(link)),
@@ -132,8 +132,8 @@ for (const kind of ["refuse", "blackhole", "jam"] as const) {
     await rig.mend(LINKS);
     const proven = LINKS.map((link) => rig.stopped(link));
     await rig.cut(["a>q1/quorum"], "refuse", "both");
-    const hasBit = (): boolean => rig.stopped("a>q1/quorum") > 0;
-    t.ok(await rig.waitFor(hasBit, rig.now() + SECOND), "the one cut now stopped a probe");
+    const isBlocked = (): boolean => rig.stopped("a>q1/quorum") > 0;
+    t.ok(await rig.waitFor(isBlocked, rig.now() + SECOND), "the one cut now stopped a probe");
     t.same(
       LINKS.map((link) => rig.stopped(link)),
       proven,
@@ -150,13 +150,13 @@ await t.test("a one-way cut is proven too; a cut towards a dead host is not", as
   t.ok(await rig.waitFor(isProven, rig.now() + SECOND), "both stopped a probe");
   await rig.kill("a");
   await rig.cut(["b>a/mgmt"], "blackhole", "both");
-  const hasBit = await rig.waitFor(() => rig.stopped("b>a/mgmt") > 0, rig.now() + SECOND / 2);
-  t.notOk(hasBit, "nothing passed there anyway");
+  const isBlocked = await rig.waitFor(() => rig.stopped("b>a/mgmt") > 0, rig.now() + SECOND / 2);
+  t.notOk(isBlocked, "nothing passed there anyway");
   await t.rejects(rig.cut(["a>b/alink0"], "refuse", "forward"), { code: "BAD_SCENARIO" });
   await t.rejects(rig.cut(["a>b/none"], "refuse", "both"), { code: "BAD_SCENARIO" });
 });
 
-await t.test("a process that does not start is named with what it said", async (t) => {
+await t.test("a failed start is reported with its cause", async (t) => {
   const cases = [
     ["never-ready", "PROCESS_NOT_READY", /no ready line within 400 ms/],
     ["exits", "PROCESS_EXITED", /status 12 \(badFile\) before it was ready: the process file/],
@@ -218,7 +218,7 @@ await t.test("a workload receives its phases, and reports writes in flight", asy
   t.match(rig.exits()[0], { process: "workload", status: 0, expected: true });
 });
 
-await t.test("a workload that fails is named with what it said", async (t) => {
+await t.test("a failed workload is reported with its output", async (t) => {
   const babbling = await startWithWorkload(t, "babbles");
   const started = babbling.rig.startWorkload(LOAD);
   await t.rejects(started, { code: "WORKLOAD_FAILED", message: /said "hello"/ });
@@ -235,9 +235,9 @@ await t.test("a proxy that ends breaks the run", async (t) => {
   const rig = await startLocal(SPEC, options);
   t.teardown(() => rig.teardown());
   const cluster = clusterOf(options.runDir);
-  // Its watcher has the same words in its command line, and the script.
+  // The proxy's watchdog shell has the same arguments. Its script tells the two apart.
   const watchers = processesWith("read -r word");
-  const servers = processesWith(`127.${cluster}.0.1`).filter((it) => !watchers.includes(it));
+  const servers = processesWith(`127.${cluster}.0.1`).filter((id) => !watchers.includes(id));
   t.equal(servers.length, 1, "one server");
   const [pid = ""] = servers;
   process.kill(Number(pid), "SIGKILL");
@@ -246,13 +246,13 @@ await t.test("a proxy that ends breaks the run", async (t) => {
   t.same(await rig.teardown(), [], "and everything still ends");
 });
 
-await t.test("a run folder that cannot be written is named before anything starts", async (t) => {
+await t.test("an unwritable run folder is reported before anything starts", async (t) => {
   const runDir = t.testdir({ file: "" });
   const options = optionsOf(join(runDir, "file", "run"));
   await t.rejects(startLocal(SPEC, options), { code: "RUN_FOLDER" });
 });
 
-await t.test("two beds side by side are strangers", async (t) => {
+await t.test("two concurrent test beds do not affect each other", async (t) => {
   const folders = t.testdir({ one: {}, two: {} });
   const up = async (name: string): Promise<Rig> => {
     const rig = await startLocal(SPEC, optionsOf(join(folders, name)));
@@ -283,7 +283,7 @@ async function startHarness(t: Test, runDir: string, end: string): Promise<Kille
   if (child.stdout !== null)
     readLines(
       child.stdout,
-      (it) => lines.push(it),
+      (line) => lines.push(line),
       () => undefined,
     );
   return { runDir, child, lines };
@@ -304,7 +304,7 @@ for (const end of ["stay", "pause", "exit", "throw"]) {
     `nothing is left 2 s after a harness ended without a teardown: ${end}`,
     async (t) => {
       const runDir = t.testdir({});
-      // The exiting ones leave too early to be asked.
+      // With `exit` and `throw`, the harness ends before its ports can be inspected.
       const { child, lines } = await startHarness(t, runDir, end);
       t.ok(await eventually(() => existsSync(join(runDir, ".private", "s1.json")), 10_000));
       const cluster = clusterOf(runDir);

@@ -178,7 +178,7 @@ for (const [name, [first, why]] of Object.entries(STRANGERS)) {
   });
 }
 
-await t.test("a silent connection is dropped after its second", async (t) => {
+await t.test("a silent connection is dropped after one second", async (t) => {
   const { endpoint, refused } = await listening(t);
   const startedAt = performance.now();
   await Promise.all([strangerHears(endpoint, null), rawHears(endpoint, "")]);
@@ -229,7 +229,7 @@ await t.test("a text message among frames ends the connection", async (t) => {
   t.ok(connected.includes("a left"));
 });
 
-await t.test("a thousand silent connections do not keep out who belongs here", async (t) => {
+await t.test("a thousand silent connections do not lock out a valid peer", async (t) => {
   const { endpoint, messages } = await listening(t);
   const early = dialled(t, endpoint);
   const link = await within(early.link, "a link");
@@ -251,7 +251,7 @@ await t.test("a thousand silent connections do not keep out who belongs here", a
   t.strictSame(messages, [3]);
 });
 
-await t.test("a server that does not know the secret is left", async (t) => {
+await t.test("a client disconnects from a server that lacks the secret", async (t) => {
   const other = { ...SERVER, secret: "e".repeat(32) };
   const { endpoint } = await listening(t, other);
   const { refusals } = dialled(t, endpoint);
@@ -283,7 +283,7 @@ await t.test("a dial to a closed port is refused at once, and again on every red
   t.ok(await within(link, "a link once somebody listens"));
 });
 
-await t.test("an address that is taken has a name", async (t) => {
+await t.test("an address in use gives a named error", async (t) => {
   const { endpoint } = await listening(t);
   await t.rejects(
     listenWithHandshake({

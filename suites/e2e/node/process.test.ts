@@ -16,7 +16,7 @@ t.setTimeout(120_000);
 
 const announced = (host: Started) =>
   host.event((it) => it.what === "vm" && it.fields["state"] === "announced", "announced");
-/** Now, and not once: on a busy machine the pair may have lost each other since. */
+/** Uses the current state: on a busy machine the hosts may have lost contact since. */
 const redundant = (host: Started) =>
   host.event(
     (it) =>
@@ -126,7 +126,7 @@ await t.test("a peer with another wire protocol raises an alert", async (t) => {
   t.match(alert.fields["detail"], "run one release of Faultline on all hosts");
 });
 
-await t.test("a process ends with its starter, unless it is told not to", async (t) => {
+await t.test("a process exits with its parent, unless configured not to", async (t) => {
   const { files, start } = await smallCluster(t);
   const [guarded, free] = await Promise.all([
     start(files.q1),
@@ -155,7 +155,7 @@ await t.test("a second process of one name does not start", async (t) => {
 
 const q1Of = (file: ProcessFile, changes: object): ProcessFile => ({ ...file, ...changes });
 
-await t.test("what a process cannot work with ends it with a name for it", async (t) => {
+await t.test("an unusable configuration ends a process with a named error", async (t) => {
   const { folder, files, start } = await smallCluster(t);
   const { q1, a } = files;
   const listen = { address: "no such host", port: 7 };
@@ -175,7 +175,7 @@ await t.test("what a process cannot work with ends it with a name for it", async
   await t.rejects(start({ ...a, vms: [{ ...vm, guest: secretFile }] }), {
     message: /ended with 12 .*GUEST_NOT_WASM/,
   });
-  // Its hello could not tell of all extents: it would start, and never meet its peer.
+  // Its handshake could not list all extents, so it would start but never connect to its peer.
   const volumes = [{ id: 0, blocks: 5_000_000 }];
   await t.rejects(start({ ...a, vms: [{ ...vm, volumes }] }), {
     message: /ended with 12 .*volumes: must hold at most 16 GiB/,

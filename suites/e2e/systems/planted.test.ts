@@ -1,4 +1,4 @@
-/** Fixed plans find planted bugs and name their kind. The correct server passes the same faults. */
+/** Fixed plans find injected bugs and name their kind. The correct server passes them. */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";

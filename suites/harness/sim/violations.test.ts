@@ -17,11 +17,11 @@ const changed =
   };
 
 async function violationOf(
-  planted: MakeCore,
-): Promise<{ readonly name: unknown; readonly isStill: boolean }> {
+  mutant: MakeCore,
+): Promise<{ readonly name: unknown; readonly hasStopped: boolean }> {
   const rig = await startSim(
     { ...BASE_SPEC, volumeBlocks: 16_384 },
-    { scenario: "planted", runDir: null, makeCore: planted },
+    { scenario: "planted", runDir: null, makeCore: mutant },
   );
   const spec = { clients: 4, thinkMs: 100, warmUpMs: 0, calmMs: 0, seed: 1 };
   // The run may end before the guest answers.
@@ -31,31 +31,31 @@ async function violationOf(
   t.equal(found.length, 1, "the first violation ends the run");
   const before = rig.now();
   const isMet = await rig.waitFor(() => rig.now() > before, before + 1_000_000);
-  return { name: found[0]?.["name"], isStill: !isMet && rig.now() === before };
+  return { name: found[0]?.["name"], hasStopped: !isMet && rig.now() === before };
 }
 
 await t.test("a core that omits intents is caught, and the run stops there", async (t) => {
-  const planted = changed((effect) =>
+  const mutant = changed((effect) =>
     effect.kind === "commit"
       ? [{ ...effect, ops: effect.ops.filter(({ op }) => op !== "intents") }]
       : [effect],
   );
-  t.same(await violationOf(planted), { name: "intent-first", isStill: true });
+  t.same(await violationOf(mutant), { name: "intent-first", hasStopped: true });
   t.end();
 });
 
 await t.test("a core whose lease never expires is caught", async (t) => {
-  const planted: MakeCore = (config) =>
+  const mutant: MakeCore = (config) =>
     makeCore({ ...config, timing: { ...config.timing, lease: config.timing.lease + 30 } });
-  t.same(await violationOf(planted), { name: "promise-covers-lease", isStill: true });
+  t.same(await violationOf(mutant), { name: "promise-covers-lease", hasStopped: true });
   t.end();
 });
 
 await t.test("a standby that acknowledges a write before it is durable is caught", async (t) => {
-  const planted = changed((effect) => {
+  const mutant = changed((effect) => {
     if (effect.kind !== "commit") return [effect];
     return [{ ...effect, ops: effect.ops.filter(({ op }) => op !== "block") }];
   });
-  t.same(await violationOf(planted), { name: "peer-current", isStill: true });
+  t.same(await violationOf(mutant), { name: "peer-current", hasStopped: true });
   t.end();
 });

@@ -1,8 +1,9 @@
 /**
- * While memory and volume have room, no write is refused, wherever the log stands: neither new keys
- * nor an accepted transaction. Two checkpoints of a small store make the log wrap with its next
- * record, which leaves little free until the next checkpoint. Many new keys follow, singly and in
- * transactions.
+ * The key-value guest keeps a circular log on its volume. While memory and volume have room, it
+ * must accept every write and transaction, whatever the log's position.
+ *
+ * Each test first forces two checkpoints of a small store. The next record then wraps the log,
+ * which leaves little free space until the next checkpoint. Many new keys follow.
  */
 import t from "tap";
 import { command, type Rig, startRig, volumeAfter } from "./rig.ts";
@@ -24,7 +25,7 @@ for (const bytes of [96, 104, 60, 200]) {
       command("SET", `k${`${n}`.padStart(5, "0")}`, "v".repeat(bytes));
     let taken = 0;
     while (taken < 6000 && rig.ask(1, set(taken)) === "+OK\r\n") taken += 1;
-    // With 96 bytes: 3168, that is 0.4 of 3 MB of memory, in a volume of 16 MiB.
+    // These keys fit easily: the guest has 4 MiB of memory and a 16 MiB volume.
     t.equal(taken, 6000);
     t.equal(rig.ask(1, command("SET", "f", "1")), "+OK\r\n", "nor is a smaller value refused");
 

@@ -1,4 +1,4 @@
-/** Random plans against planted bugs. Needs block devices, libfaketime, etcd and PostgreSQL. */
+/** Random plans against injected bugs. Needs block devices, libfaketime, etcd and PostgreSQL. */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";

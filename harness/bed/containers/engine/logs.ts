@@ -9,7 +9,7 @@ const POLL_MS = 200;
 /** A longer file starts again empty. */
 const CHARACTERS_MAX = 20_000_000;
 
-/** `docker logs --follow` ends with the container's life, so each life needs its own. */
+/** `docker logs --follow` ends when the container stops, so each restart needs a new one. */
 export async function followLog(
   project: RunProject,
   container: { readonly name: string; readonly lives: number },

@@ -1,4 +1,7 @@
-/** The harness's side of one holder: the rules and proxies for what its node receives. */
+/**
+ * Controls one holder, the sidecar container that owns a node's network namespace. It sets the
+ * firewall rules and proxies for the traffic that the node receives.
+ */
 import { once } from "node:events";
 import { BlockList, isIPv4 } from "node:net";
 import type { BirpcReturn } from "birpc";

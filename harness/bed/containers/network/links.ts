@@ -1,6 +1,9 @@
 /**
- * Cuts and delays the links between holders, and proves the effect. Two nodes have one link,
- * whichever of them connects: `forward` is whatever the link's dialler sends.
+ * Cuts and delays the links between containers, and proves the effect. Faults are applied in each
+ * node's holder: a sidecar container that owns its network namespace, firewall and proxy.
+ *
+ * Two nodes have one link, whichever of them connects. `forward` is the direction from the end that
+ * the topology names as `dialler` to its `listener`.
  */
 
 import type { Geography, LinkDelay, LinkName, Topology } from "../../../rig/rig.ts";
@@ -51,7 +54,10 @@ export class HolderLinks extends LinkTable {
     });
   }
 
-  /** The proof: each sender knocks on every path, and the receiver drops packets and gets none. */
+  /**
+   * To prove a cut, each sender sends a test datagram (a knock) on every path. The receiver must
+   * get none, and its firewall must count drops.
+   */
   protected async applyCuts(links: readonly Link[]): Promise<void> {
     const applying = [...new Set(links.flatMap((link) => this.#endsOf(link)))].map((holder) => {
       const cuts = this.all.flatMap((link) =>

@@ -1,4 +1,4 @@
-/** The holders, and what their counters show. */
+/** The holders (sidecars that own the nodes' networks), and what their firewall counters show. */
 import type { Socket } from "node:net";
 import type { Flow } from "../../../record/event-fields.ts";
 import type { Address } from "../../../rig/connection.ts";

@@ -251,7 +251,7 @@ await t.test(
 
 await t.test("a corrupt slot does not hide a newer boot from a suspended VM", (t) => {
   // 1. The disk of `a` dies. Its VM keeps running, on the disk of `b`.
-  // 2. The links are cut, which suspends that VM. `b` boots the VM anew and serves.
+  // 2. The links are cut, which suspends that VM. `b` reboots the VM and serves.
   // 3. `b` loses power, the slot that records its boot is corrupted, and the hosts reconnect.
   // The risk: neither host knows of the new boot, so the old VM resumes on top of its writes.
   const world = pairWithWrites();
