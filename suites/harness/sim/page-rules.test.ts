@@ -82,6 +82,23 @@ await t.test("epoch-order, when a block reverts", (t) => {
   t.end();
 });
 
+await t.test("epoch-order, when the guest repeats a block's contents", (t) => {
+  // The disk goes from X's first write to its second, which looks like a step back from the third.
+  const checked = (lastValue: number): string | null => {
+    const guestWrites = ledger();
+    const later = { id: "c".repeat(32), n: 2 };
+    const early = [write(1, 1, X, 5), write(2, 1, Y, 7), write(3, 2, X, 6)];
+    const writes = [...early, write(4, 3, X, 5), write(5, 4, Y, lastValue)];
+    guestWrites.begin(later);
+    guestWrites.execute(later, { ...NOTHING_DONE, writes, flushes: 4 });
+    const host = look("b", { sums: { [X]: sumOf(6), [Y]: sumOf(lastValue) } });
+    return epochKept(host, guestWrites, { blocks: [X], before: [sumOf(5)] });
+  };
+  t.equal(checked(7), null, "Y had these contents in epoch 1");
+  t.match(checked(8), /b holds epoch 4 and lacks block 0\/7 of epoch 3 again/);
+  t.end();
+});
+
 await t.test("lineage", (t) => {
   const checked = (low: Forged, high: Forged): string | null => lineage(pair(low, high));
   t.match(checked({}, { gen: NEXT }), /different generations: open in 3 and open in 4/);

@@ -215,13 +215,20 @@ export function epochKept(
   return null;
 }
 
-/** Finds a write on the disk from the same boot as `lost`, but from a later epoch. */
+/**
+ * Finds a write on the disk from the same boot as `lost`, but from a later epoch. A block that got
+ * the same contents in an earlier epoch does not show that the later write arrived.
+ */
 function laterThan(lost: GuestVersion, host: HostView, ledger: Ledger): GuestVersion | null {
   const boot = ledger.boot(lost.boot);
   for (let number = boot?.count ?? 0; number > lost.number; number -= 1) {
     const write = boot?.write(number);
     if (write === undefined || write.epoch <= lost.epoch) return null;
-    if (versionAt(host, ledger, write.key) === write.index) return write;
+    if (versionAt(host, ledger, write.key) !== write.index) continue;
+    const isRepeat = ledger
+      .versionsWith(write.key, write.sum)
+      .some((other) => other.boot === lost.boot && other.epoch <= lost.epoch);
+    if (!isRepeat) return write;
   }
   return null;
 }
