@@ -8,8 +8,14 @@ import type { RequestShape } from "./request-shape.ts";
 import type { Testbed } from "./testbed.ts";
 import type { WorkloadChoice } from "./workload-requests.ts";
 
-/** A resync to extrapolate to this size, or outages to replay. Either needs a cluster of its own. */
-export type Trial = { readonly dataBytes: number } | { readonly outages: Outages };
+/**
+ * A resync to extrapolate to this size, outages to replay, or only a count of the load's bytes.
+ * Each needs a cluster of its own.
+ */
+export type Trial =
+  | { readonly dataBytes: number }
+  | { readonly outages: Outages }
+  | { readonly isCountOnly: true };
 
 export interface Outages {
   /** Longest first. */

@@ -13,7 +13,7 @@ import { Incomplete } from "./load.ts";
 import { replayOutages } from "./outage-trial.ts";
 import { MachineWatch } from "./overload.ts";
 import { addFigures, checkTimedWrites } from "./point-checks.ts";
-import { measureResync } from "./resync-trial.ts";
+import { countLoad, measureResync } from "./resync-trial.ts";
 import { loseActiveSite, losePrimarySite, untilRedundant } from "./site-loss.ts";
 import { offeredBy } from "./workload-requests.ts";
 
@@ -108,9 +108,12 @@ async function runTrial(
     await applyFlushTimes(experiment);
     await machine.whileIdle(() => bed.rig.until(bed.rig.now() + IDLE_US));
     if ("dataBytes" in trial) point.resync = await measureResync(experiment, trial.dataBytes);
-    else {
+    else if ("outages" in trial) {
       point.replays = [];
       await replayOutages(experiment, trial.outages, point.replays);
+    } else {
+      const needed = await countLoad(experiment);
+      if (needed !== null) point.bandwidth = { needed, link: null };
     }
   } catch (error: unknown) {
     if (!(error instanceof Incomplete)) throw error;

@@ -47,6 +47,12 @@ async function measureNeed(experiment: Experiment, source: Source): Promise<numb
   }
 }
 
+/** Bytes a second of the load alone. Null if the bed cannot count them. */
+export async function countLoad(experiment: Experiment): Promise<number | null> {
+  const source = (await prepareRequests(experiment)) ?? writesOf(experiment);
+  return impaired(experiment, () => measureNeed(experiment, source));
+}
+
 async function fill({ load, impairment }: Experiment, needed: number): Promise<void> {
   const carried = FILL.seconds * (1_000 * (impairment?.rateKBps || Infinity) - needed);
   const bytes = Math.max(FILL.minBytes, Math.min(FILL.maxBytes, carried));

@@ -7,6 +7,7 @@ import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { describeDistance } from "../../../reports/limits/answer.ts";
+import { isLinkFull } from "../../../reports/limits/capacity.ts";
 import { brokenRequirement, meets } from "../../../reports/limits/limit.ts";
 import { samplesNeeded } from "../../../reports/limits/objective.ts";
 import {
@@ -192,6 +193,7 @@ class Sweeper {
     const timed = { ...method, endsAt: this.#clock.endOf(share / parts) };
     const point = await this.#addUndisturbed(spec, timed, label);
     if (point === null || point.violations.length > 0) return;
+    if (isAsked && isLinkFull(point)) await this.#recount(point, spec, method);
     if (link !== undefined && lengthsMs.length > 0) {
       const outages = { lengthsMs: lengthsMs.slice(0, REPLAYS_MAX), timeoutMs: link.timeoutMs };
       await this.#addTrial(point, spec, { ...method, trial: { outages } }, "replaying outages");
@@ -248,6 +250,23 @@ class Sweeper {
     this.#sweep[curve] = [...(this.#sweep[curve] ?? []).filter(isOther), measurement];
     saveSweep(this.#run.folder, this.#sweep);
     return measurement;
+  }
+
+  /**
+   * The count on a full link includes its backlog and the writes that were sent again. The figure
+   * to size a link by comes from the same load without the limit.
+   */
+  async #recount(point: Measurement, spec: ClusterSpec, method: Method): Promise<void> {
+    const link = point.bandwidth?.link ?? null;
+    if (link === null || method.impairment === null) return;
+    const impairment = { ...method.impairment, rateKBps: 0 };
+    const unlimited = { ...method, impairment, trial: { isCountOnly: true } } as const;
+    const result = await this.#measure(spec, unlimited, "counting the load's bytes", "-trial");
+    point.violations.push(...(result?.violations ?? []));
+    const needed = result?.bandwidth?.needed ?? 0;
+    // The link was seen to be full, which a second, shorter count does not overturn.
+    if (needed >= link) point.bandwidth = { needed, link };
+    saveSweep(this.#run.folder, this.#sweep);
   }
 
   /** Enters the result of a trial into its point. */

@@ -45,9 +45,13 @@ await t.test("a write waits for the slower of its own disk and the standby's", a
 
 await t.test("a load that fills the link gets a no, and leaves no room for a resync", async (t) => {
   const flags = "--rtt 5ms --bandwidth 20Mbit --rate 1500 --value-bytes 4KiB --data-size 1GB";
-  const { answer, reasons, curve } = await ask(t.testdir({}), flags);
+  const { answer, reasons, curve, point } = await ask(t.testdir({}), flags);
   t.equal(answer, "5 ms round trip: no");
-  t.match(reasons[0], /the load needs 5\d(\.\d)? Mbit\/s, and the link has 20 Mbit\/s/);
+  t.match(reasons[0], /the load needs [\d.]+ Mbit\/s, and the link has 20 Mbit\/s/);
+  t.same(point?.violations, []);
+  const ample = await ask(t.testdir({}), "--samples 1000 --rtt 5ms --rate 1500 --value-bytes 4KiB");
+  const needed = ample.point?.bandwidth?.needed ?? 0;
+  t.ok(isNear(point?.bandwidth?.needed, needed), `${point?.bandwidth?.needed} of ${needed}`);
   t.has(curve?.answers, { bandwidth: "no", resync: "no" });
 });
 
