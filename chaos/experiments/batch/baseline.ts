@@ -22,7 +22,6 @@ const STANDARD_ERRORS = 3;
 const MAD_TO_SIGMA = 1.4826;
 /** How often a regression in real time must repeat before it is reported. */
 const CONFIRMATIONS = 2;
-const UNCONFIRMED = "the repeats that confirm it did not finish";
 
 /** The passing runs of the baseline, by `conditionsOf`. */
 type Earlier = ReadonlyMap<string, RunEntry>;
@@ -43,13 +42,13 @@ export async function compareWithBaseline(
   for (const [scenario, all] of groupBy(runs, ({ verdict }) => verdict.scenario)) {
     const passed = all.filter((run) => hasPassed(run) && earlier.has(conditionsOf(run)));
     (passed.length > 0 ? compared : unmatched).push(scenario);
-    const reasons = await confirmedIncreases(earlier, passed, rerun);
+    const { reasons, isUnconfirmed = false } = await confirmedIncreases(earlier, passed, rerun);
     if (reasons.length === 0) continue;
     // The median is unaffected while fewer than half of the runs are overloaded.
     const overloaded = passed.filter(({ verdict }) => verdict.overload !== undefined);
     const isCalm = overloaded.length < passed.length / 2;
     const why = [...reasons, ...(isCalm ? [] : ["the machine was overloaded"])].join("; ");
-    const isCertain = isCalm && !reasons.includes(UNCONFIRMED);
+    const isCertain = isCalm && !isUnconfirmed;
     regressions.push({ scenario, why, verdict: isCertain ? "fail" : "unknown" });
   }
   return { commit: baseline.commit, compared, unmatched, regressions };
@@ -76,18 +75,22 @@ async function confirmedIncreases(
   before: Earlier,
   now: readonly RunEntry[],
   rerun: Rerun | undefined,
-): Promise<readonly string[]> {
+): Promise<{ readonly reasons: readonly string[]; readonly isUnconfirmed?: boolean }> {
   let suspects = METRICS.filter((metric) => increase(metric, before, now) !== null);
   const reasons = (): string[] => suspects.flatMap((metric) => increase(metric, before, now) ?? []);
-  if (rerun === undefined || isSimulated(now[0]?.verdict.bed)) return reasons();
+  if (rerun === undefined || isSimulated(now[0]?.verdict.bed)) return { reasons: reasons() };
   for (let round = 0; round < CONFIRMATIONS && suspects.length > 0; round += 1) {
     const again = await rerun(now);
     const failed = again.find((run) => !hasPassed(run));
-    if (failed !== undefined) return [...reasons(), `a repeat did not pass: ${failed.record}`];
-    if (again.length < now.length) return [...reasons(), UNCONFIRMED];
+    if (failed !== undefined)
+      return { reasons: [...reasons(), `a repeat did not pass: ${failed.record}`] };
+    if (again.length < now.length) {
+      const unfinished = "the repeats that confirm it did not finish";
+      return { reasons: [...reasons(), unfinished], isUnconfirmed: true };
+    }
     suspects = suspects.filter((metric) => increase(metric, before, again) !== null);
   }
-  return reasons();
+  return { reasons: reasons() };
 }
 
 /** Describes the median increase over pairs of runs; null if it is within the noise. */
