@@ -2,6 +2,7 @@
  * Runs the cells of the service table. Starting a stack takes longer the more services it has, so
  * cells share one for as long as they pass. One that does not pass is repeated on a fresh stack.
  */
+import { counted } from "../../../harness/check/wording.ts";
 import type { Spare } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
@@ -148,7 +149,8 @@ class SharedStack {
     const run = entryOf(scenario.title, plan, outcome, began);
     if (plan.workload.choosesRate === true && run.verdict.rate !== undefined) {
       this.#rate = run.verdict.rate;
-      this.#progress(`load: ${this.#rate} requests a second in every cell (--rate sets another)`);
+      const requests = counted(this.#rate, "request");
+      this.#progress(`load: ${requests} a second in every cell (--rate sets another)`);
     }
     for (const name of this.#spare.parked?.finished ?? []) this.jobs.add(name);
     this.served.push(scenario.name);

@@ -15,6 +15,7 @@ import { hasCapability } from "../../../harness/systems/registry.ts";
 import { clipped } from "../../../reports/model/format.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
+import { rateOf } from "../../plan/rate.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
 import { judge } from "./judge.ts";
 import { identityOf } from "./system.ts";
@@ -48,6 +49,7 @@ export function recheckRun(path: string, given: string): Recheck {
     proxy: kept("proxy"),
     commit: kept("commit"),
     replay: kept("replay"),
+    ...rateOf(plan),
     ...judged,
     verdict: judged.verdict === "pass" ? (cut?.verdict ?? "pass") : judged.verdict,
     checks: cut === null ? judged.checks : [...judged.checks, cut],
