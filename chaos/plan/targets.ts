@@ -1,6 +1,6 @@
 /**
- * Checks, before anything starts, that the targets of a scenario's steps will exist. It uses the
- * same resolvers as a run.
+ * Checks, before anything starts, that the hosts, links and VMs that a scenario's steps target will
+ * exist. `missingTargets` lists those that will not. It resolves names with the same code as a run.
  */
 
 import type { ClusterSpec, Topology } from "../../harness/rig/rig.ts";
@@ -21,7 +21,10 @@ export interface MissingTarget {
   readonly why: string;
 }
 
-/** The largest cluster. A random plan skips steps whose target its own cluster lacks. */
+/**
+ * The largest cluster. A random plan (`swarm`) is checked against it, because such a plan skips the
+ * steps whose target its own cluster lacks.
+ */
 const WHOLE = { quorum: "two", switches: "two" } as const;
 
 export function missingTargets(scenario: {

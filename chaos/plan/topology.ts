@@ -1,4 +1,9 @@
-/** Cluster options: one schema for a scenario's `topology`, for flags and for `startCluster`. */
+/**
+ * Validates a cluster's options and turns them into a `ClusterSpec`. One schema serves a scenario's
+ * `topology`, the command-line flags and `startCluster`.
+ *
+ * Compose file cannot leave => A Compose file cannot omit a flag conditionally, so it passes `off`.
+ */
 
 import { isDeepStrictEqual } from "node:util";
 import * as v from "valibot";
@@ -24,7 +29,7 @@ export const DR_RTT_MAX_MS = 400;
 const DR_VOLUME_BLOCKS_MAX = 128_000;
 
 export const drEntries = {
-  /** Adds a recovery site at this round trip. */
+  /** Adds a disaster-recovery site with this round-trip time. */
   dr: v.optional(duration({ max: DR_RTT_MAX_MS, fractions: true })),
 };
 
@@ -79,11 +84,11 @@ export const topologyEntries = {
   peerLoss: v.optional(v.picklist(["preferred", "continue"]), "preferred"),
   /** What a reply waits for at Level 3. */
   release: v.optional(v.picklist(RELEASES), "received"),
-  /** What happens when the two machines differ at Level 3. */
+  /** What happens when the two lockstep copies of the VM diverge at Level 3. */
   mismatch: v.optional(v.picklist(MISMATCHES), "keep-active"),
   /** Extra boot time of the guest. */
   bootDelayMs: v.optional(duration(), 0),
-  /** Longest random stall of the guest's thread, in bed `sim`. */
+  /** Longest random stall of the guest's thread, in the simulator. */
   stallMs: v.optional(duration({ max: 1_000 }), 0),
 };
 

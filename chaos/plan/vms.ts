@@ -1,4 +1,7 @@
-/** The topology fields `vms` and `hardware`. */
+/**
+ * Schemas for the topology fields `vms` and `hardware`, and admission control: `admitVms` refuses a
+ * cluster whose VMs overcommit a host, or need lockstep (Level 3) across processor families.
+ */
 import * as v from "valibot";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";

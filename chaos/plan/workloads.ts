@@ -1,3 +1,11 @@
+/**
+ * Turns a workload's name into the parameters of a run's load (`workloadFor`): the number of
+ * clients, their think time and the length of each phase. These depend on the test bed, which is
+ * the simulator, local processes or containers.
+ *
+ * The probe is a client that writes at a fixed rate to measure downtime. `calm` is the baseline
+ * phase before the first fault, and `swarm` marks a random plan.
+ */
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { hostedGuestOf, systemOf } from "../../harness/systems/registry.ts";
@@ -24,20 +32,20 @@ const SHORT = { kind: "reference", warmUpMs: 300, calmMs: 700, afterServiceMs: 1
 
 const FULL = { kind: "reference", warmUpMs: 1_000, calmMs: 2_000, afterServiceMs: 3_000 } as const;
 
-/** The variants of `reference`. Any other workload has its times. */
+/** The variants of the `reference` workload. Any other workload uses the durations of `FULL`. */
 const SHAPES = new Map<string, Shape>(
   Object.entries({
     reference: FULL,
     probe: { ...FULL, kind: "probe" },
     short: SHORT,
-    /** Write-heavy: the guest's log advances, and so do the extents in the intent log. */
+    /** Write-heavy, so that the guest's log keeps moving into new write-intent extents. */
     bulky: { ...SHORT, thinkMs: 40, valueBytes: 2_000 },
   } as const),
 );
 
 /**
- * Simulated clients are few and slow: each operation costs a dozen core steps, and more seeds are
- * worth more than more load.
+ * The clients of each bed. Simulated clients are few and slow: each operation costs a dozen steps
+ * of the protocol core, and more seeds are worth more than more load.
  */
 const CLIENTS = {
   local: { clients: 8, thinkMs: 5, probePeriodMs: 2 },
@@ -53,11 +61,12 @@ const CLIENTS = {
 const PACED_THINK_MS = 40;
 
 /**
- * Replies to the probe: for the JIT compilers, and for the baseline's percentiles. Without the
- * warm-up, the baseline's write latency is several times too high.
+ * The warm-up and the baseline end early after this many probe replies: enough for the JIT
+ * compilers, and for the baseline's percentiles. Without the warm-up, the baseline's write latency
+ * is several times too high.
  */
 const ENOUGH = { warmUp: 800, calm: 250 } as const;
-/** The longest warm-up of such a plan, for a probe that is slower than usual. */
+/** The longest warm-up of a plan that counts replies, in case the probe is slower than usual. */
 export const WARM_UP_MAX_MS = 2_000;
 
 interface Target {
@@ -71,7 +80,7 @@ function isRealWasm(of: Target): boolean {
   return !isSimulated(of.bed) && hostedGuestOf(of)?.wasm !== undefined;
 }
 
-/** Null if the workload's phases always last their full time. */
+/** The reply counts that end a phase early. Null if the phases always last their full time. */
 export function enoughFor(name: string, of: Target): typeof ENOUGH | null {
   return name === "reference" && isRealWasm(of) ? ENOUGH : null;
 }

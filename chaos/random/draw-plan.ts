@@ -1,4 +1,8 @@
-/** Completes the random plans that the default system draws itself. */
+/**
+ * Builds the random plan (`swarm/<profile>`) for a seed on the default system, the pair of hosts.
+ * The system generates the faults. `planSwarm` supplies the workload and completes the plan. A
+ * profile names the kinds of fault to choose from.
+ */
 import { RECORD_SCHEMA } from "../../harness/record/types.ts";
 import { PROFILES, type ProfileName } from "../../harness/rig/profiles.ts";
 import { systemOf } from "../../harness/systems/registry.ts";

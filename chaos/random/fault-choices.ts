@@ -1,4 +1,7 @@
-/** The random choices from which single faults and sequences of faults on servers are built. */
+/**
+ * Building blocks for random faults on servers such as etcd: seeded choices of a target and of a
+ * duration relative to the failover time. `system-faults.ts` and `system-rounds.ts` combine them.
+ */
 
 import type { Topology } from "../../harness/rig/rig.ts";
 import type { PlanDraws } from "../../harness/workload/plan-draws.ts";
@@ -29,7 +32,10 @@ export function shareOf({ draws, failoverMs }: FaultChoices, from: number, to: n
 export const brief = (choices: FaultChoices): number => shareOf(choices, 2, 15);
 export const long = (choices: FaultChoices): number => shareOf(choices, 100, 125);
 
-/** Other faults also end at about the time that the system notices them. */
+/**
+ * A duration that outlasts a failover 30 % of the time, and is otherwise 15 to 80 % of one. Some
+ * faults therefore end at about the time that the system detects them.
+ */
 export function span(choices: FaultChoices): number {
   return choices.draws.chance(300) ? long(choices) : shareOf(choices, 15, 80);
 }
@@ -42,7 +48,10 @@ export function primary(choices: FaultChoices): string {
   return choices.hasPrimary ? "active" : oneOf(choices, choices.topology.hosts);
 }
 
-/** Names, unlike `random`, stay the same when a shrink removes other steps. */
+/**
+ * Picks the primary or a host by name. Unlike the target `random`, a name means the same host after
+ * other steps are removed to shrink a failing plan.
+ */
 export function host(choices: FaultChoices): string {
   return choices.draws.chance(600) ? primary(choices) : oneOf(choices, choices.topology.hosts);
 }

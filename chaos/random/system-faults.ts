@@ -4,6 +4,9 @@
  * Durations scale with the system's failover time: `brief` ends well before a failover, `long`
  * outlasts it, `span` may do either, and `shareOf` picks between two percentages of it. `chance`
  * takes a probability in thousandths. An entry that a list repeats is picked more often.
+ *
+ * family that is missing => The faults of each family. Not every system supports all of them. A
+ * family that is not listed applies only to Faultline's own hosts.
  */
 
 import type { Family } from "../../harness/rig/profiles.ts";
@@ -183,7 +186,7 @@ export const SECOND_FAULTS: readonly DrawFault[] = [
   cutOnePower,
 ];
 
-/** The profile `grey`: nothing fails outright. */
+/** Grey failures, for the profile `grey`: nothing fails outright. */
 export const GREY_FAULTS: readonly DrawFault[] = [
   oneWay,
   flap,

@@ -1,6 +1,13 @@
 /**
- * Random scenarios for any system. A scenario is a series of rounds on one cluster. A round starts
- * once the system has recovered from the last, and its faults may overlap.
+ * Generates a random scenario for any system from a seed and a profile, which names the kinds of
+ * fault to use (`randomScenarioFor`). A scenario is a series of rounds on one cluster. A round
+ * starts once the system has recovered from the last, and its faults may overlap.
+ *
+ * A round is either a recipe, a fixed sequence of faults from `system-rounds.ts`, or one fault that
+ * a second may join. An offer is a fault of the profile that the system supports.
+ *
+ * recipe has only one form => A recipe uses one variant of each fault. Each seed adds two variants,
+ * in rotation.
  */
 
 import type { CustomFault } from "../../harness/rig/custom-fault.ts";
@@ -28,14 +35,17 @@ import { afterRecovery, atEvent, during, RECIPES, type Sequence } from "./system
 
 /** Rounds are added until they take about this long, so that two plans fit in two minutes. */
 const LENGTH_MS = 45_000;
-/** In a longer plan, damage is placed as if it ended here. */
+/** Faults that damage stored data are placed within this much of a plan's start. */
 const DAMAGE_BY_MS = 150_000;
-/** Per mille of single faults that a second one joins. */
+/** The probability, in thousandths, that a second fault overlaps a single one. */
 const OVERLAPPING = 700;
-/** Draws after which a fault counts as unsupported. */
+/** A fault counts as unsupported once this many random variants of it have been refused. */
 const TRIES = 5;
 const CALM_MS = 700;
-/** Generous, since a recovery may replay a log, fail over and copy a node on a busy machine. */
+/**
+ * The recovery deadline is the longer of `minMs` and this many failover times. It is generous,
+ * since a recovery may replay a log, fail over and copy a node on a busy machine.
+ */
 const RECOVERY = { minMs: 60_000, failovers: 20 };
 /** Seeds take these in turn: a light load, many busy clients, and bulky values. */
 const LOADS = [
@@ -122,7 +132,7 @@ function menuOf(profile: ProfileName, choice: SystemChoice, seed: number) {
   // Damage to stored data is beyond what most servers promise, so a system must ask for it.
   const isTolerated = (fault: string): boolean =>
     system.random?.tolerates?.[fault] ?? !damagesData(fault);
-  // Every seed must find the same offers, or two seeds could not share them out.
+  // Use a fixed seed: consecutive seeds split the offers between them, so all need the same list.
   const trial = { ...choices, draws: planDraws(0, "supported faults") };
   const offered = faultsOfProfile(profile, system).flatMap((draw): Offer[] => {
     const found = Array.from({ length: TRIES }, () => draw(trial)).find(isSupported);

@@ -1,6 +1,9 @@
 /**
  * Sequences of faults that expose the classic bugs of replicated servers. Every random plan has
  * each one that its system and profile allow.
+ *
+ * slight delay leaves => Cut the power as a node compacts its log. Until then a slight delay keeps
+ * the load at speed.
  */
 
 import {
@@ -34,6 +37,7 @@ export function atEvent(after: string, fault: RandomFault, choices: FaultChoices
   return { ...fault, when: { after, plusMs, withinMs: shareOf(choices, 60, 90) } };
 }
 
+/** Injects the fault `plusMs` after the previous one, without waiting for its heal. */
 export function during(fault: RandomFault, plusMs = 0): RandomFault {
   return { ...fault, when: { after: "injected", plusMs } };
 }
@@ -52,7 +56,10 @@ const crash = (choices: FaultChoices, on: string): RandomFault => ({
   forMs: brief(choices),
 });
 
-/** Long enough for a successor to take writes while the old primary still has its clients. */
+/**
+ * Hits the primary for long enough that a successor takes writes while the old primary still has
+ * its clients.
+ */
 const depose = (choices: FaultChoices, fault: string): RandomFault => ({
   fault,
   on: primary(choices),
@@ -67,7 +74,7 @@ const anyHost = (choices: FaultChoices): string => oneOf(choices, choices.topolo
  * each one that its system and profile allow.
  */
 export const RECIPES: readonly Recipe[] = [
-  // What a node writes after it has repaired a torn log shows only at its next start.
+  // A bad write after the repair of a torn log shows only at the node's next start.
   {
     draw: (choices) => [
       cutPower(choices),
@@ -104,7 +111,7 @@ export const RECIPES: readonly Recipe[] = [
       return [...onEveryDisk(choices, slow), atEvent("rename", cutPower(choices), choices)];
     },
   },
-  // One node's ignored write error is hidden by the copies of the others, and by its own memory.
+  // Fail every disk, then restart every node: replicas and memory would hide an ignored error.
   {
     implies: "cut-power",
     draw(choices) {

@@ -1,3 +1,11 @@
+/**
+ * Starts a plan's system on a test bed: the simulator, local processes or containers. `bedStarter`
+ * derives from the plan's steps what the bed must provide: block devices for disk faults, clocks
+ * that can jump, or a proxy that models packet loss.
+ *
+ * random plan only needs stalls => For packet loss, a written plan gets the proxy that models TCP.
+ * Stalls do for a random one.
+ */
 import { preferringEmbedded } from "../../harness/bed/proxy/find-proxy.ts";
 import type { DeviceNeeds, StartContext } from "../../harness/rig/definition.ts";
 import { startSystem, systemOf } from "../../harness/systems/registry.ts";

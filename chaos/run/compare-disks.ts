@@ -1,4 +1,8 @@
-/** The audit of a pair's two disks, while its hosts are quiesced or dead, or a server's copies. */
+/**
+ * Checks that replicas agree. The disk audit compares a pair's two disks block by block, while its
+ * hosts are quiesced or down. For an external server, `examineNodes` compares the nodes' data. A
+ * `Rig` is the harness's handle on the running cluster.
+ */
 import type { Checker } from "../../harness/check/checker.ts";
 import { AUDIT, auditFields } from "../../harness/check/disk/audit-event.ts";
 import { auditDisks, type DivergenceFigures } from "../../harness/check/disk/divergence.ts";
@@ -13,7 +17,7 @@ import { eachVm, vmOfView } from "../../harness/systems/vm/vm-view.ts";
 import { findWorkload } from "../../harness/workload/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 
-/** Whatever it finds or cannot read becomes its verdict. */
+/** Compares the two disks of one VM. A read error becomes part of the result and is not thrown. */
 export function compareDisks(
   rig: Rig,
   by: { readonly name: string; readonly mustBeEqual: boolean; readonly isSplitExpected?: boolean },
@@ -36,9 +40,9 @@ export function compareDisks(
 }
 
 /**
- * Pauses the hosts, compares their disks and records the result. Blocks that the hosts know to
- * differ prove neither divergence nor equality while writes are still queued, or after a stall of
- * the machine has ended the redundancy that `wasRedundant` reports.
+ * Pauses the hosts, compares their disks and records the result. Blocks that await resync prove
+ * neither divergence nor equality in two cases: writes are still queued, or a stall of the test
+ * machine has ended the redundancy that `wasRedundant` reports. The result is then `unknown`.
  */
 export async function recordAudit(
   rig: Rig,
@@ -56,7 +60,7 @@ export async function recordAudit(
     .slice(seen)
     .some(({ what }) => what === "not-quiet");
   for (const vm of eachVm(rig)) {
-    // The second host may keep an old copy of an unprotected VM. Its differences must be known.
+    // The peer may keep an old copy of an unprotected VM. Its differences must be marked dirty.
     const mustBeEqual = by.mustBeEqual && by.mirror?.isUnprotected(vm) !== true;
     const isLost = by.wasRedundant && !vm.isRedundant();
     const isSettled = !isQueued && !isLost;
@@ -72,8 +76,8 @@ export async function recordAudit(
 }
 
 /**
- * Compares a server's copies, and lets checkers ask its nodes. The load has stopped.
- * @param ofSuite a suite's checkers
+ * Compares a server's replicas, and lets checkers query its nodes. The load has stopped.
+ * @param ofSuite the checkers that a user's test suite adds
  */
 export async function examineNodes(
   rig: Rig,

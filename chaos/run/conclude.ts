@@ -1,4 +1,11 @@
-/** The verdict of a run, however it ended. */
+/**
+ * Turns an ended run into its verdict. `conclude` runs the checkers on a complete run's record, and
+ * classifies an incomplete one as interrupted, failed by the system, or `broken` by the harness. A
+ * `Rig` is the harness's handle on the cluster.
+ *
+ * simulated core runs => Simulated nodes run in this process. Their assertions are findings, not
+ * harness errors.
+ */
 
 import { existsSync, statfsSync } from "node:fs";
 import { isSimulated } from "../../harness/record/beds.ts";
@@ -30,7 +37,7 @@ const SPACE_LEFT_MIN = 256 * 1024;
 export interface EndedRun extends Pick<VerdictDocument, "commit" | "replay"> {
   readonly plan: Plan;
   readonly record: RunRecord;
-  /** Null if the bed did not start. */
+  /** Null if the cluster did not start. */
   readonly rig: Rig | null;
   /** The error that stopped the run or its teardown. Null for a complete run. */
   readonly failure: unknown;
@@ -82,8 +89,10 @@ export function conclude(run: EndedRun): VerdictDocument {
 }
 
 /**
- * Checks a complete run that failed again, if the machine was starved during its faults.
- * @param removeSystem stops whatever still runs of the system, which must not count as other work
+ * Re-evaluates a complete run that failed, if the test machine was starved during its faults.
+ * Missed time limits then count as `unknown`.
+ * @param removeSystem stops the system's remaining processes, so that they are not measured as
+ * competing load
  */
 export async function allowForStarvation(
   verdict: VerdictDocument,

@@ -1,6 +1,7 @@
 /**
- * Makes a rig interruptible without racing the teardown. Waits are abandoned, calls with side
- * effects are awaited, and later calls are refused unless they observe or heal.
+ * Wraps a rig, the harness's handle on a running cluster, so that Ctrl-C stops a run without racing
+ * the teardown. After the abort, waits are abandoned and calls with side effects are awaited. Later
+ * calls are refused unless they observe or heal.
  */
 
 import { setImmediate } from "node:timers/promises";

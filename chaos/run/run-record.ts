@@ -1,3 +1,10 @@
+/**
+ * Writes a run's record: the folder with its plan, environment, events and verdict. Callers open it
+ * before the run, `follow` the cluster's events, and `close` it with the verdict.
+ *
+ * record that writes no files => A record that writes no files, for simulated runs, which keep the
+ * history in memory.
+ */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isSimulated } from "../../harness/record/beds.ts";
@@ -15,7 +22,7 @@ export interface RunRecord {
   readonly historyPath: string;
   /** Starts copying new events to `events.ndjson`. The source must be append-only. */
   follow(events: () => readonly RunEvent[]): void;
-  /** Adds an event that no rig reports. */
+  /** Adds an event that does not come from the cluster, such as a checker's result. */
   add(event: RunEvent): void;
   /** Everything written so far. */
   events(): readonly RunEvent[];

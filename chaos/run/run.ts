@@ -1,6 +1,12 @@
 /**
- * Runs a plan from start to verdict. After any error, the bed is still torn down and a verdict is
- * written.
+ * Runs a plan, a scenario with its seed applied, from start to verdict (`runScenario`). After any
+ * error, the cluster is still torn down and a verdict is written.
+ *
+ * The bed is the test environment: the simulator, local processes or containers. Starting it yields
+ * a rig, the handle through which the harness observes the cluster and injects faults.
+ *
+ * command that can be pasted => Builds the shell command that replays the run, from its folder and
+ * its plan as it was run.
  */
 import { type FaultTally, tallyFaults } from "../../harness/check/fault-tally.ts";
 import type { Micros, VerdictDocument } from "../../harness/record/types.ts";
@@ -78,7 +84,7 @@ export interface RunOutcome {
 export interface Covered {
   /** Run clock at its end. Unit: microseconds. */
   readonly us: Micros;
-  /** Steps of the bed; 0 where they are not counted. */
+  /** Steps that the simulator took; 0 in other beds. */
   readonly steps: number;
   /** Hits for each coverage point. Empty in beds that do not count them. */
   readonly marks: Readonly<Record<string, number>>;

@@ -1,6 +1,7 @@
 /**
- * A run whose faults are chosen by code, as in a suite or a sweep. Its plan is completed with the
- * steps that were taken, so that its record can be checked again like a scenario's.
+ * A run whose faults are chosen by code, as in a test suite or a parameter sweep. The caller ends
+ * it with `judge`, which runs the checkers, or with `abandon`. Either writes the steps that were
+ * taken into the plan, so that the record can be checked again like a scenario's.
  */
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { has, type Rig } from "../../harness/rig/rig.ts";

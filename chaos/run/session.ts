@@ -1,7 +1,10 @@
 /**
- * The run procedure that scenarios, suites and sweeps share:
- * redundancy → baseline → faults → recovery → disk audit → heal → read-back → disk audit → teardown.
- * They differ only in who chooses the faults. `conclude` then checks the record.
+ * The run procedure that scenarios, test suites and parameter sweeps share: redundancy → baseline →
+ * faults → recovery → disk audit → heal → read-back → disk audit → teardown. They differ only in
+ * who chooses the faults. `conclude` then checks the record.
+ *
+ * A session drives a rig, the harness's handle on a started cluster. The probe is a client that
+ * writes at a fixed rate to measure downtime.
  */
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
@@ -46,7 +49,7 @@ export class RunSession {
   readonly unguardedRig: Rig;
   readonly injections: Injections;
   readonly onProgress: OnProgress;
-  /** Watches the fault phase in real time. Null before it, and in virtual time. */
+  /** Detects a starved test machine in the fault phase. Null before it, and in the simulator. */
   machine: MachineWatch | null = null;
   #workload: Workload | null = null;
 

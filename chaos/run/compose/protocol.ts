@@ -1,6 +1,10 @@
 /**
- * In bed `compose` the harness runs as a worker in the controller container. There it shares the
- * hosts' clock and volumes, also where Docker runs in a VM. These are the calls in and out.
+ * The RPC interface between the user's process (the caller) and the harness, for `--bed compose`.
+ * There the harness runs as a worker in the `controller` container, so that it shares the hosts'
+ * clock and volumes even where Docker runs in a VM.
+ *
+ * worker does one job => The calls that the worker serves. A worker does one job: a run, one
+ * measurement of a parameter sweep, or a cluster for a test suite.
  */
 import type { PackedFile } from "../../../harness/bed/compose/packed-files.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
@@ -29,13 +33,13 @@ export interface WorkerCalls<PointJob = never, PointResult = unknown> {
   record(): readonly PackedFile[];
 }
 
-/** What the synchronous methods of a `Cluster` answer from. */
+/** State that the worker pushes to the caller, so that `Cluster`'s getters can be synchronous. */
 export interface Update {
   readonly now: Micros;
   readonly hosts: readonly HostView[];
   readonly vms: ReturnType<Cluster["vms"]>;
   readonly newEvents: readonly RunEvent[];
-  /** By fault id. */
+  /** Evidence that each fault took effect, by fault id. */
   readonly proofs: readonly Proof[];
 }
 

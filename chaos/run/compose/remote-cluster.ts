@@ -1,4 +1,7 @@
-/** `startCluster` in bed `compose`: a proxy for the cluster that the worker holds. */
+/**
+ * Implements `startCluster` under Docker Compose. The real `Cluster` lives in a worker process in
+ * the controller container. `openRemoteCluster` returns a proxy that forwards calls to it.
+ */
 import { join, resolve } from "node:path";
 import type { ProjectContext } from "../../../harness/bed/compose/project.ts";
 import { commitOf } from "../../../harness/record/origin.ts";

@@ -1,4 +1,7 @@
-/** Runs a plan in bed `compose`. */
+/**
+ * Runs a plan under Docker Compose (`--bed compose`). A worker in the controller container performs
+ * the run, and its record is then copied to the local run folder.
+ */
 import { join } from "node:path";
 import type { ProjectContext } from "../../../harness/bed/compose/project.ts";
 import { createRunFolder, RUN_FILES } from "../../../harness/record/run-folder.ts";
@@ -35,7 +38,7 @@ export async function runInCompose(
       }
     }
   } catch (error: unknown) {
-    // Recorded like any other bed that fails to start.
+    // Write the same record as for any other test bed that fails to start.
     return runScenario(plan, { ...options, startBed: () => Promise.reject(error as Error) });
   }
 }

@@ -1,4 +1,8 @@
-/** Starts the containers of bed `compose`, with a worker as their controller. */
+/**
+ * Starts the Compose project for `--bed compose`, then a worker: the harness process that controls
+ * the cluster from the `controller` container. The caller drives it by RPC over stdio, and must
+ * call the session's `end`.
+ */
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

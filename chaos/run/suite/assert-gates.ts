@@ -1,3 +1,4 @@
+/** `assertGates`, for users' test suites. A gate is a limit on a run's figure, such as downtime. */
 import { AssertionError } from "node:assert";
 import * as v from "valibot";
 import { GATE_NAMES, type Gates, type VerdictDocument } from "../../../harness/record/types.ts";

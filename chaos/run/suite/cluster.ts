@@ -1,4 +1,11 @@
-/** The cluster that users' suites control. It gets the same checks as a scenario run. */
+/**
+ * The `Cluster` that `startCluster` returns to a user's test suite. The suite starts the load,
+ * injects faults and calls `finish`, which applies the same checks as a scenario run. Each method
+ * delegates to a `ScriptedSession` and its rig, the harness's handle on the cluster.
+ *
+ * command that moves the VM => Timeout for an operator command. It allows for a VM boot, but not
+ * the guest's boot delay.
+ */
 import { resolve } from "node:path";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import type {
@@ -142,7 +149,7 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
   }
 }
 
-/** @param images the disks of the redundant cluster, for `old-disk` */
+/** @param images disk snapshots of the redundant cluster, which the fault `old-disk` restores */
 function clusterOf(
   session: ScriptedSession,
   options: ClusterOptions,

@@ -1,6 +1,9 @@
 /**
  * Warms the system up and measures its baseline. Without a healthy baseline, an outage after a
  * fault would say nothing about that fault, so the baseline is repeated until it is healthy.
+ *
+ * The probe is a client that writes at a fixed rate. `calm` is the baseline phase's name in plans
+ * and histories.
  */
 import type { Micros } from "../../../harness/record/types.ts";
 import type { ProbeStatus } from "../../../harness/rig/client.ts";
@@ -14,7 +17,10 @@ import type { Plan } from "../../plan/plan.ts";
 const DRIFT_SHARE_MAX = 0.1;
 /** A smaller rise or fall is scheduling noise. */
 const DRIFT_NOISE_US = 100_000;
-/** The end of a warm-up spoils one baseline. If the next is partly served too, the rate is high. */
+/**
+ * The end of a warm-up can spoil one baseline. A second `partial` one in a row means that the
+ * probe's rate is too high.
+ */
 const PARTIAL_BASELINES_MAX = 2;
 
 export interface BaselineRun {
@@ -24,7 +30,10 @@ export interface BaselineRun {
   readonly onProgress: (line: string) => void;
 }
 
-/** `partial`: some probes were served, but others failed or a queue grew or drained. */
+/**
+ * `partial`: some probes were served, but others failed or a queue grew or drained.
+ * `cold`: no probe was served, or the baseline began before the first reply.
+ */
 type Health = "healthy" | "partial" | "cold";
 
 /**
@@ -60,7 +69,7 @@ async function runFor({ rig, workload }: BaselineRun, ms: number, replies?: numb
   await rig.waitFor(afterReplies(workload, replies), rig.now() + ms * 1_000);
 }
 
-/** Becomes true after `replies` more replies. It never does without a number or a count. */
+/** Becomes true after `replies` more replies. Never true if `replies` or the count is missing. */
 function afterReplies(workload: Workload, replies?: number): () => boolean {
   const from = workload.probeReplies?.();
   if (from === undefined || replies === undefined) return () => false;

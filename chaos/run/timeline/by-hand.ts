@@ -1,4 +1,8 @@
-/** Faults that a user injects into a live cluster and heals on request. */
+/**
+ * Faults that a user injects into a live cluster and heals on request. `HandFaults` validates each
+ * request, applies it through the rig (the harness's handle on the cluster), and heals timed faults
+ * when they expire.
+ */
 import * as v from "valibot";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Rig, SavedDisk } from "../../../harness/rig/rig.ts";
@@ -29,7 +33,7 @@ export interface FaultView {
   readonly proof: { readonly hasBitten: boolean; readonly why: string } | null;
 }
 
-/** From a command to its answer; those that move a VM take a boot. */
+/** Timeout for an operator command. It allows for the boot that follows when a VM moves. */
 const SETTLED_WITHIN_US = 10_000_000;
 const LIST_HINT = "`faultline fault list` shows the faults and their options.";
 
@@ -38,7 +42,7 @@ export function stepOf(fault: v.InferOutput<typeof handFaultSchema>, atMs: numbe
   return { ...fault, forMs: fault.forMs ?? 0, atMs, when: null, intoWriteUs: null };
 }
 
-/** Calls must not overlap: a rig has one flow of control. */
+/** Calls must not overlap: await each before making the next. */
 export class HandFaults {
   readonly #rig: Rig;
   readonly #injections: Injections;
@@ -111,8 +115,9 @@ export class HandFaults {
   }
 
   /**
-   * @returns waits for the host's answer; other calls may be made meanwhile
-   * @throws HarnessError BAD_SCENARIO for a command that does not exist, or a dead host
+   * Sends an operator command.
+   * @returns a function that waits for the host's reply; other calls may be made meanwhile
+   * @throws HarnessError BAD_SCENARIO for a command that does not exist, or a host that is down
    */
   async operate(
     host: string,

@@ -1,4 +1,8 @@
-/** Decides convergence from the hosts' reports. The checkers verify those reports later. */
+/**
+ * Waits for a cluster to converge: to reach the state that the plan requires after its faults, and
+ * stay there. The state comes from the hosts' own reports, read through the rig (the harness's
+ * handle on the cluster). The checkers verify those reports later.
+ */
 
 import type { Micros } from "../../../harness/record/types.ts";
 import type { HostView, Rig } from "../../../harness/rig/rig.ts";
@@ -8,7 +12,7 @@ import { eachVm, vmOfView } from "../../../harness/systems/vm/vm-view.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { unnoticedUs } from "./spans.ts";
 
-/** Wait after the last heal if no convergence is required: enough to claim, boot and announce. */
+/** Wait after the last heal if no convergence is required. It is enough for a failover. */
 const SETTLE_US = 2_000_000;
 /** Every VM runs and accepts requests. */
 export function isServed(rig: Rig): boolean {
@@ -25,7 +29,10 @@ export function isServed(rig: Rig): boolean {
   );
 }
 
-/** How hosts are named in a message when they did not get where they should. */
+/**
+ * Describes each host for a timeout message. `derived` is its state, and `right` is what it has
+ * persisted that it may do without its peer.
+ */
 export function describeViews(views: readonly HostView[], hasVm = true): string {
   const describe = ({ host, alive, derived, right, runs }: HostView): string =>
     alive
@@ -34,7 +41,7 @@ export function describeViews(views: readonly HostView[], hasVm = true): string 
   return views.map(describe).join("; ");
 }
 
-/** As `describeViews`. Of several VMs it lists those that lack redundancy. */
+/** As `describeViews`. With several VMs, it lists only those that lack redundancy. */
 export function describeHosts(rig: Rig): string {
   const vms = eachVm(rig);
   if (vms.length === 1) return describeViews(rig.hosts(), rig.runsVms === true);

@@ -1,6 +1,11 @@
 /**
- * The faults and commands of one cluster. Scenarios, suites, sweeps and live clusters all inject,
- * prove and heal through this class, and nothing else records those events.
+ * Injects and heals the faults and operator commands of one cluster. Before each heal it records a
+ * proof: evidence of whether the fault took effect (`hasBitten`). Scenarios, suites, sweeps and
+ * live clusters all use this class, and nothing else records those events. It acts through the rig,
+ * the harness's handle on the cluster.
+ *
+ * real link fault is proven => Outside the simulator, a short link fault lasts until a probe has
+ * confirmed its effect.
  */
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import type { InjectionFields } from "../../../harness/record/event-fields.ts";
@@ -12,8 +17,12 @@ import { type AnyFault, FAULTS, faultOf, inject } from "../../faults/registry.ts
 import { isFaultStep, nameOfStep, type PlanStep } from "../../plan/steps.ts";
 import { commandHost } from "./operate.ts";
 
+/** How long after its injection a link fault may wait for a probe to confirm its effect. */
 const PROBED_WITHIN_US = 500_000;
-/** Between containers, setting a fault can take seconds on a busy machine. The probe repeats. */
+/**
+ * The same wait for a user's containers, counted from when the heal is due. There, setting a fault
+ * can take seconds on a busy machine, and the probe repeats.
+ */
 const HOLDERS_PROBE_US = 5_000_000;
 
 /** A step that was taken: a fault that was injected, or a command that was sent. */
@@ -50,7 +59,7 @@ interface Entry extends Injection {
   isHealed: boolean;
 }
 
-/** Calls must not overlap: a rig has one flow of control. */
+/** Calls must not overlap: await each before making the next. */
 export class Injections {
   /** The faults that this cluster knows. */
   readonly faults: readonly AnyFault[];
@@ -83,7 +92,7 @@ export class Injections {
   /** @throws HarnessError BAD_SCENARIO for a target that does not exist */
   async inject(step: PlanStep, options: InjectOptions = {}): Promise<Injection> {
     const { number, images = [], isTimed = true, seed = 1 } = options;
-    // Steps of other kinds do not shift the stream, so a shrink can remove them.
+    // Seed by kind of step, so that shrinking a plan can remove other kinds without changing this.
     const before = this.#entries.filter(
       (entry) => nameOfStep(entry.step) === nameOfStep(step),
     ).length;

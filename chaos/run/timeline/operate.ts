@@ -1,4 +1,8 @@
-/** A step in which an operator asks something of a host. */
+/**
+ * Runs a plan's operator steps, such as `drain` or `resolve`. `commandHost` sends the command
+ * through the rig (the harness's handle on the cluster) and returns it in the shape of a fault. Its
+ * proof says whether the command took effect (`hasBitten`).
+ */
 import { ASKED } from "../../../harness/check/pair/choices.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
@@ -38,7 +42,7 @@ async function commandEachVm(
   const given: { readonly vm: string | undefined; readonly command: ActiveFault }[] = [];
   for (const view of eachVm(rig)) {
     const own = view.hosts().find(({ host }) => host === target);
-    // An unprotected VM is never drained, but it must keep its own host from being emptied.
+    // An unprotected VM is never drained. Its own host gets the command, so the VM can block it.
     if (own?.derived === "unprotected" && (!own.runs || step.operator === "undrain")) continue;
     given.push({ vm: vmOfView(view), command: await commandVm(step, target, view) });
   }

@@ -1,6 +1,15 @@
 /**
- * Ends the fault phase. A system has recovered when it is in the plan's state and the probe is
- * served steadily again (harness/workload/steadiness.ts). The load goes on until then.
+ * Waits for recovery at the end of the fault phase, while the load continues. A system has
+ * recovered when it is in the state that the plan requires and serves the probe steadily again
+ * (harness/workload/steadiness.ts). The probe is a client that writes at a fixed rate.
+ *
+ * `budget: "inside"` means that the plan's faults are ones that the system promises to survive.
+ *
+ * span of consecutive replies => Replies must continue for this long: a client that sends again has
+ * read the previous reply.
+ *
+ * restart also includes => A restart may take this multiple of the first warm-up, because it also
+ * starts the process and recovers its data.
  */
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";

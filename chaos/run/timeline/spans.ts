@@ -1,4 +1,4 @@
-/** The deadlines of a run, scaled by distance and boot time. */
+/** The deadlines of a run, scaled by the latency between hosts and the guest's boot time. */
 
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Geography } from "../../../harness/rig/rig.ts";
@@ -9,7 +9,7 @@ import type { Plan } from "../../plan/plan.ts";
 
 type Topology = Geography & Pick<Plan["topology"], "bootDelayMs">;
 
-/** From the bed's start to a redundant pair, the guest's own boot aside. Unit: milliseconds. */
+/** Base time from the cluster's start to a redundant pair, without the guest's boot delay. */
 const REDUNDANT_WITHIN_MS = 10_000;
 /** Allowance for handshake, registration, first resync and lockstep join. */
 const START_ROUND_TRIPS = 100;
@@ -18,7 +18,7 @@ const FINAL_READS_MS = 10_000;
 /** Extra time for each millisecond of one-way delay, since each batch takes a round trip. */
 const FINAL_READS_PER_DELAY_MS = 1_000;
 
-/** From the bed's start to a redundant pair. Unit: milliseconds. */
+/** Time allowed from the cluster's start to a redundant pair. Unit: milliseconds. */
 export function redundantWithinMs(topology: Topology): number {
   const { bootDelayMs, linkDelayMs, quorumRtt = 0 } = topology;
   const roundTripMs = Math.ceil(Math.max(2 * linkDelayMs, quorumRtt));
@@ -28,12 +28,12 @@ export function redundantWithinMs(topology: Topology): number {
   );
 }
 
-/** For clients to end and every key to be read. */
+/** Time allowed for the clients to stop and for every key to be read back. */
 export function finalReadsUs({ linkDelayMs }: Topology): Micros {
   return 1_000 * (FINAL_READS_MS + FINAL_READS_PER_DELAY_MS * Math.ceil(linkDelayMs));
 }
 
-/** How long what a plan waits for may take. */
+/** Timeout for each of a plan's waits: its deadline plus the guest's boot time. */
 export function patienceUs({
   deadlineMs,
   topology,

@@ -1,4 +1,10 @@
-/** Takes a plan's steps in order, each when its time or trigger comes. */
+/**
+ * Executes a plan's steps (faults and operator commands) in order, each when its time or trigger
+ * comes. `takeSteps` acts through the rig, the harness's handle on the cluster.
+ *
+ * A random plan (`swarm`) skips a step that cannot run. Its steps may form rounds, each of which
+ * starts with the trigger `recovered`.
+ */
 import type { Micros } from "../../../harness/record/types.ts";
 import {
   has,
@@ -21,7 +27,7 @@ import { createCondition } from "./waits.ts";
 const WRITE_DEADLINE_US = 2_000_000;
 /** A random plan skips a step whose trigger does not occur within this time. */
 const SWARM_WAIT_US = 2_000_000;
-/** It skips a step that destroys a copy if the healed mirror is not in sync within this time. */
+/** A random plan skips a step that destroys a disk copy unless the mirror syncs in this time. */
 const IN_SYNC_WITHIN_US = 10_000_000;
 const IN_SYNC_FOR_US = 1_000_000;
 
@@ -42,7 +48,8 @@ export interface TimelineRun {
 
 /**
  * Takes no step if the cluster is not redundant when the first is due.
- * @param lastRoundAt as `Date.now()`. After it no round starts, once any fault has taken effect
+ * @param lastRoundAt epoch milliseconds. No round starts later, unless no fault has taken effect
+ * yet
  */
 export function takeSteps(
   run: TimelineRun,
@@ -110,7 +117,7 @@ class Timeline {
     return Date.now() > lastRoundAt && this.#injections.all.some(({ proof }) => proof?.hasBitten);
   }
 
-  /** How long anything is waited for. Unit: microseconds. */
+  /** Timeout for a step's trigger. Unit: microseconds. */
   #patienceUs(): Micros {
     return this.#plan.swarm ? SWARM_WAIT_US : patienceUs(this.#plan);
   }
@@ -138,7 +145,7 @@ class Timeline {
   async #destroyCopy(step: PlanStep, number: number, mirror: MirrorStates): Promise<void> {
     const rig = this.#rig;
     await this.#injections.healAll();
-    // Duplex must be stable: during a change of rights, a host may have given up its own.
+    // Sync must last: while the hosts renegotiate which may serve alone, one may have yielded.
     const isInSync = (): boolean => mirror.isInSync(rig);
     if (!(await this.#holds(isInSync, IN_SYNC_FOR_US, rig.now() + IN_SYNC_WITHIN_US))) {
       this.#skip(step, number, "it would destroy the last good copy");

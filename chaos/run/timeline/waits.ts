@@ -1,4 +1,8 @@
-/** The triggers that a step can wait for, evaluated on the hosts' events. */
+/**
+ * The triggers that a plan's step can wait for (`when.after`), such as an election or a takeover.
+ * `createCondition` turns one into a predicate on the cluster's state and events, which it reads
+ * from the rig, the harness's handle on the cluster. The trigger `calm` is the end of the baseline.
+ */
 
 import { setMaxListeners } from "node:events";
 import { type FSWatcher, watch } from "node:fs";

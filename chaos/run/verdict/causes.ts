@@ -1,4 +1,7 @@
-/** Adds what was seen, and any likely cause, to a server's lost writes or stale reads. */
+/**
+ * Explains a failed durability or linearizability check of an external server. `withCause` appends
+ * the lost writes or stale reads to the check's message, with their likely cause if there is one.
+ */
 import { describeIncidents } from "../../../harness/check/causes/describe.ts";
 import type { FaultPeriod, Incident } from "../../../harness/check/causes/incidents.ts";
 import { lossesIn } from "../../../harness/check/causes/losses.ts";

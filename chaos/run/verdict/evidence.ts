@@ -1,4 +1,7 @@
-/** The checkers' input. It comes only from the record, so any stored run can be rechecked. */
+/**
+ * Extracts the checkers' input (`Evidence`) from a run's plan, history and events. It uses only the
+ * record, so any stored run can be checked again. An audit is a comparison of the replicas' data.
+ */
 
 import { AUDIT, type AuditFigures, auditOf } from "../../../harness/check/disk/audit-event.ts";
 import { numberField, textField } from "../../../harness/check/events.ts";
@@ -34,8 +37,8 @@ export interface Evidence {
   /** At the end of the fault phase. Null: the run did not get there. */
   readonly audit: AuditFigures | null;
   /**
-   * The audit after healing and read-back. Null for unfinished runs and older records. A server has
-   * both audits then, and this one is the check `catch-up`.
+   * The audit after healing and read-back. Null for unfinished runs and older records. An external
+   * server has both audits at that point, and its second is the check `catch-up`.
    */
   readonly auditAtEnd: AuditFigures | null;
 }
@@ -69,7 +72,10 @@ export function evidenceOf(
   };
 }
 
-/** Selecting the check declares a split brain. The other checks then run on each side. */
+/**
+ * Whether the plan allows a split brain, as it does by selecting the check `split-brain`. The other
+ * checks then run on each side separately.
+ */
 export function isSplitExpected({ checks, swarm, topology }: Plan): boolean {
   return checks.includes("split-brain") || (swarm && topology.peerLoss === "continue");
 }

@@ -1,4 +1,13 @@
-/** Checks a scenario's `expect` section against the record. */
+/**
+ * Checks a scenario's `expect` section against the run's record: the number of boots, the alerts,
+ * the kind of resync and so on. `checkExpectations` combines them into the check `expectations`.
+ *
+ * copy that must not boot must => A forbidden boot is a failure even if a fault missed its intended
+ * moment.
+ *
+ * fault that missed its resync => Checks that a fault hit during a resync or a lockstep join. One
+ * that missed proves nothing, so the result is `unknown` and its effects are not a failure.
+ */
 import { isAnnouncement } from "../../../harness/check/events.ts";
 import { redundantAfter } from "../../../harness/check/recovery/stages.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
@@ -109,6 +118,7 @@ function bootsIn(events: readonly RunEvent[], since: Micros): number {
   return [...boots((at) => at >= since)].filter((boot) => !before.has(boot)).length;
 }
 
+/** Counts the hosts that persisted (event `page`) permission to run standalone (`sole`). */
 function aloneIn(events: readonly RunEvent[]): number {
   const alone = events.filter((event) => event.what === "page" && event.right === "sole");
   return new Set(alone.map(({ source }) => source)).size;
@@ -145,7 +155,7 @@ function judgeInterruption(input: ExpectationInput, limitMs: number): Found {
   return { verdict: "unknown", why: `${why}; the machine is too busy to tell: ${noise}` };
 }
 
-/** Detect, arbitrate, boot, serve. */
+/** The stages of a failover: detect, arbitrate, boot, serve. */
 const STAGES = 4;
 
 function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found {
@@ -165,7 +175,7 @@ function isFullAtFirst(end: StoredEvent<"resync">, events: readonly RunEvent[]):
   return last?.state === "interrupted" && isFullAtFirst(last, events);
 }
 
-/** The target of a step runs no VM from the fault instant until the pair is redundant again. */
+/** Checks that a step's target boots no VM between the fault and the return of redundancy. */
 function judgeIdle(fault: SeenFault | undefined, step: number, events: readonly RunEvent[]): Found {
   if (fault === undefined) return { verdict: "unknown", why: `step ${step} did not run` };
   const { target, at } = fault;

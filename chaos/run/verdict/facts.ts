@@ -1,4 +1,8 @@
-/** Reads one VM's record once, into what its checks and figures share. */
+/**
+ * Computes, once for each VM, what several checkers and the verdict's figures share: the parsed
+ * operations, the lost writes and the recovery times. `judge.ts` passes these `Facts` to every
+ * checker.
+ */
 import { durabilityOf } from "../../../harness/check/durability/durability.ts";
 import { checkWrites } from "../../../harness/check/durability/read-back.ts";
 import { healedAt } from "../../../harness/check/events.ts";
@@ -40,7 +44,7 @@ export interface Facts extends Evidence, RunFacts {
   readonly problems: readonly CheckResult[];
   readonly own: VmFindings | undefined;
   readonly figures: Omit<Judged, "verdict" | "checks">;
-  /** The longest gap before the first fault, which measures machine noise. */
+  /** The longest gap between replies before the first fault, which measures machine noise. */
   readonly calmGapMs: number;
 }
 
@@ -132,6 +136,7 @@ export function vmRecordOf(evidence: Evidence, operations: readonly Operation[])
 /** With slower flushes, a boot or a write can outlast the limits of `liveness`. */
 const TOLERABLE_FLUSH_MS = 200;
 
+/** For each fault, the parts of the cluster that it impaired, and from when to when. */
 function impairmentsOf({ plan, injected, events, vm }: Evidence): readonly Impairment[] {
   const topology = systemOf(plan.topology).topology(plan.topology);
   const places: Places = {

@@ -34,7 +34,10 @@ const TIMES = {
   maxWriteLatencyMs: { label: "p99 write latency during the fault", bounds: latencyBounds },
 } as const;
 
-/** Evaluates the scenario's own gates, then those of the flags. Only flags have exemptions. */
+/**
+ * Evaluates the gates in the scenario's `expect`, then those from command-line flags. A scenario
+ * can be exempt only from the latter.
+ */
 export function gatesOfRun(plan: GatedPlan, figures: GatedFigures): readonly GateResult[] {
   const own = Object.fromEntries(
     GATE_NAMES.map((gate) => [gate, limitFor(plan.expect[gate], plan.bed)]),

@@ -1,4 +1,7 @@
-/** Computes a run's verdict: every checker of the registry, for each VM. */
+/**
+ * Computes a run's verdict. `judge` runs every checker of `registry.ts` on each VM's part of the
+ * record, and merges the results.
+ */
 
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";

@@ -7,7 +7,7 @@ import { namesIn } from "../../faults/target.ts";
 import { nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 
-/** Such as the exit of a host that starts on a disk which a fault has broken. */
+/** Whether a fault explains the exit, as when a host starts on a disk that the fault broke. */
 function isDueToFault({ status, process }: ProcessExit, { injected }: Evidence): boolean {
   return injected.some(
     ({ step, target }) =>

@@ -1,4 +1,8 @@
-/** What random plans may require of a server. */
+/**
+ * Limits what a random plan (`swarm`) may require of an external server. A step with `budget:
+ * "outside"` is a fault that the server does not promise to survive, so a missing recovery is then
+ * not a failure. A round is the steps since the server last recovered.
+ */
 import { systemOf } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { Evidence } from "./evidence.ts";

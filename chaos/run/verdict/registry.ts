@@ -1,4 +1,7 @@
-/** Every check of a run, in the order of a verdict. The system adds its own to this list. */
+/**
+ * Lists every checker of a run, in the order in which the verdict shows them. `checkersFor` inserts
+ * the checkers of the system under test. Only those with `isSafety` apply to an unfinished run.
+ */
 import type { RunChecker } from "../../../harness/check/checker.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import { countOperations } from "../../../harness/check/operations.ts";

@@ -1,6 +1,7 @@
 /**
- * On a starved machine, a missed time limit says nothing about the system, so it is `unknown`.
- * Lost writes, exits and every other finding stand.
+ * Downgrades timing failures to `unknown` if the test machine was starved by other load. A missed
+ * time limit then says nothing about the system. Lost writes, exits and every other finding stand.
+ * This applies to checks and to gates, which are limits on a run's figures.
  */
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, GateResult, RunEvent } from "../../../harness/record/types.ts";

@@ -56,8 +56,9 @@ function hasMoved({ step, target, at }: InjectedFault, events: readonly RunEvent
 }
 
 /**
- * Counts from the client history, which is exact in every bed. A real-time fault cannot be aimed
- * within a round trip, so there a miss is only reported.
+ * Checks that a write was in flight at each fault that was aimed at one. It counts from the client
+ * history, which is exact. Outside the simulator a fault cannot be timed to within a round trip, so
+ * there a miss is only reported.
  */
 export function checkUnfinishedWrites(
   { plan, injected }: Evidence,

@@ -21,7 +21,10 @@ export function identityOf(plan: Plan): Identity {
   return { schema, scenario, seed, bed, level, ...system };
 }
 
-/** Runs the guest's and the system's `check`. Of several VMs, they read the whole record once. */
+/**
+ * Runs the `check` of the guest application and of the system. With several VMs, they run once on
+ * the whole record instead of once for each VM.
+ */
 export function checkSystem(
   { plan, lines, events, vm, isUnfinished }: Evidence,
   operations: readonly Operation[],

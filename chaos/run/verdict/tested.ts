@@ -5,7 +5,7 @@ import { nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 import type { Judged } from "./facts.ts";
 
-/** These check that the run is valid, and not the system. */
+/** These checks validate the run itself, not the system, so the list leaves them out. */
 const OF_THE_RUN = ["faults", "proxied", "exercised", "unfinished-write", "replies"];
 /** What users call the checks whose names are not plain. */
 const WORDS = new Map([

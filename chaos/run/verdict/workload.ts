@@ -1,4 +1,8 @@
-/** What the workload changes in a verdict. */
+/**
+ * The workload's part of a verdict. Runs the workload's own checkers, and skips the built-in data
+ * checks that cannot see its data. The probe is the client that writes its own keys at a fixed
+ * rate, beside the workload, to measure downtime.
+ */
 import { type Checker, runChecker } from "../../../harness/check/checker.ts";
 import { checkDuplicates } from "../../../harness/check/durability/duplicates.ts";
 import type { AcknowledgedWrite } from "../../../harness/check/durability/read-back.ts";
@@ -97,7 +101,7 @@ function resultOf(checker: Checker, { workload }: Plan, seen: Seen): CheckResult
   return { ...result, verdict: "unknown", why: "none of the workload's operations succeeded" };
 }
 
-/** The probe writes keys. Otherwise it only sends requests. */
+/** Whether the probe writes keys. If not, it only sends requests, and leaves no data to check. */
 function hasData({ workload, topology }: Plan): boolean {
   return (
     traitsOf(workload.name).data !== "none" &&
@@ -121,6 +125,7 @@ export function unlessWithoutData(plan: Plan, seen: Seen, check: CheckResult): C
   return check;
 }
 
+/** For a request file, a `.http` workload that writes unique ids and may read them back. */
 function ofIds({ operations }: Seen, check: CheckResult): CheckResult {
   const { name } = check;
   if (name === "linearizability") return notJudged(name, "a request file reads only at the end");
@@ -128,7 +133,7 @@ function ofIds({ operations }: Seen, check: CheckResult): CheckResult {
   return notJudged(name, "the file has no request named read");
 }
 
-/** No lost write among the probe's keys is no answer if the workload's own data is wrong. */
+/** Withdraws a durability pass, which covers only the probe's keys, if a workload check failed. */
 function besideOwnCheckers(plan: Plan, seen: Seen, check: CheckResult): CheckResult {
   const hasOwnData = seen.operations.some(({ workload }) => workload !== undefined);
   if (!hasOwnData || !isModulePath(plan.workload.name)) return check;
@@ -138,9 +143,9 @@ function besideOwnCheckers(plan: Plan, seen: Seen, check: CheckResult): CheckRes
 }
 
 /**
- * The writes that the durability check must account for. It wants half of them to be checkable,
- * which the presets ensure. A chosen or random load may overwrite keys as often as it likes:
- * linearizability covers those writes.
+ * The writes that the durability check must account for. That check requires half of them to be
+ * checkable by the final reads, which the default workloads ensure. A user-chosen or random load
+ * may overwrite keys as often as it likes: linearizability covers those writes.
  */
 export function accountedWrites(
   plan: Plan,

@@ -1,4 +1,8 @@
-/** The controller's connection to one container's agent. It reconnects until it is closed. */
+/**
+ * Lets the harness, in the controller container, manage a node's process in another container as if
+ * it were a local child. Each node's container runs an agent (`agent/main.ts`) that starts and
+ * signals the process. `AgentClient` connects to one agent, and reconnects until it is closed.
+ */
 import { appendFileSync } from "node:fs";
 import { connect, type Socket } from "node:net";
 import { PassThrough } from "node:stream";
@@ -92,7 +96,7 @@ export class AgentClient {
 /** One incarnation of a process in another container. */
 class AgentChild implements Child {
   readonly name: string;
-  /** It has none in this PID namespace. */
+  /** The process has no PID in this container's namespace. */
   readonly pid = Number.NaN;
   readonly stdin = new PassThrough();
   readonly stdout = new PassThrough();

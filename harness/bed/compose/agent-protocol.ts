@@ -1,4 +1,7 @@
-/** Messages between the controller and a container's agent: JSON lines over a Unix socket. */
+/**
+ * Messages between the harness and an agent, as JSON lines over a Unix socket. Under Docker Compose
+ * each node's container runs an agent, which starts and signals the node's process for the harness.
+ */
 import type { Launch } from "../process/supervisor.ts";
 
 export type ToAgent =

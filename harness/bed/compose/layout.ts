@@ -1,4 +1,10 @@
-/** Names, paths and addresses that docker-compose.yml and the Dockerfile provide. */
+/**
+ * The names, paths and addresses that docker-compose.yml and the Dockerfile define, for the test
+ * bed `compose`. It maps the harness's process names (`a`, `q1`, `s1`) to Compose services.
+ *
+ * container has one address => A container has one address, so the second replication link needs a
+ * port of its own.
+ */
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { type AddressPlan, type Members, planAddresses } from "../local/address-plan.ts";
@@ -36,7 +42,7 @@ export function requireContainers(hosts: readonly string[]): void {
   });
 }
 
-/** The links of the local bed, with service names in place of loopback addresses. */
+/** The same links as for local processes, with service names in place of loopback addresses. */
 export function planServices(members: Members): AddressPlan {
   const plan = planAddresses(0, members);
   const renamed = (endpoints: ReadonlyMap<string, Endpoint>): ReadonlyMap<string, Endpoint> =>

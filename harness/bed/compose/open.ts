@@ -1,4 +1,14 @@
-/** Opens the bed `compose`: the containers of docker-compose.yml, from their controller. */
+/**
+ * Opens the test bed `compose`: the containers of docker-compose.yml. This code runs in the
+ * controller container. It creates the links in Toxiproxy, and starts each node through the agent
+ * in that node's container.
+ *
+ * A kept cluster (`isKept`) stays up for a user instead of ending with a run.
+ *
+ * kept cluster outlives => A kept cluster outlives the controller, and rejoins containers that
+ * Docker restarts.
+ * @throws HarnessError BAD_SCENARIO for a host that has no container
+ */
 import { lookup } from "node:dns/promises";
 import { join } from "node:path";
 import { invariant } from "../../../node/core/invariant.ts";

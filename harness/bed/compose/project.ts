@@ -1,4 +1,7 @@
-/** A throwaway Compose project of the shipped docker-compose.yml, seen from outside Docker. */
+/**
+ * Builds, starts and removes a throwaway Compose project from Faultline's own docker-compose.yml.
+ * It runs on the user's machine, outside Docker, for `--bed compose`.
+ */
 import { spawn } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";

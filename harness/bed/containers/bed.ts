@@ -1,6 +1,10 @@
 /**
- * The test bed `containers`. Each node is a container. Its network namespace belongs to a holder: a
- * sidecar container that injects network faults.
+ * The test bed `containers`, which runs a user's compose file and injects faults into it. Each node
+ * is a container. Its network namespace belongs to a holder: a sidecar container that injects
+ * network faults.
+ *
+ * Start a new bed with `bringUp` (bring-up.ts). After a run, `park` leaves the containers running
+ * so that the next run's bed can take them over.
  */
 import { join } from "node:path";
 import type { Hit, Traffic } from "../../record/event-fields.ts";
@@ -40,7 +44,7 @@ export interface ContainerSetup {
   readonly control: Address;
 }
 
-/** Long enough to see chatter that comes once a second. */
+/** How long idle traffic is measured: long enough to see a message sent once a second. */
 const IDLE_US = 1_500_000;
 
 export class ContainerBed extends RealTime implements Bed {
@@ -54,7 +58,7 @@ export class ContainerBed extends RealTime implements Bed {
   proxy = "";
   /** What the faults acted on. */
   readonly hits: Hit[] = [];
-  /** The nodes that a fault killed as a command, stopped or crashed. */
+  /** The nodes that faults ended, by method: `docker kill`, `docker stop` or a crash. */
   readonly ended = {
     killed: new Set<string>(),
     stopped: new Set<string>(),
@@ -114,7 +118,7 @@ export class ContainerBed extends RealTime implements Bed {
     else this.#owner.bed.breakBy(error);
   }
 
-  /** Call it before any client starts. */
+  /** Measures the traffic between the nodes without load. Call it before any client starts. */
   async measureIdle(): Promise<void> {
     const before = await this.network.flows();
     const from = this.now();

@@ -1,6 +1,7 @@
 /**
- * Starts a copy of the user's compose project. Each service gets a holder: a sidecar container that
- * owns its network namespace and injects network faults. Holders start before the services.
+ * Starts a copy of the user's compose project on a `ContainerBed`, the test bed for compose files.
+ * Each service gets a holder: a sidecar container that owns its network namespace and injects
+ * network faults. Holders start before the services.
  */
 
 import { createHash } from "node:crypto";
@@ -122,7 +123,7 @@ async function startHolders(project: RunProject, clients: readonly string[]): Pr
   await start([...clients, ...namesOf(false)]);
 }
 
-/** @param starting Compose, which starts each service once its dependencies allow */
+/** @param starting the `compose up` call, which starts services as their dependencies allow */
 async function untilHealthy(
   bed: ContainerBed,
   starting: Promise<void>,

@@ -1,4 +1,7 @@
-/** What a system gives the bed `containers` to run: its nodes, in Compose's model. */
+/**
+ * Describes a user's compose project for the test bed `containers`: a schema for the output of
+ * `docker compose config`, and a `Deployment` that lists one node for each container.
+ */
 import * as v from "valibot";
 import { HarnessError } from "../../support/errors.ts";
 
@@ -89,7 +92,7 @@ export type ServiceConfig = v.InferOutput<typeof serviceSchema>;
 export type Config = v.InferOutput<typeof configSchema>;
 
 export interface Deployment {
-  /** The user's project. A run has another name. */
+  /** The name of the user's project. A run's copy gets another name. */
   readonly name: string;
   /** Absolute, in the order in which they are merged. */
   readonly files: readonly string[];

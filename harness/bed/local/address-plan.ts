@@ -11,6 +11,9 @@
  *
  * Ports are the same on every host, as on real machines. They are below 32768, outside the
  * ephemeral range.
+ *
+ * further proxy with a link => A loop: an extra proxy with the same delays and cuts as a link. Its
+ * owner, a node, connects to itself through it, so that this traffic gets the link's faults too.
  */
 
 import type { Endpoint } from "../../../node/ports/process-file.ts";
@@ -32,7 +35,7 @@ const PORT = {
   clusterControl: 7010,
   proxyApi: 8474,
   client: 6379,
-  /** The first link loop's proxy and its owner's listener, both on the link's proxy address. */
+  /** The first `LoopPlan`'s proxy and its owner's listener, both on the link's proxy address. */
   loopProxy: 7100,
   loopOwner: 7200,
 } as const;
@@ -40,7 +43,7 @@ const PORT = {
 /** Cluster numbers run from 1 to this. */
 export const CLUSTER_NUMBER_MAX = 250;
 
-/** The nodes and links that a system asks of a bed. */
+/** The nodes and links that a system needs from a test bed, the environment that runs it. */
 export interface Members extends Omit<Topology, "links" | "clientLinks" | "vms"> {
   readonly routes: readonly Route[];
   readonly clientRoutes?: readonly Route[];
@@ -48,6 +51,7 @@ export interface Members extends Omit<Topology, "links" | "clientLinks" | "vms">
   readonly vms: readonly string[];
 }
 
+/** A link to plan: the node `dialler` connects to the node `listener`. */
 export interface Route extends Omit<LinkName, "id"> {
   /** A node has one address on each network, 1 to 4. */
   readonly network: number;
@@ -133,7 +137,7 @@ export function reservationOf(number: number): Endpoint {
   return { address: `127.${number}.0.1`, port: PORT.reservation };
 }
 
-/** Every address that a process of the run binds, the reservation not among them. */
+/** Every address that a process of the run binds, except the reservation. */
 export function boundEndpoints(plan: AddressPlan): readonly Endpoint[] {
   return [
     plan.proxyApi,

@@ -1,3 +1,7 @@
+/**
+ * Lets concurrent local runs share a machine. Each reserves a cluster number n, which gives it the
+ * loopback range 127.n.0.0/16 (`address-plan.ts`). The caller releases the number at teardown.
+ */
 import { randomInt } from "node:crypto";
 import { createServer, type Server } from "node:net";
 import type { Endpoint } from "../../../node/ports/process-file.ts";

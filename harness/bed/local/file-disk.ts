@@ -1,3 +1,4 @@
+/** Reads a host's disk file for the comparison of replicas, and corrupts it for disk faults. */
 import { closeSync, fstatSync, ftruncateSync, openSync, readSync, writeSync } from "node:fs";
 import type { DiskSource } from "../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../support/errors.ts";

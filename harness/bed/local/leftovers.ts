@@ -1,3 +1,4 @@
+/** Finds ports that are still open after the teardown of a local run, which owns 127.n.0.0/16. */
 import { existsSync, readFileSync } from "node:fs";
 
 /** Linux's table of TCP sockets. On other systems, ports are not checked. */

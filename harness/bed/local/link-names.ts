@@ -1,3 +1,7 @@
+/**
+ * Names the Toxiproxy proxy of each link. A name starts with the run's cluster number
+ * (`address-plan.ts`), so that runs can share a server and remove what dead runs left on it.
+ */
 import type { LinkPlan } from "./address-plan.ts";
 
 /** Name of a link's proxy: `a>b/alink0` in run 7 is `fl7-a-b-alink0`. */

@@ -3,6 +3,9 @@
  * upgrade with an `Origin` header, which every listener rejects at once, so an open link replies.
  * `refuse` refuses the connection. `blackhole` and `jam` leave it silent, in either direction. A
  * close without data means that the listener is dead or that `blackhole` dropped its reply.
+ *
+ * The cut `blackhole` drops bytes, and `jam` queues them until the heal. A greeting is the banner
+ * that some servers send before any request.
  */
 
 import { connect, type Socket } from "node:net";
@@ -24,7 +27,9 @@ export function onlyGreets({ greetings, port }: ProbeTarget): boolean {
   return greetings?.get(port) === null;
 }
 
-/** Calls `then` once the socket is open and any greeting has ended, so that it is no reply. */
+/**
+ * Calls `then` once the socket is open and any greeting is over, so it is not taken for a reply.
+ */
 export function afterGreeting(socket: Socket, link: ProbeTarget, then: () => void): void {
   const end = link.greetings?.get(link.port);
   if (end === undefined || end === null) {

@@ -1,4 +1,11 @@
-/** Cuts and delays links through the proxy, and probes them to prove the effect. */
+/**
+ * Cuts and delays the links between real processes through Toxiproxy, and proves that each fault
+ * took effect. A probe is a test request through the link's proxy (`link-probe.ts`). A cut is
+ * proven when a link that replied before stops replying, and a delay when the reply is late.
+ *
+ * A link may have loops: extra proxies that get the same faults, through which a node connects to
+ * itself (`address-plan.ts`).
+ */
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Carried } from "../../rig/bed.ts";
 import type { Geography, LinkDelay } from "../../rig/rig.ts";
@@ -10,11 +17,11 @@ import { proxyNameOf } from "./link-names.ts";
 import { onlyGreets, type ProbeResult, probeLink } from "./link-probe.ts";
 import { measureRoundTrips } from "./round-trips.ts";
 
-/** Ten round trips through a proxy take 5 ms. */
+/** A probe with no reply for this long counts as silent. Ten proxied round trips take 5 ms. */
 const SILENT_AFTER_MS = 200;
-/** Generous, because a cut can be proven only on a link that was seen working. */
+/** Timeout of the probe before a cut. Generous, since only a link seen working can prove a cut. */
 const WHOLE_WITHIN_MS = 1_000;
-/** Added to four usual round trips, after which silence is a first proof of a short cut. */
+/** Silence for this long plus four normal round trips is a provisional proof of a short cut. */
 const EARLY_PROOF_MS = 10;
 const PROBE_EVERY_MS = 1_000;
 /** A delay's probe that proved nothing is retried sooner, or a short fault would get only one. */
@@ -26,12 +33,12 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   /** Calibration's ping. A system whose nodes do not speak WebSocket replaces it. */
   pinger: (link: LinkPlan["listen"], count: number) => Promise<readonly number[]> =
     measureRoundTrips;
-  /** Ports that a server opens on demand. It would take a probe for the peer that it awaits. */
+  /** Ports never probed: a server opens them on demand, and would take a probe for its peer. */
   idlePorts: readonly number[] = [];
   /** Called when a link with loops changes. A system that asked for loops replaces it. */
   tellLoopOwners: () => Promise<void> = () => Promise.resolve();
   readonly #proxy: () => ProxyLinks;
-  /** The links that passed a probe before their fault, so that silence proves the fault. In ms. */
+  /** Round trip in ms of each link that replied before its fault. Silence then proves the fault. */
   readonly #answered = new Map<Planned, number>();
 
   constructor(

@@ -1,4 +1,7 @@
-/** Opens the bed `local`: child processes and Toxiproxy on loopback addresses. */
+/**
+ * Opens the test bed `local`, which runs each node as a child process on loopback addresses, with
+ * its links through Toxiproxy. A system calls `openLocalBed`, then `bringUp` on the result.
+ */
 
 import { join } from "node:path";
 import { makeFolder } from "../../record/make-folder.ts";
@@ -70,7 +73,7 @@ async function bringUp(
   source: ProxySource,
   setup: LocalSetup,
 ): Promise<void> {
-  // The proxy's guard removes the secret if the harness is killed, so it starts first.
+  // The proxy starts first: its watcher process deletes the secret if the harness is killed.
   const starting = [startLinks(bed, source, setup)];
   try {
     if (setup.waitsForLinks === true) await Promise.all(starting);

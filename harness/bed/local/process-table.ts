@@ -1,4 +1,7 @@
-/** The real processes of a run, through all their incarnations. */
+/**
+ * Tracks a run's OS processes by name, across restarts. The test bed spawns, kills and pauses nodes
+ * through it, and calls `close` at teardown to end them all.
+ */
 import { type ProcessExit, WORKLOAD_PROCESS } from "../../rig/rig.ts";
 import { noProcess } from "../../rig/targets.ts";
 import { HarnessError } from "../../support/errors.ts";

@@ -1,4 +1,8 @@
-/** A bed of real processes whose links run through a proxy. A `Platform` says where they run. */
+/**
+ * A test bed of real processes whose links run through a proxy, so that the harness can kill and
+ * pause nodes and cut links. A `Platform` says where the processes run: on this machine (`open.ts`)
+ * or in containers (`compose/open.ts`). The system under test supplies a `Launcher` to `bringUp`.
+ */
 
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -17,7 +21,7 @@ import { LocalLinks } from "./local-links.ts";
 import { ProcessTable } from "./process-table.ts";
 import { RealTime } from "./real-time.ts";
 
-/** What a system tells a bed to open it. */
+/** The settings with which a system opens a bed. */
 export interface BedSetup {
   readonly members: Members;
   readonly geography: Geography;
@@ -33,7 +37,7 @@ export interface BedSetup {
   readonly dataDir?: string | undefined;
   /** Clients connect to this port of 127.0.0.1; those of site b to the next one. */
   readonly port?: number | undefined;
-  /** The cluster number to try first. Default: a random one. */
+  /** The cluster number n to try first, for addresses in 127.n.0.0/16. Default: a random one. */
   readonly number?: number | undefined;
   /** Receives progress lines, without the newline. */
   readonly onProgress?: (line: string) => void;

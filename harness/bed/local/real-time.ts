@@ -1,4 +1,7 @@
-/** The clock, events, waits and links of a bed that runs in real time. */
+/**
+ * The base class of the test beds that run in real time, on processes or containers. It provides
+ * the run's clock, its event log, waits on conditions, and link faults.
+ */
 import { asRunEvent, type FieldsOf } from "../../record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../record/types.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
@@ -22,7 +25,7 @@ export abstract class RealTime {
   protected ending: Promise<readonly string[]> | null = null;
   #broken: Error | null = null;
 
-  /** Every wait and every fault throws this error from now on. */
+  /** Marks the run as broken: every wait and every fault throws this error from now on. */
   breakBy(error: unknown): void {
     if (this.ending !== null) return;
     this.#broken ??= error instanceof Error ? error : new Error(String(error));

@@ -1,3 +1,7 @@
+/**
+ * Spawns a run's OS processes, each in its own process group. `spawnChild` returns a `Child`, which
+ * can be signalled and reports whether its exit was expected.
+ */
 import { createWriteStream, existsSync, openSync } from "node:fs";
 import type { Readable, Writable } from "node:stream";
 import { execa } from "execa";
@@ -18,7 +22,7 @@ export interface ChildOptions {
   readonly stdout: "pipe" | "stderr";
 }
 
-/** A process of the run. Its stdin is the guard pipe: EOF means that the harness is gone. */
+/** A process of the run. EOF on its stdin tells it that the harness is gone. */
 export interface Child {
   readonly name: string;
   readonly pid: number;

@@ -1,3 +1,4 @@
+/** Locates libfaketime, the preload library that lets clock faults shift a process's time. */
 import { existsSync } from "node:fs";
 import { machine } from "node:os";
 import { HarnessError } from "../../support/errors.ts";

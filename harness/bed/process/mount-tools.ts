@@ -1,4 +1,7 @@
-/** What this machine needs to mount a block device that Faultline serves. */
+/**
+ * Checks that this machine can mount a block device that Faultline serves over NBD.
+ * `requireMountTools` names the missing tool, device or permission before a run starts.
+ */
 import { spawnSync } from "node:child_process";
 import { accessSync, constants, existsSync } from "node:fs";
 import { delimiter, join } from "node:path";

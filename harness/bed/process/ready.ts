@@ -1,3 +1,4 @@
+/** Waits for a node's process to report that it has started, and describes its exit status. */
 import { EXIT } from "../../../node/wire/control.ts";
 import type { ProcessExit } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";

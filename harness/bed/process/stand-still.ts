@@ -1,9 +1,10 @@
 /**
  * Pauses a process with SIGSTOP, while the kernel keeps running.
  *
- * A stopped process cannot see EOF on its guard pipe, so a watcher is started first. At EOF on its
- * own pipe (the harness is gone), the watcher kills the process. On `go` it exits without killing.
- * `go` is sent as soon as the process exits, before its pid can be reused.
+ * A node exits on EOF on its stdin, which means that the harness is gone. A stopped process cannot
+ * see that, so a watcher is started first. At EOF on its own pipe, the watcher kills the process.
+ * On `go` it exits without killing. `go` is sent as soon as the process exits, before its pid can
+ * be reused.
  */
 
 import { HarnessError } from "../../support/errors.ts";

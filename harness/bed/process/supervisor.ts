@@ -1,4 +1,7 @@
-/** How a bed of real processes starts and stops the hosts, quorum services and switches. */
+/**
+ * The interface through which a test bed spawns and pauses real processes. `local/open.ts`
+ * implements it with child processes, and `compose/open.ts` with an agent in each container.
+ */
 import type { Child } from "./child.ts";
 import type { StandStill } from "./stand-still.ts";
 

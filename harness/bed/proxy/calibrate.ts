@@ -1,4 +1,10 @@
-/** Finds the proxy delay at which a link has a wanted round trip. The proxy adds its own time. */
+/**
+ * Finds the delay to set in the proxy so that a link has a wanted round-trip time. The proxy adds
+ * overhead of its own, so `calibrate` measures with pings and corrects the setting.
+ *
+ * greater excess comes => The largest correction. A greater excess comes from a busy machine, not
+ * from the proxy.
+ */
 import { median } from "simple-statistics";
 
 export interface Adjustable {

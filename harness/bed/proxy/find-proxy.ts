@@ -1,3 +1,7 @@
+/**
+ * Chooses the proxy through which a run's links pass: Toxiproxy, downloaded or built if need be, or
+ * else the embedded proxy, Faultline's own implementation of the same API.
+ */
 import { accessSync, constants } from "node:fs";
 import { delimiter, isAbsolute, join, resolve } from "node:path";
 import { HarnessError } from "../../support/errors.ts";

@@ -1,3 +1,4 @@
+/** Builds Toxiproxy from source. `findProxy` falls back to this if the download fails. */
 import {
   existsSync,
   mkdirSync,
@@ -96,7 +97,7 @@ async function build(binary: string, options: InstallOptions): Promise<string | 
       killSignal: "SIGKILL",
       maxBuffer: 1_000_000,
     });
-    // The guard also kills the compilers that `go` has started.
+    // Closing stdin kills the whole process group, with the compilers that `go` has started.
     stop = () => building.stdin.end();
     signal?.addEventListener("abort", stop, { once: true });
     const result = await building;

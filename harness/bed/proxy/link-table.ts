@@ -1,11 +1,18 @@
-/** The distances, cuts and delays of a real bed's links. A subclass applies and proves them. */
+/**
+ * The state of each network link outside the simulator: its base latency (its distance), and the
+ * cuts and delays that faults add. A subclass applies that state to proxies or firewalls, and
+ * proves each fault, which means collecting evidence that it took effect.
+ *
+ * fault replaces `cut` => One link. Each fault sets a new `cut` or `added` object, so a background
+ * proof can tell by identity that its fault has ended.
+ */
 import type { Micros } from "../../record/types.ts";
 import type { CutKind, Direction, Geography, LinkDelay, LinkName } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { calibrate } from "./calibrate.ts";
 
 export const NO_DELAY: LinkDelay = { latencyMs: 0, jitterMs: 0, rateKBps: 0 };
-/** On a longer link the proxy's own time is about 1 %, and pings would delay the start. */
+/** Longer round trips are not calibrated: the proxy adds about 1 %, and pings delay the start. */
 const CALIBRATED_MAX_MS = 120;
 
 export interface Delays {
@@ -22,7 +29,7 @@ export interface Link<Name extends LinkName = LinkName> {
   setMs: number;
   cut: { readonly kind: CutKind; readonly direction: Direction } | null;
   added: Delays | null;
-  /** Packets or probes that have proven a cut, and a delay. */
+  /** Counts of the packets or test requests that have proven a cut, and a delay. */
   stopped: number;
   delayed: number;
 }
@@ -59,7 +66,7 @@ export abstract class LinkTable<Name extends LinkName = LinkName> {
 
   /** Round trips in milliseconds. @throws HarnessError PROXY_FAILED */
   abstract roundTrips(id: string, count: number): Promise<readonly number[]>;
-  /** Makes each link's `cut` true, also where it is null, and starts the proof. */
+  /** Applies each link's `cut`, or heals the link where it is null, and starts the proof. */
   protected abstract applyCuts(links: readonly Link<Name>[]): Promise<void>;
   /** @param delays the distance and the faults together */
   protected abstract setDelays(link: Link<Name>, delays: Delays): Promise<void>;

@@ -1,3 +1,7 @@
+/**
+ * Creates, cuts and delays a run's network links through Toxiproxy's API, with one proxy for each
+ * link. `createProxyLinks` works with Toxiproxy and with the embedded proxy that emulates it.
+ */
 import { type Proxy as LinkProxy, Toxiproxy } from "toxiproxy-node-client";
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
@@ -17,7 +21,7 @@ export interface ProxyLink {
   readonly listen: Endpoint;
   /** The listener's own address. */
   readonly upstream: Endpoint;
-  /** Each way, from the first byte on. 0: none. */
+  /** The one-way delay in each direction, which applies from the first byte. 0: none. */
   readonly delayMs: number;
 }
 

@@ -1,3 +1,7 @@
+/**
+ * Starts the Toxiproxy server of a run, or attaches to an external one. Call `spawnProxy`, await
+ * `ready`, and `stop` it at teardown.
+ */
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { HarnessError, messageOf } from "../../support/errors.ts";
 import { type Child, lastLines, spawnChild, waitForEnd } from "../process/child.ts";
@@ -36,7 +40,7 @@ export interface SpawnProxyOptions {
   /** API address of a spawned server. */
   readonly api: Endpoint;
   readonly logFile: string;
-  /** Folder that a guard removes when the harness is killed; null: none. */
+  /** Folder that a watcher process removes when the harness is killed; null: none. */
   readonly trash: string | null;
   readonly env: Readonly<Record<string, string | undefined>>;
 }

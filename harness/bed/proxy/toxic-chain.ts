@@ -1,9 +1,12 @@
 /**
- * The toxics of one proxy. To change a toxic, Toxiproxy interrupts it and waits, holding the
- * proxy's lock, until it has passed on its data. That never ends if the receiver has gone. So:
+ * Reconciles one proxy's toxics (Toxiproxy's faults) with the wanted cuts and delays.
+ *
+ * To change a toxic, Toxiproxy interrupts it and waits, holding the proxy's lock, until it has
+ * passed on its data. That never ends if the receiver has gone. So:
  * - A toxic that holds data is switched off, not removed. Its backlog then drains after the call.
  * - A bandwidth limit is switched off while the toxics that feed it change.
- * - A cut stream keeps its delays until the cut ends: an interrupted jam would leak bytes.
+ * - A cut stream keeps its delays until the cut ends: an interrupted jam (a cut that queues bytes)
+ * would leak them.
  * - If a call still hangs, the proxy is replaced.
  */
 import { setTimeout as sleep } from "node:timers/promises";

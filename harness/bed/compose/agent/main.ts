@@ -1,7 +1,8 @@
 /**
- * The main process of a host, quorum or switch container: `faultline-agent <name>`. It starts and
- * signals that process for the controller, which therefore needs no Docker socket. The process
- * keeps running while the controller is away.
+ * The agent: the main process of a host, quorum or switch container (`faultline-agent <name>`). It
+ * starts and signals the node's process on request from the controller, the container that runs the
+ * harness. The controller therefore needs no Docker socket. The node keeps running while the
+ * controller is disconnected.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
@@ -17,7 +18,7 @@ import { agentSocketOf, HEALTH_FILE } from "../layout.ts";
 interface Running {
   readonly child: ChildProcess;
   readonly configuration: string;
-  /** Its ready line, repeated for a controller that restarted. */
+  /** The process's output with its `ready` line, replayed to a controller that restarted. */
   stdout: string;
 }
 

@@ -1,4 +1,10 @@
-/** The containers of the nodes: their state as Docker reports it, and faults on them. */
+/**
+ * Tracks the state of a run's service containers from `docker events`, and kills, stops, crashes,
+ * pauses and restarts them. Call `follow` before they start and `begin` once they are healthy.
+ *
+ * A holder is the sidecar container that owns a service's network namespace. If one exits, the run
+ * cannot continue.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
@@ -22,6 +28,7 @@ const IDLE_WITHIN_MS = 3_000;
 /** Time for a Docker command to take effect on a busy machine. */
 const COMMAND_MS = 1_000;
 const LOG_LINES = "20000";
+/** The exit status after SIGKILL: 128 + 9. */
 const KILLED = 137;
 /** Longer than any grace period of a fault, which sends the SIGKILL itself. */
 const STOP_WITHIN_S = "3600";
@@ -31,11 +38,12 @@ export class Container {
   readonly name: string;
   isRunning = false;
   isPaused = false;
-  /** Of its last exit. Null until it has exited. */
+  /** The status of its last exit. Null until it has exited. */
   status: number | null = null;
   /** It has done its work: it exited with 0 before any fault. */
   isFinished = false;
   isKilled = false;
+  /** How many times it has started. */
   lives = 0;
   /** Docker restarts it after a crash. */
   isRestarted = false;
@@ -49,7 +57,7 @@ export class Container {
   /** Its health check, from the file or the image. */
   check: readonly string[] | null = null;
   health: "unknown" | "healthy" | "unhealthy" = "unknown";
-  /** When its health was last put in doubt, by `performance.now`. */
+  /** When `doubt` last reset its health to `unknown`, by `performance.now`. */
   doubtedAt = 0;
   /** From the end of one of Docker's health checks to the start of the next. */
   intervalMs = INTERVAL_MS;
@@ -135,7 +143,7 @@ export class Containers {
     }
   }
 
-  /** Ends the start-up. From now on exits are findings. */
+  /** Ends the start-up. From now on, exits are recorded for the verdict. */
   begin(): void {
     this.#phase = "running";
     for (const container of this.all) void this.#verify(container);
@@ -325,7 +333,7 @@ export class Containers {
     throw new HarnessError("COMPOSE_FAILED", message, { hint: "Check the engine's log." });
   }
 
-  /** Runs the health check while it is in doubt. Docker's own interval may be minutes. */
+  /** Runs the health check while the container is not healthy. Docker's interval may be minutes. */
   async #verify(container: Container): Promise<void> {
     const { check } = container;
     for (; check !== null && this.#phase === "running"; await pause(CHECK_EVERY_MS)) {

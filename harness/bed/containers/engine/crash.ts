@@ -13,7 +13,7 @@ process.kill(Number(pid), "SIGKILL");`;
  * Ends a container so that Docker sees a crash. After `docker kill` no restart policy acts, and the
  * kernel ignores a SIGKILL that a container sends to its own first process. So the signal comes
  * from a short-lived container that sees the engine's processes.
- * @param holder any holder, whose image has Node
+ * @param holder any of the harness's network sidecars. Only its image is used, because it has Node
  * @returns the time of the signal, or null if the engine does not allow it
  */
 export async function crashContainer(

@@ -1,6 +1,7 @@
 /**
- * Names and removes the projects of runs. A name holds its owner's machine and process, so that a
- * later run can tell which projects are abandoned.
+ * Names the Compose project of each run, and removes its containers, networks, volumes and images.
+ * A name encodes the machine and process that own it, so that a later run can tell which projects
+ * are abandoned and remove those too.
  */
 import { execFile } from "node:child_process";
 import { createHash, randomBytes } from "node:crypto";

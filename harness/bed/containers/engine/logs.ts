@@ -1,4 +1,4 @@
-/** Keeps each container's log in the run folder while a stack is up, for `faultline logs`. */
+/** Streams each container's log into the run folder while it runs, for `faultline logs`. */
 import { once } from "node:events";
 import { appendFileSync, writeFileSync } from "node:fs";
 import { createInterface } from "node:readline";

@@ -1,6 +1,7 @@
 /**
- * Replaces bind mounts by copies. A folder becomes a volume, which a container fills: it can read
- * a database's files and keep their owners, and Docker can remove what the service writes.
+ * Replaces the bind mounts of a user's compose file with copies, so that a run cannot change the
+ * user's files. A folder becomes a volume that a helper container fills. The helper can read a
+ * database's files and keep their owners, and Docker can remove what the service writes.
  */
 import { chownSync, copyFileSync, statSync } from "node:fs";
 import { join } from "node:path";

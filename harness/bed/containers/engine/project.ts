@@ -1,4 +1,7 @@
-/** The throwaway Compose project of one run, and the Docker commands that act on it. */
+/**
+ * The throwaway Compose project of one run, and the Docker commands that act on it. A guard process
+ * (`guard/main.ts`) removes the project at the end, even if the harness is killed.
+ */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { mkdirSync } from "node:fs";
 import { dirname } from "node:path";
@@ -42,6 +45,7 @@ export class RunProject {
     return `${this.name}-${node}`;
   }
 
+  /** The name of a node's holder, the sidecar container that owns its network namespace. */
   holderOf(node: string): string {
     return `${this.name}_holder-${node}`;
   }

@@ -1,6 +1,13 @@
 /**
- * Makes the compose file of a run from the user's. Nothing in it names a volume, network,
- * container, port or image tag of the user's project, and each node's network belongs to a holder.
+ * Rewrites the user's compose file into an isolated one for a run. The result names no volume,
+ * network, container, port or image tag of the user's project.
+ *
+ * Each node joins the network namespace of a holder: a sidecar container that injects network
+ * faults. One holder, the gateway, publishes the port through which the harness reaches all of
+ * them.
+ *
+ * build under a tag => Tags the build for this run. A context such as `service:base` is renamed to
+ * its node.
  */
 import { join } from "node:path";
 import {
@@ -29,9 +36,9 @@ const DOOR = "faultline-door";
 const SOCKET_VOLUME = "faultline-sockets";
 /** Faults act on IPv4, and an engine's default may be dual stack. */
 const IPV4_ONLY = { enable_ipv6: false };
-/** Docker refuses these on a container that uses the network of another. */
+/** These move to the holder: Docker refuses them on a container that shares another's network. */
 const MOVED = ["hostname", "domainname", "dns", "dns_search", "dns_opt", "extra_hosts"];
-/** Labels could make a reverse proxy send real requests here. */
+/** Fields removed from each service. Labels could make a reverse proxy send real requests here. */
 const DROPPED = [
   ...MOVED,
   ...["ports", "expose", "networks", "links", "mac_address", "labels", "label_file", "env_file"],

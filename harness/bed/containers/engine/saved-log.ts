@@ -1,6 +1,6 @@
 /**
- * Reads the output of `docker logs --timestamps` when a run ends. The whole log goes into the run
- * folder, and a sample into the record, from which findings quote it and the report draws it.
+ * Parses the output of `docker logs --timestamps` when a run ends. The whole log goes into the run
+ * folder. A sample (`sampleOf`) becomes events, which failed checks quote and the report shows.
  */
 import { stripVTControlCharacters } from "node:util";
 import { isErrorLine } from "../../../check/error-lines.ts";
@@ -11,7 +11,10 @@ export interface StampedLine {
   readonly text: string;
 }
 
-/** An access log has a line for each request. A crash has a stack trace, whose message is first. */
+/**
+ * Lines sampled per second. An access log has a line for each request, so few are kept. Errors get
+ * more, because a stack trace has its message in the first of many lines.
+ */
 const PER_SECOND_MAX = { errors: 10, others: 3 };
 /** These bound the size of the record. */
 const SAMPLE_LINES_MAX = 1_000;
@@ -19,7 +22,7 @@ const LINE_LENGTH_MAX = 500;
 const STAMP = /^(\d{4}-\d\d-\d\dT\S+Z) /;
 
 /**
- * In the order of time. Docker's two streams arrive separately.
+ * Returns the lines sorted by time, because Docker's two streams arrive separately.
  * @param redact gets the whole log, since a secret may span lines
  */
 export function stampedLinesOf(

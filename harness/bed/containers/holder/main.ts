@@ -1,6 +1,15 @@
 /**
- * The main process of a holder: `holder.js <name> [gateway]`. It runs Toxiproxy and carries out the
- * harness's calls. It decides nothing itself.
+ * The main process of a holder: a sidecar container that owns one node's network namespace, so that
+ * the harness can cut and delay the node's traffic. Usage: `holder.js <name> [gateway]`.
+ *
+ * It runs Toxiproxy and iptables as the harness instructs (`protocol.ts`), and decides nothing
+ * itself. The gateway holder also forwards the harness's connections to the other holders.
+ *
+ * connection to a new listener => Time between scans for new listeners. Connections to one wait
+ * until it has a proxy.
+ *
+ * refusal makes a caller => Blocks IPv6. Outgoing traffic is rejected, so that a caller falls back
+ * to IPv4 at once.
  */
 import { execFile, spawn } from "node:child_process";
 import type { EventEmitter } from "node:events";
@@ -29,7 +38,7 @@ const SERVER = { allowHalfOpen: true, noDelay: true } as const;
 const PREAMBLE_BYTES_MAX = 1_024;
 /** A connection to a new listener waits until the harness has made its proxy. */
 const SCAN_MS = 100;
-/** The most of a core that scans may use, unless that needs a longer rest than this. */
+/** The share of a core that scans may use. The pause that ensures it is at most `REST_MAX_MS`. */
 const SCAN_SHARE = 0.03;
 const REST_MAX_MS = 600;
 /** A refusal makes a caller fall back to IPv4 at once. */
@@ -39,6 +48,7 @@ const NO_IPV6 = `*filter
 -A OUTPUT ! -o lo -j REJECT
 COMMIT
 `;
+/** The senders of the test datagrams (knocks) that have arrived. A cut must stop them. */
 const knocks: string[] = [];
 
 function iptables(program: string, args: readonly string[], input = ""): Promise<string> {

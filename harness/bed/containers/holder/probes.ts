@@ -1,4 +1,8 @@
-/** What a holder can observe of its network. */
+/**
+ * Network measurements that run inside a holder, the sidecar container that owns a node's network
+ * namespace. They list listening ports, time round trips, and send knocks: test datagrams that show
+ * whether a cut leaks. `protocol.ts` describes the calls that expose them to the harness.
+ */
 
 import { createSocket } from "node:dgram";
 import { once } from "node:events";
@@ -76,6 +80,7 @@ export function ping(address: string, count: number): Promise<readonly number[]>
   });
 }
 
+/** Whether a connection is accepted, and a ping on it then gets no reply for `ms`. */
 export function isHeld(address: string, ms: number): Promise<boolean> {
   return withSocket({ address, port: PORTS.echo }, (socket) =>
     roundTrip(socket, ms).then(
@@ -98,7 +103,10 @@ export function addresses(): readonly string[] {
     .flatMap(({ internal, cidr }) => (!internal && cidr) || []);
 }
 
-/** The multicast address of all nodes stands for the receiver's link-local addresses. */
+/**
+ * Sends `message` by UDP to each address. It also goes to the IPv6 all-nodes multicast address,
+ * which covers the receiver's link-local addresses.
+ */
 export async function knock(message: string, to: readonly string[]): Promise<void> {
   const allNodes = Object.entries(networkInterfaces()).flatMap(([device, all = []]) =>
     all.some(({ family, internal }) => family === "IPv6" && !internal) ? `ff02::1%${device}` : [],

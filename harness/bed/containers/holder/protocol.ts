@@ -1,6 +1,7 @@
 /**
- * How the harness talks to holders. A holder is a container that owns the network of one node. The
- * harness reaches all of them through one published port, that of the gateway.
+ * The RPC interface between the harness and the holders. A holder is a sidecar container that owns
+ * one node's network namespace and injects network faults. One holder, the gateway, publishes a
+ * port through which the harness reaches all of them.
  */
 import type { Address } from "../../../rig/connection.ts";
 
@@ -8,26 +9,24 @@ import type { Address } from "../../../rig/connection.ts";
 export interface Preamble {
   readonly token: string;
   readonly holder: string;
-  /** An address to connect to from that holder. Absent: its `HolderCalls`. */
+  /** An address to connect to from that holder. If absent, the connection carries RPC. */
   readonly to?: Address | undefined;
 }
 
 export interface HolderCalls {
   /** Its addresses with their prefix lengths, without loopback. */
   addresses(): readonly string[];
-  /** Starts the calls of `listening`. Returns the proxy's version once its API answers. */
+  /** Starts the proxy and the `listening` reports. Returns the proxy's version once it is up. */
   watch(isEmbedded: boolean): Promise<string>;
   /** Adds rules in the format of `iptables-restore`. A chain that they declare is replaced. */
   restore(rules: string): Promise<void>;
   /** The filter rules with their counters. */
   save(): Promise<string>;
-  /** Attempts to send to an address without a route. They reach no firewall rule. */
+  /** Counts attempts to send to an address without a route. They reach no firewall rule. */
   unrouted(): number;
   /** Blocks IPv6 except on loopback. Rejects only if that fails and the holder has an address. */
   blockIPv6(): Promise<void>;
-  /**
-   * Sends datagrams that a cut must stop to a holder: to these addresses, and to link-local ones.
-   */
+  /** Tests a cut: sends datagrams to another holder, at these addresses and its link-local ones. */
   knock(holder: string, addresses: readonly string[]): Promise<void>;
   /** The holders whose datagrams have arrived since the last call. */
   takeKnocks(): readonly string[];

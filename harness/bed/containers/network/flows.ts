@@ -1,13 +1,16 @@
-/** Counts what each node sends to another, from the counters of the holders' firewalls. */
+/**
+ * Counts the traffic between each pair of nodes. The counters come from the firewall of each node's
+ * holder, the sidecar container that owns its network namespace.
+ */
 
 import type { Flow } from "../../../record/event-fields.ts";
 import type { Holder } from "./holder.ts";
 import { countersIn } from "./rules.ts";
 
-/** Of IP and TCP with timestamps. */
+/** The size of the IP and TCP headers, with the timestamp option. */
 const HEADER_BYTES = 52;
 
-/** Totals since the holders started, for each pair of which the first has called the second. */
+/** Totals since the holders started, for each caller and callee that have exchanged traffic. */
 export async function flowsOf(holders: readonly Holder[]): Promise<readonly Flow[]> {
   const ends = await Promise.all(
     holders.map(async ({ name, calls }) => {

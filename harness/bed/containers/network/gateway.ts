@@ -1,4 +1,8 @@
-/** Connections from the harness into the containers' networks. Each starts at a holder. */
+/**
+ * Tunnels connections from the harness into the containers' networks. Each node has a holder, a
+ * sidecar container that owns its network namespace. A tunnel enters through the published port of
+ * one holder, the gateway, and connects onward from the holder that the caller names.
+ */
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Server, type Socket } from "node:net";

@@ -21,13 +21,13 @@ import {
   redirectRules,
 } from "./rules.ts";
 
-/** Of the bytes from a peer, and of those to it. */
+/** The delay of the bytes from a peer, and of the bytes to it. */
 type Delays = readonly [from: LinkDelay, to: LinkDelay];
 
 export class Holder {
   readonly name: string;
   readonly calls: BirpcReturn<HolderCalls, HarnessCalls>;
-  /** With prefix lengths. */
+  /** Its IP addresses in CIDR notation. */
   addresses: readonly string[] = [];
   routes: readonly Route[] = [];
   /** The ports on which the node has ever listened. */
@@ -86,14 +86,14 @@ export class Holder {
     return this.routes.find((route) => route.peer === peer)?.from ?? "";
   }
 
-  /** Sends a datagram on every path to a peer. */
+  /** Sends a test datagram on every path to a peer. If one arrives, a cut has leaked. */
   knock(peer: Holder): Promise<void> {
     const shared = this.routes.flatMap((route) => (route.peer === peer.name ? route.from : []));
     const ipv6 = peer.addresses.flatMap((address) => /^(?!fe80).*:.*(?=\/)/.exec(address) ?? []);
     return this.calls.knock(peer.name, [...ipv6, ...shared]);
   }
 
-  /** The firewall loses packets from the peer, and the peer's firewall those to it. */
+  /** The proxy adds the delay. Packet loss is applied by the receiving side's firewall. */
   setDelay(peer: string, [from, to]: Delays): Promise<void> {
     const { lossPercent = 0 } = from;
     const isLossChanged = lossPercent !== (this.#losses.get(peer) ?? 0);

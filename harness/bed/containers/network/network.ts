@@ -1,4 +1,8 @@
-/** The holders (sidecars that own the nodes' networks), and what their firewall counters show. */
+/**
+ * The network of a run on a user's compose file. Each node has a holder, a sidecar container that
+ * owns its network namespace. `HolderNetwork` connects to all holders, opens connections from any
+ * node's position, and sums up their firewall counters.
+ */
 import type { Socket } from "node:net";
 import type { Flow } from "../../../record/event-fields.ts";
 import type { Address } from "../../../rig/connection.ts";
@@ -26,7 +30,7 @@ export interface Traffic {
 export class HolderNetwork {
   readonly #deployment: Deployment;
   readonly #gateway = new Gateway();
-  /** The holders accept only connections that start with it. */
+  /** A secret that every connection to a holder must present. */
   readonly token = this.#gateway.token;
   readonly #holders = new Map<string, Holder>();
 

@@ -1,6 +1,7 @@
 /**
- * The firewall rules of a holder. They act on what its node receives: cuts drop packets, and TCP
- * connections are redirected to Toxiproxy, whose onward connections get the caller's address back.
+ * Builds the iptables rules of a holder, the sidecar container that owns a node's network
+ * namespace. The rules act on what the node receives. Cuts drop packets. TCP connections are
+ * redirected to Toxiproxy, and its onward connections are rewritten to the caller's source address.
  */
 import type { CutKind } from "../../../rig/rig.ts";
 import { PORTS } from "../holder/protocol.ts";
@@ -16,7 +17,7 @@ export interface Route {
   readonly via: string;
 }
 
-/** Packets by what they show, such as `direct db`. */
+/** Packet counts by rule comment, which is a kind and a peer, such as `direct db`. */
 export type Counters = ReadonlyMap<string, number>;
 
 /** Stands for any sender that is not a node. */
@@ -93,7 +94,10 @@ export function redirectRules(
   return table("nat", rules);
 }
 
-/** Replaces all cuts, and resets their counters. TCP resends what a `jam` has dropped. */
+/**
+ * Replaces all cuts, and resets their counters. A `jam`, the cut that delivers its bytes after the
+ * heal, also drops packets: TCP resends them.
+ */
 export function cutRules(routes: readonly Route[], cuts: ReadonlyMap<string, CutKind>): string {
   const rules = routes.flatMap(({ peer, from }) => {
     const rule = `-A CUT -s ${from} ${counted("cut", peer)}`;

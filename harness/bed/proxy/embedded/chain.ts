@@ -1,5 +1,7 @@
 /**
- * One direction of a connection: from a socket, through its stream's toxics, to the other socket.
+ * One direction of a connection in the embedded proxy, Faultline's stand-in for Toxiproxy. Data
+ * flows from one socket through a chain of toxics (Toxiproxy's term for faults such as latency) to
+ * the other socket. Toxics can be added, changed and removed while data flows.
  */
 import type { Socket } from "node:net";
 import { type Chunk, createStage, passing, type Sink, type Stage } from "./stages.ts";

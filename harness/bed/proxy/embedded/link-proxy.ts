@@ -1,6 +1,7 @@
 /**
- * One proxy. It listens, connects to its upstream for each client, and holds the toxics of both
- * directions.
+ * One TCP proxy of the embedded server, Faultline's stand-in for Toxiproxy. It listens, connects to
+ * its upstream for each client, and applies the toxics (injected faults) of both directions.
+ * `server.ts` creates and changes it on API requests.
  */
 
 import { once } from "node:events";

@@ -1,4 +1,7 @@
-/** The REST API of Toxiproxy, as toxiproxy-node-client uses it (docs/internals/toxiproxy.md). */
+/**
+ * The embedded proxy's HTTP server. It implements Toxiproxy's REST API, as toxiproxy-node-client
+ * uses it (docs/internals/toxiproxy.md), so that it can replace the Toxiproxy binary.
+ */
 
 import { createServer, type IncomingMessage, type Server } from "node:http";
 import * as v from "valibot";

@@ -1,4 +1,7 @@
-/** The toxic type, and its parsing from API requests. */
+/**
+ * Parses toxics from API requests. A toxic is Toxiproxy's term for a fault, such as latency, on one
+ * direction of a proxy.
+ */
 import * as v from "valibot";
 import { type Attributes, attributesOf, isToxicType, type ToxicType } from "./stages.ts";
 

@@ -1,6 +1,7 @@
 /**
- * The toxic `tcp`. A proxy ends the TCP connection, and so hides what a distant peer costs beyond
- * its delay. This charges one connection for its handshake and for lost packets.
+ * Implements `tcp`, a toxic (injected fault) that only the embedded proxy has. A proxy terminates
+ * TCP, which hides what a distant peer costs beyond its latency. `Transport` adds those costs back
+ * for one connection: the handshake, and the recovery from lost packets.
  */
 import { LossyConnection } from "../../tcp/connection.ts";
 import type { Gate } from "./chain.ts";
