@@ -1,4 +1,7 @@
-/** How often an adapter's system changed its primary, and whether a fault of the primary did. */
+/**
+ * Counts the primary changes of a server under test, such as etcd. It also warns if a fault hit the
+ * primary and no other node took over.
+ */
 import { eventsNamed } from "../record/events.ts";
 import type { HistoryLine, RunEvent } from "../record/types.ts";
 import { faultsOf } from "./events.ts";

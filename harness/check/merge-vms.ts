@@ -1,3 +1,5 @@
+/** A run with several VMs is checked once for each VM. This merges those results into one. */
+
 import type { CheckResult } from "../record/types.ts";
 import { composeVerdict, notJudged } from "./verdict.ts";
 

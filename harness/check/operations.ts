@@ -1,3 +1,8 @@
+/**
+ * Pairs each invocation in a history with its completion. The resulting operations are what the
+ * checkers read. As in Jepsen, an operation ends as `ok`, `fail` or `info` (indeterminate).
+ */
+
 import { isKeyValueResult } from "../record/parse.ts";
 import type {
   HistoryEvent,

@@ -1,14 +1,14 @@
-/** Whether the nodes of an adapter's system talked to each other only through the proxies. */
+/**
+ * The check `proxied`: the servers under test must reach each other only through the harness's
+ * proxies, or link faults would miss their traffic.
+ */
 
 import { eventsNamed } from "../record/events.ts";
 import type { CheckResult, RunEvent } from "../record/types.ts";
 import { numberField } from "./events.ts";
 import { counted } from "./wording.ts";
 
-/**
- * Whether the nodes of an adapter's system talked to each other only through the proxies.
- * A bypass is the adapter's mistake, not the system's. It makes the run `unknown`.
- */
+/** A bypass is the adapter's mistake, not the system's. It makes the run `unknown`. */
 export function checkProxied(events: readonly RunEvent[]): CheckResult {
   const name = "proxied";
   const last = eventsNamed(events, "connections").at(-1);

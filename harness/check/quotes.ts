@@ -74,7 +74,7 @@ function logsIn(events: readonly RunEvent[], start: Start): readonly Quote[] {
     const own = all.filter(({ process }) => process === name);
     const exitAt = exits.findLast(({ process }) => process === name)?.at;
     const errors = newErrorsIn(own, start);
-    // A process may end without a word that looks like an error.
+    // A process may exit without logging an error. Its last lines are then quoted instead.
     const lastWords =
       exitAt === undefined ? [] : own.filter(({ at }) => at >= start.from && at <= exitAt);
     return { hasExited: exitAt !== undefined, lines: errors.length > 0 ? errors : lastWords };

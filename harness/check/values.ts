@@ -1,6 +1,7 @@
 /**
- * The one reading of keys and values, for every model and format. Two values are equal if they have
- * the same type and content: `1`, `1N` and `1.0` are one number, and `"1"` and `:1` differ from it.
+ * Represents and compares the keys and values of a history, for every model and file format. Two
+ * values are equal if they have the same type and content: `1`, `1N` and `1.0` are one number, and
+ * `"1"` and `:1` differ from it.
  *
  * A value is JSON, in which a number stands for the decimal that it prints as. What JSON cannot
  * hold (other numbers, keywords, sets) is an object with one reserved field.

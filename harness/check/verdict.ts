@@ -1,3 +1,9 @@
+/**
+ * Combines the results of checks into a run's verdict, and turns a checker's exception into
+ * `unknown`. A verdict is `pass`, `fail`, `unknown` (too little evidence) or `broken` (the harness
+ * itself failed).
+ */
+
 import type { CheckResult, Verdict, VerdictDocument } from "../record/types.ts";
 import { messageOf } from "../support/errors.ts";
 

@@ -1,4 +1,7 @@
-/** The test beds and their traits. Other code asks for a trait and never compares a bed's name. */
+/**
+ * The test beds and their traits. A bed is the environment of a run: local processes, the simulator
+ * or containers. Other code asks for a trait and never compares a bed's name.
+ */
 
 export const BEDS = ["local", "sim", "compose", "containers"] as const;
 export type BedName = (typeof BEDS)[number];

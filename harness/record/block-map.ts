@@ -1,4 +1,8 @@
-/** A picture of where two copies of a volume differ, small enough to store in an event. */
+/**
+ * A picture of where two copies of a volume differ, small enough to store in an event.
+ *
+ * It is a grid of characters. Each character, or cell, stands for one or more consecutive blocks.
+ */
 
 /** The character that stands for each kind of block, from the least to the most serious. */
 export const BLOCK_KINDS = {

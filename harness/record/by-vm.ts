@@ -1,4 +1,4 @@
-/** Splits a record by VM, so that each checker sees a run with a single VM. */
+/** Splits a run's history and events by VM, so that each checker sees a run with a single VM. */
 import type { HistoryLine, RunEvent } from "./types.ts";
 
 /** The name of the VM at this zero-based position. */

@@ -1,4 +1,8 @@
-/** A campaign's progress so far, stored so that the campaign can be resumed. */
+/**
+ * The file that stores a campaign's progress, so that the campaign can be resumed. A campaign runs
+ * a scenario, or a profile (a generator of random plans), over many seeds. `marks` counts how often
+ * the runs reached each coverage point, a rare branch of the protocol.
+ */
 import { readFileSync } from "node:fs";
 import * as v from "valibot";
 

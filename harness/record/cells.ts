@@ -1,4 +1,8 @@
-/** A cell of the service table is a run of the scenario `<fault>/<service>`, such as `crash/db`. */
+/**
+ * Recognizes the runs that belong to a service table. That table tests a user's compose file with
+ * each fault on each service. One cell is a run of the scenario `<fault>/<service>`, such as
+ * `crash/db`.
+ */
 import { usesServices } from "./beds.ts";
 
 /** The table's columns. */

@@ -1,4 +1,7 @@
-/** Disaster recovery in a verdict and in the status of a cluster. */
+/**
+ * The types of disaster recovery (DR) in a verdict and in a cluster's status. A recovery site keeps
+ * an asynchronous copy of the VM's disk. A promotion makes a site active and starts a new epoch.
+ */
 
 /** The process name of the recovery site's host. */
 export const RECOVERY_HOST = "dr";

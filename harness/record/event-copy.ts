@@ -1,4 +1,4 @@
-/** Copies events to their file while a bed runs, so that they are readable however the run ends. */
+/** Copies events to their file during a run, so that they are readable however the run ends. */
 import type { RunEvent } from "./types.ts";
 import type { LineWriter } from "./writer.ts";
 

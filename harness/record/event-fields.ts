@@ -2,6 +2,11 @@
  * The fields of each event in `events.ndjson`. docs/internals/events.md explains them. The nodes'
  * own types must be assignable to these, which the simulator's drivers check. Times whose names end
  * in `AtUs` are on the run clock.
+ *
+ * Some stored names need a translation. `hasBitten`: the fault took effect. `mark`: a coverage
+ * point was reached. `page`: a host persisted its metadata, in which `right` is what it may do
+ * without its peer. `gen` and `n`: the id and number of a generation, a period in which those
+ * rights do not change. `holder`: the host that a quorum service has allowed to run standalone.
  */
 
 export interface EventFields
@@ -119,7 +124,10 @@ interface HarnessEvents {
    */
   log: { process: string; line: string };
   redundancy: { isRedundant: boolean };
-  /** What the holders of a compose file have counted, and what the run leaves unchecked. */
+  /**
+   * What the proxy containers ("holders") of a compose file's services have counted, and what the
+   * run leaves unchecked.
+   */
   stack: {
     name: string;
     proxied: number;

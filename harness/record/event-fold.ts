@@ -1,10 +1,12 @@
+/** Derives state incrementally from the event log of a running system. */
+
 import type { RunEvent } from "./types.ts";
 
 export interface EventSource {
   events(): readonly RunEvent[];
 }
 
-/** Folds a rig's growing event log. Each call reads only the events added since the last. */
+/** Folds a source's growing event log. Each call reads only the events added since the last. */
 export function eventFold<State>(
   initial: () => State,
   step: (state: State, event: RunEvent) => State,

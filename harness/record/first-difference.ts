@@ -1,3 +1,5 @@
+/** Finds the line and column at which the contents of two text files first differ. */
+
 export interface Difference {
   /** One-based. */
   readonly line: number;

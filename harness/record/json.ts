@@ -1,3 +1,5 @@
+/** Serializes the documents, history lines and events of a run folder with a fixed key order. */
+
 import { unreachable } from "../support/errors.ts";
 import type { HistoryLine, RunEvent } from "./types.ts";
 

@@ -1,3 +1,5 @@
+/** Reads the protection level from stored documents: 1 (restart), 2 (mirror) or 3 (lockstep). */
+
 /**
  * The protection level in a verdict, summary, sweep or cluster status. These formats store 0 for a
  * system that has no levels, such as etcd or a compose file.

@@ -1,4 +1,4 @@
-/** Which program ran, and on what machine: for the record. */
+/** Finds Faultline's commit and describes the machine, for the files that a run writes. */
 import { execFileSync } from "node:child_process";
 import { existsSync, readFileSync, realpathSync } from "node:fs";
 import { cpus, loadavg, release } from "node:os";

@@ -1,3 +1,8 @@
+/**
+ * Validates the parsed lines of `history.ndjson` and `events.ndjson`. An invalid line yields a
+ * reason, to which the caller adds the file and line number.
+ */
+
 import { asRunEvent } from "./events.ts";
 import {
   type HistoryEvent,

@@ -1,4 +1,7 @@
-/** How the read-back of a request file records why writes are missing. The checker reads these. */
+/**
+ * Codes in a history that tell the checker why writes are missing. They come from the final reads
+ * of a request file: a user's `.http` file that writes to an application and reads the writes back.
+ */
 
 /** Starts the error of a read that could not show a write, even if that write is stored. */
 export const UNREADABLE = "UNREADABLE: ";

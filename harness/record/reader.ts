@@ -1,3 +1,8 @@
+/**
+ * Reads the history, events and JSON documents of a run folder. It tolerates a last line that was
+ * cut off because the writer was killed.
+ */
+
 import { closeSync, openSync, readFileSync, readSync } from "node:fs";
 import { HarnessError, messageOf } from "../support/errors.ts";
 import { isFields, type Parsed, parseEvent, parseHistoryLine } from "./parse.ts";

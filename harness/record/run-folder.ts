@@ -1,3 +1,5 @@
+/** Creates the folder in which a run stores its plan, history, events and verdict. */
+
 import { mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { threadId } from "node:worker_threads";

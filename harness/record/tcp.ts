@@ -1,3 +1,5 @@
+/** The sizes of TCP segments and headers, to convert payload bytes to bytes on the wire. */
+
 /** Linux's TCP on Ethernet: the bytes of a segment, and the segments of a first flight. */
 export const SEGMENT_BYTES = 1_448;
 export const INITIAL_WINDOW = 10;

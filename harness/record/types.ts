@@ -1,7 +1,7 @@
 /**
- * The record of a run (docs/reference/record.md). Timestamps are microseconds on the run clock,
- * which is 0 when the bed starts. It is the machine's monotonic clock in `local` and the virtual
- * clock in `sim`.
+ * The types of a run's history and verdict (docs/reference/record.md). Timestamps are microseconds
+ * since the run's start, on the machine's monotonic clock or the simulator's virtual one. The probe
+ * is a client that writes at a fixed rate to measure downtime. `calm` is the pre-fault baseline.
  */
 import type { DrFigures } from "./dr.ts";
 
@@ -232,9 +232,7 @@ export interface Recovery {
   readonly silentMs?: number;
   /** The parts of the downtime, such as detection and boot. */
   readonly stages: Stages;
-  /**
-   * Null if the pair did not return to duplex: the plan left a host down, or it did not get there.
-   */
+  /** Time to redundancy. Null: the plan left a host down, or the pair did not get there. */
   readonly redundantMs: number | null;
   /** Other gaps between acknowledgements that exceed 5 × the longest baseline gap. */
   readonly otherGaps: readonly { readonly atMs: number; readonly gapMs: number }[];
@@ -244,8 +242,8 @@ export interface Recovery {
 
 export interface Divergence {
   /**
-   * Set for a server, whose counts are of keys, or of copies whose digests differ. Known ones are
-   * then only behind, and silent ones have diverged.
+   * Set for a server under test, where the counts below are of keys, or of copies whose digests
+   * differ. `knownBlocks` then counts those that only lag, and `silentBlocks` those that diverged.
    */
   readonly unit?: "key" | "digest";
   readonly knownBlocks: number;
@@ -290,7 +288,7 @@ export interface Call {
   readonly to: string;
   /** False: it had only background traffic. */
   readonly isExercised: boolean;
-  /** That one request adds. */
+  /** The round trips that one client request adds on this link. */
   readonly roundTrips: number;
 }
 
@@ -315,9 +313,9 @@ export interface Quote {
   readonly count: number;
 }
 
-/** A cell of the service table failed on a used stack, and not in its repeat on a fresh one. */
+/** A compose file's run failed on used containers, but not when repeated on fresh ones. */
 export interface Intermittent {
-  /** The cells that the stack had been through. */
+  /** The earlier runs on those containers, as `<fault>/<service>`. */
   readonly after: readonly string[];
 }
 

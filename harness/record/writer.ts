@@ -1,3 +1,5 @@
+/** Writes the files of a run folder: buffered NDJSON lines, and atomic JSON documents. */
+
 import { closeSync, openSync, renameSync, writeFileSync } from "node:fs";
 import { HarnessError, messageOf } from "../support/errors.ts";
 import { canonicalJson, encodeEvent, encodeHistoryLine } from "./json.ts";

@@ -61,7 +61,10 @@ function formatOf(text: string, name: string): History["format"] {
   throw badHistory(name, 1, "expected NDJSON, a JSON array, Jepsen EDN or a Jepsen log");
 }
 
-/** In a run's history, the workload's operations name it. Without any such, all are the model's. */
+/**
+ * Parses Faultline's own format. In a run's history, an operation that a workload defines names
+ * that workload. If no operation names one, all belong to `model`.
+ */
 function parseOwn(text: string, name: string, model?: ModelName): Omit<History, "format"> {
   const isArray = isJsonArray(text);
   const firstCall = text.lastIndexOf("{", text.indexOf('"invoke"'));

@@ -18,7 +18,8 @@ export function isObservation({ f, end }: Operation): boolean {
 }
 
 /**
- * Reads `--initial`. A shell strips quotes, so among strings alone it is a string, as is a word.
+ * Parses `--initial` into a value id. A shell strips quotes, so the text counts as a string if the
+ * history has only strings, or if the text is a bare word.
  */
 export function initialOf(text: string, operations: readonly Operation[]): string | undefined {
   const hasOnlyStrings = operations.every((operation) =>

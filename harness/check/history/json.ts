@@ -9,7 +9,7 @@ export const isJsonArray = (text: string): boolean => /^\s*\[\s*[{\]]/.test(text
 
 /** A double holds every number of up to 15 digits. */
 const MAY_ROUND = /[:,[]\s*-?(?:[\d.]{16}|[\d.]+[eE])/;
-/** These match strings too, so that nothing inside one counts. */
+/** These patterns also match whole strings, to skip the numbers and brackets inside them. */
 const NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|-?\d[\d.eE+-]*/g;
 const BRACKET = /"[^"\\]*(?:\\.[^"\\]*)*"?|[[\]{}]/g;
 

@@ -1,3 +1,5 @@
+/** Size limits for a history file. They refuse a history that would exhaust the heap. */
+
 import { statSync } from "node:fs";
 import { getHeapStatistics } from "node:v8";
 import { MIB } from "../../support/input/text-file.ts";

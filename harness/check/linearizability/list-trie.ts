@@ -12,10 +12,7 @@ export type ListTrie = ReturnType<typeof createListTrie>;
 
 const NONE = -1;
 
-/**
- * A trie of all lists that were read. Lists that grow by appending share their prefixes. The empty
- * list is node 0.
- */
+/** Creates an empty trie. Nodes are numbers, and the empty list is node 0. */
 export function createListTrie() {
   const elements = new Map<string, ListElement>();
   const texts: string[] = [""];
@@ -41,7 +38,7 @@ export function createListTrie() {
   }
 
   return {
-    /** Node of this list, made where it is missing. Lists come in the order of their reads' ends. */
+    /** Returns the list's node, and creates it if needed. Add lists in order of `endedAt`. */
     add(list: readonly string[], endedAt: Micros): number {
       let node = 0;
       for (const text of list) {
@@ -52,7 +49,7 @@ export function createListTrie() {
       }
       return node;
     },
-    /** Undefined: in no list. */
+    /** Undefined if no list that was read contains the element. */
     element: (text: string) => elements.get(text),
     /** In the order of their ids. */
     elements: () => [...elements.keys()],

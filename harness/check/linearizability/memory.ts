@@ -1,8 +1,11 @@
 /**
- * The set of visited configurations, packed in one array. Entries are hashed and then compared, so
- * a collision only costs time. A configuration is a base (state and definite steps) plus the number
- * of unfinished steps used in each class. It is redundant if a visited one has the same base and
- * used no more of any class.
+ * The configurations that the linearizability search (search.ts) has visited, packed in one array.
+ * Entries are hashed and then compared, so a collision only costs time.
+ *
+ * A configuration is a point in the search. Its base is the model's state and the completed
+ * operations that are placed in the order. It also counts the placed indeterminate operations in
+ * each class, a group of interchangeable ones. A configuration is redundant if a visited one has
+ * the same base and used no more of any class.
  */
 
 /** 128 MiB of entries. */

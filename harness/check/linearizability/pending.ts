@@ -1,4 +1,8 @@
-/** Unplaced steps by state, with fast access to each state's smallest key and cheap undo. */
+/**
+ * Tracks the operations (steps) that the linearizability search has not yet placed in its order.
+ * They are grouped by model state. The models ask for a state's earliest start or end time to
+ * detect dead ends. Placing a step is cheap to undo.
+ */
 import type { Step } from "./step.ts";
 
 export interface Pending {
@@ -9,8 +13,8 @@ export interface Pending {
 }
 
 /**
- * @param stateOf below 0: the step is none of these
- * @param time the key of a step
+ * @param stateOf the state that a step is grouped under; negative to leave the step out
+ * @param time which of a step's times `smallest` returns
  */
 export function createPending(
   steps: readonly Step[],

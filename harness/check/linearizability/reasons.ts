@@ -1,6 +1,7 @@
 /**
- * Explains a violation in one sentence if one or two reads show it, preferring the read that ended
- * first. Returns null otherwise. A successful cas counts as a read of its expected value.
+ * Explains a linearizability violation in one sentence, if one or two reads show it. The read that
+ * ended first is preferred. The functions return null if they find no such reads. A successful
+ * compare-and-set (cas) counts as a read of its expected value.
  */
 
 import type { Operation } from "../operations.ts";

@@ -4,10 +4,7 @@ import { unreachable } from "../../support/errors.ts";
 import type { Operation } from "../operations.ts";
 import { listValue, registerValue } from "./models.ts";
 
-/**
- * A fast path for keys without concurrent operations, which have only one possible order. True if
- * the operations are sequential and consistent. False means the search must decide.
- */
+/** True if the operations are sequential and consistent. False means the search must decide. */
 export function isPlainlyLinearizable(operations: readonly Operation[]): boolean {
   let register: string | null = null;
   let list: string[] = [];

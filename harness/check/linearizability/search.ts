@@ -4,6 +4,9 @@
  * branch: a read that matches the state is placed at once. A write whose value was never observed
  * goes just before the next overwrite, or at once if the state is already unseen. The search ends
  * when all required steps are placed, since the remaining writes fit in any order.
+ *
+ * A step is one operation (step.ts). To place a step is to append it to the candidate order. An
+ * unseen state is one that no operation observed.
  */
 import { Memory } from "./memory.ts";
 import type { Model } from "./models.ts";

@@ -1,3 +1,8 @@
+/**
+ * The input of the linearizability search (search.ts). A step is one operation on a key. The key's
+ * values are numbered as states from 0, and the negative states below have special meanings.
+ */
+
 import type { Micros } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
 

@@ -2,12 +2,15 @@
  * The invocations and completions of a key's steps in time order, as a linked list in arrays.
  * Placed steps are unlinked and can be restored in reverse order. Any step invoked before the first
  * completion may come next.
+ *
+ * A step is one operation (step.ts). The search (search.ts) places a step by appending it to its
+ * candidate order, and undoes that to backtrack.
  */
 import type { Model } from "./models.ts";
 import { isRequired, type Step, UNSEEN } from "./step.ts";
 
 export class Timeline {
-  /** Numbers of `describe`; overwritten by the next call. */
+  /** The output buffer of `describe`. The next call overwrites it. */
   readonly base: Int32Array;
   /**
    * Placed unfinished steps by class. Steps of a class are interchangeable; the oldest goes first.
@@ -260,7 +263,7 @@ function reverse(list: number[], from: number): void {
   }
 }
 
-/** Indices here are computed, never given: one outside is a mistake of this file. */
+/** This file computes every index itself, so one that is out of range is a bug here. */
 function at(array: Int32Array | Uint8Array, index: number): number {
   const value = array[index];
   if (value === undefined) throw new RangeError(`no entry ${index} of ${array.length}`);

@@ -1,4 +1,7 @@
-/** What a native guest's commits cost the mirror. */
+/**
+ * Computes the flushes and mirrored bytes that each commit of a native guest costs. A native guest
+ * is a real program, such as PostgreSQL, or a VM image that runs on the pair's mirrored disk.
+ */
 import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
 import type { AnyOperation } from "../operations.ts";

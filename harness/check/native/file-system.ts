@@ -1,5 +1,7 @@
 /**
  * The check `file-system`: e2fsck finds nothing wrong on either copy of a native guest's volume.
+ *
+ * A native guest is a real program or VM image with an ext4 file system on the mirrored disk.
  */
 import type { FieldsOf } from "../../record/events.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";

@@ -1,4 +1,7 @@
-/** Finds a native guest's full volume and its own exits, so that no fault is blamed for them. */
+/**
+ * Detects that a native guest (a real program or VM image) filled its volume or exited by itself,
+ * so that no injected fault is blamed for the outage.
+ */
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import type { AnyOperation } from "../operations.ts";

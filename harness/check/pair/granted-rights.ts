@@ -1,8 +1,14 @@
 /**
- * Computes how long a quorum grant forbids the other host to accept input. A host ignores a grant
- * if it cancelled the claim (P10) or restarted. Once it has a session with its peer again, the peer
- * may serve until they agree on a new generation. The grant applies again if a later claim wins it
- * or the host uses it after all.
+ * Computes how long a quorum grant forbids the other host to accept input, for one-runner.ts.
+ *
+ * A host that loses its peer sends a claim to the quorum service. A grant gives it the right to run
+ * standalone in one generation, a numbered period of the pair. The host then persists that right in
+ * its metadata: a `page` event with `right: "sole"`.
+ *
+ * A host ignores a grant if it restarted or cancelled the claim (rule P10 in
+ * docs/internals/protocol/authority.md). Once it has a session with its peer again, the peer may
+ * serve until they agree on a new generation. The grant applies again if a later claim wins it or
+ * the host uses it after all.
  */
 
 import type { StoredEvent } from "../../record/events.ts";
@@ -20,12 +26,7 @@ export interface Right {
   readonly how: "granted" | "persisted";
 }
 
-/**
- * Computes how long a quorum grant forbids the other host to accept input. A host ignores a grant
- * if it cancelled the claim (P10) or restarted. Once it has a session with its peer again, the peer
- * may serve until they agree on a new generation. The grant applies again if a later claim wins it
- * or the host uses it after all. In the order of the events.
- */
+/** Returns the periods in which each grant applied, in the order of the events. */
 export function grantedRights(events: readonly RunEvent[]): readonly Right[] {
   return events.flatMap((event): readonly Right[] => {
     if (nameOf(event.source, "quorum") === null || event.what !== "granted") return [];
@@ -65,7 +66,7 @@ function spansOf(right: Right, events: readonly RunEvent[]): readonly Right[] {
   if (met === undefined) return [right];
   const first = { ...right, until: met.at };
   if (use === undefined) return [first];
-  // A grant that no later claim asked for was taken all the same.
+  // The host used the grant without claiming it again, so the grant applied throughout.
   const isAskedAgain = later.some((event) => isClaim(event, "sent") && event.at <= use.at);
   return isAskedAgain && use.what === "claim" ? [first, { ...right, at: use.at }] : [right];
 }

@@ -1,8 +1,15 @@
 /**
- * Checks that no host replies to input accepted after another host won the right to run standalone.
- * It uses the switches' `outputs`, the quorum services' `granted` and the hosts' `page` events.
- * Late output is legal; late input is not. A switch reports `byte-conflict` if it gets different
- * bytes for one stream position.
+ * The check `one-runner`: two hosts never serve the VM at once. No host may reply to input that it
+ * accepted after the other host won the right to run standalone. Late output is legal; late input
+ * is not.
+ *
+ * A host wins that right by a quorum service's grant (event `granted`), or by persisting it in its
+ * metadata (event `page`). The switches, which forward clients to the active host, report each
+ * host's `outputs`. A switch reports `byte-conflict` if it gets different bytes for one stream
+ * position.
+ *
+ * A generation is a numbered period in which the hosts' rights do not change. A boot is one
+ * lifetime of the VM's memory. An intake is the acceptance of client input.
  */
 
 import { RECOVERY_HOST } from "../../record/dr.ts";
@@ -20,7 +27,7 @@ export interface OneRunnerOptions {
 
 export interface OneRunnerFigures {
   readonly check: CheckResult;
-  /** Pairs (boot, generation, host) that put out anything. */
+  /** The number of (boot, generation, host) combinations that produced output. */
   readonly outputs: number;
   /** The number of grants and pages that made a host standalone. */
   readonly rights: number;
@@ -134,7 +141,7 @@ function ownBoot({ host, at }: Right, events: readonly RunEvent[]): Pick<Right, 
   return { at: boot?.at ?? Number.POSITIVE_INFINITY, until: Number.POSITIVE_INFINITY };
 }
 
-/** Each side of a split serves by right, until it is given up. */
+/** Until when a host may serve in a split brain: until its side is discarded. */
 function splitUntil(right: Right, output: Output, periods: readonly SolePeriod[]): Micros {
   const own = periods.filter(({ host, gen }) => host === output.host && gen === output.gen);
   const other = periods.filter(({ host, gen }) => host === right.host && gen === right.gen);

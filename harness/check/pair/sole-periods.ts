@@ -1,4 +1,11 @@
-/** The periods in which each host's durable page was standalone. An overlap is a split brain. */
+/**
+ * Finds the periods in which each host was standalone ("sole") according to its persisted metadata.
+ * An overlap of two hosts' periods is a split brain.
+ *
+ * A `page` event means that a host persisted its metadata page. Its `right` says what the host may
+ * do without its peer. Its `gen` and `n` are the id and number of the generation, a period in which
+ * the rights do not change.
+ */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";
@@ -24,7 +31,7 @@ export interface Split {
   readonly from: Micros;
 }
 
-/** In the order of their begins. */
+/** Returns the periods of both hosts, sorted by start time. */
 export function solePeriods(events: readonly RunEvent[]): readonly SolePeriod[] {
   const open = new Map<string, SolePeriod>();
   const closed: SolePeriod[] = [];
@@ -47,7 +54,7 @@ export function solePeriods(events: readonly RunEvent[]): readonly SolePeriod[] 
   return [...closed, ...open.values()].sort((left, right) => left.from - right.from);
 }
 
-/** The first one; null: there was none. */
+/** Returns the first split brain, or null if there was none. */
 export function findSplit(periods: readonly SolePeriod[]): Split | null {
   for (const [index, later] of periods.entries()) {
     const earlier = periods.slice(0, index).find((one) => areSplit(one, later));

@@ -3,6 +3,9 @@
  * host served. The serving host is the one that the client's switch followed at the reply, since a
  * lockstep session can outlive its first host. An operation in flight at the split is indeterminate
  * on the other side, whose disk may already have it.
+ *
+ * A switch forwards a site's clients to the host that it follows: the last one whose announcement
+ * of the VM it accepted.
  */
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { type DurabilityFigures, durabilityOf, isChecked } from "../durability/durability.ts";
@@ -84,7 +87,7 @@ function isChange({ f }: Operation): boolean {
   return f === "write" || f === "append" || f === "cas" || f === "delete";
 }
 
-/** When its answer came; of one without an answer, when it began. */
+/** The time of a successful reply, or else of the invocation. */
 function servedAt({ end, invokedAt }: Operation): Micros {
   return end.kind === "ok" ? end.at : invokedAt;
 }
@@ -159,7 +162,7 @@ function siteSwitches(
   };
 }
 
-/** One value of every key, on each side. */
+/** Checks linearizability separately on each side of the split. */
 export function linearizabilityBySide(
   sides: readonly SplitSide[],
   options: LinearizabilityOptions = {},

@@ -1,4 +1,9 @@
-/** Checks that a pool never runs a VM twice, and that a former owner never writes to its disk. */
+/**
+ * Checks that a pool never runs a VM twice, and that a former owner never writes to its disk.
+ *
+ * A pool (Level 1) restarts the VMs of a failed host on other hosts, from shared storage. The
+ * storage accepts only a VM's latest fencing token.
+ */
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";
 import { faultsOf, healedAt, nameOf, numberField, textField } from "../events.ts";
 

@@ -1,4 +1,8 @@
-/** Every outage of a pool either ends within a limit or has a cause that Level 1 does not cover. */
+/**
+ * The checks `liveness` and `restart-bound` of a pool (Level 1), whose hosts restart VMs from
+ * shared storage. Every outage must end within a limit, or have a cause that Level 1 does not
+ * cover. periods.ts supplies the periods, with such a cause as their `excuse`.
+ */
 import type { CheckResult, Outage } from "../../record/types.ts";
 import { notJudged, OUTAGE_MIN_US } from "../verdict.ts";
 import { longestGapMs, type PoolPeriod, type Span } from "./periods.ts";

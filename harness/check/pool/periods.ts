@@ -1,6 +1,7 @@
 /**
- * Divides a pool's fault phase into periods and finds those in which Level 1 must serve a VM.
- * Every injection and heal begins a new period.
+ * Divides a pool's fault phase into periods and finds those in which a VM must be served. Every
+ * injection and heal begins a new period. A pool (Level 1) restarts VMs from shared storage, so it
+ * protects only against the failure of single hosts.
  */
 import { linesOfVm } from "../../record/by-vm.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";

@@ -1,4 +1,7 @@
-/** Attributes gaps in service to faults. */
+/**
+ * Attributes gaps in service to faults, for the downtime measurement in recovery.ts. A gap is the
+ * time between two acknowledged client operations.
+ */
 import type { Micros } from "../../record/types.ts";
 
 /** A period without an acknowledgement, for all clients or for one. */
@@ -20,9 +23,9 @@ export interface FaultWindow {
 }
 
 /**
- * An outage starts at the last acknowledgement, slightly before the fault that causes it. It is not
- * the earlier fault's if service had clearly continued after that one, and had paused for no more
- * than `noise` when the next was injected.
+ * Returns the window of the fault injected at `after`. An outage starts at the last
+ * acknowledgement, slightly before the fault that causes it. So a gap belongs to the next fault if
+ * it starts at most `noise` before that fault, and more than `noise` after this one.
  */
 export function windowOf(after: Micros, next: Micros, noise: Micros, until: Micros): FaultWindow {
   return { after, next, before: Math.max(next - noise, Math.min(next, after + noise)), until };

@@ -1,4 +1,7 @@
-/** The least value near each sample of a series. */
+/**
+ * Computes a sliding minimum of latency samples. probe-waits.ts uses it to tell a lasting network
+ * delay from an outage.
+ */
 
 import type { Micros } from "../../record/types.ts";
 import { partitionPoint } from "../stats.ts";

@@ -1,4 +1,9 @@
-/** Evidence in a history that the machine or the system was too busy to measure times well. */
+/**
+ * Evidence in a history that the machine or the system was too busy to measure times well.
+ *
+ * The signs are late client timers, and queueing of the probe (the client that writes at a fixed
+ * rate) before the first fault. That baseline phase is recorded as `calm`.
+ */
 import type { HistoryLine, Micros, Recovery } from "../../record/types.ts";
 import { phaseStart } from "../operations.ts";
 import { percentile } from "../stats.ts";

@@ -2,6 +2,10 @@
  * Measures downtime as clients saw it: the longest gap between acknowledged probe operations, or one
  * client's longest wait. A write that was acknowledged and later lost still counts as served, since
  * the loss says nothing about when the service was down. The durability check reports it.
+ *
+ * The probe is a client at each site that writes on a fixed timetable; a slot is one scheduled
+ * write. The baseline (`calm`) is the load before the first fault. The resolution is the
+ * measurement uncertainty of a downtime.
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, HistoryLine, Micros, Recovery, RunEvent } from "../../record/types.ts";
@@ -96,7 +100,7 @@ export function checkRecovery(
   const recovery = faults.flatMap((fault, index) => {
     const next = faults[index + 1]?.at ?? Number.POSITIVE_INFINITY;
     const span = { at: fault.at, healedAt: healedAt(fault, injections) };
-    // A fault that was healed without a loss of redundancy does not answer for the next one's.
+    // If this fault healed with redundancy intact, a later loss belongs to the next fault.
     const before = relevant.filter(({ at }) => at < next);
     const isHarmless = span.healedAt < next && redundantAfter(fault, before) === 0;
     const redundantMs = isHarmless ? 0 : redundantAfter(fault, relevant);

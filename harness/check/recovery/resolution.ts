@@ -1,4 +1,7 @@
-/** What limits the precision of a measured gap in service. */
+/**
+ * Measures what limits the precision of a downtime: late client timers, and writes that the
+ * fixed-rate client skipped because too many were unanswered.
+ */
 import { type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
 import type { Gap } from "./gaps.ts";
@@ -14,7 +17,10 @@ export function worstLag(gap: Gap, lags: readonly Lag[]): Micros {
   return within.reduce((worst, { lagUs }) => Math.max(worst, lagUs), 0);
 }
 
-/** The longest time between two requests in the gap where slots were held back, and otherwise 0. */
+/**
+ * The longest time between two requests in the gap where scheduled writes were skipped, and
+ * otherwise 0.
+ */
 export function spacingIn(gap: Gap, sent: readonly Operation[]): Micros {
   let longest = 0;
   let sentAt = gap.from;

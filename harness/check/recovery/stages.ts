@@ -32,9 +32,11 @@ export function recoveryEvents(events: readonly RunEvent[]): readonly RunEvent[]
 }
 
 /**
- * Splits a gap into consecutive stages. Detect ends at the survivor's suspicion or claim, arbitrate
- * at its durable standalone right, start at its announcement, and serve at the first
- * acknowledgement. A stage is null if either boundary is missing, as when only the standby died.
+ * Splits a gap in service into consecutive stages. `detect` ends when the survivor suspects its
+ * peer or sends a claim to the quorum service. `arbitrate` ends when it has persisted that it is
+ * standalone (a `page` event with `right: "sole"`). `start` ends when it announces the VM, and
+ * `serve` at the first acknowledgement. A stage is null if either boundary is missing, as when only
+ * the standby died.
  */
 export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEvent[]): Stages {
   const window = events
@@ -87,8 +89,8 @@ function bootStagesOf(
 }
 
 /**
- * Milliseconds from the fault until both hosts report `duplex` again. 0 if redundancy was never
- * lost, null if it was not restored. The loss may predate the fault.
+ * Milliseconds from the fault until both hosts report `duplex` (redundant) again. 0 if redundancy
+ * was never lost, null if it was not restored. The loss may predate the fault.
  */
 export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[]): number | null {
   const sorted = [...events].sort((left, right) => left.at - right.at);

@@ -8,10 +8,7 @@ import type { Checker } from "../checker.ts";
 import type { AnyOperation } from "../operations.ts";
 import { counted } from "../wording.ts";
 
-/**
- * Checks that no transfer of the `bank` workload was lost or repeated as a whole, which would keep
- * the total. `open` gives the first balances, and a `read` returns all balances.
- */
+/** Compares the final balances with the opening ones and the transfers in between. */
 export const transfersChecker: Checker = {
   name: "transfers",
   summary: "the final balances follow from the committed transfers",
