@@ -17,7 +17,10 @@ export interface Bed extends Clock, Processes, Network {
   readonly simulator?: Simulator | undefined;
   /** Present where the nodes are real processes. */
   readonly real?: RealFacilities | undefined;
-  /** How often each coverage point was reached, where the bed counts them. */
+  /**
+   * How often each coverage point (a rare branch of the protocol) was reached, where the bed counts
+   * them.
+   */
   readonly marks?: ReadonlyMap<string, number> | undefined;
   /** Everything reported so far, ordered by `at` within a source. */
   events(): readonly RunEvent[];
@@ -34,7 +37,7 @@ export interface Simulator {
   stopWhen(isOver: (next: Micros) => boolean): void;
 }
 
-/** What a live cluster needs of its bed. */
+/** What a live cluster, one that `faultline up` keeps running, needs of its bed. */
 export interface RealFacilities {
   readonly runDir: string;
   /** Readable only by its owner. Removed when the run ends, even if the harness is killed. */
@@ -94,7 +97,7 @@ interface Network {
   delay(links: readonly string[], by: LinkDelay, direction: Direction): Promise<Micros>;
   /** Undoes `delay` in both directions. Idempotent. */
   undelay(links: readonly string[]): Promise<void>;
-  /** Frames or probes that added delays of this link have held back. */
+  /** How many frames or test pings the added delays of this link have held back. */
   delayed(link: string): number;
   /** Measures round trips over a link, in milliseconds. */
   roundTrips(link: string, count: number): Promise<readonly number[]>;
@@ -150,7 +153,7 @@ export interface Hardware {
   restoreStore(backup: SavedDisk): Promise<boolean>;
 }
 
-/** Bytes from the dialler to the listener, the other way, or both. */
+/** Bytes from the connecting node to the listening node, the other way, or both. */
 export type Direction = "forward" | "backward" | "both";
 
 /** `refuse` closes connections, `blackhole` drops bytes, and `jam` queues them until healed. */
@@ -174,7 +177,7 @@ export interface LinkDelay {
   readonly hasHandshake?: boolean | undefined;
 }
 
-/** A disk snapshot, valid only in the rig that took it. */
+/** A disk snapshot, valid only in the running system that took it. */
 export interface SavedDisk {
   readonly host: string;
   readonly at: Micros;

@@ -1,4 +1,7 @@
-/** What clients need of a bed and a system: a clock, and connections. */
+/**
+ * The interfaces through which a workload's clients reach the system under test: a clock, and
+ * connections. They are the same in the simulator and with real servers.
+ */
 import type { Socket } from "node:net";
 import type { Json, Micros } from "../record/types.ts";
 
@@ -101,7 +104,7 @@ export interface ReusableDeployment {
   startCopy?(): Promise<{ readonly tunnel: Endpoint["tunnel"]; stop(): Promise<unknown> }>;
 }
 
-/** How the probe and the read-back use an endpoint. */
+/** How the fixed-rate client (the probe) and the final reads use an endpoint. */
 export interface Pace {
   readonly connections: number;
   /** Most reads in flight on one connection. */

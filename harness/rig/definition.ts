@@ -1,4 +1,11 @@
-/** What the harness knows about a kind of system before it starts one. */
+/**
+ * The contract of a kind of system under test: what the harness knows before it starts one.
+ * harness/systems/registry.ts lists the definitions.
+ *
+ * `start` runs the system on a bed (a test environment, such as the simulator or local processes).
+ * It returns a rig: the running system with its bed and clients. The pair is Faultline's two-host
+ * system with a mirrored disk. The pool restarts VMs from shared storage.
+ */
 
 import type * as v from "valibot";
 import type { RunChecker } from "../check/checker.ts";
@@ -104,7 +111,7 @@ export interface VmHosting {
 export interface ServerSystem {
   /** The methods of its client. Unknown for a record whose adapter is not loaded. */
   operations?(spec: Pick<ClusterSpec, "options">): readonly string[];
-  /** Replaces the bed's time between two writes of the probe. */
+  /** Time between two writes of the client that measures downtime. Overrides the bed's default. */
   readonly probePeriodMs: number;
   /** False if no other site takes over from a lost one. `limits` then measures no site loss. */
   readonly hasTakeover?: boolean;
@@ -125,7 +132,7 @@ export interface ComposeStack {
   expandFlags<Given extends SystemFlags>(given: Given): Given;
   /** The compose files and client modules that define the system. */
   readonly files?: readonly string[];
-  /** The rows of the table that `run` prints if no scenario is named. */
+  /** The rows of the table of services and faults that `run` prints if no scenario is named. */
   readonly services?: readonly ServiceFacts[];
   /** What `faultline init` writes a scenario for. */
   starters?(): readonly StarterTarget[];
@@ -143,7 +150,9 @@ export interface RandomPlans {
   scenario?(seed: number): Fields;
   /** What random plans may do to a system without `scenario`; see `Adapter.tolerates`. */
   readonly tolerates?: Readonly<Record<string, boolean>> | undefined;
-  /** The coverage points that a campaign of random plans at this level must reach. */
+  /**
+   * The coverage points (rare branches) that many seeds of random plans must reach at this level.
+   */
   coveragePoints?(level: number): readonly string[];
 }
 

@@ -1,6 +1,7 @@
 /**
- * A rig is a system under test on a test bed, with clients. Faults and the runner use nothing else,
- * so one plan runs on every bed and against every system that has the capabilities it needs.
+ * A rig is a running system under test, joined with its clients and its test bed (the clock,
+ * processes and network). Faults and the scenario runner use nothing else, so one plan runs on
+ * every bed and against every system that has the capabilities it needs.
  */
 import type { Bed, Disks, Drives, Hardware, RealFacilities, SavedDisk } from "./bed.ts";
 import type { Client } from "./client.ts";
@@ -119,7 +120,7 @@ export function has<Need extends Capability>(rig: Rig, need: Need): rig is RigWi
   return MEMBERS[need].some((member) => member in rig);
 }
 
-/** An image of every host's disk and quorum store, if the system has them. Not of a large disk. */
+/** An image of every host's disk and quorum store, if the system has them. Skips large disks. */
 export async function saveDisks(rig: Rig): Promise<readonly SavedDisk[]> {
   if (!has(rig, "disks")) return [];
   const images: SavedDisk[] = [];
@@ -136,7 +137,7 @@ export async function saveStores(rig: Rig): Promise<readonly SavedDisk[]> {
 /** The clients' process in the record. It belongs to the harness, not to the system. */
 export const WORKLOAD_PROCESS = "workload";
 
-/** A lost segment that no later one reveals is sent again after a round trip and this long. */
+/** TCP resends a lost segment that no later one reveals after a round trip plus this time. */
 export const RTO_MIN_MS = 200;
 /** Toxiproxy cannot see whether a connection is silent, so a loss stalls it for up to this long. */
 export const LOSS_STALL_MAX_MS = 2 * RTO_MIN_MS;

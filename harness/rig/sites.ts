@@ -1,6 +1,8 @@
 /**
  * Where the processes of a cluster are, and the link delays and timeouts that follow.
  * With two switches, the first host and switch are at site a and the second ones at site b.
+ *
+ * A switch is the process that forwards a site's clients to the active host.
  */
 import { type Distance, type Timing, timingFor } from "../../node/core/timing.ts";
 import type { Geography, LinkName, SiteName, Topology } from "./rig.ts";

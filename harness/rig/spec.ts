@@ -1,4 +1,10 @@
-/** The cluster that a plan asks for, as plain data. */
+/**
+ * The cluster that a run asks for, as plain data: its system, distances, timeouts and settings.
+ *
+ * The default system is the pair: two hosts that mirror a VM's disk (Level 2) or also run the VM in
+ * lockstep (Level 3). A switch forwards clients to the active host. The guest is the application in
+ * the VM.
+ */
 
 import type { Policy } from "../../node/core/pair/contract/policy.ts";
 import type { Hardware } from "../../node/ports/process-file.ts";

@@ -1,4 +1,7 @@
-/** How a plan waits for the states of a system, beyond `service` and `redundant`. */
+/**
+ * The system-specific states that a scenario can wait for, in a step's `when` or in `converge`. The
+ * states `service` and `redundant` exist for every system and are not defined here.
+ */
 import type { Micros, RunEvent } from "../record/types.ts";
 import type { ClusterSpec, Rig } from "./rig.ts";
 
@@ -11,7 +14,7 @@ export interface SystemStates {
 }
 
 export interface TriggerWait {
-  /** The view of the step's VM. */
+  /** The running system and its test environment, narrowed to the step's VM. */
   readonly rig: Rig;
   readonly spec: ClusterSpec;
   readonly atPercent: number;

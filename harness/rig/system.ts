@@ -1,4 +1,9 @@
-/** A running system under test: its nodes and links, which node is primary, and its health. */
+/**
+ * A running system under test: its nodes and links, which node is primary, and its health.
+ *
+ * Each system implements `System`, and `createRig` (rig.ts) joins it with its test environment into
+ * the rig that faults use. A machine is one host's instance of the VM.
+ */
 
 import type { OperatorCommand as HostCommand } from "../../node/core/pair/contract/contract.ts";
 import type { Checker } from "../check/checker.ts";
@@ -178,11 +183,11 @@ export interface HostView {
   readonly alive: boolean;
   /** The state that its last `state` event names, such as `duplex`. */
   readonly derived: string | null;
-  /** Its persisted right to run the VM (docs/internals/protocol/authority.md). */
+  /** What it may do without its peer, as persisted (docs/internals/protocol/authority.md). */
   readonly right: string | null;
   /** The VM runs here: its last announcement was not withdrawn. */
   readonly runs: boolean;
-  /** The VM that runs here takes nothing in: its host has no right to serve for now. */
+  /** The VM runs here but accepts no input, because its host may not serve at the moment. */
   readonly suspended: boolean;
 }
 

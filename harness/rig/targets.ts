@@ -1,4 +1,4 @@
-/** Resolves a plan's symbolic targets, in every bed. */
+/** Resolves a fault's symbolic target, such as `active` or `standby`, to a process name. */
 
 import { HarnessError } from "../support/errors.ts";
 import type { Bed } from "./bed.ts";
@@ -8,7 +8,7 @@ export interface TargetContext {
   readonly topology: Topology;
   /** Host that runs the VM now; null: none. */
   readonly active: string | null;
-  /** The plan's own stream. */
+  /** The seeded random numbers that choose the target `random`. */
   readonly random: { below(limit: number): number };
   /** Validates a process name and returns it. Default: accepts the topology's nodes. */
   readonly named?: (name: string) => string;

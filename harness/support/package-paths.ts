@@ -1,3 +1,5 @@
+/** Locates Faultline's package folder and its built files. */
+
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";

@@ -1,3 +1,5 @@
+/** Finds the cores and memory that this process may use, within its cgroup limits. */
+
 import { availableParallelism, totalmem } from "node:os";
 import { join } from "node:path";
 import { readOrEmpty } from "./read-or-empty.ts";

@@ -1,4 +1,7 @@
-/** Secrets that a workload learns, such as a token. Whatever this process records hides them. */
+/**
+ * Hides secrets that a workload learns at run time, such as a login token. Register each with
+ * `addSecret`, and pass text through `hideSecrets` before it is recorded.
+ */
 
 export const HIDDEN = "[secret]";
 /** Shorter values, such as a user's number, are everywhere in a log. */

@@ -27,7 +27,7 @@ export interface MachineWatch {
 const STARVED_SHARE = 2 / 3;
 /** The scheduler favours a thread that mostly sleeps, so it loses less than a busy one. */
 const CONTENDED_SHARE = 1 / 3;
-/** A machine that withholds half of the time has also stretched the deadline's meaning. */
+/** If the machine withholds half of the time, a missed deadline says nothing about the system. */
 const WITHHELD_SHARE = 1 / 2;
 const TIMER_MS = 50;
 /** Many of the scheduler's time slices. */

@@ -1,4 +1,4 @@
-/** Other spellings of a value from a fixed list. */
+/** Accepts other spellings of an option's allowed values, ignoring case and separators. */
 
 const SWITCH = new Map(Object.entries({ true: "on", yes: "on", false: "off", no: "off" }));
 

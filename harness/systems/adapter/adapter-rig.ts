@@ -1,4 +1,9 @@
-/** An adapter's system on the local bed. */
+/**
+ * Runs an adapter's servers as local processes. An adapter is a module that starts and queries a
+ * third-party system, such as etcd. The bed supplies the clock, processes and proxied links.
+ * start.ts brings the nodes up, and `toRig` returns the object that faults and clients use, the
+ * rig.
+ */
 
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
@@ -242,7 +247,7 @@ export class AdapterSystem implements Launcher {
     };
   }
 
-  /** A released adapter's `connect` may have a second parameter of its own. */
+  /** Passes `address` only on request: an older adapter may give that parameter another meaning. */
   #connect(node: AdapterNode, address = node.address): NodeClient | Promise<NodeClient> {
     const hasProxies = this.#settings.adapter.clientProxies === true;
     return hasProxies ? this.#driver.connect(node, address) : this.#driver.connect(node);

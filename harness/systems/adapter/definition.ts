@@ -1,4 +1,7 @@
-/** Makes a system definition of an adapter, built in or from a user's file. */
+/**
+ * Turns an adapter into a `SystemDefinition` that the harness can run and check. An adapter is a
+ * module, built in or from a user's file, that starts and queries a third-party system.
+ */
 
 import { parse } from "node:path";
 import * as v from "valibot";

@@ -1,11 +1,15 @@
-/** The processes and links that an adapter's nodes become. */
+/**
+ * Derives the processes, sites and proxied links of a cluster from its adapter, the module that
+ * describes a third-party system. A link leads from the connecting node (`dialler`) to the
+ * `listener`.
+ */
 
 import type { Members, Route } from "../../bed/local/address-plan.ts";
 import type { Geography, SiteName } from "../../rig/rig.ts";
 import type { Adapter } from "./adapter.ts";
 import { clientPortOf } from "./settings.ts";
 
-/** The one network of an adapter's nodes. */
+/** The number of the one subnet that an adapter's nodes use: the third byte of their addresses. */
 export const NETWORK = 4;
 
 const SITES = ["a", "b"] as const;

@@ -31,13 +31,17 @@ while read -r word; do :; done
 for pid in $(ls -l /proc/[0-9]*/fd/9 | grep -F -- "-> \${pipe:?}" | cut -d/ -f3); do stop "$pid"; done
 kill -s KILL -- $all`;
 
-/** The sweeper is outside the node's tree and group, so faults neither pause nor kill it. */
+/**
+ * Starts a node with its sweeper, the shell that runs `SWEEP_AT_EOF`. The sweeper is outside the
+ * node's tree and group, so faults neither pause nor kill it.
+ */
 const WITH_SWEEPER = `exec 9<&0
 (cd /; env -i PATH="/usr/bin:/bin:$PATH" setsid sh -c "$0" "$$" <&9 9<&- >/dev/null 2>&1 &)
 exec "$@" </dev/null`;
 
 /**
- * The watcher of `standStill` kills the first process, maybe before the sweeper has its children.
+ * Kills a paused node's processes at EOF. `standStill`, which pauses the node, has a watcher that
+ * kills only the first process, possibly before `SWEEP_AT_EOF` has listed its children.
  */
 const KILL_AT_EOF = 'while read -r word; do :; done; kill -s KILL "$@"';
 

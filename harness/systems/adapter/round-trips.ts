@@ -1,4 +1,7 @@
-/** Tries the adapter's ping, and measures round trips with it. */
+/**
+ * Tests an adapter's `ping`, the bytes that get a reply from its servers, and measures the round
+ * trips of links with it. A greeting is what a server sends unasked on a new connection.
+ */
 import { once } from "node:events";
 import { connect } from "node:net";
 import { median } from "simple-statistics";
@@ -54,7 +57,10 @@ export async function tryPing(
   return { silent: silent.map(({ port }) => port), idle: idle.map(({ port }) => port) };
 }
 
-/** A link to an idle port gets no probe. Those between the same nodes prove a fault of all. */
+/**
+ * Counts the evidence that a link fault took effect. A link to a closed (idle) port cannot be
+ * pinged, so it counts the evidence of all links between the same two nodes.
+ */
 export function proofsWith(bed: RealBed): Pick<Bed, "stopped" | "delayed"> {
   const { links } = bed.plan;
   const idle = bed.links.idlePorts;

@@ -1,4 +1,10 @@
-/** The clients of external servers. They run in the harness process. */
+/**
+ * Runs the workload's clients against third-party servers, in the harness process. The clients
+ * follow the primary that `RoleWatch` reports, and their operations go to the run's history.
+ *
+ * The probe is the client that writes at a fixed rate to measure downtime. A deposed primary has
+ * been replaced but still claims the role. A peer is a node of a system without a single primary.
+ */
 
 import { type HistoryLine, type Micros, RECORD_SCHEMA } from "../../record/types.ts";
 import {
@@ -39,7 +45,7 @@ export class ExternalClients {
   readonly #watch: RoleWatch;
   readonly #servers: Servers;
   readonly #sessions = new Map<DriverSession<string>, { readonly isPinned: boolean }>();
-  /** The connections of the readers that stay, by deposed primary and site. */
+  /** The connections that still read from deposed primaries, by node and site. */
   readonly #stayed = new Map<string, Map<SiteName, SystemSession>>();
   #history: RunHistory | null = null;
   #isProbing = false;
@@ -53,7 +59,7 @@ export class ExternalClients {
     watch.onChecked = () => this.#follow();
   }
 
-  /** The members that the rigs of all external systems share. */
+  /** The part of a `Rig`, the interface that faults and runs use, that external systems share. */
   rigMembers() {
     return {
       isRedundant: () => this.#watch.isRedundant(),
@@ -84,7 +90,9 @@ export class ExternalClients {
     this.#leaveDeposed([]);
   }
 
-  /** Moves to the primary. If clients may not use it, any ready node of theirs will do. */
+  /**
+   * Moves the clients to the primary. If any node serves and they cannot use it, picks a ready one.
+   */
   #follow(): void {
     const { nodes } = this.#servers;
     const { roles } = this.#watch;
@@ -102,7 +110,7 @@ export class ExternalClients {
     for (const [session, { isPinned }] of this.#sessions) if (!isPinned) session.moveTo(entry);
   }
 
-  /** A peer that is cut off or hangs may keep its role. The next gets time for a slow write. */
+  /** Leaves a stalled peer, which may keep its role. The next peer gets time for one slow write. */
   #leaveStalledPeer(): void {
     const { roles } = this.#watch;
     const { nodes } = this.#servers;

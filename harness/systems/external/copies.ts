@@ -25,7 +25,7 @@ const CALL_MAX_MS = 10_000;
 const ROUND_MS = 200;
 /** Plain reads may each cost a round trip to the primary. Keys beyond this time are left out. */
 const PLAIN_READS_MAX_MS = 5_000;
-/** Progress prolongs the wait to at most this many times the patience. */
+/** Progress prolongs the wait to at most this many times `patienceMs`. */
 const PATIENCES_MAX = 10;
 
 interface CopyRequest {
@@ -44,9 +44,7 @@ interface CopyRequest {
 }
 
 /**
- * Reads each node's own copy once the load has stopped. Keys that differ are read again until they
- * agree or nothing changes any more, so that a write which is still under way raises no alarm.
- * @returns the result of `divergence`, and that of `catch-up` if anything was compared
+ * @returns the result of the check `divergence`, and that of `catch-up` if anything was compared
  */
 export async function compareCopies(request: CopyRequest): Promise<readonly AuditFields[]> {
   const reader = new CopyReader(request);

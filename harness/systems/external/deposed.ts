@@ -5,9 +5,9 @@ import type { Ending, SystemSession } from "../../rig/connection.ts";
 const READS = ["read", "list"];
 
 /**
- * Keeps a client's reads on a former primary for as long as that node claims the role.
- * Writes follow the new primary, or the harness itself would lose them. A read counts only if the
- * node still reports `primary` after it, since a standby may openly serve stale reads.
+ * A session that sends reads to the deposed primary, to expose stale reads. Writes follow the new
+ * primary, or the harness itself would lose them. A read counts only if the node still reports
+ * `primary` after it, since a standby may openly serve stale reads.
  */
 export class StayingReader implements SystemSession {
   readonly #own: SystemSession;

@@ -1,4 +1,7 @@
-/** What is asked of each node after the read-back: its copy, and the checkers' questions. */
+/**
+ * Queries each server after a run's final reads. It compares the servers' copies of the data, calls
+ * each checker's `ask`, and records the results as events.
+ */
 import { WrittenKeys } from "../../check/copies.ts";
 import { AUDIT } from "../../check/disk/audit-event.ts";
 import type { Operation } from "../../check/operations.ts";

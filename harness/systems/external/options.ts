@@ -1,4 +1,7 @@
-/** The options that every adapter and stack has. See docs/reference/systems.md. */
+/**
+ * The client options of every third-party system, whether an adapter or a compose file defines it.
+ * See docs/reference/systems.md.
+ */
 import * as v from "valibot";
 import { duration } from "../../support/input/quantities.ts";
 

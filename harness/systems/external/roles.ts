@@ -2,7 +2,7 @@
 
 import type { Role } from "./protocols/contract.ts";
 
-/** Decides which node clients should use, from the roles that the nodes report. */
+/** `RoleWatch` passes each reported role to `take`, and each monitor's choice to `vote`. */
 export class Roles {
   /** The node that clients use. It stays while it is down, until another one is promoted. */
   primary: string | null = null;

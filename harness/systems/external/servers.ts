@@ -1,3 +1,8 @@
+/**
+ * The interface between `ExternalClients` and third-party servers: how to reach and connect to a
+ * node. Adapters and compose files each implement it.
+ */
+
 import type { Address, Endpoint } from "../../rig/connection.ts";
 import type { SiteName } from "../../rig/rig.ts";
 import type { NodeClient, ServedBy } from "./protocols/contract.ts";
@@ -7,7 +12,7 @@ export interface Servers {
   readonly scenario: string;
   readonly operations: readonly string[];
   readonly servedBy: ServedBy;
-  /** Where any node serves: the ones to use. Without any, `reach` chooses. */
+  /** The nodes that clients use if any node can serve. If it is empty, `reach` chooses. */
   readonly nodes: readonly string[];
   readonly failoverMs: number;
   /** The system's options, which include `CLIENT_OPTIONS`. */
@@ -15,7 +20,7 @@ export interface Servers {
   readonly probePeriodMs?: number | undefined;
   /** How long the servers may take to reply, and to serve steadily. */
   readonly readyMs?: number;
-  /** The longest between a client and a node. */
+  /** The longest round trip between a client and a node. */
   roundTripMs(): number;
   /** @param from null for a connection that no distance or link fault affects */
   reach(from: SiteName | null, node: string): Address | Promise<Address>;

@@ -1,4 +1,7 @@
-/** The protected pair: Levels 2 and 3. */
+/**
+ * Defines the pair for the harness: how to start it, check it and draw random plans for it. The
+ * pair is two hosts that mirror a VM's disk (Level 2), or also run the VM in lockstep (Level 3).
+ */
 
 import { topologyOf } from "../../bed/local/address-plan.ts";
 import type { SystemDefinition } from "../../rig/definition.ts";

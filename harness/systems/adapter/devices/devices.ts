@@ -1,4 +1,10 @@
-/** Power losses and disk faults of a cluster whose data nodes are on block devices. */
+/**
+ * Power losses and disk faults of a cluster whose data nodes are on block devices.
+ *
+ * Each data node gets a simulated disk (node-disk.ts). A power loss drops unflushed writes, or
+ * tears them by keeping only a part. It can also undo changes of file names whose folder was not
+ * synced (unsynced-names.ts).
+ */
 import { join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { RealBed } from "../../../bed/local/real-bed.ts";
@@ -60,7 +66,7 @@ export class Devices {
     return { mount: mounterHere(), ...(isHiding ? { hidesFolderSyncs: true } : {}) };
   }
 
-  /** Call it once the cluster is ready. No power loss then undoes the names of its first start. */
+  /** Call it once the cluster is ready. No power loss then undoes the files created so far. */
   settleNames(): void {
     for (const disk of this.#disks.values()) disk.settleNames();
   }
@@ -70,7 +76,9 @@ export class Devices {
     return this.#disks.get(name)?.whileMounted(act) ?? act();
   }
 
-  /** A process that waits for a flush takes no signal, so its disk works until it has done so. */
+  /**
+   * A process blocked in a flush takes no signal, so a kill or pause briefly lifts its disk fault.
+   */
   supervise(base: Supervisor): Supervisor {
     const unblock = (name: string, until: Promise<unknown>): void => {
       const disk = this.#disks.get(name);
@@ -130,7 +138,7 @@ export class Devices {
     return disk.commandOf(build);
   }
 
-  /** What the devices add to the rig. */
+  /** The power and disk operations that the devices offer to faults. */
   membersOf(bed: RealBed): Members {
     const { storage } = this.#settings;
     if (storage.kind === "folder") return { withoutDevices: storage };

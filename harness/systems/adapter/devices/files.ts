@@ -1,4 +1,4 @@
-/** The files in a node's folder. */
+/** Lists and reads the files in a server's data folder, for the faults that damage or tear them. */
 import { type FileHandle, lstat, open, readdir } from "node:fs/promises";
 import { join } from "node:path";
 

@@ -2,6 +2,9 @@
  * Serves and mounts one node's disk, until EOF on stdin. It is a process of its own because
  * adapters use the node's folder with blocking calls, which the harness could not serve at the same
  * time.
+ *
+ * node-disk.ts starts it and sends the requests of protocol.ts. The "holder" is an idle process
+ * that keeps the mount's namespaces alive, so that the node can join them.
  */
 import { openSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";

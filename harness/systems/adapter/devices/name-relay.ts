@@ -1,6 +1,8 @@
 /**
- * Logs a server's creations, renames and syncs of folders, for `UnsyncedNames`. A file that a
- * rename replaces gets a second name in `replaced` until the rename is durable.
+ * The name relay: a Perl wrapper that intercepts a server's system calls with seccomp. It logs file
+ * creations, renames and folder syncs, so that `UnsyncedNames` can undo the unsynced ones after a
+ * power loss. A file that a rename replaces gets a second name in `replaced` until the rename is
+ * durable.
  *
  * A record has six fields, each ended by a zero byte: kind, seconds, path, former path, inode, and
  * the second name of the replaced file. Paths are relative to the volume.

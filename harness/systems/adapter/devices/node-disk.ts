@@ -4,6 +4,9 @@
  *
  *     a → .a/data       in the namespace, the file system is mounted on .a
  *                       outside, .a/data → /proc/<holder>/root/…/.a/data
+ *
+ * The holder is the idle process that keeps the namespace alive. A separate disk process (main.ts)
+ * serves the disk. To "cut" is to simulate a power loss.
  */
 import {
   closeSync,

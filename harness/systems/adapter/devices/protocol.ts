@@ -1,4 +1,8 @@
-/** The lines of JSON between the harness and a disk process. Replies come in request order. */
+/**
+ * The lines of JSON between the harness (node-disk.ts) and the process that serves one node's
+ * simulated disk (main.ts). Replies come in request order. A write is torn if a power loss keeps
+ * only some of its sectors.
+ */
 import type { DiskFault } from "../../../rig/bed.ts";
 
 /** The disk process's only argument. */
@@ -12,7 +16,7 @@ export interface DiskSetup {
   readonly tearSeed: number | null;
   /** The file system has a journal, so it recovers from torn sectors. */
   readonly isJournaled: boolean;
-  /** The log of the name relay. */
+  /** The log of file creations, renames and folder syncs that name-relay.ts writes. */
   readonly names: string;
 }
 

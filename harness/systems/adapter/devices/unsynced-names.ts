@@ -13,7 +13,7 @@ import { WRITEBACK_MS } from "./torn-tails.ts";
 
 const FIELDS = 6;
 
-/** A record of the relay. Paths are relative to the volume. */
+/** One entry of the log that name-relay.ts writes. Paths are relative to the volume. */
 interface Change {
   readonly path: string;
   /** Empty for a creation. */

@@ -2,7 +2,10 @@
 import { HarnessError } from "../../../support/errors.ts";
 import type { Address, Client } from "../../../workload/contract.ts";
 
-/** Slower than the pair's probe: many clients need one connection for each write in flight. */
+/**
+ * Time between two writes of the probe, the client that measures downtime. It is longer than for
+ * Faultline's own hosts, because many clients need one connection for each write in flight.
+ */
 export const PROBE_PERIOD_MS = 10;
 
 /**
@@ -18,7 +21,7 @@ export type ServedBy = "primary" | "any";
 
 /** Calls overlap. None may be retried: a repeated write would corrupt the history. */
 export interface NodeClient extends Client {
-  /** What the node takes itself for now. The harness polls it. */
+  /** The role that the node itself reports now. The harness polls it. */
   role(): Promise<Role>;
   /**
    * For a node that clients ask where to connect: the name of the primary, or null. Clients then

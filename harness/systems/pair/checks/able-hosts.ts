@@ -3,6 +3,10 @@
  * if it runs, has a working disk and a current copy, reaches clients and has the right to continue.
  * This follows from the injected faults and from what was persisted, not from whether a host
  * considers itself blocked: a pair that is merely stuck must not excuse itself.
+ *
+ * liveness.ts requires service in those periods. A `page` event is a host's persisted metadata. Its
+ * `right` says what the host may do without its peer: `sole` is standalone, `elected` may continue,
+ * and `open` needs a quorum service's grant. A grant's `holder` is the host that won it.
  */
 
 import { nameOf } from "../../../check/events.ts";

@@ -1,4 +1,7 @@
-/** What disaster recovery changes in a verdict. */
+/**
+ * Checks a run with a disaster recovery (DR) site, which keeps an asynchronous copy. It runs the
+ * check `consistent-prefix`, and adds the replication lag and the RPO to the verdict.
+ */
 
 import { checkConsistentPrefix } from "../../../check/dr/consistent-prefix.ts";
 import { lagsBetween } from "../../../check/dr/epochs.ts";
@@ -18,7 +21,7 @@ export interface DrFindings {
   figures(lost: VerdictDocument["lost"]): Pick<VerdictDocument, "lost" | "dr">;
 }
 
-/** What disaster recovery changes in a verdict. */
+/** Without a recovery site, it returns no checks and the unchanged history. */
 export function checkDr(record: VmRecord): DrFindings {
   const { spec, lines, operations, events, watchedTo } = record;
   const none: DrFindings = { checks: [], surviving: operations, figures: (lost) => ({ lost }) };

@@ -1,4 +1,8 @@
-/** The pair's checkers. split.ts and dr.ts change the shared ones after a split or a promotion. */
+/**
+ * The checkers of the pair, Faultline's two-host system. `checkPair` runs for each VM of a run.
+ * After a split brain or a disaster recovery promotion, it also changes what the shared checkers
+ * see (split.ts, dr.ts).
+ */
 
 import { recoveryOnFullVolume } from "../../../check/native/guest-exits.ts";
 import { checkChoices } from "../../../check/pair/choices.ts";

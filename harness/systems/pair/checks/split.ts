@@ -1,4 +1,4 @@
-/** Names a split brain that the scenario did not ask for. */
+/** Reports a split brain that the scenario did not expect, with the writes that it cost. */
 
 import { checkOneRunner } from "../../../check/pair/one-runner.ts";
 import { findSplit, overlapOf, solePeriods } from "../../../check/pair/sole-periods.ts";
@@ -7,8 +7,8 @@ import type { CheckResult } from "../../../record/types.ts";
 import type { VmRecord } from "../../../rig/definition.ts";
 
 /**
- * Names a split brain that the scenario did not ask for. Empty unless `one-runner` failed: two
- * standalone pages alone do no harm, for example while one of the hosts is down.
+ * Empty unless the check `one-runner` (two hosts never serve at once) failed. It does no harm that
+ * both hosts have persisted a standalone state, for example while one of them is down.
  */
 export function checkUnexpectedSplit({
   events,

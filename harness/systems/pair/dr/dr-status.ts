@@ -1,4 +1,7 @@
-/** The state of disaster recovery, folded from the events of both sites. */
+/**
+ * Derives the status of disaster recovery from the events of the primary and the recovery site. A
+ * `Holder` is the host that last reported its site's role. Each promotion starts a new epoch.
+ */
 
 import { type DrSiteName, type DrStatus, RECOVERY_HOST } from "../../../record/dr.ts";
 import { eventFold } from "../../../record/event-fold.ts";

@@ -1,7 +1,10 @@
 /**
- * no-lost-ack: the active host has every acknowledged write. A running machine has all its own
- * writes, so it suffices to check the blocks at each boot, and that no older boot accepts input
- * after a newer one has replied.
+ * The simulator's invariant no-lost-ack: the active host has every acknowledged write. A running VM
+ * has all its own writes, so two checks suffice. The blocks must be current at each boot of the VM,
+ * and no older boot may accept input after a newer one has replied.
+ *
+ * The ledger (ledger.ts) knows every version of each block, and which were acknowledged. Each check
+ * returns a description of the violation, or null.
  */
 import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
 import type { BootBlock } from "../../../../node/core/machine/entry.ts";

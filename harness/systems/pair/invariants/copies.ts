@@ -2,6 +2,12 @@
  * The invariants on durable disk contents: peer-current, no-silent-divergence, intent-first,
  * cleared-when-equal, maps-joined, dirty-before-ack, epoch-order and applied-true. A block that is
  * partly written, or has contents that no guest wrote, is torn and must have its intent bit set.
+ *
+ * The simulator calls these checks, which return the violation or null. The ledger (ledger.ts)
+ * knows every write of the guest. An epoch is the writes between two guest flushes. An intent bit
+ * marks an extent with writes in flight, and a "cold" extent has it cleared. The dirty map marks
+ * blocks that the peer lacks. The page is a host's persisted metadata, in which the right `sole`
+ * means standalone. P16, P17 and P20 are rules in docs/internals/protocol/storage.md.
  */
 
 import { BLOCKS_PER_EXTENT } from "../../../../node/core/units.ts";

@@ -63,7 +63,10 @@ export class DamageWatch {
     );
   }
 
-  /** Call this when the host starts a slice, since it has then handled the previous one. */
+  /**
+   * Call this when the host starts a slice of its scrub, since it has then handled the previous
+   * one.
+   */
   scrubReports(): Finding {
     if (this.#reportsCorruptBlocks) this.#unreported.clear();
     for (const [sector, left] of this.#unreported) {

@@ -1,6 +1,8 @@
 /**
- * Tracks a disk's durable page, bitmaps and block checksums. The invariants use this instead of the
- * host's own state.
+ * Tracks what is durable on a simulated disk: the metadata page (the host's persisted protocol
+ * state), the write-intent and dirty bitmaps, and the block checksums. The invariants use this
+ * instead of the host's own state. A write "lands" when it becomes durable, and is then passed to
+ * `land`.
  */
 import { crc32 } from "node:zlib";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
@@ -174,7 +176,7 @@ export class DiskImage {
 
   #readLayout(): void {
     const slot = decodeSlot(crc32, SUPER_MAGIC, this.#disk.read(0, BLOCK_SIZE));
-    // A probe rewrites the superblock unchanged.
+    // A host tests its disk by rewriting the superblock unchanged.
     if (slot?.json === this.#layoutJson) return;
     this.#layoutJson = slot?.json;
     const parsed = slot === null ? null : parseSuperblock(slot.json);

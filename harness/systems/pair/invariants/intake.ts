@@ -1,19 +1,20 @@
 /**
- * intake-has-right and promise-covers-lease: a host accepts input only with the right to (P2), and
- * its peer waits out every lease that it granted (P4). Both are recomputed from the durable
- * metadata page and true time, independently of the host.
+ * Two invariants of the simulator that keep both hosts from serving at once. Both are recomputed
+ * from a host's durable metadata page and true time, independently of the host. P2 and P4 are rules
+ * in docs/internals/protocol/authority.md.
+ *
+ * intake-has-right (P2): a host accepts input only if its persisted right allows that. The rights
+ * `sole` (standalone) and `elected` (the agreed survivor) always do. `open` and `ceded` also need a
+ * lease from the peer.
+ *
+ * promise-covers-lease (P4): the peer waits out every lease that it granted.
  */
 
 import { unreachable } from "../../../../node/core/invariant.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
 import { type Finding, type HostView, type PairView, peerIn } from "./view.ts";
 
-/**
- * intake-has-right and promise-covers-lease: a host accepts input only with the right to (P2), and
- * its peer waits out every lease that it granted (P4). Both are recomputed from the durable
- * metadata page and true time, independently of the host. Input counts as accepted when its entries
- * are passed to the machine.
- */
+/** Input counts as accepted when its entries are passed to the host's instance of the VM. */
 export function intakeHasRight(view: PairView, name: string, effect: HostEffect): Finding {
   if (effect.kind !== "machine-run") return null;
   const host = view.hosts.find((candidate) => candidate.name === name);

@@ -1,7 +1,11 @@
 /**
- * Records every guest write in execution order, across boots, and which were acknowledged. A
- * released output acknowledges all epochs flushed before it. Contents are identified by checksum.
- * Entries that no invariant needs are dropped to bound memory.
+ * The simulator's ground truth for the invariants: every disk write of the guest in execution
+ * order, and which were acknowledged. Contents are identified by checksum. Entries that no
+ * invariant needs are dropped to bound memory.
+ *
+ * A boot is one lifetime of the VM's memory. An epoch is the writes between two guest flushes. An
+ * output is released when the host sends it to a client, which acknowledges all epochs flushed
+ * before it.
  */
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
