@@ -1,13 +1,17 @@
 /**
- * The pair works around one-way, flapping and thin links while the fault lasts. Each short
- * simulated scenario states the required result in its expectations.
+ * Grey failures: the pair of hosts works around one-way, flapping and low-bandwidth ("thin") links
+ * while the fault lasts. Each short simulated scenario states the required result in `expect`. The
+ * A-links (`alink0`, `alink1`) carry replication, `mgmt` heartbeats and `lan` client traffic.
  */
 import t from "tap";
 import { type Plan, planRun } from "../../chaos/plan/plan.ts";
 import { parseScenario } from "../../chaos/plan/scenario.ts";
 import { passes, verdictOf } from "./passes.ts";
 
-/** The protocol is not symmetric: host a opens the sessions. */
+/**
+ * Both hosts are tried as the active one, because the protocol is not symmetric: host a opens the
+ * sessions.
+ */
 const PAIRS = [
   { level: 2, topology: { preferred: "a" } },
   { level: 3, topology: { preferred: "b" } },

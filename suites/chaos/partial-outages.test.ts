@@ -1,5 +1,6 @@
 /**
- * A host that loses only its quorum link, one A-link's speed or the pool's storage keeps serving.
+ * A host keeps serving if it loses only its quorum link, the speed of one replication link (A-link)
+ * or the shared storage of a Level 1 pool. Each case is a short simulated scenario.
  */
 import t from "tap";
 import { type Plan, planRun } from "../../chaos/plan/plan.ts";

@@ -1,4 +1,7 @@
-/** A resync beside a writing guest uses the link and keeps the service. The clock is virtual. */
+/**
+ * A resync must use the link's bandwidth without stalling the VM's own writes or causing a
+ * failover. The tests run in the simulator, on a virtual clock.
+ */
 import t, { type Test } from "tap";
 import { eventsNamed } from "../../harness/record/events.ts";
 import type { PairRig } from "../../harness/rig/rig.ts";
@@ -13,7 +16,7 @@ async function startPair(t: Test, rttMs: number): Promise<PairRig> {
 
 const UNDISTURBED = { failedWrites: 0, starts: 1 };
 
-await t.test("it fills 200 Mbit/s at 20 ms, and writes take less than twice as long", async (t) => {
+await t.test("a resync fills 200 Mbit/s at 20 ms; write latency stays below 2x", async (t) => {
   const rig = await startPair(t, 20);
   const found = await timeFullResync(rig, { megabytes: 16, link: { rateKBps: 25_000 } });
   t.has(found, UNDISTURBED);
@@ -21,14 +24,14 @@ await t.test("it fills 200 Mbit/s at 20 ms, and writes take less than twice as l
   t.ok(found.resyncP99Ms < 2 * found.calmP99Ms, `${found.resyncP99Ms} against ${found.calmP99Ms}`);
 });
 
-await t.test("on a thin link it leaves room for the guest's writes", async (t) => {
+await t.test("on a slow link a resync leaves room for the guest's writes", async (t) => {
   const rig = await startPair(t, 5);
   const found = await timeFullResync(rig, { megabytes: 3, link: { rateKBps: 2_500 } });
   t.has(found, UNDISTURBED);
   t.ok(found.resyncP99Ms < found.calmP99Ms + 40, `${found.resyncP99Ms} against ${found.calmP99Ms}`);
 });
 
-await t.test("packet loss slows it down, but ends no session", async (t) => {
+await t.test("packet loss slows a resync down, but ends no session", async (t) => {
   const rig = await startPair(t, 11);
   t.has(await timeFullResync(rig, { megabytes: 3, link: { lossPercent: 0.5 } }), UNDISTURBED);
 });

@@ -1,4 +1,7 @@
-/** Every built-in scenario passes in the simulator. suites/long/beds.test.ts covers both beds. */
+/**
+ * Every built-in scenario passes in the simulator. suites/long/beds.test.ts runs scenarios both
+ * simulated and on real processes.
+ */
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -14,7 +17,9 @@ const out = mkdtempSync(join(tmpdir(), "faultline-scenarios-"));
 t.teardown(() => rmSync(out, { recursive: true, force: true }));
 t.setTimeout(1_200_000);
 
-/** Milliseconds between probe writes. Half the usual rate keeps this file quick. */
+/**
+ * Milliseconds between the writes that measure downtime. Half the usual rate keeps this file quick.
+ */
 const PROBE = 20;
 const GOOD = { verdict: "pass", why: [] };
 
@@ -23,7 +28,7 @@ const scenarios = readdirSync(join(ROOT, "chaos/scenarios"), { recursive: true, 
   .map((file) => file.slice(0, -".yaml".length))
   .sort();
 
-/** What the releases so far have promised; further ones may come. */
+/** Scenario names that have been released, and so must stay. New ones need not be listed. */
 const PROMISED = [
   "boot/old-image",
   "boot/old-image-of-a-former-start",
@@ -82,7 +87,7 @@ const PROMISED = [
   "split/without-quorum",
 ];
 
-await t.test("the folder holds the scenarios that are promised", async (t) => {
+await t.test("every released scenario still exists", async (t) => {
   t.same(
     PROMISED.filter((name) => !scenarios.includes(name)),
     [],
@@ -90,19 +95,19 @@ await t.test("the folder holds the scenarios that are promised", async (t) => {
   t.end();
 });
 
-/** Runs that once failed, and why that was possible. */
+/** Regression cases: seeds that once failed, each with the bug that it found. */
 const ONCE_FAILED: Readonly<Record<string, readonly Omit<PlanOptions, "bed">[]>> = {
-  // The hello of the host with the failed disk overtook its `disk-dead`, which cost a reboot.
+  // The handshake of the host with the failed disk overtook its `disk-dead`, which cost a reboot.
   "level2/disk-error-active": [{ seed: 2 }],
-  // Hellos of the host that receives nothing kept cancelling the standby's claim.
+  // Handshakes from the host that receives nothing kept cancelling the standby's quorum claim.
   "level2/one-way-active": [17, 24].map((seed) => ({ seed, workload: "short" })),
-  // A host that took over before the first write since it had joined counted every flush of the
-  // copied machine as open.
+  // A host joined lockstep and took over before the next write. It then counted every flush of the
+  // copied VM as pending.
   "level3/kill-while-joining": [{ seed: 3 }],
-  // The rule on epochs took the newest write with a block's content for the one that is there; in a
-  // split brain both sides wrote the same bytes.
+  // The invariant on flush epochs assumed that a block came from the newest write with that
+  // content. In a split brain, both sides wrote the same bytes.
   "split/without-quorum": [{ seed: 1_276 }, { seed: 1_429 }],
-  // An answer that came from the other side counted for the host that the session was begun with.
+  // A reply from the other side of the split was attributed to the host on which the session began.
   "split/resolved": [{ seed: 5, level: 3, workload: "short" }],
 };
 

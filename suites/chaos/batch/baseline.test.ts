@@ -1,3 +1,7 @@
+/**
+ * `--baseline` compares a batch of runs with the summary of an earlier one. These tests check, on
+ * hand-built results, which increases in downtime count as a regression.
+ */
 import t from "tap";
 import {
   compareWithBaseline,

@@ -1,4 +1,7 @@
-/** `run` and `sim` share time limits, `--resume` and settings, and refuse what they cannot honour. */
+/**
+ * Campaigns (runs over many seeds) through `run` and `sim`. Both commands share time limits,
+ * `--resume` and settings, and refuse flags that they cannot honour.
+ */
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -12,10 +15,10 @@ t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
 t.setTimeout(300_000);
 
 const KILL = "level2/kill-active --bed sim --workload short --jobs 1";
-/** Every command that names it is refused before it connects. */
+/** A job queue that need not exist: every command that uses it is refused before it connects. */
 const QUEUE = { FAULTLINE_QUEUE: "redis://127.0.0.1:1" };
 
-/** @param stopAt progress text at which Ctrl-C comes */
+/** @param stopAt simulates Ctrl-C when the progress output contains this text */
 function faultline(line: string, env = {}, stopAt?: string): Promise<Ended> {
   const interruption = new AbortController();
   return inShell(cwd, (shell) => {
@@ -93,7 +96,7 @@ await t.test("what a campaign cannot honour is refused", async (t) => {
     t.match(await faultline(line), { status: 4, err }, line);
 });
 
-await t.test("FAULTLINE_QUEUE is never passed over in silence", async (t) => {
+await t.test("FAULTLINE_QUEUE is never silently ignored", async (t) => {
   for (const line of ["sim --runs 1 --rate 50", "run swarm/calm --system etcd --time-limit 1s"])
     t.match(await faultline(line, QUEUE), { status: 4, err: /a queue's workers run/ }, line);
   t.match(await faultline("sim --runs 1 --jobs 1", QUEUE), { status: 4, err: /FAULTLINE_QUEUE/ });

@@ -1,4 +1,7 @@
-/** A finding in any shard decides the merged verdict, whichever position the shard has. */
+/**
+ * `merge` combines the summaries of a batch that was split into shards. A problem in any shard
+ * decides the merged verdict, whichever position the shard has.
+ */
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -29,7 +32,7 @@ function merged(changesOf: (index: number) => Partial<Results>): RunSummary {
   return summarizeResults(mergeShards(["."], folder));
 }
 
-/** A shard of `sim` that has finished one seed. */
+/** A shard of `sim` that has finished one seed. `marks` counts coverage points (rare branches). */
 function campaignOf(seed: number, changes: Partial<CampaignState>, requireMarks = false) {
   const state: CampaignState = {
     ...{ schema: 1, profile: "calm", level: 2, commit: "abc", first: seed, last: seed },

@@ -1,3 +1,7 @@
+/**
+ * The reporters (terminal, JUnit, TAP, CSV, Markdown) show the same results for a batch of runs,
+ * and no user-supplied text can break their format.
+ */
 import fc from "fast-check";
 import t from "tap";
 import { casesFromTap } from "../../../chaos/experiments/batch/run-tap.ts";
@@ -62,7 +66,7 @@ await t.test("a pass with an expected violation or an outage by design says so",
   }
 });
 
-await t.test("users' text stays text", async (t) => {
+await t.test("user-supplied text is escaped in every format", async (t) => {
   const summary = summaryWith('=<b>"a",|[x]\u001b');
   t.match(renderJunit(summary), "=&#60;b&#62;&#34;a&#34;,|[x]\\u001b");
   t.match(renderCsv(summary), `,"'=<b>""a"",|[x]\\u001b",`);

@@ -1,4 +1,8 @@
-/** The service table: when cells share a stack, its verdict, and how it is drawn. */
+/**
+ * The service table tests a user's compose file. Each cell is one run of one fault on one service,
+ * and a stack is the file's running services. These tests use scripted outcomes to check when cells
+ * share a stack, the table's verdict, and how it is drawn.
+ */
 import t from "tap";
 import type { Task } from "../../../chaos/experiments/batch/plan-batch.ts";
 import { runTable } from "../../../chaos/experiments/batch/run-table.ts";
@@ -44,7 +48,10 @@ function verdictOf(scenario: string, outcome: Outcome): VerdictDocument {
   };
 }
 
-/** Each cell gives its outcomes in turn. `+` in the log is a fresh stack, and `-` its removal. */
+/**
+ * Runs a table. Each cell returns its listed outcomes, one per attempt. In the log, `+` is the
+ * start of a fresh stack and `-` is its removal.
+ */
 async function run(cells: Record<string, Outcome[]>, workload = "http://app/") {
   const log: string[] = [];
   const periods: (number | undefined)[] = [];

@@ -1,4 +1,7 @@
-/** A live cluster names the cause of each alert, and a command that works where the user is. */
+/**
+ * A live cluster (`faultline up`) names the cause of each alert, and suggests a command that works
+ * in the user's environment. Its default timeouts and its log rotation are tested here too.
+ */
 import { existsSync, openSync, readFileSync, statSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -51,7 +54,7 @@ await t.test("a stall that nobody caused is reported for a while", async (t) => 
   t.equal(busy(), undefined, "a fault explains the same stall");
 });
 
-await t.test("a host that has ceded says why it cannot serve, and what to run", async (t) => {
+await t.test("an unelected host reports why it cannot serve, and what to run", async (t) => {
   const { rig, wait } = await idlePair();
   await rig.kill("q1");
   await wait(3);
@@ -106,7 +109,7 @@ await t.test("an alert about a corrupt block ends when the block is repaired", a
   );
 });
 
-await t.test("hints name commands that work at the user's place", async (t) => {
+await t.test("hints name commands that work in the user's environment", async (t) => {
   const hint = "`faultline heal`, `faultline logs a`, `faultline up`";
   t.equal(
     withCommandsAt(hint, placeOf({ out: "my runs", cluster: "x" }, { env: {} })),
@@ -125,7 +128,7 @@ await t.test("hints name commands that work at the user's place", async (t) => {
   t.match(errorAt(lost, compose), { code: "CLUSTER_LOST", hint: /docker compose logs controller/ });
 });
 
-await t.test("a live cluster is patient, unless the user chose its timeouts", async (t) => {
+await t.test("a live cluster gets longer timeouts, unless the user set them", async (t) => {
   const added = (given: object, level: 1 | 2 = 2) =>
     patienceFor(parseClusterSpec(given, selectSystem({ seed: 1, level })), given);
   t.strictSame(added({}), { failureTimeout: 1_000, policy: { slowDiskMs: 1_000 } });

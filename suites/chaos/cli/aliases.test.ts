@@ -1,4 +1,7 @@
-/** Each released flag name sets what its successor sets, and stays out of `--help`. */
+/**
+ * Flags that were renamed keep their old, released name as an alias. Each alias sets the same
+ * option as its successor, and stays out of `--help`.
+ */
 import { Command } from "@commander-js/extra-typings";
 import t from "tap";
 import { faultOptions } from "../../../chaos/cli/cluster/fault-flags.ts";

@@ -1,4 +1,7 @@
-/** Ways in which a regression must not turn into a pass. */
+/**
+ * `run --baseline` compares with an earlier summary. A regression must not turn into a pass through
+ * a later report, an overwritten or damaged baseline, or a shard that ran without the baseline.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

@@ -1,7 +1,7 @@
 /**
- * The command's contract with scripts: exit status, pure JSON, plain errors with a hint, and the
- * run's folder as the last line. The tests use the built command or tables of command lines in this
- * process, on the `sim` bed.
+ * The CLI's contract with scripts: exit status, pure JSON, plain errors with a hint, and the run's
+ * folder as the last line. The tests start the built command, or run tables of command lines in
+ * this process. Runs use the simulator (`--bed sim`).
  */
 import {
   copyFileSync,
@@ -34,8 +34,8 @@ interface Ended {
 }
 
 /**
- * Test tools hook themselves into every Node by NODE_OPTIONS; the command is to be as people start
- * it.
+ * Runs the built command as a user would. Test tools inject their hooks into every Node process
+ * through NODE_OPTIONS, so that variable is removed.
  */
 async function faultline(
   args: readonly string[],
@@ -111,7 +111,7 @@ await t.test("one seed gives byte-identical history and events", async (t) => {
       readFileSync(join(folder, name), "utf8"),
     );
   };
-  // The run before this one.
+  // The previous test left this run, with the same seed.
   const one = read();
   await faultline(["run", "level2/kill-active", "--bed", "sim", "--seed", "8", ...SHORT]);
   const two = read();
@@ -208,7 +208,7 @@ await t.test("wrong usage ends with 4, a reason and a hint, and starts nothing",
   t.end();
 });
 
-await t.test("a rig that fails ends with 3, code and hint, and leaves a record", async (t) => {
+await t.test("a harness failure exits 3 with code and hint, and leaves a record", async (t) => {
   const args = ["run", "level2/kill-active", "--bed", "local", "--seed", "7", "--json"];
   const { status, out } = await faultline(args, { FAULTLINE_TOXIPROXY: "/nowhere/toxiproxy" });
   t.equal(status, 3);
@@ -231,7 +231,7 @@ await t.test("a folder that cannot be made ends with 3 and names it", async (t) 
   t.end();
 });
 
-await t.test("a plan of an earlier run is run as it is", async (t) => {
+await t.test("--plan runs the plan of an earlier run unchanged", async (t) => {
   await faultline(["run", "level2/kill-active", "--bed", "sim", "--seed", "7", ...SHORT]);
   const first = realpathSync(join(cwd, ".faultline/runs/latest"));
   const plan = join(first, "plan.json");
@@ -276,7 +276,7 @@ await t.test("list and doctor print text and JSON", async (t) => {
   t.end();
 });
 
-await t.test("doctor warns where more wants to run than there are cores", (t) => {
+await t.test("doctor warns when the load exceeds the number of cores", (t) => {
   t.match(judgeCores(2, 1.9), { state: "ok", hint: null });
   t.match(judgeCores(2, 11), { state: "warn", found: "2, load 11.0", hint: /unreliable/ });
   t.match(judgeCores(2, 11, 64), { state: "ok", found: "2 (limited; the machine has 64)" });
@@ -305,7 +305,7 @@ t.pass("it was there");
   t.end();
 });
 
-await t.test("progress is whole: cut nowhere, and on one line outside a terminal", async (t) => {
+await t.test("progress is never truncated, and wraps only in a terminal", async (t) => {
   const line = `no Toxiproxy: go install: ${"because of this ".repeat(9)}and that`;
   const { err } = await inShell(cwd, (shell) => {
     progressTo(shell, { isQuiet: false })(line);

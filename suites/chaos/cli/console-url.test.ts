@@ -1,3 +1,7 @@
+/**
+ * The web console can measure a system by requesting a URL. The request must go through the tunnel
+ * of the chosen site, and an HTTP error must count as a failure.
+ */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import { type AddressInfo, connect } from "node:net";

@@ -1,7 +1,7 @@
 /**
- * `check` and `audit` give recorded evidence the right verdict, as text and JSON, and change
- * nothing. The inputs are the examples of docs/reference/check.md, a simulated run and hand-built
- * disks.
+ * `check` (histories and run folders) and `audit` (two disk files) give the right verdict, as text
+ * and JSON, and modify nothing. The inputs are the examples of docs/reference/check.md, a simulated
+ * run and hand-built disks.
  */
 
 import { execFileSync } from "node:child_process";
@@ -42,7 +42,7 @@ const parsed = (text: string): Record<string, unknown> => {
   return { ...value };
 };
 
-/** Fenced histories of the section on other programs, in their order. */
+/** The code blocks of the manual's section "JSON histories", in order. */
 function documentedHistories(): readonly string[] {
   const docs = readFileSync("docs/reference/check.md", "utf8");
   const section = /## JSON histories\n([\s\S]*?)\n## /.exec(docs)?.[1] ?? "";
@@ -73,7 +73,7 @@ await t.test(
   },
 );
 
-await t.test("a history is judged in plain text of 80 columns, its verdict first", async (t) => {
+await t.test("check prints plain text of 80 columns, with the verdict first", async (t) => {
   const { status, out } = await faultline(
     "check",
     storedPath("linearizability/bad-stale-read.ndjson"),
@@ -95,12 +95,12 @@ await t.test("a history is judged in plain text of 80 columns, its verdict first
   t.end();
 });
 
-await t.test("a long history is judged, in little memory", async (t) => {
+await t.test("a long history is checked in little memory", async (t) => {
   const rows = await checkerRows({ share: 0.1, seeds: [1] });
   t.equal(rows.length, 2);
   for (const { what, found, missed } of rows) {
     t.match(found, /[1-9]\d* pass, 0 unknown/, `${what}: ${found}`);
-    // How long it takes is the bench's business: here the machine may be busy with anything.
+    // Ignore the time limits: the benchmark checks those, and this machine may be busy.
     const rest = missed.filter((why) => !why.startsWith("max by") && !why.startsWith("p50 by"));
     t.same(rest, [], `${what}: ${found}`);
   }
@@ -137,7 +137,7 @@ await t.test(
   },
 );
 
-await t.test("a run is judged again from its record alone", async (t) => {
+await t.test("a run can be checked again from its folder alone", async (t) => {
   const args = ["level2/kill-active", "--bed", "sim", "--seed", "3", "--workload", "short"];
   await faultline("run", ...args);
   const folder = realpathSync(join(cwd, ".faultline/runs/latest"));
@@ -248,7 +248,7 @@ await t.test("a pair in split brain fails, with the blocks of each side", async 
   t.end();
 });
 
-await t.test("disks in any state are read, told apart and left as they are", async (t) => {
+await t.test("audit diagnoses disks in any state and does not modify them", async (t) => {
   const written = { 0: 1, 70: 2 };
   const whole = (host: string): Buffer => buildDisk({ host, written });
   const damagedAt = (offset: number, length: number): Buffer => {
@@ -318,7 +318,7 @@ function stateOf(name: string): unknown {
   return [stat.mtimeNs, stat.ctimeNs, stat.size, readFileSync(path).toString("base64")];
 }
 
-await t.test("a disk is opened for reading alone", { skip: process.platform !== "linux" }, (t) => {
+await t.test("a disk is opened read-only", { skip: process.platform !== "linux" }, (t) => {
   const path = join(cwd, disk("opened", buildDisk({ host: "a" })));
   const file = openDiskFile(path);
   t.teardown(() => file.close());
@@ -334,7 +334,7 @@ function linkOf(fd: string): string {
   try {
     return readlinkSync(`/proc/self/fd/${fd}`);
   } catch {
-    // The one that listed the folder is closed by now.
+    // The descriptor that listed the folder is closed by now.
     return "";
   }
 }

@@ -1,4 +1,7 @@
-/** `--guest`: a user's module runs, and every wrong choice is refused before anything starts. */
+/**
+ * `--guest` selects the application that the VM runs. A user's WebAssembly module runs, and every
+ * invalid choice is refused before anything starts.
+ */
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -11,7 +14,7 @@ const RUN = "run level3/kill-active --bed sim --seed 1";
 const moduleOf = (guest: TinyGuest): Buffer => Buffer.from(assembleGuest(guest));
 const faultline = (dir: string, line: string) => commandHere(dir, ...line.split(" "));
 
-await t.test("the example guest survives a failover, and is named again to replay", async (t) => {
+await t.test("the example guest survives a failover, and replay needs it too", async (t) => {
   const source = readFileSync("node/guests/example/index.ts", "utf8");
   t.ok(source.split("\n").length < 100);
   const dir = t.testdir({ "mine.wasm": readFileSync("node/guests/example.wasm") });

@@ -1,4 +1,7 @@
-/** `init --system` on compose files as users write them. It needs Compose, but no engine. */
+/**
+ * `init --system` generates scenarios and a run command for a user's compose file. The tests need
+ * Docker Compose, but no Docker engine.
+ */
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

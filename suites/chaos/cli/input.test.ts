@@ -1,4 +1,7 @@
-/** Input as users type it, and the files that they keep. */
+/**
+ * The CLI's handling of user input and output files: units of time and distance, invalid YAML,
+ * mistyped options, and the paths of summaries and reports.
+ */
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -80,7 +83,7 @@ await t.test("the latest run is traced, and its summary has a relative path", as
   t.ok(existsSync(join(cwd, ".faultline", run?.relativeRecord ?? "", "verdict.json")));
 });
 
-await t.test("a report aimed elsewhere says that --out cannot be written", async (t) => {
+await t.test("a report outside --out records that --out is not writable", async (t) => {
   mkdirSync(join(cwd, "blocked"));
   writeFileSync(join(cwd, "blocked/runs"), "");
   const cases = [

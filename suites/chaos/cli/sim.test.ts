@@ -1,7 +1,7 @@
 /**
- * A campaign of random plans prints its totals, stops at a failure, can be interrupted and resumed,
- * and lists the coverage points that it missed. Failures of mutants are tested in
- * suites/tools/mutants.
+ * `faultline sim` runs a campaign: one random fault plan per seed. It prints its totals, stops at a
+ * failure, can be interrupted and resumed, and lists the coverage points (rare branches, `marks`)
+ * that it missed. suites/tools/mutants tests campaigns that fail on deliberate bugs.
  */
 import { existsSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -28,10 +28,10 @@ function sim(...args: readonly string[]) {
   });
 }
 
-/** The program's own document. */
+/** Parses the output of `--json`. The program wrote it, so it is not validated. */
 const summaryIn = (stdout: string): CampaignSummary => JSON.parse(stdout) as CampaignSummary;
 
-await t.test("seeds that pass leave their numbers and no record", async (t) => {
+await t.test("passing seeds print totals and leave no run folder", async (t) => {
   const { exitCode, stdout, stderr } = await sim("--seeds", "1..2", "--profile", "power");
   t.equal(exitCode, 0, stderr);
   t.match(stdout, /^PASS {2}swarm\/power, bed sim, level 2: 2 of 2 seeds\n/);
@@ -44,7 +44,7 @@ await t.test("seeds that pass leave their numbers and no record", async (t) => {
   t.notOk(existsSync(join(cwd, ".faultline/runs")), "no run folder");
 });
 
-await t.test("one thread or two come to the same marks; --json is one document", async (t) => {
+await t.test("one and two threads give equal coverage; --json is one document", async (t) => {
   const of = async (jobs: string): Promise<CampaignSummary> => {
     const { stdout } = await sim(
       "--seeds",
@@ -71,7 +71,7 @@ await t.test("one thread or two come to the same marks; --json is one document",
   t.equal(one.speed.simulatedHours, two.speed.simulatedHours);
 });
 
-await t.test("a campaign without its marks is unknown when they are required", async (t) => {
+await t.test("--require-marks makes missed coverage points an unknown verdict", async (t) => {
   const { exitCode, stdout } = await sim("--seeds", "1..1", "--profile", "calm", "--require-marks");
   t.equal(exitCode, 2);
   t.match(stdout, /^UNKNOWN[\s\S]*missed +alone-by-policy/);
@@ -106,7 +106,7 @@ await t.test("a stopped campaign resumes where it was", async (t) => {
   t.match((await sim(...args, "--resume")).stderr, /there is no campaign to resume/);
 });
 
-await t.test("wrong usage names what is known", async (t) => {
+await t.test("a usage error lists the valid choices", async (t) => {
   const { exitCode, stderr } = await sim("--seeds", "1..2", "--profile", "chaos");
   t.equal(exitCode, 4);
   t.match(stderr, /Allowed choices are calm, network, disk, power, site, grey, everything/);

@@ -1,5 +1,6 @@
 /**
- * SQLite in the simulator: the fate of an open transaction at each level, and the bank workload.
+ * SQLite as the VM's application, in the simulator. Tests what a failover does to an open
+ * transaction at Level 2 (mirrored disk) and Level 3 (lockstep), and runs the SQL workloads.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

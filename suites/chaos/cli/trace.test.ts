@@ -1,6 +1,7 @@
 /**
- * `trace` prints a run's record in any state, refuses an invalid one with a code and a hint, and
- * changes nothing. The input is a simulated run, also truncated and edited.
+ * `trace` prints the timeline of a run's folder, even an incomplete one. It refuses an invalid
+ * folder with a code and a hint, and modifies nothing. The input is a simulated run, also truncated
+ * and edited.
  */
 import {
   cpSync,
@@ -53,7 +54,7 @@ function here(run: string, options: Partial<TraceCommandOptions> = {}): Ended {
   return { status, out: out.join(""), err: err.join("") };
 }
 
-/** A run's folder of these files; a text in place of a file's own. */
+/** Writes a sample run folder. `files` replaces a file's content, or omits the file if null. */
 function forge(name: string, files: Readonly<Record<string, string | null>> = {}): string {
   const own = {
     "events.ndjson": `${EVENTS.map(encodeEvent).join("\n")}\n`,
@@ -104,7 +105,7 @@ await t.test("a run that was just made is traced, from its scenario to its repla
   t.end();
 });
 
-await t.test("what was cut off or is missing is said, and the rest is traced", (t) => {
+await t.test("truncated and missing files are reported, and the rest is traced", (t) => {
   const events = `${EVENTS.slice(0, 11).map(encodeEvent).join("\n")}\n{"at":1005000,"sou`;
   const history = `${HISTORY.slice(0, 9).map(encodeHistoryLine).join("\n")}\n{"type":"o`;
   const table: readonly (readonly [string, Record<string, string | null>, RegExp])[] = [

@@ -1,3 +1,8 @@
+/**
+ * `faultline compare` runs the same fault on several systems and reports them side by side. Also
+ * tests that commands refuse what a system does not support, and how expected violations are
+ * checked.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

@@ -1,3 +1,7 @@
+/**
+ * Disaster recovery (DR) in the simulator. A recovery site receives the writes of the pair of hosts
+ * asynchronously. The tests check lag, lost writes (RPO), failback and refused configurations.
+ */
 import t from "tap";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
@@ -69,7 +73,7 @@ await t.test("a replaced site boots a copy that lacks blocks zeroed by the catch
   t.ok(Number(dr?.promotions[0]?.rpoWrites) > 0, "the discarded writes are reported");
 });
 
-await t.test("a copy that ages raises an alert, and its loss fails the gates", async (t) => {
+await t.test("a stale copy raises an alert, and its loss exceeds the limits", async (t) => {
   const fields = {
     topology: { dr: 80 },
     steps: [

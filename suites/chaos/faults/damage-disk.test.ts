@@ -1,6 +1,7 @@
 /**
- * One damaged copy never destroys a good one. Each case stops both hosts, damages one disk, starts
- * them again and reads every key. The seed chooses everything but the part and the kind of damage.
+ * Damage to one host's disk never destroys the good copy on the other. Each case stops both hosts,
+ * damages one disk, starts them again and reads every key. The seed chooses everything but the part
+ * and the kind of damage.
  */
 import t from "tap";
 import { DAMAGES } from "../../../chaos/faults/damage-disk.ts";
@@ -23,7 +24,9 @@ function alertsOf(cluster: Cluster): readonly unknown[] {
 }
 
 /**
- * Without a quorum service, a host that ceded cannot replace the quarantined survivor by itself.
+ * Runs `force-boot` if an alert advises it. Without a quorum service, only the host that was
+ * elected in advance may serve alone. If its disk is quarantined (`right` is `none`), the other
+ * host (`ceded`) cannot take over by itself.
  */
 async function forceIfTold(cluster: Cluster): Promise<void> {
   await cluster.run(500);
@@ -74,9 +77,10 @@ for (let seed = 1; seed <= ROUNDS * CASES.length; seed += 1) {
     await cluster.waitFor("redundant", "30s");
     await cluster.waitFor("served");
     const { hasBitten, why } = fault.proof();
-    // The bitmaps of an idle pair may be empty, and a torn peer spares the disk.
+    // The fault may have no effect: the bitmaps of an idle pair may be empty, and the disk is
+    // spared if the peer's copy is torn.
     t.ok(hasBitten || /spared|bitmaps/.test(why), why);
-    // The pages, the applied record and the bitmaps are redundant: no block is at risk.
+    // Metadata pages, the applied record and bitmaps are redundant, so their damage needs no alert.
     if (hasBitten && (damage.part === "data" || damage.part === "checksums"))
       t.ok(
         alertsOf(cluster).some((code) => DAMAGE_ALERTS.includes(String(code))),

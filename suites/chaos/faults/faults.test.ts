@@ -1,6 +1,7 @@
 /**
- * Every fault breaks what it names, and reports whether it took effect. Healing is idempotent, even
- * after a partial injection. Each fault runs on the in-memory bed, then in the simulator.
+ * Every fault breaks what it names, and reports whether it took effect (`hasBitten`). Healing is
+ * idempotent, even after a partial injection. Each fault runs against an in-memory fake of the rig
+ * (the harness's handle on a cluster), then in the simulator.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -32,14 +33,14 @@ function fakeRig(wrongs: Wrongs = {}): FakeRig {
   return createFakeRig("a", root, wrongs);
 }
 
-/** Lets the bed run for a while, so that a fault has its effect. */
+/** Injects the fault, then lets 20 ms pass so that it can take effect. */
 async function strike(spec: FaultSpec, rig: PairRig, context = IMAGES): Promise<ActiveFault> {
   const fault = await inject(spec, rig, context);
   await rig.until(rig.now() + 20_000);
   return fault;
 }
 
-await t.test("every fault is looked at here", (t) => {
+await t.test("every registered fault has a test case", (t) => {
   t.same(
     describeFaults().map(({ fault }) => fault),
     [...Object.keys(CASES), ...TOPOLOGY_FAULTS, ...HARDWARE_FAULTS, ...SERVER_FAULTS].sort(
@@ -64,7 +65,7 @@ for (const [kind, { spec, injected, healed, target, ineffective, why }] of Objec
     t.same([rig.cutLinks.size, rig.slowLinks.size, rig.isPaused(target)], [0, 0, false]);
   });
 
-  await t.test(`${kind} says so when it did not bite`, async (t) => {
+  await t.test(`${kind} reports when it had no effect`, async (t) => {
     const fault = await strike(spec, fakeRig(ineffective));
     t.match(fault.proof(), { hasBitten: false, why });
     await fault.heal();
@@ -99,7 +100,7 @@ await t.test("a process that is dead already is not killed again", async (t) => 
   t.match(third.proof(), { hasBitten: true }, "its next incarnation is killed again");
 });
 
-await t.test("a host that hangs may be killed meanwhile, and that is no miss", async (t) => {
+await t.test("a pause still counts if the host is killed during it", async (t) => {
   const rig = fakeRig();
   const hang = await strike({ fault: "pause-host", on: "a" }, rig);
   await rig.kill("a");
@@ -203,7 +204,7 @@ await t.test("`out` is what the target sends, whichever end dialled", async (t) 
   t.equal(rig.cutLinks.get("b>a/mgmt"), backward);
 });
 
-await t.test("what does not exist, or is of another kind, is refused", async (t) => {
+await t.test("a target that is missing or of the wrong kind is refused", async (t) => {
   const rig = fakeRig();
   const specs: readonly FaultSpec[] = [
     { fault: "kill-host", on: "c" },
@@ -250,7 +251,7 @@ await t.test(
   "in simulated time every fault bites, and the pair lives on when healed",
   async (t) => {
     for (const [kind, { spec }] of Object.entries(CASES)) {
-      // Found in lockstep and under load alone: level3/bitflip-standby.
+      // A bit flip is detected only in lockstep and under load: see level3/bitflip-standby.
       if (kind === "memory-bitflip") continue;
       const rig = await simRig(3);
       const images = await Promise.all(rig.topology.hosts.map((host) => rig.saveDisk(host)));
@@ -267,7 +268,7 @@ await t.test(
   },
 );
 
-await t.test("in simulated time a fault of nothing is seen to be none", async (t) => {
+await t.test("in the simulator, a fault without effect is reported as such", async (t) => {
   const rig = await simRig(4);
   const images = await Promise.all(rig.topology.hosts.map((host) => rig.saveDisk(host)));
   const dead = await inject({ fault: "restart-host", on: "b" }, rig, NONE);
@@ -286,7 +287,7 @@ await t.test("in simulated time a fault of nothing is seen to be none", async (t
   t.equal(await rig.replaceDisk("a", image), 0, "the same disk once more");
 });
 
-await t.test("between two sites lies what has an end at each of them", async (t) => {
+await t.test("`between-sites` selects the links with one end at each site", async (t) => {
   const rig = await simRig(5, "two");
   const { links } = resolveLinks({ on: "between-sites", way: "both" }, rig);
   t.same(

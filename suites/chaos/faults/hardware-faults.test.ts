@@ -1,4 +1,7 @@
-/** Hardware faults take effect on a simulated pair, and say so when they do not. */
+/**
+ * Hardware faults, such as clock jumps and drift, take effect on a simulated pair of hosts. A
+ * fault's `proof()` reports when it did not (`hasBitten` is false).
+ */
 import t, { type Test } from "tap";
 import { type Cluster, startCluster } from "../../../chaos/index.ts";
 import { tourHardwareFaults } from "./hardware-tour.ts";

@@ -1,3 +1,7 @@
+/**
+ * The `partition` fault cuts exactly the links between its groups of nodes, for explicit groups and
+ * for the shapes majority, bridge and ring. `a>b` is the link that node a opens to node b.
+ */
 import t from "tap";
 import { partition, reachOf } from "../../../chaos/faults/partition.ts";
 import { inject } from "../../../chaos/faults/registry.ts";

@@ -1,4 +1,7 @@
-/** Faults that hit several processes at once, and the stop by SIGTERM, on the in-memory bed. */
+/**
+ * Faults that hit several processes at once, and the graceful stop by SIGTERM, on an in-memory fake
+ * cluster. `hasBitten` in a fault's proof means that the fault took effect.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

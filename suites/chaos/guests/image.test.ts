@@ -1,4 +1,4 @@
-/** Disk images that are refused before anything starts. No QEMU is needed. */
+/** `--guest` refuses an unusable VM disk image before anything starts. No QEMU is needed. */
 import t from "tap";
 import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { commandHere } from "../cli/here.ts";

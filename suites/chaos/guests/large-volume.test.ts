@@ -1,4 +1,7 @@
-/** Volumes above 1 GiB pack their digests, and a full resync skips their holes. Simulated. */
+/**
+ * Resync and power-loss scenarios pass in the simulator with a volume above 1 GiB. Such volumes
+ * take other code paths: they pack their digests, and a full resync skips their holes.
+ */
 import t from "tap";
 import { SMALL_BLOCKS_MAX } from "../../../node/core/units.ts";
 import { planOf } from "../../tools/mutants/one-plan.ts";

@@ -1,4 +1,7 @@
-/** Native guests without starting one: refusals, defaults, and what a record's checks conclude. */
+/**
+ * A native guest is an ordinary program, such as Redis, that runs on the mirrored disk. These tests
+ * start none. They cover refused settings, defaults, and the checks' verdicts on hand-built events.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";

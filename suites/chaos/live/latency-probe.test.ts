@@ -1,4 +1,7 @@
-/** The console's probe measures a server without overloading it. Time is simulated. */
+/**
+ * The web console's probe, a client that writes periodically, measures a server's latency and
+ * downtime without overloading it. Time is simulated.
+ */
 import t from "tap";
 import { LatencyProbe } from "../../../chaos/live/console/latency-probe.ts";
 import { createClock } from "../../../harness/bed/sim/clock.ts";

@@ -1,6 +1,7 @@
 /**
- * A scenario and a seed always give the same plan, and an invalid file is refused with the location
- * of each error. The inputs are the shipped scenarios, and copies of one with a line changed.
+ * A plan is a scenario with its random ranges resolved by a seed. The same scenario and seed always
+ * give the same plan, and an invalid file is refused with the location of each error. The inputs
+ * are the shipped scenarios, and copies of one with a line changed.
  */
 import { readFileSync } from "node:fs";
 import t from "tap";
@@ -24,7 +25,7 @@ function mistakeOf(text: string): string {
   return "no mistake";
 }
 
-await t.test("every shipped scenario is whole, and its plans can be stored and read", (t) => {
+await t.test("every shipped scenario is valid, and its plans can be stored and read", (t) => {
   t.ok(scenarioNames().length >= 20, "they are found in every folder");
   for (const name of scenarioNames()) {
     const scenario = loadScenario(name);
@@ -50,7 +51,7 @@ await t.test("equal seeds give equal plans, and seeds together use the whole ran
   t.end();
 });
 
-await t.test("one plan holds in both beds but for the load, which each bed can bear", (t) => {
+await t.test("simulated and real runs get the same plan, except for the load", (t) => {
   const [local, sim] = [
     planRun(KILL, { seed: 7, bed: "local" }),
     planRun(KILL, { seed: 7, bed: "sim" }),
@@ -115,7 +116,7 @@ await t.test("an error is reported with line and column", (t) => {
   t.end();
 });
 
-await t.test("what a disk does wrong in silence must end where the disks are to be equal", (t) => {
+await t.test("silent corruption needs `forMs` if the disks must end up equal", (t) => {
   const rotten = GOOD.replace("fault: kill-host", "fault: rot-disk").replace(
     "during: unfinished-write",
     "blocks: 2",
@@ -127,7 +128,7 @@ await t.test("what a disk does wrong in silence must end where the disks are to 
   t.end();
 });
 
-await t.test("a step names what its topology has", (t) => {
+await t.test("a step may name only processes and links of its topology", (t) => {
   const mistakes = (step: string, topology = "quorum: one"): string =>
     mistakeOf(
       GOOD.replace("fault: kill-host\n    on: active", step)
@@ -180,7 +181,7 @@ function forMsOf(step: PlanStep | undefined): number | null {
   return step !== undefined && isFaultStep(step) ? step.forMs : null;
 }
 
-await t.test("a missing field is reported at what should hold it", (t) => {
+await t.test("a missing field is reported at its parent", (t) => {
   t.match(mistakeOf("level: 2"), /my\.yaml:1:1: steps: is missing/);
   const returning = GOOD.replace("fault: kill-host", "fault: restart-host");
   t.match(mistakeOf(returning), /my\.yaml:\d+:\d+: steps\.0\.forMs: is missing/);
@@ -188,14 +189,14 @@ await t.test("a missing field is reported at what should hold it", (t) => {
   t.end();
 });
 
-await t.test("text that is no YAML is reported with line and column", (t) => {
+await t.test("invalid YAML is reported with line and column", (t) => {
   t.match(mistakeOf("name: [a\ntitle: b\n"), /^BAD_SCENARIO my\.yaml:2:\d+: /);
   t.match(mistakeOf(""), /^BAD_SCENARIO my\.yaml:1:1: the file is empty/);
   t.match(mistakeOf("name: *gone\n"), /^BAD_SCENARIO my\.yaml.*gone/, "an alias of nothing");
   t.end();
 });
 
-await t.test("a scenario that does not exist is refused with the nearest that do", (t) => {
+await t.test("an unknown scenario is refused with the closest names", (t) => {
   const hintOf = (name: string): string => {
     try {
       loadScenario(name);

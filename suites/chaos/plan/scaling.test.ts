@@ -1,3 +1,7 @@
+/**
+ * The `any/*` scenarios run against every system, so their fault durations and deadlines scale with
+ * the system's failover time. Other scenarios keep the times in their files.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

@@ -1,3 +1,7 @@
+/**
+ * Scenario files as users write them: defaults, units, error messages, the JSON Schema, and the
+ * files that `faultline init` generates.
+ */
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

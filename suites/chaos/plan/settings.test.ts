@@ -1,5 +1,6 @@
 /**
- * Every declared setting has a flag, and survives from the command line into the replay command.
+ * Every run setting has a flag, and survives from the command line into the replay command, which a
+ * run prints so that the user can repeat it.
  */
 import { join } from "node:path";
 import { Command } from "@commander-js/extra-typings";
@@ -30,7 +31,7 @@ function parsedOrNull(flag: string, text: string): RunSettings | null {
   }
 }
 
-/** What the replay command gives when a shell has split it. */
+/** Builds the replay command, splits it as a shell would, and returns the parsed options. */
 function replayed(settings: RunSettings & { plan?: string }, plan = PLAN): object {
   const line = replayCommand({ ...ASKED, ...settings }, plan, "/p/runs/7", "/p").replace(
     /^.*? run /,

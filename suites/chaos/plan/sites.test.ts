@@ -1,4 +1,7 @@
-/** Distances and timeouts as users write them, and what a cluster makes of them. */
+/**
+ * Distances and timeouts as users write them, and the link delays and protocol timeouts that a
+ * cluster derives from them.
+ */
 import fc from "fast-check";
 import t from "tap";
 import { parseSites, refusalOf } from "../../../chaos/plan/sites.ts";

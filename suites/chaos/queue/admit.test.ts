@@ -1,3 +1,7 @@
+/**
+ * A worker takes jobs from a shared queue and validates each with `admit`. A job must not make it
+ * run another system or load a file. A run on real processes must not overlap with any other job.
+ */
 import { existsSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -44,7 +48,7 @@ await t.test("a job cannot name a file, a URL or an invalid option", async (t) =
   t.notOk(existsSync(mark));
 });
 
-await t.test("an adapter is known by its content, and runs from the worker's path", async (t) => {
+await t.test("an adapter is matched by content, and runs from the worker's path", async (t) => {
   const load = (name: string, source: string): Promise<string> => {
     writeFileSync(join(cwd, name), source);
     return loadSystem(`./${name}`, cwd);

@@ -1,3 +1,7 @@
+/**
+ * A campaign (a run over many seeds) sends ranges of seeds to workers through a queue. These tests
+ * cover how seeds are split into jobs, and what the schemas of jobs and results reject.
+ */
 import fc from "fast-check";
 import t from "tap";
 import * as v from "valibot";

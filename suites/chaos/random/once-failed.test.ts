@@ -1,4 +1,4 @@
-/** Regression test: plans that once failed are run again in the simulator. */
+/** Regression test: random fault plans that once found a bug must now pass in the simulator. */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

@@ -1,7 +1,8 @@
 /**
- * A profile and a seed always give the same plan, which can be stored, loaded and run. The random
- * choices for one step do not affect another. Plans of many seeds are compared as data, and the
- * first few must pass in the simulator.
+ * Swarm testing: a profile, such as `network` or `disk`, generates a random fault plan from a seed.
+ * The same profile and seed always give the same plan, which can be stored, loaded and run. The
+ * random choices for one step do not affect another. Plans of many seeds are compared as data, and
+ * the first few must pass in the simulator.
  */
 
 import t from "tap";
@@ -96,7 +97,7 @@ await t.test("plans vary the load, the timeout and the link quality", (t) => {
   t.end();
 });
 
-await t.test("a pair without a quorum service keeps its disks", (t) => {
+await t.test("a pair without a quorum service gets no data-damaging fault", (t) => {
   // Such a pair is never redundant enough to lose a copy. A step that damages data would wait for
   // that in vain, while the load overwrites the keys that the run must read back.
   const plans = SEEDS.map((seed) => plan("disk", seed));

@@ -1,3 +1,8 @@
+/**
+ * Random fault plans for `--system`, such as etcd or a user's adapter (a module that starts and
+ * queries a server). Plans use only the faults that the system supports and tolerates. They are
+ * inspected as data, and none is run.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -82,7 +87,7 @@ await t.test("recovery from overlapping faults is required only if it is promise
   t.ok(unpromised(await adapter("silent.mjs", "")) > 0);
 });
 
-await t.test("damage is drawn only on request, alone, and always on one node", async (t) => {
+await t.test("data damage is opt-in, never overlaps, and always hits one node", async (t) => {
   const tolerates = 'tolerates: { "blank-disk": true, "lose-flushes": true }';
   for (const { steps } of plansOf({ system: await adapter("sturdy.mjs", tolerates) }, 2)) {
     const damage = steps.filter(isFaultStep).filter(({ fault }) => /^(blank|lose)-/.test(fault));

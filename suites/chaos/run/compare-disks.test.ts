@@ -1,4 +1,7 @@
-/** Known differences fail the audit only while the hosts still report redundancy. */
+/**
+ * The disk audit compares the two hosts' disks at the end of a run. A difference that a host has
+ * marked for resync fails it only while the hosts still report redundancy.
+ */
 import t from "tap";
 import { recordAudit } from "../../../chaos/run/compare-disks.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";

@@ -1,7 +1,7 @@
 /**
  * Whatever goes wrong, a run gives the verdict that its evidence supports, leaves a readable
- * folder, and tears its bed down. The shipped scenarios run on an in-memory bed that misbehaves in
- * one way per test.
+ * folder, and tears its cluster down. The shipped scenarios run on a fake rig: an in-memory
+ * stand-in for the harness's handle on a cluster. `Wrongs` makes it misbehave in one way per test.
  */
 
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
@@ -86,8 +86,8 @@ await t.test("a pair that takes over and loses nothing passes, with all figures"
   t.equal(isInterrupted, false);
   const [recovery] = verdict.recovery;
   t.match(recovery, { fault: "kill-host", target: rig?.resolve("standby"), redundantMs: null });
-  // Writes last 1 ms, one every 2 ms: the last ack is at most 2 ms before the kill, the first one
-  // at most 4 ms after 200.
+  // A write takes 1 ms, and one starts every 2 ms. The last ack is at most 2 ms before the kill.
+  // The next is at most 4 ms after the takeover, which takes 200 ms.
   t.ok((recovery?.interruptionMs ?? 0) >= 200, "the downtime covers the takeover");
   t.ok((recovery?.interruptionMs ?? 999) <= 206, "the downtime ends with the first write");
   t.same(verdict.divergence, { knownBlocks: 0, silentBlocks: 0, way: "none" });
@@ -97,7 +97,7 @@ await t.test("a pair that takes over and loses nothing passes, with all figures"
   t.end();
 });
 
-await t.test("a process that ended on a broken rule fails whatever is checked", async (t) => {
+await t.test("an exit on a broken invariant fails, whichever checks are chosen", async (t) => {
   for (const checks of [KILL.checks, KILL.checks.filter((name) => name !== "invariants")]) {
     const { verdict, folder } = await run({}, { scenario: { ...KILL, checks } });
     t.equal(verdict.verdict, "pass", JSON.stringify(verdict.checks));
@@ -145,7 +145,7 @@ await t.test("the folder holds what was planned, what happened, and the verdict"
   t.end();
 });
 
-await t.test("what the pair does wrong fails the check that looks for it", async (t) => {
+await t.test("each misbehaviour of the pair fails the matching check", async (t) => {
   const table: readonly (readonly [string, Wrongs])[] = [
     ["durability", { losesWrite: true }],
     ["divergence", { diverges: true }],
@@ -161,7 +161,7 @@ await t.test("what the pair does wrong fails the check that looks for it", async
   t.end();
 });
 
-await t.test("the disks of a whole pair are equal, whatever the plan waits for", async (t) => {
+await t.test("a redundant pair needs equal disks, whatever the plan waits for", async (t) => {
   const scenario = { ...RETURN, converge: "service" } as const;
   const { verdict } = await run({ differsWarm: true }, { scenario });
   t.match(checkNamed(verdict, "divergence"), /^fail/);
@@ -170,7 +170,7 @@ await t.test("the disks of a whole pair are equal, whatever the plan waits for",
   t.end();
 });
 
-await t.test("a fault that did not bite makes the run unknown", async (t) => {
+await t.test("a fault without effect makes the run unknown", async (t) => {
   const missed = await run({ killMisses: true });
   t.equal(missed.verdict.verdict, "unknown");
   t.match(checkNamed(missed.verdict, "faults"), /^unknown.*alive after its kill/);
@@ -180,7 +180,7 @@ await t.test("a fault that did not bite makes the run unknown", async (t) => {
   t.end();
 });
 
-await t.test("a pair that falls apart by itself is not hit, and the run is unknown", async (t) => {
+await t.test("redundancy lost by itself: no fault is injected, verdict unknown", async (t) => {
   const { verdict, rig } = await run({ fallsApart: true });
   t.equal(verdict.verdict, "unknown");
   t.match(checkNamed(verdict, "faults"), /^unknown: none injected.*before the first fault/);
@@ -203,7 +203,7 @@ await t.test("a kill with no write under way makes a simulated run unknown", asy
   t.end();
 });
 
-await t.test("a rig that fails makes the run broken, with code and hint", async (t) => {
+await t.test("a harness failure makes the run broken, with code and hint", async (t) => {
   const table: readonly (readonly [string, Wrongs])[] = [
     ["CONTROL_LOST", { killThrows: true }],
     ["LEFTOVERS", { leaves: "port 7001" }],
@@ -234,7 +234,7 @@ await t.test(
   },
 );
 
-await t.test("a run of another system never speaks of a pair", async (t) => {
+await t.test("the output for another system never mentions a pair", async (t) => {
   const etcd = planRun(loadScenario("any/kill-primary", "etcd"), { seed: SEED, bed: "local" });
   const endings = [
     [{ neverDuplex: true }, /the cluster was not redundant/],
@@ -254,7 +254,7 @@ await t.test("a run of another system never speaks of a pair", async (t) => {
   }
 });
 
-await t.test("a bed that does not come up leaves a broken run with its plan", async (t) => {
+await t.test("a cluster that fails to start leaves a broken run with its plan", async (t) => {
   const startBed: StartBed = () =>
     Promise.reject(new HarnessError("PORT_TAKEN", "port 7001 is taken", { hint: "End it." }));
   const { verdict, folder } = await run({}, { startBed });
@@ -309,7 +309,7 @@ await t.test("the history of an unfinished run is counted and checked", async (t
   t.same(recheckRun(folder, folder).stored?.differences, []);
 });
 
-await t.test("what a person does to the cluster of a failed run is not judged", async (t) => {
+await t.test("manual faults on a failed run's cluster do not alter its verdict", async (t) => {
   let before: VerdictDocument | null = null;
   const { verdict, folder } = await run(
     { losesWrite: true },
@@ -384,7 +384,7 @@ await t.test("a cut that fails half-way leaves no link cut", async (t) => {
   t.end();
 });
 
-await t.test("a killed host stays dead when healed, and its end is the proof", async (t) => {
+await t.test("a killed host stays dead when healed; its exit proves the fault", async (t) => {
   const rig = createFakeRig("a", root, {});
   const fault = await inject({ fault: "kill-host", on: "active" }, rig, NONE);
   await fault.heal();

@@ -1,4 +1,7 @@
-/** A function stands in for the bed, and says how each run ends. */
+/**
+ * Shrinking a failed plan on real processes, where a failure may not repeat, so `RealTrials` tries
+ * each candidate several times. No cluster runs here: a stub decides how each run ends.
+ */
 import { existsSync, mkdirSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
@@ -20,7 +23,9 @@ const steps = ["pause-host", "isolate-host", "restart-host"].map((fault) => ({
 }));
 const PLAN = planRun(scenarioFrom("mine", { system: "etcd", steps }), { seed: 1, bed: "local" });
 
-/** @param failedIn the failed checks of the n-th run, from 1; null for a broken run */
+/**
+ * @param failedIn returns the failed checks of the n-th run (from 1), or null for a harness error
+ */
 function trialsIn(t: Test, failedIn: (plan: Plan, run: number) => readonly string[] | null) {
   const cwd = t.testdir();
   let runs = 0;

@@ -41,7 +41,7 @@ await t.test("delta debugging (ddmin) keeps only the items that the failure need
   t.ok(asked <= 12, `one of 40 items: ${asked} tries`);
   asked = 0;
   t.same(await ddmin(numbers(40), needs([3, 31])), [3, 31], "two that lie apart");
-  // At most every part and every complement, in each of six divisions.
+  // Upper bound: ddmin tries every subset and its complement, at each of six granularities.
   t.ok(asked <= 2 * (2 + 4 + 8 + 16 + 32 + 40), `two of 40 items: ${asked} tries`);
   t.same(await ddmin([], needs([])), []);
   t.same(await ddmin([1], needs([1])), [1], "a single item is left");
@@ -206,7 +206,7 @@ await t.test("references to steps are renumbered when steps are removed", (t) =>
   t.end();
 });
 
-await t.test("a reason lists the failed checks and the violated invariant", (t) => {
+await t.test("a failure's reason lists the failed checks and the violated invariant", (t) => {
   const check = (name: string, verdict: "pass" | "fail" | "unknown", why = "") => ({
     name,
     verdict,

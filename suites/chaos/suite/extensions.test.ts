@@ -1,4 +1,7 @@
-/** Faults and checkers that a suite or an adapter adds, and their stored runs without the code. */
+/**
+ * Custom faults and checkers, added by a suite (a test that calls `startCluster`) or by an adapter
+ * module. Their stored runs can be checked again without the custom code.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";

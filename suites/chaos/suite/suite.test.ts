@@ -1,4 +1,7 @@
-/** A suite gets what a scenario gets: timed heals, disk snapshots and every check. */
+/**
+ * A suite is a test that drives a cluster through `startCluster` instead of a scenario file. It
+ * gets the same features as a scenario: timed heals, disk snapshots and every check.
+ */
 import t from "tap";
 import { startCluster } from "../../../chaos/index.ts";
 import { unwrittenRecord } from "../../../chaos/run/run-record.ts";
@@ -29,7 +32,7 @@ for (const fault of [
   });
 }
 
-await t.test("an old disk of a suite is the one that the cluster began with", async (t) => {
+await t.test("old-disk in a suite restores the disk that the cluster began with", async (t) => {
   const cluster = await startCluster({
     name: "suite/image",
     bed: "sim",
@@ -51,12 +54,12 @@ await t.test("a cluster without load has a verdict, too", async (t) => {
   t.notOk(checks.some((check) => check.verdict === "fail"));
 });
 
-await t.test("a name that no record takes is refused before anything is started", async (t) => {
+await t.test("an invalid run name is refused before anything is started", async (t) => {
   const started = startCluster({ name: "My suite: host loss", bed: "sim", out: t.testdir() });
   await t.rejects(started, { code: "BAD_SCENARIO", message: /My suite: host loss/ });
 });
 
-/** Runs a suite on the fake bed, waiting only for service at its end. */
+/** Runs a suite on an in-memory fake cluster. At its end it waits for service, not redundancy. */
 async function finishServed(folder: string, wrongs: Wrongs, more: Partial<Rig> = {}) {
   const rig = Object.assign(createFakeRig("a", folder, wrongs), more);
   const plan = planOf({ bed: "sim", seed: 7 });

@@ -1,4 +1,8 @@
-/** A phase ends on its evidence only where a shorter phase proves as much. */
+/**
+ * A run's warm-up and baseline (`calm`) phases can end early, once the probe has had `enough`
+ * replies. The probe is the client that writes at a fixed rate to measure downtime. A phase ends
+ * early only where the shorter phase proves as much.
+ */
 import t from "tap";
 import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../chaos/plan/scenario.ts";

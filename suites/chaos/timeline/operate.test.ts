@@ -1,7 +1,7 @@
 /**
- * A command that a host's death interrupts has taken effect, whether the refusal or the exit is
- * seen first. One that is refused while all hosts are up has not. The in-memory host refuses after
- * 10 ms, and its exit is reported before or after that.
+ * An operator command counts as having taken effect if a host's death interrupts it, whether the
+ * refusal or the exit is seen first. A command that is refused while all hosts are up does not
+ * count. The in-memory host refuses after 10 ms, and its exit is reported before or after that.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -22,7 +22,7 @@ const MIGRATE: OperatorStep = {
   when: null,
 };
 
-/** Instants in milliseconds after the command; the answer comes at 10. */
+/** Whether the command took effect. Both times are in ms after it; the refusal comes at 10. */
 async function hasBitten(killedAt: number, seenAt: number): Promise<boolean> {
   const rig = createFakeRig("a", root, { disobeys: true, answersAfterMs: 10 });
   const command = await commandHost(MIGRATE, rig);

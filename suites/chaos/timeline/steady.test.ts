@@ -1,4 +1,8 @@
-/** Baselines and recoveries of model applications with random capacity, latency and start times. */
+/**
+ * The harness must find a sustainable request rate, measure a healthy baseline before the fault,
+ * and detect the recovery after it. These tests use model applications with random capacity,
+ * latency and start times. A probe is one of the requests that the harness sends at that rate.
+ */
 import t from "tap";
 import type { Plan } from "../../../chaos/plan/plan.ts";
 import { withObservedDeadline } from "../../../chaos/run/timeline/recovery.ts";
@@ -9,7 +13,7 @@ import { DEADLINE_MS, type Model, OUTAGES, runModel } from "./model-application.
 
 const SEEDS = 150;
 
-/** From 3 to 16,000 requests a second. */
+/** A random application that can serve from 3 to 16,000 requests a second. */
 function drawModel(seed: number): Model {
   const random = forkRandom(seed, "model");
   return {

@@ -1,7 +1,9 @@
 /**
- * Steps run in order, each once its condition holds, on the hosts that its target names. A wait
- * that times out, a fault without effect and an unmet expectation all show in the verdict. The
- * scenarios run on an in-memory bed that misbehaves in one way per test.
+ * A scenario's steps run in order, each once its condition holds, on the hosts that its target
+ * names. A wait that times out, a fault without effect and an unmet expectation all show in the
+ * verdict. The scenarios run on an in-memory fake cluster, which `Wrongs` makes misbehave in one
+ * way per test. With `budget: outside`, a scenario's faults exceed what the system promises to
+ * tolerate.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -82,7 +84,7 @@ function checkNamed({ verdict }: { readonly verdict: VerdictDocument }, name: st
   return `${check?.verdict}: ${check?.why}`;
 }
 
-/** Within a tick of the bed. */
+/** Whether a time matches within 2 ms, which allows for the fake cluster's clock ticks. */
 function isAt(found: number | undefined, expected: number): boolean {
   return found !== undefined && Math.abs(found - expected) <= 2;
 }
@@ -148,7 +150,7 @@ await t.test("with `withinMs`, a step is taken although its event never occurs",
   t.equal(ran.verdict.verdict, "pass");
 });
 
-await t.test("a dead cluster gets one deadline, and fails only within its promises", async (t) => {
+await t.test("a stuck cluster gets one deadline; it fails only inside the budget", async (t) => {
   const stuck = (fields: string): Promise<Ran> =>
     run({
       steps: `  - { atMs: 0, fault: restart-host, on: standby, forMs: 300${fields} }
@@ -161,7 +163,7 @@ await t.test("a dead cluster gets one deadline, and fails only within its promis
   t.match(checkNamed(await stuck(", budget: outside"), "convergence"), /^unknown: .*not promise/);
 });
 
-await t.test("steps wait for what the hosts say", async (t) => {
+await t.test("steps wait for states that the hosts report", async (t) => {
   const cases: readonly (readonly [string, string, number])[] = [
     ["takeover", "active", 300],
     ["service", "active", 300],
@@ -238,7 +240,7 @@ await t.test("a command of the operator is a step, proven by the host's answer",
   t.match(checkNamed(refused, "faults"), /^unknown.*replied to resolve: refused/);
 });
 
-await t.test("a fault that did not bite makes the run unknown, whatever else holds", async (t) => {
+await t.test("a fault without effect makes the run unknown, whatever else holds", async (t) => {
   const table: readonly (readonly [string, Wrongs])[] = [
     ["kill-quorum, forMs: 100", { killMisses: true }],
     ["restart-host, on: standby, forMs: 100", { killMisses: true }],

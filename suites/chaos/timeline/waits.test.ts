@@ -1,6 +1,6 @@
 /**
- * A step that waits for a state continues once every live host reports it. The in-memory hosts
- * report scripted states.
+ * A scenario step that waits for a state (`when.after`) continues once every live host reports that
+ * state. The in-memory hosts report scripted states.
  */
 import { tmpdir } from "node:os";
 import t from "tap";

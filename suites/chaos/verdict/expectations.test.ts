@@ -1,6 +1,6 @@
 /**
- * A scenario's expectations are evaluated correctly against its record. Each test writes a few
- * events and figures, with the first fault at 100 µs.
+ * A scenario's `expect` section is evaluated correctly against what the run recorded. Each test
+ * builds a few events and figures by hand, with the first fault at 100 µs.
  */
 import t from "tap";
 import {
@@ -12,7 +12,7 @@ import type { EventName, Recovery, RunEvent } from "../../../harness/record/type
 
 type Given = Pick<ExpectationInput, "expect"> & Partial<ExpectationInput>;
 
-/** Like `pass: 0 sessions reset, expected 0`. */
+/** Returns the verdict and its reason, such as `pass: 0 sessions reset, expected 0`. */
 function judge(given: Given): string {
   const [found] = checkExpectations({
     bed: "local",
@@ -26,7 +26,7 @@ function judge(given: Given): string {
   return `${found?.verdict}: ${found?.why}`;
 }
 
-await t.test("what hosts do while everything is ended is not counted", (t) => {
+await t.test("host events during the teardown are not counted", (t) => {
   const alone = (at: number): RunEvent => ({ at, source: "host b", what: "page", right: "sole" });
   const teardown = { at: 900, source: "harness", what: "teardown" } as const;
   const expect = { alone: 0 };
@@ -57,7 +57,7 @@ await t.test(
   },
 );
 
-await t.test("what follows from a fault that missed its instant is no failure", (t) => {
+await t.test("a fault that missed its intended moment gives unknown, not fail", (t) => {
   const word = (what: EventName, state: string): RunEvent =>
     asRunEvent({ at: 90, source: "host a", what, state });
   const seen = (expect: Given["expect"], event: RunEvent) =>
@@ -72,7 +72,7 @@ await t.test("what follows from a fault that missed its instant is no failure", 
   t.end();
 });
 
-await t.test("a limit that a busy machine may have missed proves nothing", (t) => {
+await t.test("a downtime excess that a busy machine could explain is unknown", (t) => {
   const taken = (interruptionMs: number, calmGapMs: number) =>
     judge({
       expect: { interruptionMaxMs: { sim: 60, local: 300 } },
@@ -115,7 +115,7 @@ function interrupted(interruptionMs: number): Recovery {
   return { fault: "kill-host", target: "a", ...seen, stages, redundantMs: null, otherGaps: [] };
 }
 
-await t.test("what is left of a full resync that was interrupted counts as full", (t) => {
+await t.test("the remainder of an interrupted full resync counts as full", (t) => {
   const copied = (...states: readonly (readonly [string, boolean])[]) =>
     judge({
       expect: { resync: "full" },

@@ -1,6 +1,7 @@
 /**
- * Figures and gates reflect what clients saw, and an unmeasured value never passes. The tests use
- * short simulated runs, and edited copies of one result.
+ * A gate is a limit on a figure of a run, such as downtime or lost writes. Figures and gates
+ * reflect what clients saw, and an unmeasured value never passes. The tests use short simulated
+ * runs, and edited copies of one result.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

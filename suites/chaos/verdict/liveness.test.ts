@@ -1,6 +1,9 @@
 /**
- * An outage fails `liveness` exactly when a host was able to serve. The records are built by hand:
- * both hosts start in sync, and the faults begin at 1 s and are healed at 7 s.
+ * An outage fails the `liveness` check exactly when a host was able to serve. The events and
+ * operations are built by hand: both hosts start in sync, and the faults begin at 1 s and are
+ * healed at 7 s. A `page` event is a host's persisted state, and its `right` is what the host may
+ * do without its peer: `open` (ask the quorum service), `sole` (serve standalone) or `ceded` (wait
+ * for the peer).
  */
 
 import t from "tap";
@@ -79,7 +82,7 @@ await t.test("the bound is two step timeouts", async (t) => {
   t.equal(check([DEAF], { resumedAt: 5.1 * SECOND }).verdict, "fail");
 });
 
-await t.test("a wasted grant is an excuse only if the claim raced with the fault", async (t) => {
+await t.test("a wasted quorum grant is excused only if it raced with the fault", async (t) => {
   t.equal(check([DEAF], { more: [grant(1.2 * SECOND)] }).verdict, "fail");
   t.match(check([DEAF], { more: [grant(SECOND + 500)] }), {
     verdict: "pass",
@@ -87,7 +90,7 @@ await t.test("a wasted grant is an excuse only if the claim raced with the fault
   });
 });
 
-await t.test("with no able host the outage is by design", async (t) => {
+await t.test("if no host was able to serve, the outage is by design", async (t) => {
   const lan = { fault: "refuse-link", on: "b", channels: ["lan"] };
   const page = { ...ARMED, at: 1, source: "host b" };
   for (const [result, why] of [

@@ -1,4 +1,7 @@
-/** A starved machine excuses a missed time limit, and nothing else. */
+/**
+ * A test machine is starved if other work takes its CPU time. That turns a missed time limit into
+ * `unknown`, and excuses no other failure.
+ */
 import t from "tap";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../chaos/plan/scenario.ts";
@@ -27,7 +30,7 @@ await t.test(
   },
 );
 
-await t.test("steal and stalls count by themselves", async (t) => {
+await t.test("CPU steal and stalls count without a second measurement", async (t) => {
   t.match(await wasStarved({ ...IDLE, stealShare: 0.7 }, unused), /withheld 70 %/);
   t.match(await wasStarved({ ...IDLE, stallShare: 0.8 }, unused), /stalled for 80 %/);
 });

@@ -1,6 +1,6 @@
 /**
- * An unfinished run fails only on what would also fail a finished one. The inputs are hand-built
- * events, and records of passing simulated runs that are truncated at many points.
+ * An interrupted run fails only on evidence that would also fail a finished one. The inputs are
+ * hand-built events, and passing simulated runs that are truncated at many points.
  */
 import t from "tap";
 import { loadScenario } from "../../../chaos/plan/catalogue.ts";

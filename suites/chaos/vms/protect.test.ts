@@ -1,4 +1,7 @@
-/** `protect` and `unprotect` in the simulator, with all checkers and invariants on. */
+/**
+ * The operator commands `protect` (give a running VM a copy on the second host) and `unprotect`
+ * (run without that copy), in the simulator, with all checkers and invariants on.
+ */
 
 import t from "tap";
 import { parse } from "valibot";
@@ -88,7 +91,7 @@ await t.test("protect is refused until the second host has room", async (t) => {
   }
 });
 
-await t.test("of two VMs that ask for the last room at once, one gets it", async (t) => {
+await t.test("if two VMs compete for the last free memory, one gets it", async (t) => {
   const rig = await startPair({
     vms: [UNPROTECTED, UNPROTECTED],
     hardware: { b: { memoryMiB: 4 } },
@@ -128,7 +131,7 @@ await t.test("unprotect cancels a copy", async (t) => {
   t.match(await command(rig, "protect", { level: 3 }), "redundant at Level 3");
 });
 
-/** Returns at the reply, before the hosts have opened their next session. */
+/** Unprotects the VM and returns at the reply, before the hosts have reconnected. */
 async function unprotectNow(rig: PairRig, host: string): Promise<void> {
   await rig.operator(host, { op: "unprotect" });
   await reach(rig, () => rig.events().some((it) => it.what === "operator" && it.state === "done"));
