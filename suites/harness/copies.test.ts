@@ -1,4 +1,8 @@
-/** The comparison of a server's copies, on fake nodes and a virtual clock. */
+/**
+ * Tests `compareCopies`, which compares the data on the nodes of a replicated server after a run.
+ * It tells a copy that has diverged from one that is only behind. The nodes are fakes, and the
+ * clock is virtual.
+ */
 import t from "tap";
 import { WrittenKeys } from "../../harness/check/copies.ts";
 import type { Operation } from "../../harness/check/operations.ts";
@@ -21,12 +25,15 @@ type Fake = (nowMs: () => number) => Partial<NodeClient>;
 type Has = (index: number, nowMs: number) => boolean;
 const valueIn = (key: string, has: Has, nowMs: number): string | null =>
   has(Number(key.slice(1)), nowMs) ? `v${key.slice(1)}` : null;
+/** A node that reads from its own copy. */
 const own =
   (has: Has = () => true): Fake =>
   (now) => ({ readCopy: async (keys) => keys.map((key) => valueIn(key, has, now())) });
+/** A node with only an ordinary read, which it might forward to the primary. */
 const plain =
   (has: Has = () => true): Fake =>
   (now) => ({ read: async (key) => valueIn(key, has, now()) });
+/** A node that reports its position and a hash of its data. */
 const digest =
   (at: (nowMs: number) => readonly [number, string]): Fake =>
   (now) => ({ digest: async () => ({ position: at(now())[0], hash: at(now())[1] }) });

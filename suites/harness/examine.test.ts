@@ -1,4 +1,8 @@
-/** Which findings about a server's copies a run reports, on fake nodes and a virtual clock. */
+/**
+ * Tests `examine`, which compares a replicated server's copies at the end of a run. It reports two
+ * checks: `divergence` (the copies conflict) and `catch-up` (one is still behind). The nodes are
+ * fakes, and the clock is virtual.
+ */
 import t from "tap";
 import type { Operation } from "../../harness/check/operations.ts";
 import { type Examined, examine } from "../../harness/systems/external/examine.ts";

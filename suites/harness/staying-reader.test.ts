@@ -1,4 +1,8 @@
-/** Which nodes count as deposed, and which of their reads count. */
+/**
+ * A deposed node is a former primary that has been replaced but still claims the role. `Roles`
+ * tracks such nodes, and `StayingReader` keeps a client's reads on one, to expose stale reads.
+ * Writes go to the new primary. A read counts only if the node still claims the role after it.
+ */
 import t from "tap";
 import type { Ending, SystemSession } from "../../harness/rig/connection.ts";
 import { StayingReader } from "../../harness/systems/external/deposed.ts";
@@ -18,7 +22,7 @@ function endingOf(method: string, deposed?: SystemSession): Promise<Ending> {
   return new Promise((resolve) => reader.invoke(method, ["key"], resolve));
 }
 
-await t.test("only reads stay, and only those of a node that still claims to lead", async (t) => {
+await t.test("only reads stay on a deposed node, and only while it claims to lead", async (t) => {
   t.same(await endingOf("read"), { kind: "ok", value: "new" });
   t.same(await endingOf("read", sessionOf("old", "primary")), { kind: "ok", value: "old" });
   t.same(await endingOf("write", sessionOf("old", "primary")), { kind: "ok", value: "new" });

@@ -1,4 +1,8 @@
-/** Downtime is what clients saw, whatever became of their writes, and belongs to its cause. */
+/**
+ * Tests `checkRecovery`, which measures downtime from the probe: a client that writes at a fixed
+ * rate. Downtime is the time without acknowledgements, even if the acknowledged writes are lost
+ * later. It is attributed to the fault that caused it. The tests build the probe's history by hand.
+ */
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";
 import t from "tap";
@@ -7,7 +11,9 @@ import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryFigures } from "../../../harness/check/recovery/recovery.ts";
 import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
 
-/** Times are milliseconds. The probe writes every `PERIOD`, and faults start at `CALM`. */
+/**
+ * Times are milliseconds. The probe writes every `PERIOD`. The fault-free baseline ends at `CALM`.
+ */
 const [PERIOD, CALM] = [10, 200];
 
 interface Outcome {
@@ -146,7 +152,7 @@ await t.test("an outage is measured in full although the writes before it are lo
   t.match(measure(POWER_LOSS).recovery, [{ interruptionMs: 12_700 }]);
 });
 
-await t.test("a harmless earlier fault is not blamed for it", async (t) => {
+await t.test("a harmless earlier fault is not blamed for the outage", async (t) => {
   const { check, recovery } = measure({ ...POWER_LOSS, faults: [400, 1_000] });
   t.match(recovery, [{ interruptionMs: 10 }, { interruptionMs: 12_700 }]);
   t.equal(check.verdict, "pass", check.why);
@@ -221,7 +227,7 @@ await t.test("a request that the fault cut off lowers a stack's availability", a
   t.equal(measure({ ...run, faults: [300] }, [], true).availability, 1, "not if it ended before");
 });
 
-await t.test("a reply after the last slot ends an outage", async (t) => {
+await t.test("a reply after the probe's last request ends an outage", async (t) => {
   const outcomeAt = (at: number): Outcome =>
     at < CALM ? SERVED : at === 1_000 ? { ...SERVED, took: 5 } : REFUSED;
   const run = { faults: [CALM], end: 1_008, outcomeAt };

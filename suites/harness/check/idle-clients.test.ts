@@ -1,8 +1,13 @@
+/**
+ * Tests `checkIdleClients`, which checks the connections that stay idle during a run's faults. Such
+ * a connection may be reset only when the VM loses its memory, and must work at the end.
+ */
 import t from "tap";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
 
+/** A successful ping by the idle client. `connection` counts up each time that it reconnects. */
 function ping(at: number, connection: number, role: Operation["role"] = "load"): Operation {
   const call = { f: "ping", key: "idle0", value: String(connection), expected: null } as const;
   const end = { kind: "ok", at: at + 1, value: null } as const;

@@ -1,6 +1,7 @@
 /**
- * The reported age of a loss also covers writes acknowledged after the last fault. The history has
- * a write every 100 ms, and those in one window are missing at the read-back.
+ * The durability checker reports the age of the oldest lost write. That age must also cover writes
+ * that were acknowledged after the last fault. The history has a write every 100 ms, and those in
+ * one window are missing when the keys are read back at the end.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";

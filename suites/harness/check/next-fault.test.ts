@@ -1,7 +1,7 @@
 /**
- * Downtime is attributed to the fault that caused it, and not also to the previous one. The probe
- * writes every 2 ms with a latency of 0.3 ms, and gets no reply for 230 ms after the second of two
- * faults.
+ * Downtime is attributed to the fault that caused it, and not also to the previous one. It is
+ * measured by the probe, a client that writes at a fixed rate. Here the probe writes every 2 ms
+ * with a latency of 0.3 ms, and gets no reply for 230 ms after the second of two faults.
  */
 import t from "tap";
 import { operationsOf } from "../../../harness/check/operations.ts";

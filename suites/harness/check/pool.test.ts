@@ -1,4 +1,8 @@
-/** The pool's checkers reject records that break its guarantees. */
+/**
+ * Tests the checkers of the pool (protection Level 1): hosts that restart each other's VMs from
+ * shared storage. Each test builds a run's events by hand, and expects a failure if they break a
+ * guarantee: one instance of each VM, fencing by token, or a bounded time to restart.
+ */
 import t from "tap";
 import { disruptionOf } from "../../../chaos/faults/registry.ts";
 import { checkFencing, checkOneInstance } from "../../../harness/check/pool/exclusion.ts";

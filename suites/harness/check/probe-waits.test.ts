@@ -1,6 +1,7 @@
 /**
- * Downtime is the time that one client waits, even while other clients are served. The probe uses
- * four connections: one stalls for a while, and the others get replies after 0.3 ms.
+ * Downtime is the time that one client waits, even while other clients are served. It is measured
+ * by the probe, a client that writes at a fixed rate. Here the probe uses four connections: one
+ * stalls for a while, and the others get replies after 0.3 ms.
  */
 import t from "tap";
 import { operationsOf } from "../../../harness/check/operations.ts";
@@ -85,7 +86,7 @@ await t.test("the write latency between distant hosts is not downtime", (t) => {
   t.end();
 });
 
-await t.test("nor is it if the VM moved there before the fault", (t) => {
+await t.test("nor is that latency downtime if the VM moved before the fault", (t) => {
   const { check, recovery } = recoveryOf({ from: 0, to: 0 }, (at) => (at < 700_000 ? 300 : 90_000));
   t.equal(check.verdict, "pass", check.why);
   t.match(recovery, [{ interruptionMs: 2 }]);

@@ -1,7 +1,11 @@
 /**
- * An expected split brain is detected, reported and counted, and each side is checked against what
- * its own clients saw. An unexpected one still fails. The tests build a record of two sides, with
- * one fault at a time.
+ * Tests the checkers on a split brain. If a scenario expects one, both hosts must report it, and
+ * each side is checked against what its own clients saw. An unexpected split brain fails. The tests
+ * use the hand-built run of split-record.ts, and introduce one defect at a time.
+ *
+ * A side is one host's history while both are standalone (`right: "sole"`). A `page` event means
+ * that a host persisted its metadata. Each site's clients reach a host through their own switch, s1
+ * or s2. The audit is the final comparison of the two disks.
  */
 import t from "tap";
 import { auditFields, auditOf } from "../../../harness/check/disk/audit-event.ts";
@@ -41,7 +45,7 @@ const auditFound = (left: DiskBytes, right: DiskBytes) => {
   const guarded = guardChecker("divergence", () =>
     auditDisks(left, right, { isSplitExpected: true }),
   );
-  // Pass it through the event, as a run does.
+  // A run stores the audit's result as an event, so convert it to one and back.
   const event = { at: 1, source: "harness", what: "audit", ...auditFields(guarded) } as const;
   const written: RunEvent = { ...event };
   return auditOf(written);
@@ -123,7 +127,8 @@ await t.test("a host that discarded its side may serve the other side's history"
 });
 
 await t.test("a reply read late belongs to the old host, unless its session survived", (t) => {
-  // Written at 300, read at 310. At 305 the operator discards side a, and its switch follows b.
+  // The write is sent at 300, and its reply is read at 310. At 305 the operator discards side a,
+  // and the switch of that site starts forwarding to b.
   const acknowledgedBy = (
     then: readonly object[],
     { givenUpAt = null }: { readonly givenUpAt?: number | null } = {},
@@ -178,7 +183,7 @@ await t.test("both sides must keep earlier writes, and each its own later ones",
   const { check, acknowledged, lost } = durabilityBySide(judge({}).sides, []);
   t.equal(check.verdict, "pass", check.why);
   t.equal(lost.acknowledged, 0);
-  // `old`, `half`; `both` and `onA` of a, `both` and `onB` of b.
+  // The six are `old` and `half`, then `both` and `onA` on a, and `both` and `onB` on b.
   t.equal(acknowledged, 6);
   const forgotten = durabilityBySide(judge({ onB: "0" }).sides, []);
   t.match(forgotten.check, { verdict: "fail", why: /key "onB", found "0"/ });
@@ -238,7 +243,7 @@ await t.test("two hosts that were standalone in turn are not a split brain", (t)
   t.end();
 });
 
-await t.test("two standalone pages fail the audit, unless a split brain is expected", (t) => {
+await t.test("two standalone disks fail the audit, unless a split brain is expected", (t) => {
   t.match(auditDisks(DISKS.a, DISKS.b), {
     check: { verdict: "fail", why: /split brain: .* differ in 4 blocks/ },
     divergence: { knownBlocks: 4, silentBlocks: 0, way: "two" },

@@ -1,4 +1,8 @@
-/** The checkers for transactions: a control for each anomaly, and agreement with brute force. */
+/**
+ * Tests the checkers for transactions: the list-append, set and bank models. Each anomaly has an
+ * example history that must fail, and the verdicts on random histories must equal those of a
+ * brute-force search.
+ */
 import fc from "fast-check";
 import t from "tap";
 import { checkHistory, type HistoryOptions } from "../../../harness/check/history/check-history.ts";

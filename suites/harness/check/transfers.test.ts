@@ -1,3 +1,7 @@
+/**
+ * Tests the checker that finds a transfer of the `bank` workload that was lost or repeated as a
+ * whole. The total would not show that, so it checks each account's final balance.
+ */
 import t from "tap";
 import type { AnyOperation } from "../../../harness/check/operations.ts";
 import { transfersChecker } from "../../../harness/check/transactions/transfers.ts";

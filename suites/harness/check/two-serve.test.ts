@@ -1,6 +1,11 @@
 /**
- * The one-runner check fails whenever two hosts serve at once, whatever rights they hold. The
- * records are built by hand, most with a correct variant as a control.
+ * Tests the `one-runner` check, which fails whenever two hosts serve the VM at once, whatever their
+ * metadata permits. The events are built by hand, most with a correct variant as a control.
+ *
+ * A `page` event means that a host persisted its metadata. Its `right` is `sole` if the host is
+ * standalone, and `open` if either host may claim the VM from the quorum service. `gen` is the
+ * generation: a numbered period in which those rights do not change. A `boot` is one lifetime of
+ * the VM's memory.
  */
 import t from "tap";
 import { checkOneRunner } from "../../../harness/check/pair/one-runner.ts";
@@ -13,9 +18,11 @@ const page = (at: number, host: string, right: string, gen: string, n: number): 
   ...{ at, source: `host ${host}`, what: "page", copy: right === "sole" ? "ahead" : "in-sync" },
   ...{ right, gen, n, why: "t" },
 });
+/** The host announces that it runs the VM. */
 const runs = (at: number, host: string, boot: string): RunEvent => ({
   ...{ at, source: `host ${host}`, what: "vm", state: "announced", boot, why: "runs" },
 });
+/** The switch reports replies by `host` to input that it accepted from `first` to `last`. */
 const outputs = (
   host: string,
   boot: string,

@@ -1,4 +1,8 @@
-/** Every model reads keys and values in the same way, in every notation. */
+/**
+ * The history checker compares keys and values exactly, by type and content. That holds for every
+ * model (register, list, set, transactions, bank) and every notation: Jepsen's EDN, its JSON, and
+ * Faultline's own format.
+ */
 import fc from "fast-check";
 import t from "tap";
 import { checkHistory, type HistoryOptions } from "../../../harness/check/history/check-history.ts";

@@ -1,6 +1,11 @@
 /**
- * Records of incorrect runs fail, and those of correct runs pass. Each is built by hand, with a
- * correct variant as its control.
+ * Tests three checks on hand-built events, most with a correct variant as a control: the time until
+ * redundancy returns (`redundantAfter`), that only an operator decides which copy survives
+ * (`checkChoices`), and that one host serves at a time (`checkOneRunner`).
+ *
+ * A `state` event gives a host's state, where `duplex` means redundant. A `page` event means that a
+ * host persisted its metadata, where `right: "sole"` means standalone and `n` is the generation
+ * number. An `asked` event is an operator's command.
  */
 import t from "tap";
 import { checkChoices } from "../../../harness/check/pair/choices.ts";

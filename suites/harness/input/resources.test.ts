@@ -1,3 +1,7 @@
+/**
+ * The default number of parallel jobs follows the CPU and memory limits of the process's cgroup.
+ * The tests read those limits from fake /proc and /sys trees.
+ */
 import t from "tap";
 import { cgroupLimits, defaultJobs } from "../../../harness/support/resources.ts";
 

@@ -1,3 +1,7 @@
+/**
+ * Reading user input: text files in any encoding, gzipped files and pipes, and durations such as
+ * `1m30s`. Also covers the escaping of control characters for the terminal.
+ */
 import { execFileSync } from "node:child_process";
 import { closeSync, openSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";

@@ -1,3 +1,10 @@
+/**
+ * Tests `planAddresses`, which assigns loopback addresses to a cluster of local processes. Each
+ * link passes through a proxy of its own, so that it can be broken separately.
+ *
+ * A link is named `dialler>listener/channel`. Here a and b are hosts, q1 and q2 are quorum
+ * services, and s1 and s2 are the switches that forward clients to the active host.
+ */
 import t from "tap";
 import { boundEndpoints, planAddresses } from "../../../harness/bed/local/address-plan.ts";
 import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
@@ -24,7 +31,7 @@ await t.test("the plan gives every listener and proxy an address of its own", (t
   t.end();
 });
 
-await t.test("a second site and service add addresses and move none", (t) => {
+await t.test("a second site and quorum service add addresses and move none", (t) => {
   const one = planAddresses(7, MEMBERS);
   const two = planAddresses(7, pairMembersOf({ quorum: "two", switches: "two" }));
   const more = ["a>q2/quorum", "b>q2/quorum", "a>s2/lan", "b>s2/lan", "s1>s2/trunk"];

@@ -1,4 +1,7 @@
-/** The proxy's delay is chosen so that the measured round trip is the wanted one. */
+/**
+ * Tests `calibrate`, which finds the proxy delay that gives a link a wanted round trip. The proxy
+ * adds an overhead of its own, which the fake link models as `excessMs`.
+ */
 import t from "tap";
 import { calibrate } from "../../../harness/bed/proxy/calibrate.ts";
 
@@ -14,7 +17,7 @@ async function delayFor(wantedMs: number, excessMs: readonly number[]): Promise<
   return delayMs;
 }
 
-await t.test("the proxy's own time is taken off", async (t) => {
+await t.test("the proxy's overhead is subtracted from the delay", async (t) => {
   t.equal(await delayFor(3.549, [1.2, 1.3, 1.4]), 2);
   t.equal(await delayFor(20, [0.1, 0.2, 0.2]), 20);
   t.equal(await delayFor(0.5, [1.2, 1.3, 1.4]), 0);

@@ -1,6 +1,7 @@
 /**
- * The harness redials a process that dropped it before the hello because either side was slow, but
- * not one that is gone. A test proxy drops the first connections, and forwards the rest to a server
+ * The harness has a control connection to each process that it starts. If that connection drops
+ * before the handshake because either side was slow, the harness redials. It does not wait for a
+ * process that is gone. A test proxy drops the first connections, and forwards the rest to a server
  * in this process.
  */
 import { connect, createServer } from "node:net";
@@ -31,7 +32,10 @@ async function control(t: Test): Promise<Endpoint> {
   return endpoint;
 }
 
-/** @param closesAfter it stops listening after dropping this many connections */
+/**
+ * Starts the test proxy, which drops its first `dropped` connections and stops listening after
+ * `closesAfter`. `came` returns the number of connections so far.
+ */
 async function door(
   t: Test,
   to: Endpoint,
@@ -62,7 +66,7 @@ function attach(endpoint: Endpoint): Promise<ControlClient> {
   return attachControl({ ...RUN, process: "a", endpoint, ...heard });
 }
 
-await t.test("turned away twice, it dials again", async (t) => {
+await t.test("the harness redials after two dropped connections", async (t) => {
   const { endpoint, came } = await door(t, await control(t), { dropped: 2 });
   const client = await attach(endpoint);
   t.equal(came(), 3);

@@ -1,4 +1,7 @@
-/** Clusters that run side by side never share a CPU. */
+/**
+ * Tests `coreSets`, which divides a machine's CPUs among test clusters that run side by side, so
+ * that no two share a CPU. An empty result means one cluster at a time.
+ */
 import t from "tap";
 import { coreSets, cpusIn, type Machine } from "../../../harness/support/core-sets.ts";
 

@@ -1,5 +1,6 @@
 /**
- * Corrupting the same byte again never restores it: flipped 255 times, it repeats no earlier value.
+ * Tests `flipBits`, which injects bit rot into a disk file. Corrupting the same byte again must
+ * never restore it: over 255 flips, the byte repeats no earlier value.
  */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** Runs in a new process, because only a process's first request is affected. */
+/**
+ * The HTTP client for Toxiproxy's API must report a server that closes the connection at once. The
+ * test runs in a new process, because only a process's first request is affected.
+ */
 import { spawnSync } from "node:child_process";
 import { pathToFileURL } from "node:url";
 import t from "tap";

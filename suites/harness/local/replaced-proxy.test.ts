@@ -1,4 +1,7 @@
-/** A link survives calls that never reach the proxy server, as on a starved machine. */
+/**
+ * On an overloaded machine, a call to Toxiproxy's API may never arrive. The harness then replaces
+ * the link's proxy, and the link must keep its port. A front server drops the calls here.
+ */
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

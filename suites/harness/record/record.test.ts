@@ -1,6 +1,7 @@
 /**
- * A record is read back as it was written, equal values give equal bytes, and a damaged record is
- * refused with its file and line.
+ * A record is the folder that a run writes: its history of client operations, its events and its
+ * verdict. It is read back as it was written, and equal values give equal bytes. A damaged record
+ * is refused with its file and line.
  */
 import { readFileSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

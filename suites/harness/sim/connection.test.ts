@@ -1,6 +1,6 @@
 /**
- * A simulated client detects an unsolicited reply, as a TCP client does. The switch replies OK to
- * each command, and twice to the second.
+ * A simulated client detects an unsolicited reply, as a TCP client does. The fake server replies OK
+ * to each command, and twice to the second.
  */
 
 import t from "tap";

@@ -1,4 +1,12 @@
-/** Each invariant on disk damage fails on a hand-built bad history, and holds on a correct one. */
+/**
+ * The simulator's invariants on disk damage. Each fails on a hand-built bad history, and holds on a
+ * correct one. A test is named after its invariant (docs/internals/protocol/invariants.md).
+ *
+ * `scrub-reports`: a host reports a damaged sector within one pass of its scrub, unless it
+ * overwrites the sector first. `damage-contained`: a damaged resync source sends no block that
+ * lacks an acknowledged write. The states come from forged.ts, where `ledger` records the VM's
+ * writes and the replies that were released to clients.
+ */
 import t from "tap";
 import { DamageWatch } from "../../../harness/systems/pair/invariants/damage.ts";
 import { MaskedDisk } from "../../../harness/systems/pair/invariants/masked-disk.ts";

@@ -1,4 +1,17 @@
-/** Each invariant fails on a hand-built bad state, and holds on a similar correct one. */
+/**
+ * The simulator asserts invariants on the two hosts that mirror a VM. Here each invariant fails on
+ * a hand-built bad state, and holds on a similar correct one. It returns a message, or null if it
+ * holds. A test is named after its invariant (docs/internals/protocol/invariants.md).
+ *
+ * The states come from forged.ts. `look` builds one host and `pair` builds both. `peek` is a host's
+ * in-memory state, `page` its persisted metadata, and `sums` the checksums of its blocks. `ledger`
+ * records the VM's writes: block X in epoch 1, Y in epoch 2, and X again in epoch 3. An epoch is
+ * the writes between two flushes.
+ *
+ * A host's `right` is what it may do without its peer. With `sole` it is standalone, and with
+ * `open` it may ask the quorum service for a grant. `elected` may continue without a grant, while
+ * its peer, `ceded`, may not. With `none` its copy is not trusted.
+ */
 import t from "tap";
 import {
   bootHoldsAcknowledged,

@@ -1,4 +1,10 @@
-/** A replaced active host releases no output for log entries that its successor lacks. */
+/**
+ * In lockstep, the active host (`runner`) and its standby execute the same log of inputs. After the
+ * standby takes over, the replaced host must send clients no output from log entries that its
+ * successor lacks. This tests the simulator's invariant for that, on hand-built states.
+ *
+ * `look` builds a host's state (forged.ts), and an output's `cause` is the entry that produced it.
+ */
 import t from "tap";
 import { Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { LockstepWatch, outputRule } from "../../../harness/systems/pair/invariants/lockstep.ts";

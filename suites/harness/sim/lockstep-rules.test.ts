@@ -1,4 +1,12 @@
-/** Each lockstep invariant fails on a hand-built bad state, and holds on a similar correct one. */
+/**
+ * In lockstep, the active host (`runner`) and its standby execute the same log of inputs. Each of
+ * the simulator's invariants on lockstep fails here on a hand-built bad state, and holds on a
+ * similar correct one. A test is named after its invariant (docs/internals/protocol/invariants.md).
+ *
+ * The states come from forged.ts: `look` builds one host and `pair` builds both. `peek` is a host's
+ * in-memory state, and the right `sole` means standalone. An output's `cause` is the log entry that
+ * produced it. A boot is one lifetime of the VM's memory.
+ */
 import t from "tap";
 import { Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { LockstepWatch, outputRule } from "../../../harness/systems/pair/invariants/lockstep.ts";
@@ -85,7 +93,7 @@ await t.test("equal-state", (t) => {
   t.end();
 });
 
-/** After entry 1 at 1,000 us. */
+/** Executes entry 1 at 1,000 us and then `entry`. Returns the violations that the latter causes. */
 const next = (boot: string, entry: Pick<Entry, "i" | "t">) => {
   const watch = new LogWatch();
   watch.execute("a", BOOT.id, [{ kind: "tick", i: 1, t: 1_000 }]);

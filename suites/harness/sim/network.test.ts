@@ -1,6 +1,9 @@
 /**
  * A simulated link behaves only as a real one may. Both ends record their events on a virtual
  * clock, and each property is tested over many seeds.
+ *
+ * A link can be cut in three ways: `refuse` closes connections, `blackhole` drops frames, and `jam`
+ * holds frames until the link is healed (`mend`).
  */
 import t from "tap";
 import { createClock, type SimClock } from "../../../harness/bed/sim/clock.ts";
@@ -221,7 +224,7 @@ await t.test("a rate limit caps the bytes per second in one direction", (t) => {
     const it = net(seed);
     it.run(30_000);
     it.link.delay({ latencyMs: 1, jitterMs: 0, rateKBps: 100 }, "forward");
-    // 10 ms each.
+    // At this rate each frame takes 10 ms.
     const texts = sayMany(it, "dialler", 10);
     say(it, "listener", "back");
     it.run(49_700);

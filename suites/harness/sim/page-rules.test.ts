@@ -1,6 +1,16 @@
 /**
- * The invariants on a disk's metadata page and applied record, compared with the peer's and with
- * their earlier contents. The states are built by hand, as in invariants.test.ts.
+ * The simulator's invariants on a host's persisted metadata. Its page holds the protocol state, and
+ * its applied record counts the VM's writes that the disk has. The invariants compare these with
+ * the peer's and with their earlier contents (docs/internals/protocol/invariants.md).
+ *
+ * The states are built by hand with forged.ts: `look` builds one host and `pair` builds both. X and
+ * Y are blocks, and an epoch is the writes between two flushes. The `arbiter` is the quorum
+ * service.
+ *
+ * A host's `right` is what it may do without its peer. With `sole` it is standalone, and with
+ * `open` it may ask the quorum service for a grant. `elected` may continue without a grant, while
+ * its peer, `ceded`, may not. T5 is the transition from those two to `open`, and T6 is the reverse.
+ * D7 and D17 are outcomes of a reconnect: a delta resync, and a refusal of an impossible state.
  */
 import t from "tap";
 import {

@@ -1,6 +1,7 @@
 /**
- * Disks are compared only after the peer has acknowledged every write, however slow the links are.
- * Here the link delay exceeds the period for which the hosts must be quiet.
+ * `quiesce` brings a simulated pair of hosts to rest before its disks are compared. It must wait
+ * until the peer has acknowledged every write, however slow the links are. Here the delay on the
+ * replication links (`alink`) exceeds the period for which the hosts must be quiet.
  */
 import t from "tap";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";

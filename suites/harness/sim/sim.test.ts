@@ -1,6 +1,7 @@
 /**
- * A seed determines a run byte for byte, and the pair survives both scenarios. The runs take the
- * same path as the command, in a temporary folder.
+ * End-to-end runs in the simulator. A seed determines a run byte for byte, and the pair of hosts
+ * survives the kill and the isolation of its active host. The runs take the same path as
+ * `faultline run`, in a temporary folder. The core is a host's protocol state machine.
  */
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,9 +1,14 @@
 /**
- * Two sites, each with a switch, serve their clients like one LAN. A site that loses its link to
- * the active host uses the trunk between the switches, and each byte is delivered once. In a split
- * brain, each site uses its own host. Also covers failover between quorum services, and a service
- * that needs confirmation after a restart. The runs are simulated, with load at both sites, and go
- * through the checkers.
+ * Simulated runs of a pair of hosts at two sites, with load at both, and checked afterwards. Each
+ * site has a switch (s1, s2), which forwards its clients to the active host. The two switches serve
+ * their clients like one LAN.
+ *
+ * A site that loses its link to the active host uses the trunk, the link between the switches, and
+ * each byte is delivered once. In a split brain, each site uses its own host. The tests also cover
+ * failover between quorum services, and a service that needs confirmation after a restart.
+ *
+ * A `rig` is the handle that controls a simulated cluster. The probe is a client that writes at a
+ * fixed rate, so its acknowledged writes show whether a site is served.
  */
 
 import t, { type Test } from "tap";
@@ -28,7 +33,7 @@ interface Scene {
   readonly workload: Workload;
 }
 
-/** A pair that is duplex with host a running the VM, and clients at both sites. */
+/** Starts a redundant pair with host a running the VM, and clients at both sites. */
 async function scene(
   seed: number,
   spec: Partial<ClusterSpec> = {},
@@ -79,7 +84,7 @@ async function end({ rig, workload }: Scene): Promise<void> {
   await rig.quiesce();
 }
 
-/** Asserts the invariants, linearizability, durability and one-runner. */
+/** Asserts the invariants, linearizability, durability, and that one host served at a time. */
 function assertCorrect(t: Test, rig: SimPairRig, what: string): void {
   const events = rig.events();
   const operations = operationsOf(rig.history);

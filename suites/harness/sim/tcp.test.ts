@@ -1,4 +1,7 @@
-/** What a lost segment costs in the model of TCP, on a path with a round trip of 20 ms. */
+/**
+ * Tests the model of TCP's loss recovery (`LossyConnection`): how long a lost segment delays each
+ * message, on a path with a round trip of 20 ms.
+ */
 import t from "tap";
 import { createClock } from "../../../harness/bed/sim/clock.ts";
 import { LossyConnection, type Way } from "../../../harness/bed/tcp/connection.ts";
@@ -7,7 +10,10 @@ import { forkRandom } from "../../../harness/workload/forked-random.ts";
 type Message = readonly [atMs: number, bytes: number, way?: Way];
 const THREE_SEGMENTS = 4_200;
 
-/** @param isLost by the number of the transmission, from 1 */
+/**
+ * Sends the messages, and returns the time in milliseconds at which each leaves the model. `isLost`
+ * selects the transmissions to drop by their number, from 1.
+ */
 function leavingTimes(isLost: (nth: number) => boolean, ...messages: readonly Message[]): number[] {
   const clock = createClock(forkRandom(1, "ties"));
   let transmissions = 0;
@@ -45,7 +51,7 @@ await t.test("only a silent connection waits for the timer, which doubles", asyn
   t.same(leavingTimes(losing(1, 2, 3), [0, 100]), [220 + 220 + 440]);
 });
 
-await t.test("a probe finds the loss of the second of two segments", async (t) => {
+await t.test("a tail loss probe finds the loss of the second of two segments", async (t) => {
   const two: Message[] = [
     [0, 100],
     [1, 100],

@@ -1,6 +1,10 @@
 /**
- * A torn block can equal another version of itself byte for byte. The invariants must accept that,
- * and still reject a disk that really returns to that version.
+ * A torn block can equal another version of itself byte for byte. The simulator's invariants must
+ * accept that, and still reject a disk that really returns to that version.
+ *
+ * `peerCurrent` requires that an in-sync copy holds every completed write. `bootHoldsAcknowledged`
+ * requires that the VM boots with every write that a client has seen. Both consult the ledger,
+ * which records the VM's writes. A block's intent bit is its entry in the write-intent log.
  */
 
 import { crc32 } from "node:zlib";

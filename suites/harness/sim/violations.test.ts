@@ -1,5 +1,6 @@
 /**
- * A run ends at the first invariant violation, and names it. Each run uses a mutant of the core.
+ * A simulated run ends at the first invariant violation, and names it. Each test injects a bug into
+ * the core, a host's protocol state machine, and expects the invariant that catches it.
  */
 
 import t from "tap";
@@ -8,7 +9,7 @@ import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import type { HostEffect } from "../../../node/core/pair/contract/contract.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
-/** A core whose effects pass through `change`. */
+/** A core whose effects (the I/O that it requests) are rewritten by `change`. */
 const changed =
   (change: (effect: HostEffect) => readonly HostEffect[]): MakeCore =>
   (config) => {
@@ -34,7 +35,7 @@ async function violationOf(
   return { name: found[0]?.["name"], hasStopped: !isMet && rig.now() === before };
 }
 
-await t.test("a core that omits intents is caught, and the run stops there", async (t) => {
+await t.test("a core that skips the write-intent log is caught, and the run stops", async (t) => {
   const mutant = changed((effect) =>
     effect.kind === "commit"
       ? [{ ...effect, ops: effect.ops.filter(({ op }) => op !== "intents") }]

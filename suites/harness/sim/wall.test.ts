@@ -1,6 +1,7 @@
 /**
- * At Level 3 the guest's wall clock never steps back, whichever host runs it. A client polls TIME
- * while the VM migrates and its hosts die. The hosts' wall clocks are seconds apart, and jump.
+ * At Level 3 (lockstep) the VM's wall clock never steps back, whichever host runs it. In the
+ * simulator, a client polls TIME while the VM migrates and its hosts die. The hosts' wall clocks
+ * are seconds apart, and jump.
  */
 
 import t from "tap";

@@ -1,4 +1,7 @@
-/** Where `init` sends clients. Each case is a compose file's services, as Compose prints them. */
+/**
+ * `faultline init` guesses from a compose file which URL clients should send their requests to
+ * (`entrancesOf`). Each case lists a file's services in a YAML shorthand, and the expected URL.
+ */
 import { chmodSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -28,6 +31,10 @@ EXPOSE 6060/tcp
 });
 chmodSync(join(dir, "docker"), 0o755);
 
+/**
+ * Expands the shorthand to the form that Compose prints: ` | ` separates services, `needs` is
+ * `depends_on`, and `stage` builds that stage of the Dockerfile above.
+ */
 function nodes(services: string) {
   const text = services
     .replace(/ports: \[(.*?)\]/g, (all) => all.replace(/\d+/g, "{ target: $& }"))

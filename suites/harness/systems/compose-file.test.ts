@@ -1,4 +1,7 @@
-/** What is refused before a container of a user's compose file exists. */
+/**
+ * Reading a user's compose file, before any container exists: which services and options are
+ * refused, which services are linked, and which values are redacted as secrets.
+ */
 
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";

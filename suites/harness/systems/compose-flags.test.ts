@@ -1,4 +1,8 @@
-/** The flags, links and unusual fields of a compose file, as far as they need no engine. */
+/**
+ * Running a user's compose file as the system under test: its command-line flags, its links and its
+ * unusual fields. These tests need Compose but no Docker engine. A bed is the environment of a run:
+ * `sim`, `local`, `compose` or `containers`.
+ */
 import { chmodSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";

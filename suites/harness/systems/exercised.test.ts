@@ -1,4 +1,9 @@
-/** What a compose file's requests depend on, and how long its services may take to recover. */
+/**
+ * A fault on a compose service proves something only if the clients' requests depended on that
+ * service. Otherwise the service was "not exercised", and the run's verdict is unknown. The tests
+ * cover how dependence is inferred from each link's traffic, idle and under load. The last one
+ * covers the check for services that keep crashing.
+ */
 import t from "tap";
 import type { Flow } from "../../../harness/record/event-fields.ts";
 import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";

@@ -1,4 +1,8 @@
-/** Bootstrapping any node but the most advanced would lose commits, and Galera would be blamed. */
+/**
+ * Tests `nodeToBootstrap`, which picks the node that restarts a Galera cluster without a primary
+ * component, or -1 for none. Bootstrapping any node but the most advanced would lose commits, and
+ * Galera would be blamed.
+ */
 import t from "tap";
 import { type NodeState, nodeToBootstrap } from "../../../harness/systems/galera/operator.ts";
 

@@ -1,4 +1,8 @@
-/** A level change copies the current, intact disk, or changes nothing. */
+/**
+ * Tests `moveDisk`, which moves a stopped VM's data when its protection level changes. At Level 1
+ * the data is on shared storage, and at Levels 2 and 3 it is mirrored on hosts a and b. The move
+ * copies the current, intact disk, or changes nothing.
+ */
 import { closeSync, openSync, readdirSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { crc32 } from "node:zlib";
@@ -15,7 +19,9 @@ const VM = { cluster: "c", vm: "vm1", volumes: [{ id: 0, blocks: 8 }] };
 const SPEC = { preferred: "b", volumeBlocks: 8 } as const;
 const DATA_AT = layoutOf({ ...VM, host: "a" }).volumes[0]?.data ?? 0;
 
-/** Block 0 is filled with the number of the generation. */
+/**
+ * Writes a host's disk file in generation `n`, where higher is newer. Block 0 is filled with `n`.
+ */
 function writeCopy(folder: string, host: string, copy: CopyState, n: number): string {
   const path = join(folder, `${host}.disk`);
   const file = openSync(path, "w");

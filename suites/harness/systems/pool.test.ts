@@ -1,4 +1,7 @@
-/** Level 1 in the simulator, through the public API. */
+/**
+ * Tests the pool (protection Level 1): hosts that restart each other's VMs from shared storage. It
+ * runs in the simulator, through the public API.
+ */
 import t, { type Test } from "tap";
 import { type Cluster, type ClusterOptions, startCluster } from "../../../chaos/index.ts";
 import { commandHere } from "../../chaos/cli/here.ts";
@@ -128,7 +131,7 @@ await t.test("sim, replay and shrink work on a pool", async (t) => {
 });
 
 await t.test("random plans pass", async (t) => {
-  // In 122, a host is briefly alone on the restarted storage and must correct its report.
+  // With seed 122, a host is briefly alone on the restarted storage and must correct its report.
   for (const seed of [2, 4, 122])
     await passes(t, planOf({ name: "swarm/pool", seed }, 1), `seed ${seed}`);
 });

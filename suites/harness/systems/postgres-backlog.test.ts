@@ -1,3 +1,8 @@
+/**
+ * A PostgreSQL commit that waits for its standby holds a connection even after its client has timed
+ * out. `Backlog` refuses further writes to a node with too many of them, so that they cannot fill
+ * the server and lock out readers.
+ */
 import t from "tap";
 import type { NodeClient } from "../../../harness/systems/adapter/adapter.ts";
 import { Backlog, NotSent } from "../../../harness/systems/postgres/backlog.ts";

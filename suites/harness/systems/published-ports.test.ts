@@ -1,4 +1,7 @@
-/** In an HTTP URL, `localhost` means the service that publishes the port. */
+/**
+ * When a workload's HTTP URL names `localhost`, its requests go to the compose service that
+ * publishes that port. `behindPublished` finds the service and its container port.
+ */
 import t from "tap";
 import type { StackNode } from "../../../harness/systems/stack/file/stack.ts";
 import { behindPublished } from "../../../harness/systems/stack/setup/published.ts";

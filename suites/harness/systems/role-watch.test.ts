@@ -1,9 +1,14 @@
-/** The events from which `leaderChanges` and redundancy come, for adapters and stacks alike. */
+/**
+ * Tests `RoleWatch`, which polls each node of a replicated server for its role. It records the
+ * events from which a run's leader changes and redundancy are computed. It serves both the servers
+ * that an adapter module starts and those of a compose file.
+ */
 import t, { type Test } from "tap";
 import { RealTime } from "../../../harness/bed/local/real-time.ts";
 import type { Role } from "../../../harness/systems/external/protocols/contract.ts";
 import { RoleWatch } from "../../../harness/systems/external/watch.ts";
 
+/** A stand-in for the test environment, in which every process is alive and none is paused. */
 class Bed extends RealTime {
   declare readonly links: never;
   alive = (): boolean => true;

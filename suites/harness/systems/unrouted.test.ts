@@ -1,4 +1,9 @@
-/** Since Engine 25 a connection to the outside finds no route, and so reaches no firewall rule. */
+/**
+ * Each compose service has a holder: a sidecar container that owns its network namespace and
+ * firewall rules. Since Docker Engine 25, a connection to the outside finds no route, and so
+ * reaches no rule. The holder must count such attempts anyway. The test runs in an empty network
+ * namespace.
+ */
 import { execa } from "execa";
 import t from "tap";
 

@@ -1,4 +1,7 @@
-/** The workload `churn` shows a repeated write with only `read` and `write`. */
+/**
+ * The workload `churn` detects a write that a store applies twice, using only `read` and `write`.
+ * It overwrites a key whose write went unacknowledged, so a repeat brings the old value back.
+ */
 import t from "tap";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import type { Operation } from "../../../harness/check/operations.ts";

@@ -1,6 +1,7 @@
 /**
- * Which errors prove that a write had no effect. If another were recorded as a failure, a later
- * read of the written value would be blamed on a correct server.
+ * Tests which errors of each database client prove that a write had no effect (`isRefusal`). Any
+ * other error must be recorded as indeterminate. If it were recorded as a failure, a later read of
+ * the written value would be blamed on a correct server.
  */
 import { errors } from "@nats-io/transport-node";
 import t from "tap";

@@ -1,6 +1,11 @@
 /**
- * The reference workload has the intended mix of operations, is reproducible from its seed, and
- * uses a bounded number of keys. A small model of the guest answers long sequences of operations.
+ * The default workload, `reference`, has the intended mix of operations, is reproducible from its
+ * seed, and uses a bounded number of keys. A small model of the guest (the key-value store in the
+ * VM) answers long sequences of operations.
+ *
+ * It writes shared keys (`s…`), lists (`l…`) and once-keys (`o…`), which are written only once. Old
+ * keys are read back and deleted, except in a fault window, where that would hide the fault's
+ * effects.
  */
 import t from "tap";
 import type { KeyValueChoice as Choice, Outcome } from "../../../harness/workload/choice.ts";
@@ -177,7 +182,7 @@ await t.test(
   },
 );
 
-await t.test("what may have happened is read at the end, what was refused is not", async (t) => {
+await t.test("the final reads cover indeterminate writes, but not refused ones", async (t) => {
   const outcomes = { info: new Set<string>(), fail: new Set<string>() };
   const { finalReads } = draw(2_000, {
     seed: 5,

@@ -1,6 +1,7 @@
 /**
  * Clients at two sites write one history that records each one's site, and use shared or disjoint
- * keys as configured. They run against fake guests, one for both sites or one each.
+ * keys as configured. They run against fake key-value servers (guests), one for both sites or one
+ * each. Each site also has a probe: a client that writes at a fixed rate to measure downtime.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
@@ -10,7 +11,7 @@ import { switchesOf } from "../../../harness/workload/places.ts";
 import { at, bench, guestOf, SPEC, workloadOf } from "./bench.ts";
 import { brokenRules, type Invoke, invokesIn, type KeptHistory } from "./kept-history.ts";
 
-/** By site: keys that its clients wrote, and the roles of its operations. */
+/** Groups the history's invocations by site. */
 function bySite(history: KeptHistory): ReadonlyMap<string | null, readonly Invoke[]> {
   const sites = new Map<string | null, Invoke[]>();
   for (const invoke of invokesIn(history.lines)) {
@@ -45,7 +46,8 @@ await t.test("two sites that share keys each have a probe and half of the client
     return [...(one ?? [])].filter((key) => other?.has(key)).length;
   };
   await history.until("2000 operations", () => recorder.counts().ok >= 2_000);
-  // On a busy machine most of those are the probes'. Counting at every line would slow the clients.
+  // On a busy machine most of those operations are the probes', so wait for the clients too.
+  // Counting keys at every line would slow them.
   const isEnough = () => history.lines.length % 200 === 0 && sharedKeys() >= 100;
   await history.until("100 keys that both sites use", isEnough);
   await workload.finish(now() + 10_000_000);

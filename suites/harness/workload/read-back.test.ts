@@ -1,3 +1,7 @@
+/**
+ * Tests `readBack`, which reads the written keys at the end of a run to check their durability. It
+ * continues past its deadline for as long as the system replies. The clock is virtual.
+ */
 import t from "tap";
 import { createClock } from "../../../harness/bed/sim/clock.ts";
 import type { Clock, Ending, SystemSession } from "../../../harness/rig/connection.ts";

@@ -1,4 +1,4 @@
-/** What the history keeps of a failed reply. */
+/** When an HTTP request fails, the history keeps an excerpt of the reply, with secrets hidden. */
 import t from "tap";
 import { encodeHistoryLine } from "../../../harness/record/json.ts";
 import { addSecret } from "../../../harness/support/secrets.ts";

@@ -1,4 +1,6 @@
-/** A guest's login may take as long as the client timeout. */
+/**
+ * A client's login to the guest (the application in the VM) may take as long as the client timeout.
+ */
 import { join } from "node:path";
 import t from "tap";
 import { guestEndpoint } from "../../../harness/workload/clients/guest-endpoint.ts";

@@ -1,6 +1,10 @@
 /**
- * The probe and the clients record what a guest did, keep their schedule whatever it does, and
- * write a well-formed history. A fake guest stalls, resets connections and refuses commands.
+ * Tests the load generator against a fake guest: a key-value server that stalls, resets connections
+ * and refuses commands. The load must record what the guest did, keep its schedule whatever the
+ * guest does, and write a well-formed history (`brokenRules` lists any violations).
+ *
+ * The load consists of closed-loop clients and the probe, which measures downtime by writing a new
+ * key in each fixed time slot. As in Jepsen, `info` marks an indeterminate operation.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
@@ -86,7 +90,7 @@ await t.test(
     const failedAfterUs = operations.flatMap(({ end, invokedAt }) =>
       end.kind === "fail" ? end.at - invokedAt : [],
     );
-    // The scheduler can interrupt any one of them, so the millisecond bounds only most.
+    // The scheduler can interrupt any one operation, so only most must fail within a millisecond.
     const prompt = failedAfterUs.filter((us) => us < 1_000);
     t.ok(prompt.length > failedAfterUs.length / 2, `failed after ${failedAfterUs.join(", ")} µs`);
     t.ok(Math.max(...failedAfterUs) < 2_000_000, "none waited for its timeout");
@@ -125,7 +129,7 @@ await t.test(
   },
 );
 
-await t.test("an answer to no command fails the check of replies", async (t) => {
+await t.test("an unsolicited reply fails the check of replies", async (t) => {
   const guest = await guestOf(t);
   const { history, recorder, now } = bench();
   const probe = probeOf(guest, recorder, now);

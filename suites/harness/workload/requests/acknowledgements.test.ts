@@ -1,4 +1,10 @@
-/** Which replies acknowledge the write of a request file. */
+/**
+ * A request file is a `.http` file that writes to a user's application and reads the writes back.
+ * These tests cover which HTTP replies count as acknowledging a write.
+ *
+ * The application is a fake shop (shop.ts). `proved` starts the load, after a trial has shown that
+ * the read can find a write. `judge` reads the writes back and returns the checks' verdicts.
+ */
 import { deflateRawSync, gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { decoded } from "../../../../harness/workload/clients/content-encoding.ts";
@@ -6,7 +12,10 @@ import { BY_NUMBER, fileOf, LOGIN, proved, type Reply, Shop, shopWith } from "./
 
 t.setTimeout(300_000);
 
-/** The shop stores a write and replies with `stored`. Then it stores none and gives these replies. */
+/**
+ * Sends one write for each of `replies`, and returns each one's error, or "ok". During the trial
+ * the shop stores writes and replies with `stored`. After that it stores none.
+ */
 async function errorsFor(t: Test, rules: string, stored: Reply, replies: readonly Reply[]) {
   const shop = shopWith(({ line }, usual) =>
     line.startsWith("POST") ? usual() && stored : usual(),

@@ -1,4 +1,7 @@
-/** The credentials that a request file spells out are hidden wherever an application repeats them. */
+/**
+ * A request file is a `.http` file that writes to a user's application and reads the writes back.
+ * The credentials in it are hidden wherever the application repeats them.
+ */
 import t from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
 import { parseRequestFile } from "../../../../harness/workload/requests/file.ts";

@@ -1,4 +1,8 @@
-/** The `.http` format: what is sent for each construct, and the line of each refusal. */
+/**
+ * Tests the parser of request files: `.http` files, as editors use them, that write to a user's
+ * application and read the writes back. The tests cover what is sent for each construct, and the
+ * line that each refusal names. A listing is a read that returns all writes at once.
+ */
 import { join } from "node:path";
 import t from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";

@@ -1,4 +1,12 @@
-/** Tells apart lost writes, new writes that no longer appear, and a read that cannot show them. */
+/**
+ * A request file is a `.http` file that writes to a user's application and reads the writes back.
+ * When writes are missing, the verdict names one of three causes: they were lost, new writes no
+ * longer appear, or the read cannot show them, as with a listing that has a size limit.
+ *
+ * The application is a fake shop (shop.ts). `proved` starts the load, after a trial has shown that
+ * the read can find a write. `judge` reads the writes back and returns the checks' verdicts. `copy`
+ * is a fresh instance of the shop, on which a size limit can be tested.
+ */
 import t from "tap";
 import { brokenRules } from "../kept-history.ts";
 import { BY_NUMBER, fileOf, proved, Shop, shopWith } from "./shop.ts";
@@ -6,7 +14,7 @@ import { BY_NUMBER, fileOf, proved, Shop, shopWith } from "./shop.ts";
 t.setTimeout(300_000);
 const LIST = "/orders";
 
-/** Its listing shows only this range of the orders. */
+/** A shop whose listing shows only this range of the orders. */
 function limited(...range: number[]): Shop {
   const shop: Shop = shopWith(({ line }, usual) =>
     line.startsWith("GET") ? [200, shop.orders.slice(...range)] : usual(),
@@ -14,7 +22,7 @@ function limited(...range: number[]): Shop {
   return shop;
 }
 
-/** From now on it acknowledges writes, and stores none. */
+/** Makes the shop acknowledge further writes without storing them. */
 function stall(shop: Shop): void {
   const { handle } = shop;
   shop.handle = (request, usual) =>

@@ -1,4 +1,11 @@
-/** The setup of a request file: its order, how often it is sent, and logins that expire. */
+/**
+ * A request file is a `.http` file that writes to a user's application and reads the writes back.
+ * These tests cover its setup requests, such as a login: their order, how often they are sent, and
+ * logins that expire.
+ *
+ * The application is a fake shop (shop.ts). `proved` starts the load, after a trial has shown that
+ * the read can find a write. `judge` reads the writes back and returns the checks' verdicts.
+ */
 import t from "tap";
 import { BY_NUMBER, fileOf, LOGIN, proved, type Reply, Shop, shopWith } from "./shop.ts";
 

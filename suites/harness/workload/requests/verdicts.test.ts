@@ -1,4 +1,11 @@
-/** What a request file finds in applications that lose, repeat, delay or hide writes. */
+/**
+ * A request file is a `.http` file that writes to a user's application and reads the writes back.
+ * These tests cover its verdicts on applications that lose, repeat, delay or hide writes.
+ *
+ * The application is a fake shop (shop.ts). `proved` starts the load after its proof: a trial which
+ * shows that the read can find a write. `judge` reads the writes back and returns the checks'
+ * verdicts.
+ */
 import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
@@ -10,7 +17,7 @@ const LIST = "/orders";
 const BEARER = "Authorization: Bearer {{setup.response.body.$.token}}";
 const KEPT = { lost: 0, durability: /^pass/ };
 
-/** Ten writes, the damage, and five more. */
+/** Sends ten writes, applies `damage` to the shop, sends five more, and returns the verdicts. */
 async function after(t: Test, read: string, damage: (shop: Shop) => unknown, shop = new Shop()) {
   const load = await proved(t, shop, fileOf(read));
   await load.write(10);
