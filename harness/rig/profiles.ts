@@ -18,7 +18,8 @@ export type ProfileName = (typeof PROFILES)[number];
 /**
  * Fault families: groups of steps that break the same thing. `disk-lies` are silent disk faults.
  * `doubt` cuts the hosts apart while no quorum service replies in time. `half-copied` interrupts a
- * resync. harness/systems/pair/random/families.ts generates the pair's steps for each family.
+ * resync. `aimed` targets races that last only milliseconds.
+ * harness/systems/pair/random/families.ts generates the pair's steps for each family.
  */
 export const FAMILIES = [
   "kill",

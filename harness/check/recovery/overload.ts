@@ -41,7 +41,7 @@ function lateTimers(
   const usual = percentile(lags, 0.9);
   const worst = percentile(lags, 1);
   if (usual === null || worst === null) return null;
-  // A resolution that no timer's lateness explains comes from a slow probe.
+  // A downtime's uncertainty that matches no late timer is due to a low probe rate.
   const isCoarse = recovery.some(
     ({ resolutionMs }) =>
       (resolutionMs ?? 0) > RESOLUTION_MAX_MS && lags.includes(resolutionMs ?? 0),

@@ -1,4 +1,9 @@
-/** Starts an adapter's cluster on loopback addresses and in a temporary folder. */
+/**
+ * Starts an adapter's cluster on loopback addresses and in a temporary folder.
+ *
+ * An adapter is a module that describes a third-party system, such as etcd. The result is a `Rig`:
+ * the running system with its clients, into which faults are injected.
+ */
 
 import { mkdtempSync, realpathSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";

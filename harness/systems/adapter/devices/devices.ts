@@ -66,7 +66,10 @@ export class Devices {
     return { mount: mounterHere(), ...(isHiding ? { hidesFolderSyncs: true } : {}) };
   }
 
-  /** Call it once the cluster is ready. No power loss then undoes the files created so far. */
+  /**
+   * Call it once the cluster is ready. No power loss then undoes its first file creations and
+   * renames.
+   */
   settleNames(): void {
     for (const disk of this.#disks.values()) disk.settleNames();
   }

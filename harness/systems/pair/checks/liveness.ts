@@ -1,6 +1,8 @@
 /**
  * The check `liveness`: while a host is able to serve, writes must resume within a bound, with the
  * faults still active. An outage that ends only because the harness heals a fault fails it.
+ *
+ * able-hosts.ts decides when each host of the pair was able to serve.
  */
 
 import type { Operation } from "../../../check/operations.ts";
