@@ -3,6 +3,9 @@
  * all ports are bound, it prints one line to stdout: `ready {"pid":…}`. It exits when stdin closes,
  * because that means its parent is gone. The reason for an exit is on stderr and in the exit status
  * (EXIT in wire/control.ts).
+ *
+ * The process file is its JSON configuration, and selects its role: host, quorum service, switch
+ * (which forwards clients to the active host) or member of a shared-storage pool.
  */
 
 import { parseArgs } from "node:util";
@@ -29,8 +32,9 @@ import { EXIT, type ExitName } from "./wire/control.ts";
 const SLAB_BYTES = 256 * 1_024;
 
 /**
- * The first keeps compiled code, so that a takeover does not wait for the compiler. They are set
- * once the role runs, because under any flag V8 rejects the cached bytecode of Node's own modules.
+ * V8 flags. The first keeps compiled code, so that a takeover does not wait for the compiler. They
+ * are set only after start-up, because under any flag V8 rejects the cached bytecode of Node's own
+ * modules.
  */
 const RUNNING_FLAGS = ["--no-flush-bytecode", ...flagsFor(process.versions.node, EARLY_JIT)];
 

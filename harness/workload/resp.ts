@@ -1,6 +1,6 @@
 /**
- * The client subset of RESP2. Text is latin1, one character per byte, so arbitrary bytes pass
- * through unchanged.
+ * The client side of RESP2, the Redis protocol: `encodeCommand` and a streaming reply decoder. Text
+ * is latin1, one character per byte, so arbitrary bytes pass through unchanged.
  */
 
 import type { Parsed } from "../record/parse.ts";

@@ -1,4 +1,8 @@
-/** Runs a workload's generator, which may be a user's code, and validates what it returns. */
+/**
+ * Runs a workload's generator, which may be a user's code, and validates the operations that it
+ * returns. workload.ts asks `Scripts` for the set-up operations, the final reads, and each client's
+ * `Script`: the source of that client's next operation and of the pause after it.
+ */
 import { messageOf } from "../support/errors.ts";
 import { type Choice, choiceOf } from "./choice.ts";
 import { hasOwnOperations } from "./clients/own-operations.ts";
@@ -12,16 +16,16 @@ export interface ScriptsOptions {
   /** The usual pause between two operations of a client. */
   readonly thinkMs: number;
   readonly isFaultWindow: () => boolean;
-  /** The generator threw or returned nonsense. It is not called again. */
+  /** Reports that the generator threw or returned an invalid value. It is not called again. */
   readonly onMisuse: (message: string) => void;
 }
 
 export class Scripts {
   readonly #options: ScriptsOptions;
-  /** See `choiceOf`. */
+  /** The workload's name if it performs its own operations, or else the client's methods. */
   readonly #performer: string | readonly string[];
   #generator: OperationGenerator | null = null;
-  /** Missing keys are read again, but the generator is asked once. */
+  /** Cached, because the read-back may be repeated but the generator is called only once. */
   #finalReads: readonly Choice[] | undefined;
 
   constructor(options: ScriptsOptions) {

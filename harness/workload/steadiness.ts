@@ -1,29 +1,34 @@
 /**
- * The one definition of steady service, for every system and bed. A run needs it before the first
- * fault, and again after the last one.
+ * Decides whether the system under test gives steady service. Every run requires that before its
+ * first fault, and again after its last one.
  *
- * Probes are taken in the order in which they were sent. Service is steady when:
- * - the latest probes were served, apart from as many failures as the baseline had;
- * - their latency is level, so no queue is building up or draining;
+ * The input is the probe, a client that sends requests ("probes") at a fixed rate. The baseline is
+ * the period of load before the first fault. Taking probes in the order in which they were sent,
+ * service is steady when:
+ * - the latest probes succeeded, apart from as many failures as the baseline had;
+ * - their latency is flat, so no queue is building up or draining;
  * - no later probe has waited longer than they did;
- * - if service came back and failed again, enough probes have been served to rule out luck.
+ * - after a relapse (service came back and failed again), enough succeeded to rule out luck.
  *
- * The probe calls `sent` for each slot, and the returned function when that slot ends.
+ * The client calls `sent` for each probe, and the returned function when that probe ends.
  */
 import type { Micros } from "../record/types.ts";
 import type { ProbeStatus } from "../rig/client.ts";
 
 /**
- * The latest probes are those of half a second. A slow probe needs the minimum to rule out a lucky
- * reply, and a fast one learns nothing from more than the maximum.
+ * The window of latest probes covers half a second, within a range of counts. At a low rate, `min`
+ * rules out a lucky reply. At a high rate, more than `max` probes add no information.
  */
 const WINDOW = { us: 500_000, min: 5, max: 20 } as const;
 /**
- * Five probes in a row are soon served by luck if half of all requests fail, as with one broken
- * replica of two. After a relapse, this many must be, at any rate.
+ * After a relapse, this many probes must succeed, whatever the probe rate. If half of all requests
+ * fail, as with one broken replica of two, five in a row soon succeed by luck.
  */
 export const PROBES_AFTER_RELAPSE = WINDOW.max;
-/** A queue that drains at twice the probe's rate lowers the latency by half of the elapsed time. */
+/**
+ * Latency is flat if it changes by at most this share of the window's duration. A queue that drains
+ * at twice the probe's rate lowers the latency by half of the elapsed time.
+ */
 const LEVEL_SHARE = 0.25;
 /** A smaller change of latency is scheduling noise. */
 const LEVEL_NOISE_US = 50_000;
@@ -45,7 +50,7 @@ function windowSize(periodUs: number): number {
 }
 
 export class SteadinessMeter {
-  /** Time between two slots. */
+  /** Time between two probes. */
   periodUs: number;
   /** From the oldest probe that is in flight to the newest. */
   readonly #open: Sample[] = [];
@@ -57,9 +62,9 @@ export class SteadinessMeter {
   /** The failures in a window that are normal for this system. */
   #tolerated = 0;
   #servedSince: Micros | null = null;
-  /** The probes that have ended since then. */
+  /** The number of probes that have ended since `#servedSince`. */
   #probesSince = 0;
-  /** How often a probe failed after a served one, since the baseline. Null until its end. */
+  /** How often a failure followed a success since the baseline. Null until the baseline ends. */
   #outages: number | null = null;
 
   constructor(periodUs: number) {
@@ -138,7 +143,7 @@ export class SteadinessMeter {
   }
 }
 
-/** Of the probes of several sites or VMs, the worst. Null if there is no probe. */
+/** Combines the probe statuses of several sites or VMs into the worst. Null if there are none. */
 export function worstStatus(all: readonly ProbeStatus[]): ProbeStatus | null {
   const later = (one: Micros | null, other: Micros | null): Micros | null =>
     one === null || other === null ? null : Math.max(one, other);

@@ -1,6 +1,9 @@
 /**
- * What each kind of workload declares about itself. Shared code asks `traitsOf`, and never which
- * kind it has. A name is enough, so a stored run can be checked without the workload's file.
+ * The properties of each kind of workload: generated operations, a URL, or a user's `.http` request
+ * file. Shared code calls `traitsOf` instead of testing for a kind. The workload's name is enough
+ * for that, so a stored run can be checked without the workload's file.
+ *
+ * The probe is the client that writes at a fixed rate to measure downtime.
  */
 import { isUrl } from "./registry.ts";
 import { isRequestFile, requestFileAt } from "./requests/file.ts";
@@ -21,9 +24,9 @@ export interface WorkloadTraits {
   readonly startMs?: number;
   /** Present if a user's file defines its requests. Its members read that file. */
   readonly requests?: {
-    /** Where they go, each with its line. That of the write comes first. */
+    /** The origins that the requests go to, each with its line. The write's origin is first. */
     origins(): readonly Line[];
-    /** What of the file is not used. */
+    /** Notes on the parts of the file that are ignored. */
     notes(): readonly string[];
     hasRead(): boolean;
     /** With `isTimedOnly`, the writes are never read back. */
@@ -39,10 +42,10 @@ const OF_URL: WorkloadTraits = { replacesProbe: true, probePeriodMs: 10, data: "
 function ofRequestFile(path: string): WorkloadTraits {
   return {
     replacesProbe: true,
-    // Each request stores something, so it costs more than that of a URL.
+    // Each request stores something, so it costs more than a request to a plain URL.
     probePeriodMs: 20,
     data: "ids",
-    // The proof waits for queues.
+    // The start verifies that writes can be read back, which may wait for the application's queues.
     startMs: 600_000,
     requests: {
       origins: () => requestFileAt(path).origins,

@@ -1,6 +1,11 @@
 /**
- * The client loop of every bed and system. It waits for service, applies the probe and the
- * workload's clients, and finally reads back what may exist.
+ * Runs the client load of a test, on every test bed and system. `RunningLoad.start` waits for
+ * service and starts the clients. `finish` stops them and reads back every key that may exist.
+ *
+ * - The probe is a client that writes at a fixed rate to measure downtime.
+ * - A place is one VM as reached from one site. Each place has its own probe.
+ * - A space is a group of places whose clients share keys.
+ * - A seat is where one client connects, together with the recorder of its operations.
  */
 import type { Micros } from "../record/types.ts";
 import type { ProbeStatus } from "../rig/client.ts";
@@ -67,7 +72,7 @@ const LIVE_MAX = 8_000;
 
 type Space = KeySpace<Endpoint> & {
   readonly scripts: Scripts | null;
-  /** Present for a request file, whose write is the probe's. */
+  /** Present for a user's `.http` file. The probe then sends that file's write request. */
   readonly requests?: RequestLoad | undefined;
 };
 
@@ -173,7 +178,10 @@ export class RunningLoad implements Workload {
       probe.setPeriod(1_000_000 / rateFor(Math.round(1_000_000 / probe.status().periodUs)));
   }
 
-  /** Each reply renews the time until the deadline, since a longer run has more keys to read. */
+  /**
+   * Stops the load and reads back. Each reply extends the deadline, since a longer run has more
+   * keys to read.
+   */
   async finish(due: Micros, onProgress?: (line: string) => void): Promise<void> {
     const { clock, recorder, spec, replicas } = this.#options;
     const isClosed = (): boolean => this.#isClosed;
@@ -275,7 +283,7 @@ export class RunningLoad implements Workload {
     return this.#spaces.find(({ places }) => places.includes(place))?.requests;
   }
 
-  /** The period of each probe. Where the rate is chosen, they share what the system sustains. */
+  /** Each probe's period in µs. With `choosesRate`, they share a rate that the system sustains. */
   async #choosePeriod(deadline: Micros): Promise<number> {
     const { spec, clock } = this.#options;
     const vms = new Set(this.#places.map(({ vm }) => vm)).size;

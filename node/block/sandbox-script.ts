@@ -19,7 +19,7 @@
  */
 import { withSyncRelay } from "./sync-relay.ts";
 
-/** Covering /dev/shm also makes the program's POSIX shared memory end with it. */
+/** A private tmpfs is mounted here, so the program's POSIX shared memory ends with the sandbox. */
 const ROOT = "/dev/shm";
 const DISK = `${ROOT}/device/disk`;
 const VOLUME = `${ROOT}/volume`;
@@ -33,9 +33,9 @@ export interface SandboxProgram {
   /** Runs once on a new file system. If it is interrupted, it runs again in an empty folder. */
   readonly install?: readonly string[] | undefined;
   readonly command: readonly string[];
-  /** Runs both as `nobody`. */
+  /** Runs `install` and `command` as `nobody`. */
   readonly isUnprivileged: boolean;
-  /** Both may mount file systems. `isUnprivileged` then decides only who owns `DATA_DIR`. */
+  /** Lets both commands mount file systems. `isUnprivileged` then only sets `DATA_DIR`'s owner. */
   readonly keepsPrivileges?: boolean | undefined;
 }
 

@@ -8,9 +8,9 @@ import type { Page } from "../core/disk/page.ts";
 const STOPPED = ".stopped";
 
 /**
- * Records a stop with no write in flight, in a file beside the disk. No block can be torn then, so
- * the next start treats a checksum mismatch as corruption. The file names the start that it ended,
- * and so expires with the next one.
+ * Records a stop with no write in flight. No block can be torn then, so the next start treats a
+ * checksum mismatch as corruption. The file holds the `startId` from the host's persisted metadata
+ * (`Page`). The next start changes that id, which invalidates the file.
  */
 export function recordCleanStop(diskFile: string, { startId }: Page): void {
   try {

@@ -1,6 +1,7 @@
 /**
- * Batches the events of a switch's client sockets, so that the switch sends its host fewer packets.
- * client-sockets.ts passes every event through here on its way to the core.
+ * Batches the events of client sockets in a switch, the process that forwards clients to the active
+ * host, so that it sends that host fewer packets. client-sockets.ts passes every event through here
+ * on its way to the switch's state machine.
  */
 
 import type { Position, SessionId } from "../core/machine/entry.ts";
@@ -9,12 +10,15 @@ import type { Unstamped } from "./clock.ts";
 
 export type SwitchInput = Unstamped<SwitchEvent>;
 
-/** Like TCP's delayed ACK. The delay only makes the VM retain delivered bytes a little longer. */
+/**
+ * How long a `client-drained` event, which reports output as delivered, may wait. As with TCP's
+ * delayed ACK, the only cost is that the VM retains those bytes a little longer.
+ */
 const DRAINED_DELAY_MS = 40;
 /** A fast download is reported sooner, so that the VM can free its output. */
 const DRAINED_BYTES_MAX = 256 * 1024;
 
-/** Batches the events of client sockets, so that the switch sends its host fewer packets. */
+/** @param step passes one event to the state machine */
 export function batchEvents(step: (input: SwitchInput) => void) {
   const queue: SwitchInput[] = [];
   const positions = new Map<SessionId, Position>();

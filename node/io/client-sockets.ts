@@ -1,4 +1,9 @@
-/** A switch's TCP side: the VMs' client-facing addresses, and client sockets by session number. */
+/**
+ * The TCP side of a switch, the process that owns the VMs' addresses and forwards clients to the
+ * active host. It listens on those addresses and numbers each client connection (a session). Socket
+ * events go to the switch's state machine (its core), and `perform` applies the core's effects to
+ * the sockets.
+ */
 
 import { randomInt } from "node:crypto";
 import { createServer, type Socket } from "node:net";

@@ -1,6 +1,7 @@
 /**
- * The control channel (node/wire/control.ts). Streams events to every attached harness and serves
- * its requests.
+ * The server of the control channel (node/wire/control.ts), over which the test harness observes a
+ * node process and injects faults. node/main.ts calls `serveControl`, which streams events to every
+ * attached harness and serves its requests. `reporter.mark` counts each rejected input.
  */
 
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";

@@ -1,7 +1,7 @@
 /**
- * Coordinates the diallers of one address. While the address is down, one dials and the others
- * share its result. Otherwise ten VMs would redial a dead peer 1,000 times a second during the
- * failover.
+ * Coordinates the reconnecting clients (dialler.ts) of one address. While the address is down, one
+ * dials and the others share its result. Otherwise ten VMs would redial a dead peer 1,000 times a
+ * second during the failover.
  */
 
 interface Waiting {

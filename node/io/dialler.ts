@@ -1,6 +1,8 @@
 /**
  * Maintains one connection to an address: dials, handshakes, and redials while it is down. The
  * caller of `startDialler` gets each new connection through `connected`, and opens a `Link` on it.
+ *
+ * In the handshake, each side sends one `Hello` message that identifies it (node/wire/hello.ts).
  */
 import { connect, type Socket } from "node:net";
 import { WebSocket } from "ws";

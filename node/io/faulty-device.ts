@@ -5,7 +5,7 @@ import type { FileDevice, FlushFigures } from "./file-device.ts";
 
 type Done = (error: string | null) => void;
 
-/** A timer that is later than this was held up by the machine, which no flush makes up for. */
+/** The most timer lateness that later flushes make up for. More means that the machine stalled. */
 const OVERSHOOT_MAX_MS = 1;
 
 export class FaultyDevice implements FileDevice {
@@ -19,7 +19,7 @@ export class FaultyDevice implements FileDevice {
   #isFlushing = false;
   #delay: NodeJS.Timeout | null = null;
   #timedFlushes = 0;
-  /** By how much timers have overshot. They have whole milliseconds, so later flushes make up. */
+  /** Total lateness of timers, which have 1 ms resolution. Later flushes wait that much less. */
   #overshootMs = 0;
 
   /** @param onAffected called for each disk call that a fault changes */
@@ -121,7 +121,7 @@ export class FaultyDevice implements FileDevice {
     else this.#device.flush(this.#fault.kind === "timed" ? this.#paced(this.#fault, end) : end);
   }
 
-  /** Holds back the end of a flush that begins now, until it has taken the next of these times. */
+  /** Delays the completion of a flush until it has lasted the next duration in `flushMs`. */
   #paced({ flushMs }: { readonly flushMs: readonly number[] }, end: Done): Done {
     const dueAt = performance.now() + (flushMs[this.#timedFlushes % flushMs.length] ?? 0);
     this.#timedFlushes += 1;

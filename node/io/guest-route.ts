@@ -1,12 +1,15 @@
 /**
  * Forwards clients to a native guest: an unmodified program, such as PostgreSQL, that a host runs.
  * This is part of the switch, the process that owns the VM's address and sends clients to the
- * active host. It calls `follow` after each step of its core, which decides where the VM is.
+ * active host. The switch calls `follow` after each step of its state machine, which picks that
+ * host.
  *
  * A `Forwarder` carries the bytes. This class supplies its other two inputs:
- * - Route leases. A host must keep renewing one, or clients no longer reach its guest.
- * - Link loops. Client traffic bypasses the links' proxies, so a `LinkLoop` for each link applies
- *   that link's delay and faults to it.
+ * - Route leases: a host's time-limited permission to send clients to its guest.
+ * - Link loops, which apply a network link's injected delay and faults to client traffic.
+ *
+ * Client traffic bypasses the proxies that inject those faults. A `LinkLoop` therefore holds each
+ * packet until as many padding bytes have crossed a proxy with the same faults.
  */
 import type { HostId } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";

@@ -1,6 +1,7 @@
 /**
- * Accepts hosts' connections at a quorum service or switch. Numbers each connection and parses its
- * frames. An invalid frame closes its connection.
+ * Accepts hosts' connections at a quorum service or at a switch (the process that forwards clients
+ * to the active host). `acceptHosts` numbers each connection, parses its frames and passes them to
+ * the caller. An invalid frame closes its connection, and is counted with `reporter.mark`.
  */
 import type { HostId } from "../core/identity.ts";
 import type { Endpoint } from "../ports/process-file.ts";

@@ -1,4 +1,7 @@
-/** Derives the configuration of a VM's core from its host's process file. */
+/**
+ * Builds the configuration of the state machine that runs one VM's failover protocol on a host.
+ * `configOf` derives it from the process file, the JSON configuration that the host starts with.
+ */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";
 import { type MachineBuild, NATIVE_ENGINE } from "../core/machine/entry.ts";
@@ -15,6 +18,7 @@ export function readGuest(path: string): Uint8Array {
   }
 }
 
+/** What the two hosts' VMs must have in common to compute the same results. */
 function buildOf(vm: VmFile, { hardware }: HostFile): MachineBuild {
   const { guest, guestName, native, memoryPages } = vm;
   return {

@@ -1,7 +1,10 @@
 /**
- * One VM's disk on a host, with group commit. One flush runs at a time, and commits submitted
- * meanwhile share the next. A flush writes only its newest metadata page, so the two page slots are
- * never at risk together.
+ * One VM's disk on a host, with group commit. host-driver.ts performs the protocol's disk
+ * operations through `HostDisk`. One flush runs at a time, and commits submitted meanwhile share
+ * the next.
+ *
+ * The metadata page holds the host's persisted protocol state, and has two slots on disk. A flush
+ * writes only its newest page, so a crash never puts both slots at risk.
  */
 
 import { crc32 } from "node:zlib";
@@ -86,8 +89,8 @@ interface Waiting {
 }
 
 /**
- * Limits a flush to the size of a mirror round. Otherwise a slow disk could complete nothing for so
- * long that it is declared failed.
+ * Limits a flush to the size of one batch of mirrored writes. Otherwise a slow disk could complete
+ * nothing for so long that it is declared failed.
  */
 const OPS_PER_FLUSH = 256;
 

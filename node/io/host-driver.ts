@@ -1,7 +1,10 @@
 /**
- * Drives one VM's core on a real host. Stamps each event with fresh clock readings and starts its
- * effects in order, without awaiting them. Their results return as events. Apart from the core,
- * only the driver holds mutable state.
+ * Connects one VM's core to real I/O. The core is the host's protocol state machine: it takes
+ * events and returns effects, such as "send this frame" or "commit these blocks".
+ *
+ * The driver stamps each event with fresh clock readings and starts its effects in order, without
+ * awaiting them. Their results return as events, through `dispatch`. Apart from the core, only the
+ * driver holds mutable state.
  */
 import { randomBytes } from "node:crypto";
 import type { SkewedClock } from "../core/faults/skewed-clock.ts";
@@ -18,7 +21,7 @@ import type { Reporter } from "./reporter.ts";
 import type { SaveBlocks } from "./saved-blocks.ts";
 import type { WanLinks } from "./wan-links.ts";
 
-/** Ids given to the core at a time. */
+/** How many random ids the driver gives the core at a time. */
 const IDS_AT_ONCE = 32;
 /** A random id has 128 bits. */
 const ID_BYTES = 16;
@@ -43,8 +46,8 @@ export interface HostDriver {
   dispatch(input: HostInput): void;
   start(): void;
   /**
-   * Monotonic time of the last work started or received: a run, a commit, or mirrored writes and
-   * their acknowledgements.
+   * Monotonic time of the last work started or received: guest execution, a commit, or mirrored
+   * writes and their acknowledgements.
    */
   readonly workedAt: number;
 }
@@ -254,7 +257,10 @@ function diskResultOf(token: number, code: string | null): HostInput {
   return code === null ? { kind: "disk-done", token } : { kind: "disk-failed", token, code };
 }
 
-/** Checkers compare intake times across hosts, so a clock fault must not distort them. */
+/**
+ * Removes any injected clock error from the time at which the host accepted a request. Checkers
+ * compare these times across hosts.
+ */
 function onTrueClock(frame: ToSwitch, clock: SkewedClock): ToSwitch {
   if (frame.kind !== "data") return frame;
   const intakeAtUs = Math.round(clock.trueTimeOf(frame.intakeAtUs / 1_000) * 1_000);

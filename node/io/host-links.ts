@@ -4,6 +4,9 @@
  *
  * Every VM has its own connection on each peer path, so that its resync or a path that it closes
  * affects no other VM. The VMs share the connections to quorum services and switches.
+ *
+ * The peer is the other host of the pair, and a path is one of the redundant network links to it. A
+ * switch is the process that forwards clients to the active host.
  */
 
 import { isDeepStrictEqual } from "node:util";

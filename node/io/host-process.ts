@@ -1,4 +1,8 @@
-/** The `host` role: wires up the connections and each VM's disk, machine and core. */
+/**
+ * The main function of a host process, which runs VMs or stands by for them. node/main.ts calls
+ * `runHost`. It opens the connections, and gives each VM a disk, a machine (the running guest) and
+ * a core (the protocol state machine).
+ */
 
 import { Reservations } from "../core/admission/reservations.ts";
 import type { HostFile } from "../ports/process-file.ts";

@@ -1,6 +1,6 @@
 /**
- * Brings a real host to rest, so that the harness can compare the two disks. The control channel's
- * `quiesce` request ends here.
+ * Drains a host's in-flight work, so that the test harness can compare the two hosts' disks.
+ * `quiesce` serves the control channel's request of that name.
  */
 import { monotonicMs } from "./clock.ts";
 import type { HostLinks } from "./host-links.ts";
@@ -9,16 +9,16 @@ import type { Fields } from "./reporter.ts";
 
 /**
  * A host is quiescent once no work has started for the longer of these two periods. That is at
- * least twice the preset's longest round trip, which is two heartbeat intervals.
+ * least twice the longest round trip that the timeouts allow for, which is two heartbeat intervals.
  */
 const QUIET_MS_MIN = 50;
 const QUIET_HEARTBEATS = 4;
 /** How long to wait for the peer's write acknowledgements, since a dead peer never sends them. */
 const PEER_MS_MAX = 2_000;
-/** Short against the quiet period, so that polling does not prolong an audit. */
+/** Much shorter than the quiet period, so that polling does not prolong the disk comparison. */
 const QUIESCE_POLL_MS = 5;
 
-/** Holds client data at the switches and lets accepted input finish on both hosts. */
+/** Stops reading client data from the switches, and lets accepted input finish on both hosts. */
 export function quiesce(
   hosted: readonly Hosted[],
   links: HostLinks,

@@ -1,6 +1,8 @@
 /**
- * Assembles one VM on a real host: its disk file, machine, core and driver. host-process.ts calls
- * `hostVm` once for each VM, and starts the drivers when its addresses are bound.
+ * Assembles one VM on a real host from four parts: its disk file, its machine (the running guest),
+ * its core (the protocol state machine) and the driver that performs the core's I/O.
+ * host-process.ts calls `hostVm` once for each VM, and starts the drivers when its addresses are
+ * bound.
  */
 
 import type { Reservations } from "../core/admission/reservations.ts";
@@ -106,6 +108,7 @@ function nativeClientOf(
   });
 }
 
+/** Shows a native guest's client the core's state after each step (see native-client.ts). */
 function observed(core: HostCore, { native }: MachineClient): SteppedCore {
   if (native === undefined) return core;
   return {

@@ -1,6 +1,7 @@
 /**
- * Batches a host's traffic with its switches. The driver passes every event through `hold` and
- * every frame for a switch through `send`. Frames keep their order, and wait one tick at most.
+ * Batches a host's traffic with its switches, the processes that forward clients to it.
+ * host-driver.ts passes every event through `hold`, and every frame for a switch through `send`.
+ * Frames keep their order, and wait at most until the next timer tick.
  */
 import type { HostEffect } from "../core/pair/contract/contract.ts";
 
@@ -29,7 +30,7 @@ export class LanBatching<Input extends { readonly kind: string }> {
 
   /**
    * Group commit: requests that arrive during a flush run as one batch after it. Run one by one,
-   * each would queue for a flush of its own, since flush epochs reach the disk in order.
+   * each would queue for a flush of its own, since the guest's flushes reach the disk in order.
    */
   takeInputs(): Input[] {
     const isDue = this.#isOverdue || !this.#isBusy();
@@ -37,7 +38,7 @@ export class LanBatching<Input extends { readonly kind: string }> {
     return isDue ? this.#inputs.splice(0) : [];
   }
 
-  /** A receipt for client data waits to share a packet with the reply, like TCP's delayed ACK. */
+  /** An ACK of client data (`rack`) waits to share a packet with the reply, like a delayed ACK. */
   send(effect: Sent): void {
     this.#receipts.push(effect);
     if (effect.frame.kind !== "rack" || !this.#isBusy()) this.#sendAll();

@@ -1,6 +1,6 @@
 /**
- * Collects the frames that one event loop turn sends between a host and a switch, to encode them as
- * one message. Both ends wrap their `Link` in a sender.
+ * Collects the frames that one event loop turn sends between a host and a switch (the process that
+ * forwards clients to it), to encode them as one message. Both ends wrap their `Link` in a sender.
  */
 import type { LanCodec } from "../wire/series.ts";
 import type { Link } from "./link.ts";

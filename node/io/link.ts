@@ -29,7 +29,7 @@ export interface LinkHandlers {
 }
 
 export interface Link {
-  /** The peer's hello had `series`. */
+  /** The peer's handshake said that it accepts several frames in one message (wire/series.ts). */
   readonly takesSeries: boolean;
   /**
    * Best effort: dropped if the connection is closed. Buffered until `flush` or the end of the
@@ -54,7 +54,7 @@ export type MessageKind = "binary" | "text";
 export interface Carried {
   readonly socket: WebSocket;
   readonly carrier: Socket;
-  /** From the peer's hello. */
+  /** From the peer's handshake; see `Link.takesSeries`. */
   readonly series?: boolean | undefined;
 }
 

@@ -47,12 +47,13 @@ export async function loadDisk(
 }
 
 /**
- * Rewrites everything that the previous incarnation's last flush may have covered. After a failed
+ * Rewrites everything that the previous process's last flush may have covered. After a failed
  * flush, the kernel marks the unwritten pages clean. A later process then reads them and flushes
  * without an error, although the medium holds other data.
  *
- * This covers all metadata and the warm extents. It covers all data if the copy accepts blocks
- * without intent bits. It yields whenever a flush is due.
+ * This covers all metadata, and the `warm` extents: those whose bit is set in the write-intent log.
+ * It covers all data if this copy of the disk accepts blocks without intent bits. It yields
+ * whenever a flush is due.
  */
 function* rewriteLastFlush(
   device: FileDevice,

@@ -1,7 +1,10 @@
 /**
- * Runs a real host's machines, each in a worker thread that ends with it. The driver calls a
- * `MachineClient` for each machine effect of the core, and gets the results through the callbacks
- * in `MachineClientOptions`.
+ * Runs a host's machines, each in a worker thread that ends with it. A machine is one instance of a
+ * VM's WebAssembly guest. It executes entries (its logged inputs) in batches called runs, and a
+ * `VmBoot` identifies its boot.
+ *
+ * The host's driver calls a `MachineClient` on behalf of the protocol state machine (the core), and
+ * gets the results through the callbacks in `MachineClientOptions`.
  */
 
 import type { Worker } from "node:worker_threads";

@@ -1,6 +1,6 @@
 /**
- * Messages between the host's event loop and a VM's worker thread. A worker runs at most one
- * machine.
+ * Messages between the host's event loop (machine-client.ts) and a VM's worker thread
+ * (machine-worker.ts). A worker runs at most one machine: an instance of the WebAssembly guest.
  */
 import type { VolumeId } from "../core/identity.ts";
 import type { BootBlock, MachineSpec, RestoredMachine } from "../core/machine/entry.ts";

@@ -1,7 +1,8 @@
 /**
- * Packs a run and its result for the trip between a host and its VM's thread. Structured cloning
- * pays for every object and buffer, which costs more than the guest's work. So what every request
- * causes goes into one buffer, and only rare values travel as objects.
+ * Packs a batch of VM inputs (entries), and the result of executing it, for `postMessage` between a
+ * host and its VM's thread. Structured cloning has a cost per object and buffer, which exceeds the
+ * guest's own work. So the values that every request causes go into one buffer, and only rare
+ * values travel as objects.
  */
 import type { Entry, MachineOutput, MachineResult } from "../core/machine/entry.ts";
 

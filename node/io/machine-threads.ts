@@ -1,7 +1,7 @@
 /**
- * Starts and ends the worker threads that run machines. Starting one takes tens of milliseconds, so
- * while a host has no machine, `keepSpares` holds a thread that has already compiled the guest.
- * machine-client.ts takes it for the next boot.
+ * Starts and ends the worker threads that run WebAssembly guests. Starting one takes tens of
+ * milliseconds. So while a host is not running the VM, `keepSpares` holds a thread that has already
+ * compiled the guest, and machine-client.ts takes it for the next boot.
  */
 import { Worker } from "node:worker_threads";
 import type { Milliseconds } from "../core/units.ts";

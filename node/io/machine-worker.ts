@@ -1,4 +1,7 @@
-/** Entry point of a VM's worker thread. A guest that never returns blocks only this thread. */
+/**
+ * Entry point of a VM's worker thread. It runs the WebAssembly guest and serves the messages of
+ * machine-client.ts. A guest that never returns blocks only this thread.
+ */
 import { parentPort, workerData } from "node:worker_threads";
 import { unreachable } from "../core/invariant.ts";
 import type { MachineResult } from "../core/machine/entry.ts";
@@ -88,7 +91,7 @@ port.on("message", (message: ToWorker) => {
   }
 });
 
-/** Pause between reservation slices, in which the machine can run. */
+/** Pause between calls of `reserve`, which pre-faults snapshot memory. The guest runs meanwhile. */
 const RESERVE_EVERY_MS = 5;
 
 function reserveLater(target: Machine): void {

@@ -1,8 +1,10 @@
 /**
- * The `MachineClient` of a host whose guest is a native program. The driver starts, runs and stops
- * it like a WebAssembly machine, but it needs no thread. The program also works between runs, so
- * `observe` follows the host's state: it freezes the program and closes its route while the host
- * may not serve.
+ * Runs a native guest, an unmodified program such as PostgreSQL, behind the `MachineClient`
+ * interface of WebAssembly guests. The host's driver starts, runs and stops both alike, but this
+ * one needs no thread. A run only collects the program's disk writes.
+ *
+ * The program also executes between runs, so `observe` follows the host's state. While the host may
+ * not serve, it freezes the program and closes the route by which clients reach it.
  */
 import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";

@@ -1,4 +1,8 @@
-/** The connections of a pool process: one at a time to each peer and each switch. */
+/**
+ * The connections of a process in a pool: a group of hosts that restart VMs from shared storage.
+ * `PoolLinks` keeps one connection to each peer and to each switch (which forwards clients to a
+ * VM's host), and turns their messages into events for pool-process.ts.
+ */
 
 import type { PoolEvent } from "../core/pool/contract.ts";
 import { poolTiming } from "../core/pool/timing.ts";

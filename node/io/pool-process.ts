@@ -1,6 +1,7 @@
 /**
- * The `pool` role: a pool host or the pool's storage as a real process. `PoolDriver` feeds events
- * to the core, and performs its effects on links, disks and machines.
+ * The main function of a process in a pool: a group of hosts that restart VMs from shared storage.
+ * The process is one of those hosts, or the storage. `PoolDriver` feeds events to its state machine
+ * (the core), and performs the resulting effects on links, disks and VMs.
  */
 import { randomBytes } from "node:crypto";
 import { readFileSync } from "node:fs";

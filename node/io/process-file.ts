@@ -1,6 +1,7 @@
 /**
- * Reads the process file that a bed writes (node/ports/process-file.ts). Errors name the file and
- * the invalid field.
+ * Reads and validates the process file: the JSON configuration that the test harness writes for
+ * each node process (schema in node/ports/process-file.ts). Errors name the file and the invalid
+ * field.
  */
 
 import { readFileSync } from "node:fs";
@@ -57,7 +58,7 @@ function checkHostFile(
     if (new Set(names).size < names.length) throw badFile(file, `${field}: a name stands twice`);
   }
   try {
-    // Distance 0 gives the weakest constraints. Only the bed knows the real distance.
+    // Distance 0 gives the weakest constraints. Only the harness knows the real distance.
     checkTiming(table, { peer: 0, quorum: 0 });
   } catch (error: unknown) {
     throw badFile(file, `timing: must hold that ${codeOf(error)}`, error);

@@ -1,4 +1,7 @@
-/** The `quorum` role: connects the service's core to its store file and to the hosts. */
+/**
+ * The main function of a quorum service, which decides which host may continue when the two lose
+ * contact. `runQuorum` connects the service's state machine to its store file and to the hosts.
+ */
 import { unreachable } from "../core/invariant.ts";
 import {
   createQuorumService,

@@ -1,6 +1,7 @@
 /**
- * A quorum service's store: checksummed JSON, replaced atomically. A grant is persisted before any
- * host learns of it.
+ * A quorum service's store: checksummed JSON, replaced atomically. It has one record for each VM,
+ * which names any host that has the grant: permission to continue without its peer.
+ * quorum-process.ts persists a grant before any host learns of it.
  */
 
 import { randomBytes } from "node:crypto";
@@ -77,7 +78,7 @@ export function openQuorumStore(file: string, owner: StoreOwner) {
    */
   const persist = (records: readonly QuorumRecord[]): void =>
     exitOnError(() => replaceFile(file, textOf({ format: FORMAT, ...owner, instance, records })));
-  // The instance is durable before the first answer carries it.
+  // The store's random id, `instance`, must be durable before the first reply carries it.
   if (found === null) persist([]);
   // The previous incarnation may have died between the rename and the folder's fsync. Sync now, so
   // that what was just read survives a power failure.

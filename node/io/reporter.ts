@@ -1,6 +1,7 @@
 /**
- * A process's reporting: events for observers, the same events as log lines, and coverage point
- * counts.
+ * How a node process reports what it does. `event` logs an event and sends it to the observers,
+ * which attach through the control channel. `mark` counts a coverage point: a named rare branch,
+ * such as a refused handshake.
  */
 import { destination, type Logger, pino } from "pino";
 import type { ControlEvent } from "../wire/control.ts";
@@ -42,7 +43,7 @@ export function createReporter(logFile: string) {
   function event(what: string, fields: Fields): void {
     seq += 1;
     const reported: ControlEvent = { kind: "event", seq, atUs: monotonicUs(), what, fields };
-    // A switch repeats this count for as long as clients send requests.
+    // A switch keeps reporting `outputs` under load, so one that all observers get is not retained.
     const isSuperseded = what === "outputs" && listeners.size > 0;
     if (!isSuperseded || [...listeners.values()].some((deliveredSeq) => deliveredSeq !== seq - 1))
       events.push(reported);

@@ -1,9 +1,10 @@
 /**
- * Tells every switch for how long it may forward clients to this host's native guest. The native
- * machine's client calls `grant` or `revoke` after each step of the core, before the step's effects.
+ * Sends route leases. A lease tells a switch, the process that owns the VM's address, for how long
+ * it may forward clients to this host's native guest (an unmodified program). native-client.ts
+ * grants or revokes it after each step of the host's state machine, before the step's effects.
  *
- * The connections pass no proxy. They stand for a host's control of its own network card, which no
- * link fault can delay.
+ * These connections bypass the fault-injecting proxies. They model a host's control of its own
+ * network card, which no link fault can delay.
  */
 import type { SkewedClock } from "../core/faults/skewed-clock.ts";
 import type { HostPeek } from "../core/pair/host/peek.ts";
@@ -66,8 +67,9 @@ export class RouteLeases {
   }
 
   /**
-   * The route ends with the host's own lease. A standalone or elected host needs none, and renews
-   * its route once per heartbeat interval, so that its guest does not serve on if it hangs.
+   * The route expires with the lease that the host has from its peer. A host that is standalone, or
+   * elected in advance as the survivor, needs no such lease. It renews its route once per heartbeat
+   * interval, so that its guest stops serving if the host hangs.
    */
   #expiryOf(host: HostPeek, now: Instant): Instant {
     const needsLease = !host.mayIntake(Number.POSITIVE_INFINITY);

@@ -1,7 +1,7 @@
 /**
  * Saves the blocks that an operator discards to a file beside the disk
  * (docs/internals/protocol/disk-format.md, "Saved blocks"), so that a split brain's losses can be
- * inspected.
+ * inspected. The file starts with the host's metadata page: its persisted protocol state.
  */
 import { open, rm } from "node:fs/promises";
 import { dirname } from "node:path";

@@ -1,4 +1,8 @@
-/** A native guest's view of its host's disk, for one boot. It never returns a wrong block. */
+/**
+ * Reads the host's disk for one boot of a native guest (an unmodified program), and never returns a
+ * wrong block. After a checksum mismatch or a disk error, `read` throws `NotReadable` and the NBD
+ * server retries. Meanwhile the host repairs a corrupt block from its peer.
+ */
 import { NotReadable } from "../block/nbd-server.ts";
 import type { VerifiedRange } from "../core/disk/read-range.ts";
 import type { VolumeId } from "../core/identity.ts";

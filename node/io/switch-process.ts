@@ -1,7 +1,10 @@
 /**
- * The `switch` role: connects the switch core to the hosts, the trunk and the clients. The core
- * carries the streams of a WebAssembly guest's clients. Those of a native guest take a `GuestRoute`,
- * and the core only chooses the host.
+ * The main function of a switch, the process that owns the VMs' addresses and forwards clients to
+ * the active host. It connects the switch's state machine (the core) to the hosts, the clients and
+ * the trunk, which is the link to the other site's switch.
+ *
+ * The core carries the streams of a WebAssembly guest's clients. For a native guest (an unmodified
+ * program), a `GuestRoute` carries them and the core only chooses the host.
  */
 
 import type { SwitchEffect, SwitchEvent, SwitchNote } from "../core/switch/contract.ts";

@@ -1,4 +1,8 @@
-/** A switch's end of the trunk, dialling or listening. Only the newest connection is used. */
+/**
+ * One end of the trunk: the link between the switches of two sites, each of which forwards its
+ * site's clients to the active host. `openTrunk` dials or listens, and passes frames to the
+ * switch's state machine. Only the newest connection is used.
+ */
 import type { TrunkFrame } from "../core/switch/frames.ts";
 import type { TrunkFile } from "../ports/process-file.ts";
 import { FRAME_BYTES_MAX } from "../wire/envelope.ts";

@@ -1,4 +1,8 @@
-/** A host's WAN connections: the hosts of the pair dial, and the recovery host listens. */
+/**
+ * The WAN connections for asynchronous replication to a disaster recovery site. The two hosts of
+ * the primary site dial, and the recovery host listens. `WanLinks` turns their frames into events
+ * for the host's driver.
+ */
 import type { WanEffect, WanEvent } from "../core/dr/contract/messages.ts";
 import type { WanFile } from "../ports/process-file.ts";
 import { encodeDr, parseWanFrame } from "../wire/dr.ts";

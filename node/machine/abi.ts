@@ -1,12 +1,16 @@
-/** The guest ABI, version 1. docs/internals/guest-abi.md describes it for guest authors. */
+/**
+ * The ABI, version 1, between a host and its guest: the WebAssembly module that a VM runs.
+ * `compileGuest` checks a module against it. docs/internals/guest-abi.md describes it for guest
+ * authors.
+ */
 import { GuestRefused } from "./guest-refused.ts";
 import { signaturesOf } from "./signatures.ts";
 
 export const ABI_VERSION = 1;
 
 /**
- * With `ENV`, everything that a guest may import. Any other import would be an input that is not in
- * the log.
+ * With `ENV`, everything that a guest may import. Any other import would be an input that is
+ * missing from the input log, which the standby replays.
  */
 export const IMPORTS = {
   block_read: "(i32, i32, i32)",

@@ -1,4 +1,7 @@
-/** The contents of the volumes, held as machine state: the boot blocks plus every later write. */
+/**
+ * The contents of a VM's volumes, held in memory: the blocks loaded at boot plus every later write.
+ * block-device.ts serves the guest's reads from here, and `copy` takes a copy-on-write snapshot.
+ */
 import type { VolumeId } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import type { BootBlock, VolumeShape } from "../core/machine/entry.ts";

@@ -1,7 +1,7 @@
 /**
- * The machine's volumes. Reads come from a cache that is machine state, and writes go to both the
- * cache and the host. Disk completions are therefore never guest input, and a guest can use
- * blocking reads in every bed.
+ * The virtual disk of a WebAssembly guest. Reads come from an in-memory cache that is part of the
+ * VM's state. Writes go to the cache, and the host collects them with `take`. Disk completions are
+ * therefore never guest input, and a guest can use blocking reads, also in the simulator.
  */
 import { sumOfBlock } from "../core/block-sum.ts";
 import type { GuestWrite } from "../core/machine/entry.ts";
@@ -43,13 +43,13 @@ export function createBlockDevice(cache: BlockCache, registers: BlockRegisters) 
       writes = [];
       return given;
     },
-    /** Rolls back the writes and flushes of an entry that trapped, before the host receives them. */
+    /** Rolls back the writes and flushes of an input that trapped, before the host gets them. */
     rewind(to: { readonly pending: number; readonly flushes: number }): void {
       writes.length = to.pending;
       flushes = to.flushes;
     },
     registers: (): BlockRegisters => ({ written: taken + writes.length, flushes }),
-    /** Adds the flush count, and the writes after the first `pending`, to the chain. */
+    /** Adds the flush count, and the writes after the first `pending`, to the running checksum. */
     sumUp(pending: number, into: Chain): void {
       into.add(flushes);
       for (const { number, volume, lba, sum } of writes.slice(pending)) {

@@ -1,7 +1,9 @@
 /**
- * A running checksum over the effects of entries. Each step is injective on the state, so equal
- * input never cancels an earlier difference. It uses two 32-bit lanes, since a JavaScript integer
- * has only 53 bits.
+ * The chain: a running checksum over the effects of a VM's logged inputs (entries). In lockstep,
+ * the two hosts compare their chains to detect that their VMs have diverged.
+ *
+ * Each step is injective on the state, so equal input never cancels an earlier difference. It uses
+ * two 32-bit lanes, since a JavaScript integer has only 53 bits.
  */
 import { crc32 } from "node:zlib";
 

@@ -1,7 +1,9 @@
 /**
- * Serializes a machine snapshot as one byte stream, split into parts that a host sends one at a
- * time. The order is registers and sessions, unacknowledged output, volume blocks, memory. Blocks
- * precede memory because the running machine pays for copy-on-write until they are read.
+ * Serializes a snapshot of a running VM as one byte stream, split into parts that a host sends its
+ * peer one at a time. `partsOf` writes the stream, and `readParts` reads it.
+ *
+ * The order is registers and client sessions, unacknowledged output, volume blocks, memory. Blocks
+ * precede memory because the running VM pays for copy-on-write until they are read.
  */
 import type { ClientSession } from "../core/client-session/session.ts";
 import { invariant } from "../core/invariant.ts";

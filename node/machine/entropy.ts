@@ -1,6 +1,6 @@
 /**
- * The machine's random generator, sfc32 (Chris Doty-Humphrey, PractRand). Its state is device state
- * and derives only from entries, so equal entries give equal bytes. Not for secrets.
+ * The guest's random generator, sfc32 (Chris Doty-Humphrey, PractRand). Its state is part of the VM
+ * and is seeded only through the input log, so both hosts' VMs get the same bytes. Not for secrets.
  */
 import { invariant } from "../core/invariant.ts";
 

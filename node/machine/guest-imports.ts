@@ -1,4 +1,8 @@
-/** The guest's imports. Each validates its arguments, then acts on a device. */
+/**
+ * The functions that a WebAssembly guest imports from its host. Each validates its arguments, then
+ * acts on a virtual device. They run while the guest executes an entry: one numbered input from the
+ * VM's log.
+ */
 import type { MachineResult } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { ENV, IMPORTS } from "./abi.ts";

@@ -1,3 +1,4 @@
+/** A VM's RAM: the linear memory of its WebAssembly guest, with bounds-checked access. */
 import { GuestFault } from "./guest-fault.ts";
 
 /** The WebAssembly page size. */

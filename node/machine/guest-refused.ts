@@ -1,3 +1,5 @@
+/** The error with which abi.ts and machine.ts reject a WebAssembly module as a VM's guest. */
+
 export type GuestRefusedCode =
   | "GUEST_NOT_WASM"
   | "GUEST_IMPORT"

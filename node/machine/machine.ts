@@ -1,7 +1,11 @@
 /**
- * A virtual machine: a WebAssembly instance, whose linear memory is its RAM, and its devices. The
- * guest sees only entries and what devices compute from them, so equal boot blocks and equal
- * entries give equal results and memory.
+ * A deterministic virtual machine: a WebAssembly instance (the guest), whose linear memory is its
+ * RAM, and its devices. Callers get a `Machine` from `createMachineFactory`, and pass its `run`
+ * batches of entries. An entry is one numbered input from the VM's log, such as client bytes.
+ *
+ * The guest sees only entries and what devices compute from them, so equal boot blocks and equal
+ * entries give equal results and memory. A running checksum of the results, the chain, lets two
+ * hosts verify that.
  */
 import { createHash } from "node:crypto";
 import { crc32 } from "node:zlib";

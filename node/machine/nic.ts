@@ -1,4 +1,8 @@
-/** The machine's network: sessions on the guest's side, outputs and receive marks on the host's. */
+/**
+ * A VM's virtual network card. The guest sees client connections (sessions). The host gets, through
+ * the outbox, the guest's output and a receive mark for each session: the stream position up to
+ * which client bytes have arrived.
+ */
 import {
   type ClientSession,
   finishReceiving,
@@ -75,6 +79,7 @@ export function createNic(outbox: Outbox, from: NicCopy) {
     },
     /** The client's reset; false when there is no such session. */
     receiveReset: end,
+    /** Frees the output below `position`, which the client side has accepted. */
     sentThrough(id: SessionId, position: Position): void {
       const session = sessions.get(id);
       if (session === undefined) return;

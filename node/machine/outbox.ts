@@ -1,6 +1,10 @@
 /**
- * Collects a run's output for the host. Consecutive sends with the same session, entry and barrier
- * are coalesced, so that the host sends fewer, larger frames.
+ * Collects a guest's network output while it executes a batch of inputs, until the host calls
+ * `take`. It also collects receive marks: the stream position up to which each client connection's
+ * bytes have arrived.
+ *
+ * Consecutive sends with the same connection and `OutputStamp` are coalesced, so that the host
+ * sends fewer, larger frames.
  */
 import type {
   MachineOutput,
@@ -11,10 +15,13 @@ import type {
 import type { Chain } from "./chain.ts";
 
 export interface OutputStamp {
+  /** The number of the input (log entry) that produced the output. */
   readonly cause: number;
+  /** The guest's last flush before the output. The host holds the output until that is durable. */
   readonly barrier: number;
 }
 
+/** A savepoint in the outbox, taken before each input. */
 export interface OutboxMark {
   readonly outputs: number;
   readonly receives: number;
@@ -59,12 +66,12 @@ export function createOutbox() {
       ended.push(session);
     },
     mark: (): OutboxMark => ({ outputs: outputs.length, receives: receives.length }),
-    /** Discards outputs and receive marks added after the mark. */
+    /** Discards the outputs and receive marks added after the savepoint. */
     rewind(to: OutboxMark): void {
       outputs.length = to.outputs;
       receives.length = to.receives;
     },
-    /** Adds outputs and receive marks after the mark to the chain. */
+    /** Adds the outputs and receive marks after the savepoint to the running checksum. */
     sumUp(from: OutboxMark, into: Chain): void {
       for (const { head, parts } of outputs.slice(from.outputs)) {
         const { session, position, what, barrier } = head;

@@ -22,7 +22,8 @@ export interface Signature {
 }
 
 /**
- * Functions are left out if the module declares a type with more than numbers before theirs.
+ * Reading of types stops at the first one that is not a function of plain numbers. Functions with
+ * that type or a later one are left out.
  *
  * @param wasm a valid module that imports only functions and its memory
  */

@@ -40,7 +40,7 @@ export class SiteDevice {
   }
 
   /**
-   * While the guest is off, handles its entries: a boot recovers the replica's journal, new
+   * While the guest is off, handles its logged inputs: a boot recovers the replica's journal, new
    * connections are reset, and client bytes are dropped. Returns true if it consumed the entry.
    */
   intercept(entry: Entry): boolean {

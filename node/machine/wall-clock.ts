@@ -1,7 +1,7 @@
 /**
- * The machine's wall clock: virtual time plus an offset that hosts set. The first offset applies at
- * once. Later ones are slewed, so the clock never steps back. It uses only integers, so two
- * machines agree to the microsecond.
+ * A guest's wall clock: virtual time (the timestamp of its current logged input) plus an offset
+ * that hosts set. The first offset applies at once. Later ones are slewed, so the clock never steps
+ * back. It uses only integers, so two hosts' VMs agree to the microsecond.
  */
 
 /**

@@ -1,7 +1,10 @@
 /**
- * One boot of a native program, as a machine. The program runs by itself, but its block writes leave
- * only in the result of a run, and the host starts a run only while it may serve. Clients reach the
- * program without this class, on a route that the host's lease opens (node/route).
+ * One boot of a native guest: an unmodified program or a VM image, on a replicated volume.
+ * node/io/native-client.ts starts, freezes and stops it.
+ *
+ * The program executes by itself, but its block writes reach the host only as the result of `run`,
+ * which the host calls only while it may serve. Clients do not pass through this class. They are
+ * forwarded straight to the program while the host holds its lease (node/route).
  */
 import { setTimeout as sleep } from "node:timers/promises";
 import { startEmulator } from "../block/emulator.ts";
@@ -15,7 +18,7 @@ import { isPortFree, untilReachable, untilReady } from "./readiness.ts";
 import { MirroredVolume, type StoredVolume } from "./volume.ts";
 
 export interface NativeHost {
-  /** Asks for a run. */
+  /** Asks the host to call `run`. */
   readonly wake: () => void;
   /** Cuts the clients off. Called before the program loses its disk, so no client sees that. */
   readonly revokeRoute: () => void;

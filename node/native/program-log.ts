@@ -1,4 +1,7 @@
-/** A program's output: appended to a file, and searched for the reason of a failure. */
+/**
+ * The output of a program that a host runs as its guest. native-machine.ts passes each line to
+ * `add`, which appends it to a file and keeps what could explain a failure.
+ */
 import { appendFileSync, renameSync, statSync } from "node:fs";
 
 /** The tail must fit into a one-line error message. */

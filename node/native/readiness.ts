@@ -1,6 +1,6 @@
 /**
- * Readiness probes, with which a native machine waits until its program serves. An open port is not
- * enough, since many programs accept connections while they still recover.
+ * Readiness probes, with which native-machine.ts waits until a guest program or VM image serves. An
+ * open port is not enough, since many programs accept connections while they still recover.
  */
 import { connect, createServer, type Socket } from "node:net";
 import { setTimeout } from "node:timers/promises";
@@ -24,8 +24,8 @@ const REPLY_MAX = 65_536;
 type ReadinessProbe = Pick<NativeFile, "listen" | "ping" | "ready" | "imageBytes">;
 
 /**
- * False if something else keeps listening there. It would pass for the program, and receive the
- * clients' writes. The program of a killed host may take a moment to go.
+ * False if another process keeps listening there. It would be mistaken for the guest program, and
+ * receive the clients' writes. Retries, since a killed host's program may take a moment to exit.
  */
 export async function isPortFree({ address: host, port }: Endpoint): Promise<boolean> {
   for (const end = performance.now() + RELEASE_MS; performance.now() < end; ) {

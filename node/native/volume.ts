@@ -1,15 +1,18 @@
 /**
- * The mirrored volume as a block device with a volatile write cache. Writes stay here until a flush
- * or until the cache is full, so that a commit costs one round on each disk. A flush returns once
- * the host reports that the writes before it are complete, that is, durable on every copy. All
- * other blocks are read from the host's disk.
+ * The block device of a native guest (an unmodified program): a volume that is mirrored to both
+ * hosts, behind a volatile write cache. The NBD server calls `read`, `write` and `flush`. The host
+ * collects writes with `take`, and reports them as complete (durable on every copy) with `settle`.
+ *
+ * Writes stay here until a flush or until the cache is full, so that a commit costs one batch on
+ * each disk. A flush returns once the writes before it are complete. All other blocks are read from
+ * the host's disk.
  */
 import type { NbdDevice } from "../block/nbd-server.ts";
 import { sumOfBlock } from "../core/block-sum.ts";
 import type { GuestWrite, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE, eachBlock, type Lba } from "../core/units.ts";
 
-/** Cached blocks from which on a write waits for the host to take them. One mirror round. */
+/** With this many cached blocks, a write waits for the host to take them. One mirrored batch. */
 const CACHE_BLOCKS = 256;
 const ZEROS = Buffer.alloc(BLOCK_SIZE);
 const INSTALLED = "installed\n";
@@ -112,7 +115,7 @@ export class MirroredVolume implements NbdDevice {
     this.#wake();
   }
 
-  /** Empties the cache if it is full or a flush waits. Concurrent flushes share one epoch. */
+  /** Empties the cache if it is full or a flush waits. Concurrent flushes count as one. */
   take(cause: number): readonly GuestWrite[] {
     if (this.#newFlushes.length === 0 && this.#fullWrites.length === 0) return [];
     const volume = this.#id;

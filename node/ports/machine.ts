@@ -1,6 +1,8 @@
 /**
  * The interface of a deterministic virtual machine. node/machine implements it with WebAssembly. A
  * real host calls it from a worker thread, and the simulator calls it directly.
+ *
+ * An entry is one numbered input from the VM's log, such as client bytes or a timer tick.
  */
 import type { BootBlock, Entry, MachineResult, RestoredMachine } from "../core/machine/entry.ts";
 

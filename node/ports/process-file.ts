@@ -1,6 +1,10 @@
 /**
- * The file that a bed writes for each process, with every address and name that it needs. A process
- * never derives an address itself. JSON, mode 0600.
+ * The schema of the process file: the configuration that the test harness writes for each node
+ * process, as JSON with mode 0600. node/io/process-file.ts reads it. It has every address and name
+ * that the process needs, so a process never derives an address itself.
+ *
+ * A process is a host of the pair, a quorum service, a switch (which forwards clients to the active
+ * host) or a member of a shared-storage pool. Links pass through proxies that inject faults.
  */
 
 import * as v from "valibot";
@@ -148,7 +152,7 @@ const hostPath = v.pipe(
   v.check((end) => isOneEnd(end), ONE_END),
 );
 
-/** One end of the trunk. `dial` is a proxy's address. */
+/** One end of the link between two sites' switches. `dial` is a proxy's address. */
 const trunk = v.pipe(
   v.object({ peer: name, listen: v.nullable(endpoint), dial: v.nullable(endpoint) }),
   v.check((end) => isOneEnd(end), ONE_END),
@@ -158,9 +162,12 @@ const dialled = v.object({ id: name, dial: endpoint });
 
 /** How a switch forwards clients to a native guest (docs/internals/protocol/switch.md). */
 const guestRoute = v.object({
-  /** Where hosts send their route leases; not through a proxy. */
+  /** Where hosts send route leases, their permission to forward clients; not through a proxy. */
   leases: endpoint,
-  /** `dial` is a proxy that has the link's delays and cuts, and leads back to `listen`. */
+  /**
+   * For each link, a connection from the switch to itself that times client packets. `dial` is a
+   * proxy that has the link's delays and cuts, and leads back to `listen`.
+   */
   loops: v.array(v.object({ link: v.string(), dial: endpoint, listen: endpoint })),
   /** The links that a request crosses on its way to each host. */
   paths: v.array(

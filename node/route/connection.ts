@@ -1,6 +1,7 @@
 /**
- * One client's TCP connection to a native guest: two sockets, and the flow control between them.
- * Bytes, FINs and resets travel as packets over the `Route` that the forwarder supplies.
+ * One client's TCP connection to a native guest, an unmodified program that a host runs. It has a
+ * socket to each of them, and does the flow control between the two. Bytes, FINs and resets travel
+ * as packets over the `Route` that forwarder.ts supplies.
  */
 import { connect, type Socket } from "node:net";
 import type { RouteLease } from "../wire/route-lease.ts";

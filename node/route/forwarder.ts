@@ -5,6 +5,10 @@
  *
  * The switch process passes in accepted sockets, the host that its core follows, and the hosts'
  * route leases. The forwarder reports every reply, so that checkers can tell which host served.
+ *
+ * The switch is the process that owns the VM's address, and its core is the state machine that
+ * picks the active host. A native guest is an unmodified program. A route lease is a host's
+ * time-limited permission to send clients to its guest.
  */
 import type { Socket } from "node:net";
 import { type HostId, sameBoot, type VmBoot } from "../core/identity.ts";

@@ -1,7 +1,8 @@
 /**
- * The point where a route enters a host. Packets pass in either direction only while that host's
- * route lease is valid, and otherwise wait. The gate enforces the host's own decision and compares
- * no hosts: in a split brain both gates are open.
+ * Fences a native guest (an unmodified program) from its clients. forwarder.ts passes every packet
+ * through the gate. Packets pass in either direction only while the guest's host has a valid route
+ * lease, its time-limited permission to send it clients. Otherwise they wait. The gate enforces the
+ * host's own decision and compares no hosts: in a split brain both hosts' gates are open.
  *
  * The clock is read for every packet, so no timer has to fire for a lease to expire, and a host
  * that hangs needs to do nothing to stop serving.

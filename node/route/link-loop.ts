@@ -1,10 +1,13 @@
 /**
- * Applies a link's distance and faults to traffic that does not use the link's proxy.
+ * Applies a network link's injected delay and faults to client traffic that bypasses the link's
+ * proxy. The switch, the process that forwards clients to the active host, has one `LinkLoop` for
+ * each link.
  *
- * The switch keeps a connection to itself, the loop, through a second proxy that gets the same
- * delays and cuts as the link. For each packet it sends as many padding bytes through the loop, in
- * the packet's direction, and the packet has crossed when they arrive. While the harness reports
- * the link as clear, that is, without distance or fault, packets skip the loop and cost nothing.
+ * The loop is a connection from the switch to itself, through a second proxy that gets the same
+ * delays and cuts as the link. For each client packet the switch sends as many padding bytes
+ * through the loop, in the packet's direction, and delivers the packet when they arrive. While the
+ * harness reports the link as clear (no delay and no fault), packets skip the loop and cost
+ * nothing.
  */
 import { connect, createServer, type Server, type Socket } from "node:net";
 import type { Endpoint } from "../ports/process-file.ts";

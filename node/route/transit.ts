@@ -1,8 +1,8 @@
 /**
- * One direction of the network between a switch and a native guest's host. The forwarder hands
- * each packet to `send`, and gets it back, in order, once it has crossed every link of the path.
- * As with TCP, a packet is never lost: it waits while there is no path, and starts again on a new
- * one.
+ * Models one direction of the network that clients cross to reach a native guest, an unmodified
+ * program on a host. forwarder.ts hands each packet to `send`, and gets it back, in order, once it
+ * has crossed every link of the path. As with TCP, a packet is never lost: it waits while there is
+ * no path, and starts again on a new one.
  */
 
 /** One direction of a link. Calls `arrived` once `size` bytes have crossed it, possibly at once. */

@@ -1,6 +1,7 @@
 /**
- * A JSON message with disk blocks. After the envelope come the length of the JSON (u32), the JSON,
- * and the data of the blocks that its `blocks` field lists.
+ * Encodes and parses a JSON message that carries disk blocks, for dr.ts and pool.ts. After the
+ * envelope (checksum and type byte) come the length of the JSON (u32), the JSON, and the data of
+ * the blocks that its `blocks` field lists.
  */
 import { BLOCK_SIZE } from "../core/units.ts";
 import { type Check, isRecord } from "./checks.ts";

@@ -25,7 +25,7 @@ interface ForVm {
 }
 
 export type ControlRequest =
-  /** Stops accepting work, for the audit. `done` follows once everything in flight is on disk. */
+  /** Stops accepting work, before disks are compared. `done` follows once all is on disk. */
   | { readonly kind: "quiesce"; readonly id: number }
   /** Undoes `quiesce`. */
   | { readonly kind: "release"; readonly id: number }
@@ -45,11 +45,11 @@ export type ControlRequest =
   | { readonly kind: "hardware"; readonly id: number; readonly faults: HardwareFaults }
   /** Hosts only: erases the disk, which fails until the host reopens it. */
   | { readonly kind: "swap-disk"; readonly id: number }
-  /** Switches only: the links that a native guest's traffic may cross without their loops. */
+  /** Switches only: the links without delay or fault (see node/route/link-loop.ts). */
   | { readonly kind: "clear-links"; readonly id: number; readonly links: readonly string[] }
   /**
-   * Replies with `fields` that describe the process: right, copy, gen, derived state, positions,
-   * memory use and event loop lag.
+   * Replies with `fields` that describe the process: its protocol state, write positions, memory
+   * use and event loop lag. `statusOf` in node/io/host-process.ts lists a host's.
    */
   | ({ readonly kind: "status"; readonly id: number } & ForVm)
   /** Clean shutdown: replies with `done`, then exits with status 0. */
@@ -63,14 +63,17 @@ export interface ControlDone {
 
 export type ControlMessage = ControlEvent | ControlDone;
 
-/** Exit statuses of Faultline processes. Any other status or unsent signal is unexplained. */
+/**
+ * Exit statuses of Faultline processes. Any other status, or a signal that the harness did not
+ * send, is an unexplained exit.
+ */
 export const EXIT = {
   asked: 0,
   invariant: 10,
   diskFailed: 11,
   badFile: 12,
   addressTaken: 13,
-  /** The process that started this one is gone (the guard pipe closed). */
+  /** The process that started this one is gone: stdin closed. */
   orphaned: 14,
   uncaught: 15,
 } as const;

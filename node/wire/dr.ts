@@ -1,4 +1,7 @@
-/** Codecs for WAN frames, and for the copy requests in a Level 3 log. */
+/**
+ * Codecs for disaster recovery (DR). WAN frames replicate to the recovery site. Copy requests read
+ * or change a VM's volumes for that, and travel to the standby in the lockstep input log.
+ */
 import {
   type Assignment,
   type Block,

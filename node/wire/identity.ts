@@ -1,4 +1,12 @@
-/** Checks of the types that several channels share. */
+/**
+ * Validators of the protocol types that several kinds of frame share:
+ * - `generation`: a numbered period in which the hosts' rights do not change.
+ * - `right`: what a host may do without its peer.
+ * - `vmBoot`: one lifetime of the VM's memory.
+ * - `arbiter`: the quorum service with which the pair is registered.
+ * - `page`: a host's persisted protocol state.
+ * - `level`: the protection level, 2 for a mirrored disk and 3 for lockstep.
+ */
 
 import {
   type Arbiter,

@@ -1,7 +1,10 @@
 /**
- * Peer frames that carry blocks: the common header (peer-head.ts), then the blocks.
- * docs/internals/protocol/wire.md has the offsets. A block that goes straight to disk is a view of
- * the received frame, since it is too short-lived to need a copy.
+ * Codecs for the frames between two hosts that carry disk blocks: `write` (a mirrored guest write),
+ * `copy` (resync) and `fetched` (the reply to a request for one block). peer.ts calls them.
+ *
+ * Each has the common header (peer-head.ts), then the blocks. docs/internals/protocol/wire.md has
+ * the offsets. A block that goes straight to disk is a view of the received frame, since it is too
+ * short-lived to need a copy.
  */
 
 import { sumOfBlock } from "../core/block-sum.ts";

@@ -1,4 +1,7 @@
-/** The common header of binary peer frames. docs/internals/protocol/wire.md has the offsets. */
+/**
+ * Writes and parses the header that all binary frames between two hosts share, for peer-blocks.ts
+ * and peer-log.ts. docs/internals/protocol/wire.md has the offsets.
+ */
 import type { RandomId } from "../core/identity.ts";
 import type { PeerFrame } from "../core/pair/contract/frames.ts";
 import { countAt, firstUnsafe, ID_BYTES, idAt, nameAt, putCount, putId, putName } from "./bytes.ts";

@@ -1,5 +1,8 @@
 /**
- * Binary lockstep frames: log entries, and parts of a machine snapshot.
+ * Codecs for the binary frames of lockstep, in which the standby runs a copy of the VM. A `log`
+ * carries entries (the VM's numbered inputs), and a `machine-part` a piece of a VM snapshot.
+ * peer.ts calls them.
+ *
  * docs/internals/protocol/wire.md has the offsets. Client data and snapshot parts are views of the
  * received frame.
  */

@@ -1,6 +1,7 @@
 /**
- * Frames between two hosts. Those that carry blocks (peer-blocks.ts), the log or a machine snapshot
- * (peer-log.ts) have a binary header. All others are JSON.
+ * Encodes, parses and validates the frames between the two hosts of a pair. Those that carry blocks
+ * (peer-blocks.ts), the VM's input log or a VM snapshot (peer-log.ts) have a binary header. All
+ * others are JSON. node/core/pair/contract/frames.ts explains each frame.
  */
 
 import { HISTORY_MAX } from "../core/disk/page.ts";
@@ -56,17 +57,17 @@ const seen = listOf(name, SERVICES_MAX);
 
 /** Maximum checksums in one `sums`. */
 export const SUMS_MAX = 2_048;
-/** Maximum runs per volume in a map. */
+/** Maximum runs of blocks per volume in a `maps` or `mapped` frame. */
 const RUNS_MAX = EXTENTS_MAX + 1;
 
 /**
- * Maximum chain checksums in one `logged`. Covers the 2 million entries that may arrive while the
- * machine is being copied.
+ * Maximum running checksums of the VM's output in one `logged`. Covers the 2 million input log
+ * entries that may arrive while the VM is being copied to the standby.
  */
 export const CHAIN_SUMS_MAX = 32_768;
 /**
- * Maximum memory page checksums in one `logged`. Covers 5,000 entries, of which every second one is
- * a `digest` of a twentieth of 1,024 pages.
+ * Maximum memory page checksums in one `logged`. Covers 5,000 input log entries, of which every
+ * second one is a `digest` that checksums a twentieth of 1,024 pages.
  */
 export const PAGE_SUMS_MAX = 130_000;
 

@@ -1,4 +1,7 @@
-/** The codec for a pool's messages. */
+/**
+ * Encodes and validates the messages of a pool: a group of hosts that restart VMs from one shared
+ * storage process. node/core/pool/messages.ts defines them.
+ */
 import type { ReadBlock } from "../core/disk/ops.ts";
 import {
   BLOCKS_PER_MESSAGE,

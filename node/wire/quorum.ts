@@ -1,4 +1,7 @@
-/** Frames between a host and a quorum service: JSON. */
+/**
+ * Encodes and validates the JSON frames between a host and a quorum service, which decides which
+ * host may continue when the two lose contact. node/core/quorum/messages.ts explains each frame.
+ */
 import type {
   QuorumAnswer,
   QuorumFrame,
@@ -11,7 +14,10 @@ import { encodeJson, FRAME_TYPE, openEnvelope, parseJson } from "./envelope.ts";
 import { generation, right } from "./identity.ts";
 import { type Parsed, refuse } from "./parsed.ts";
 
-/** Also the check of a service's stored records. */
+/**
+ * A service's state for one VM, in frames and in its store. `holder` is the host that may continue
+ * without its peer, or null.
+ */
 export const quorumRecord = shape<QuorumRecord>({
   cluster: name,
   vm: name,

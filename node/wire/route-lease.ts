@@ -1,6 +1,7 @@
 /**
- * The message with which a host opens and closes the route to its native guest. Each one replaces
- * the last. See docs/internals/protocol/switch.md, "Native guests".
+ * The route lease: the message with which a host permits a switch, for a limited time, to forward
+ * clients to its native guest (an unmodified program). Each message replaces the last. See
+ * docs/internals/protocol/switch.md, "Native guests".
  */
 import type { Generation, VmBoot } from "../core/identity.ts";
 import { count, orNull, shape, text, uint16 } from "./checks.ts";

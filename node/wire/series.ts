@@ -1,7 +1,10 @@
 /**
- * A series carries consecutive frames between a host and a switch that differ only in their
- * session's fields. It holds the first frame whole, and a short record for each of the others. A
- * group commit of 32 requests thus takes three messages instead of 96.
+ * Packs several frames into one message, a series, between a host and a switch (the process that
+ * forwards clients to it). Both ends use the codecs `TO_SWITCH` and `FROM_SWITCH`.
+ *
+ * A series carries consecutive frames that differ only in the fields of their client connection
+ * (session). It holds the first frame whole, and a short record for each of the others. A group
+ * commit of 32 requests thus takes three messages instead of 96.
  */
 
 import type { FromSwitch, ToSwitch } from "../core/switch/frames.ts";
@@ -17,13 +20,13 @@ type Member = Extract<LanFrame, { readonly session: number }>;
 export interface LanCodec<Frame> {
   /** As few messages as the frames' order allows. */
   encode(frames: readonly Frame[]): readonly Uint8Array[];
-  /** For a peer whose hello lacks `series`. */
+  /** For a peer whose handshake does not offer `series`. */
   encodeAlone(frame: Frame): readonly Uint8Array[];
   /** Accepts a series or a single frame. */
   parse(bytes: Uint8Array): Parsed<readonly Frame[]>;
 }
 
-/** A message is handled only once it is complete, so a long one would delay a thin link. */
+/** A message is handled only once it is complete, so a long one would add delay on a slow link. */
 export const SERIES_BYTES_MAX = 8_192;
 
 const HEAD = { firstLength: ENVELOPE_BYTES, first: ENVELOPE_BYTES + 2 } as const;

@@ -1,6 +1,7 @@
 /**
- * Frames between a host and a switch. Those that carry client data have a binary header. All others
- * are JSON.
+ * Encodes and parses the frames between a host and a switch, the process that owns a VM's address
+ * and forwards clients to the active host. Frames that carry client data have a binary header. All
+ * others are JSON. node/core/switch/frames.ts explains each frame.
  */
 
 import { HISTORY_MAX } from "../core/disk/page.ts";
@@ -53,7 +54,7 @@ type ToSwitchJson = Exclude<ToSwitch, ToSwitchData>;
 type FromSwitchClient = Extract<FromSwitch, { readonly kind: "client" }>;
 type FromSwitchJson = Exclude<FromSwitch, FromSwitchClient>;
 
-/** A LAN of two sites. */
+/** A cluster has at most two sites, each with one switch. */
 const HOMES_MAX = 2;
 
 export const announcement: Check<Announcement> = shape<Announcement>({

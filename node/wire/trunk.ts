@@ -1,6 +1,7 @@
 /**
- * Frames between two switches. A frame relayed for a host is a complete LAN frame wrapped in a
- * second envelope.
+ * Encodes and parses the frames on the trunk: the link between the switches of two sites, each of
+ * which forwards its site's clients to the active host. A frame relayed for a host is a complete
+ * host-switch frame (switch.ts) inside a second envelope.
  */
 import type { TrunkFrame } from "../core/switch/frames.ts";
 import { nameAt } from "./bytes.ts";

@@ -1,4 +1,8 @@
-/** The error that refuses a request file, with the exchanges that show why. Secrets are hidden. */
+/**
+ * Builds the error that rejects a request file: a user's `.http` file that writes to an application
+ * and reads the writes back. `refusal` quotes the HTTP exchanges that show the problem, and hides
+ * their secrets.
+ */
 import { HarnessError, type HarnessErrorCode } from "../../support/errors.ts";
 import { HIDDEN } from "../../support/secrets.ts";
 import type { Exchange } from "./application.ts";
@@ -8,7 +12,7 @@ import { SEE_REFERENCE } from "./mistake.ts";
 import type { Reader } from "./search.ts";
 import { render } from "./variables.ts";
 
-/** Five lines of a terminal. */
+/** Characters shown of each quoted line. They fill five lines of a terminal. */
 const SHOWN_MAX = 400;
 /** JSON has no spaces at which a terminal report could wrap it. */
 const LONG_WORD = /\S{60}(?=\S)/g;

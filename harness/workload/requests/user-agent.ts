@@ -1,4 +1,7 @@
-/** Sends a request as an editor would: with cookies and redirects, and only to the file's hosts. */
+/**
+ * Sends one request of a user's `.http` file as an editor's HTTP client would, with cookies and
+ * redirects. `UserAgent.send` contacts only the hosts that the file names.
+ */
 import { addSecret } from "../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
 import type { Cookies } from "./cookies.ts";
@@ -9,6 +12,7 @@ import { render } from "./variables.ts";
 const REDIRECTS_MAX = 5;
 const REDIRECT_STATUSES = [301, 302, 303, 307, 308];
 
+/** One request of the file, with the sender and the cookie jar to use for it. */
 export interface Visit {
   readonly via: HttpSender;
   readonly request: Request;
@@ -69,7 +73,7 @@ export class UserAgent {
       body: "",
     };
     const landing = await this.#follow(visit, next, page, redirects - 1);
-    // The form has been accepted, whatever becomes of the page after it.
+    // The server accepted the form, so a failure of the landing page does not fail the request.
     return landing === null || "error" in landing || landing.status >= 400 ? reply : landing;
   }
 
@@ -79,7 +83,7 @@ export class UserAgent {
     message: Outgoing,
   ): Promise<HttpReply | HttpFailure> {
     if (request.flags.includes("no-cookie-jar")) return via.send({ ...message, url });
-    // As https, because a service behind a proxy that ends TLS sets Secure cookies over http.
+    // Cookies are matched as for https: behind a TLS proxy, a service sets Secure ones over http.
     const site = urlOf(`https://${message.headers["host"] ?? url.host}${url.pathname}`) ?? url;
     const cookies = [message.headers["cookie"], jar.headerFor(site)];
     const cookie = cookies.filter(Boolean).join("; ");

@@ -1,4 +1,11 @@
-/** The `{{variables}}` of a request file. Each is checked when the file is read. */
+/**
+ * Resolves the `{{variables}}` of a user's `.http` request file. When the file is read, `Compiler`
+ * checks each variable and turns each line into a `Template`. `render` fills that in for one
+ * request.
+ *
+ * A `Block` is one request as the file spells it. The `setup` requests are sent first, `write`
+ * stores an item with a unique `{{id}}`, and `read` fetches it back.
+ */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { parseEnv } from "node:util";
@@ -11,7 +18,7 @@ import { blockNamed, type Roles } from "./roles.ts";
 import type { ReplyField } from "./scripts.ts";
 import type { Block, Syntax } from "./syntax.ts";
 
-/** A value of an earlier exchange. */
+/** A value taken from an earlier request or from its response. */
 export interface Reference extends Line {
   readonly from: "setup" | "write";
   /** The request of that exchange. */
@@ -41,7 +48,7 @@ export interface Sources extends Syntax {
 }
 
 const REFERENCE = /^([^\s.]+)\.(request|response)\.(body|headers)(?:\.(.+))?$/;
-/** Variables that each use the next one twice would otherwise fill the memory. */
+/** Bounds the expansion, which is exponential if each variable uses the next one twice. */
 const PARTS_MAX = 10_000;
 /** What a decoder puts in place of bytes that are not UTF-8. */
 const UNDECODABLE = "\ufffd";
@@ -73,7 +80,7 @@ export class Compiler {
 
   #expand(use: Line): Template {
     const { text: name } = use;
-    // `@id = 1` only lets an editor send the request.
+    // The harness supplies `id`. A line such as `@id = 1` only lets an editor send the request.
     if (name === "id") return [{ from: "id" }];
     if (name.startsWith("$"))
       return [fromProcess(use, this.#sources) ?? { from: "dynamic", draw: drawerOf(use) }];
@@ -94,7 +101,10 @@ export class Compiler {
     return parts;
   }
 
-  /** Of several scripts that set it, one that runs anyway counts, or else the nearest above. */
+  /**
+   * Resolves a variable that a script sets. If several scripts set it, prefers one whose request is
+   * sent anyway: this request, the write, then a setup. Otherwise takes the nearest one above.
+   */
   #fromScript(use: Line): Template | undefined {
     const { blocks, roles } = this.#sources;
     const user = this.#block;
@@ -130,7 +140,10 @@ export class Compiler {
     );
   }
 
-  /** REST Client takes the last definition, and JetBrains the last one above the request. */
+  /**
+   * Resolves an `@name = value` line. VS Code's REST Client takes the last definition, and
+   * JetBrains the last one above the request. A file on which they would disagree is rejected.
+   */
   #fromFile(use: Line): Template | undefined {
     const definitions = this.#sources.variables.get(use.text) ?? [];
     const last = definitions.at(-1);
@@ -183,7 +196,7 @@ function fromProcess(use: Line, { env, folder }: Sources): Part | undefined {
   throw mistake(use, `${name} is not set in ${where}`, `Set ${name} there.`);
 }
 
-/** Draws the dynamic values of one request. The uses of a named variable share a value. */
+/** Generates one request's dynamic (`$…`) values. All uses of a named variable share a value. */
 export function drawValues(parts: Template): Values {
   const drawn = new Map<() => string, string>();
   const values = new Map<Part, string>();
@@ -196,7 +209,10 @@ export function drawValues(parts: Template): Values {
   return values;
 }
 
-/** @param values those of references, and any others that must not be computed */
+/**
+ * Fills in a template.
+ * @param values the value of every `Reference`, and fixed values for any other parts
+ */
 export function render(template: Template, id: number, values: Values): string {
   const textOf = (part: Part): string => {
     if (part.from === "id") return String(id);
