@@ -76,7 +76,7 @@ await t.test("the commands of the distance guide succeed", async (t) => {
 });
 
 /**
- * A cluster that is up and has been written to, as the page does it with redis-cli.
+ * Starts a cluster and writes to it, as the manual does with redis-cli.
  * @returns the `up` process, which exits when the cluster stops
  */
 async function keep(t: Test, up: string) {
@@ -101,8 +101,8 @@ async function keep(t: Test, up: string) {
 const BOTH_REDUNDANT = /a +redundant(, runs the VM)?\n.*b +redundant(,|\n)/;
 
 /**
- * Each block of the page that starts a cluster, in order. `status` must come to match `says`, and
- * must match `audited` before the disks are compared.
+ * One entry for each code block of reference/cluster.md that starts a cluster, in order. The output
+ * of `status` must eventually match `says`, and must match `audited` before the disks are compared.
  */
 const SESSIONS = [
   { up: "up --data", says: /a +redundant/, audited: null },

@@ -31,7 +31,7 @@ function start(args: readonly string[]) {
     env,
     extendEnv: false,
     reject: false,
-    // Its end is no wish to stop.
+    // The end of stdin must not stop the command.
     stdin: "ignore",
     timeout: 120_000,
   });
@@ -39,12 +39,12 @@ function start(args: readonly string[]) {
 
 const latest = (): string => realpathSync(join(cwd, ".faultline/runs/latest"));
 
-/** For a failure's title: TAP has one line for it. */
+/** Shortens output to one line, because TAP has only one for an assertion's title. */
 function lastWords(text: string): string {
   return text.replace(/\s+/g, " ").slice(0, 300);
 }
 
-/** From the harness's own words: `cluster 54: starting`. */
+/** Parses the cluster's number, which selects its addresses, from `cluster 54: starting`. */
 function clusterIn(progress: string): number {
   const number = Number(/cluster (\d+): starting/.exec(progress)?.[1]);
   if (Number.isNaN(number)) throw new Error(`no cluster is named in: ${progress}`);

@@ -1,4 +1,7 @@
-/** A live pool: a restart after a crash, and level changes that keep the data and the address. */
+/**
+ * A live Level 1 pool, whose hosts restart VMs from shared storage. Tests a restart after a crash,
+ * and changes to Level 2 (a mirrored pair) and back that keep the data and the address.
+ */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

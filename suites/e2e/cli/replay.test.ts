@@ -70,7 +70,7 @@ const replayHere = (run: string, options: Partial<ReplayCommandOptions> = {}): P
 const shrinkHere = (run: string): Promise<Ended> =>
   here((by) => shrinkCommand(run, { seconds: 60, json: false }, by));
 
-/** A copy of the recorded run in which one file is another one. */
+/** Copies the recorded run, and edits one of its files. */
 function changed(name: string, file: string, change: (text: string) => string): string {
   cpSync(join(cwd, "run"), join(cwd, name), { recursive: true });
   const path = join(cwd, name, file);
@@ -78,7 +78,7 @@ function changed(name: string, file: string, change: (text: string) => string): 
   return name;
 }
 
-/** Folder of a run that was never made. */
+/** Writes a run folder by hand, from a plan and an optional verdict. */
 function forge(name: string, plan: unknown, verdict: unknown): string {
   mkdirSync(join(cwd, name), { recursive: true });
   writeFileSync(join(cwd, name, "plan.json"), JSON.stringify(plan));
@@ -97,7 +97,7 @@ await t.test("the first difference is found, with both lines", (t) => {
   t.end();
 });
 
-await t.test("a simulated run comes out again to the byte, from its folder alone", async (t) => {
+await t.test("a simulated run is reproduced byte for byte from its folder", async (t) => {
   const ran = await faultline("run", "level2/kill-active", ...SHORT);
   t.equal(ran.status, 0, ran.err);
   cpSync(realpathSync(join(cwd, ".faultline/runs/latest")), join(cwd, "run"), { recursive: true });
@@ -114,7 +114,7 @@ await t.test("a plan file alone is run, and compared with nothing", async (t) =>
   t.match(JSON.parse(out), { isIdentical: false, compared: [], verdict: { verdict: "pass" } });
 });
 
-await t.test("a changed line is found; of another commit it is no finding", async (t) => {
+await t.test("a changed line fails, but is unknown if the commits differ", async (t) => {
   const bad = changed("bad", "history.ndjson", (text) => text.replace('"at":', '"at":1'));
   const found = await replayHere(bad);
   t.equal(found.status, 1, found.err);

@@ -1,4 +1,7 @@
-/** Several VMs and `protect` through the command line, on real processes. */
+/**
+ * Several VMs on one pair of hosts, and `protect`, which gives a VM a copy on the second host. The
+ * tests use the command line and real processes.
+ */
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

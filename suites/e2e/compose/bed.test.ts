@@ -1,4 +1,7 @@
-/** Bed `compose` behind `run`, `limits` and `startCluster`. */
+/**
+ * The test bed `compose` runs Faultline's own cluster in Docker containers. These tests use it
+ * through `run`, `limits` and `startCluster`.
+ */
 
 import { existsSync } from "node:fs";
 import { basename, join } from "node:path";

@@ -1,4 +1,7 @@
-/** The console of an adapter's system, through the messages that its page exchanges. */
+/**
+ * The web console for an external system, here etcd. No browser is used: the test exchanges the
+ * WebSocket messages that the console's page would.
+ */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,6 +1,6 @@
 /**
  * A failover of real processes takes at most five times as long as a simulated one, plus 100 ms,
- * unless the machine is starved. The test runner starts nothing beside this file.
+ * unless the machine is starved of CPU. The test runner runs no other file at the same time.
  */
 import t from "tap";
 import { compare, measure } from "../../tools/bench/recovery.ts";

@@ -1,4 +1,7 @@
-/** After a clean stop no block can be torn, so the hosts never accept one that is corrupt. */
+/**
+ * After a clean stop no write can be torn, so a block with a bad checksum is corrupt and the hosts
+ * must never accept it. The tests damage the disk files of `up --data` between starts.
+ */
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -53,7 +56,7 @@ await t.test("a block that is damaged on one disk is repaired", async (t) => {
   t.equal(await up(/kept in data/, read), "precious");
 });
 
-await t.test("damaged on both, it stops the hosts, which name the command", async (t) => {
+await t.test("a block damaged on both disks stops the hosts, with a hint", async (t) => {
   for (const host of ["a", "b"]) damage(host);
   for (const start of ["first", "second"]) {
     await t.resolves(

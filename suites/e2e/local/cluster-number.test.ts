@@ -1,7 +1,8 @@
 /**
- * A run finds unused addresses, or names what occupies them. An external proxy is used as it is,
- * and cleared of dead runs' leftovers. Tests that could disturb other runs use their own network
- * namespace.
+ * Each local cluster reserves a number N, and uses the loopback addresses 127.N.x.x. A run finds a
+ * free number, or reports what occupies the addresses. A shared, external Toxiproxy is used as it
+ * is, and cleared of dead runs' leftovers. Tests that could disturb other runs use their own
+ * network namespace.
  */
 
 import { existsSync } from "node:fs";
@@ -63,7 +64,7 @@ for (const [title, args, expected] of CASES) {
   });
 }
 
-await t.test("a number with a busy port is passed over", async (t) => {
+await t.test("a number with a busy port is skipped", async (t) => {
   const first = await reserveClusterNumber(MEMBERS, 191);
   const { number, clusterControl } = first.plan;
   await first.release();
@@ -123,7 +124,7 @@ await t.test("what a killed run left in a shared proxy is removed by the next on
   t.same(await clusters(), new Set());
 });
 
-await t.test("a run ends whole when its shared proxy has gone", async (t) => {
+await t.test("a run still cleans up when its shared proxy has gone", async (t) => {
   const number = await reserveClusterNumber(MEMBERS, 211);
   t.teardown(() => number.release());
   const { proxyApi: api } = number.plan;

@@ -1,4 +1,7 @@
-/** `up --data` and `--port`, and the surroundings that a kept cluster has to tolerate. */
+/**
+ * `up --data` and `--port` keep a cluster's data and address across restarts. Also tests what a
+ * long-running cluster must tolerate, such as busy ports and other PID namespaces.
+ */
 import { once } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -112,7 +115,7 @@ await t.test("status is answered while another request is pending", async (t) =>
   t.equal(await askCluster(cluster, { op: "audit" }), "answered");
 });
 
-await t.test("other systems are pointed to other beds, and need no symlinks", async (t) => {
+await t.test("non-Linux systems get a --bed hint, and need no symlinks", async (t) => {
   t.throws(() => requireLinux("darwin"), {
     message: /needs Linux/,
     hint: /--bed compose.*--bed sim/,

@@ -1,4 +1,7 @@
-/** One point of `faultline limits` on real processes through the real proxy. */
+/**
+ * `faultline limits` measures latency and downtime over a range of round-trip times. This test
+ * measures one of them, on real processes through the real proxy.
+ */
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";

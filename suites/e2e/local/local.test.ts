@@ -30,7 +30,7 @@ import {
 t.setTimeout(240_000);
 await findProxy({ env: process.env, onProgress: (line) => t.comment(line) });
 
-/** With a workload that stands in for the clients. */
+/** Starts a cluster whose clients are a fake workload process, which behaves as `mode` says. */
 async function startWithWorkload(t: Test, mode: string): Promise<{ rig: Rig; runDir: string }> {
   const options = optionsFor(t);
   const workload = [process.execPath, join(FIXTURES, "fake-workload.js"), mode];
@@ -230,7 +230,7 @@ await t.test("a failed workload is reported with its output", async (t) => {
   await t.rejects(finished, { code: "WORKLOAD_FAILED", message });
 });
 
-await t.test("a proxy that ends breaks the run", async (t) => {
+await t.test("the run is broken if the proxy exits", async (t) => {
   const options = optionsFor(t);
   const rig = await startLocal(SPEC, options);
   t.teardown(() => rig.teardown());
@@ -311,7 +311,7 @@ for (const end of ["stay", "pause", "exit", "throw"]) {
       if (end === "stay" || end === "pause") {
         t.ok(await eventually(() => lines.length > 0, 10_000), "it is up");
         t.ok(listeningIn(cluster).length > 10, "ports are open");
-        // Four processes, the proxy's watcher, the harness.
+        // Four nodes, the proxy's watchdog and the harness.
         t.ok(processesWith(runDir).length >= 6, "processes run");
         child.kill();
       }

@@ -1,7 +1,7 @@
 /**
- * Two sites of real processes serve their clients like one LAN: over the trunk if a site loses its
- * link to the active host, and after a takeover. One run with load at both sites goes through the
- * real proxy and the checkers.
+ * Two sites of real processes serve their clients like one LAN: after a takeover, and over the
+ * trunk (the link between the sites' switches) if a site loses its link to the active host. One run
+ * with load at both sites goes through the real proxy and the checkers.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";

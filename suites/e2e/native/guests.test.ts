@@ -1,4 +1,7 @@
-/** Unmodified programs on the mirrored disk of real hosts. */
+/**
+ * Native guests: unmodified programs, such as Redis and PostgreSQL, that run on the mirrored disk
+ * of real host processes.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -101,7 +104,7 @@ await t.test("the program stops when its host's lease ends", needsMount(), async
   await t.resolves(waitFor(isStopped));
 });
 
-await t.test("SIGKILL leaves nothing, and the data stays the guest's", needsMount(), async (t) => {
+await t.test("SIGKILL leaves nothing; other guests refuse the data", needsMount(), async (t) => {
   const [cwd, loops] = [project(t), sandboxLoops()];
   const up = faultline("up --guest ./my-app.mjs --data kept", cwd);
   t.teardown(() => up.stop());

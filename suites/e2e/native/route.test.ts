@@ -1,7 +1,8 @@
 /**
- * The route from a switch to a native guest, on real processes: the lease closes it, the switch
- * fences no host, and link faults act on it. Every time limit here is a lower bound or an order of
- * events, so a busy machine cannot fail a test.
+ * A native guest is an ordinary program on the mirrored disk. The switch, which owns the clients'
+ * address, forwards them straight to it. These tests check that route on real processes: it closes
+ * when the host's lease expires, the switch fences no host, and link faults act on it. Every time
+ * limit here is a lower bound or an order of events, so a busy machine cannot fail a test.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";

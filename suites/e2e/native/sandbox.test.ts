@@ -1,4 +1,7 @@
-/** The NBD server against libnbd's clients, and programs on ext4 on top of it. */
+/**
+ * The sandbox runs a program on ext4, on a mirrored volume that a host exports over NBD. Tests the
+ * NBD server against libnbd's clients, and what a power cut leaves of a program's files.
+ */
 
 import { randomBytes } from "node:crypto";
 import { once } from "node:events";

@@ -1,6 +1,7 @@
 /**
- * A peer without the run's secret can neither send a frame nor lock out those that have it. The
- * server runs in this process, and gets raw sockets, WebSockets and floods of connections.
+ * The handshake (`hello`) that authenticates connections between nodes. A peer without the run's
+ * secret can neither send a frame nor lock out those that have it. The server runs in this process,
+ * and gets raw sockets, WebSockets and floods of connections.
  */
 import { connect, type Socket } from "node:net";
 import t, { type Test } from "tap";
@@ -125,7 +126,7 @@ function strangerHears(endpoint: Endpoint, first: string | Uint8Array | null): P
   return within(heard, "end of the stranger's connection");
 }
 
-/** A raw client: what came back until the end. */
+/** Sends text over plain TCP, and returns all that arrives until the connection closes. */
 function rawHears(endpoint: Endpoint, text: string): Promise<string> {
   const heard = new Promise<string>((resolve) => {
     const socket = connect({ host: endpoint.address, port: endpoint.port });
@@ -193,7 +194,7 @@ await t.test("more than 4 KiB before the hello end the connection", async (t) =>
   t.match(await rawHears(endpoint, `GET / HTTP/1.1\r\nx: ${"x".repeat(5_000)}`), /431|^$/);
 });
 
-await t.test("an upgrade that comes from a web page, and no upgrade, are refused", async (t) => {
+await t.test("a browser's WebSocket upgrade and plain HTTP are refused", async (t) => {
   const { endpoint, connected } = await listening(t);
   const upgrade = [
     "GET / HTTP/1.1",
@@ -255,7 +256,7 @@ await t.test("a client disconnects from a server that lacks the secret", async (
   const other = { ...SERVER, secret: "e".repeat(32) };
   const { endpoint } = await listening(t, other);
   const { refusals } = dialled(t, endpoint);
-  // It turns the dialler away first: to the dialler that is a refusal.
+  // The server rejects the client's secret first, so the client sees a refusal.
   while (refusals() < 2) await new Promise((resolve) => setTimeout(resolve, 5));
   const imposter = await listening(t, { ...SERVER, name: "s2" });
   t.equal(await within(dialled(t, imposter.endpoint).wrongPeer, "a refusal"), "somebody else");

@@ -70,7 +70,7 @@ await t.test(
   },
 );
 
-/** A custom section (0) of one byte, a name of no length: another file, and the same program. */
+/** An empty WebAssembly custom section. Appending it changes the file but not the program. */
 const UNUSED_SECTION = Uint8Array.of(0, 1, 0);
 
 await t.test(
@@ -86,8 +86,7 @@ await t.test(
       ...file,
       vms: [{ ...vm, level: 3, guest }],
     });
-    // Before the hosts: the VM moves to b when that one reaches the switch for some time and a does
-    // not.
+    // Start the switch first. The VM would move to b if only b reached the switch for a while.
     const s1 = await start(files.s1);
     const [a] = await Promise.all([
       start(of(files.a, vm.guest)),

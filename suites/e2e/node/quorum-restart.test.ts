@@ -1,4 +1,7 @@
-/** A quorum process remembers its grants across SIGKILL. The test plays both hosts. */
+/**
+ * The quorum service grants each generation of the pair to one host only, which may then serve
+ * standalone. It must remember its grants across SIGKILL. The test plays both hosts.
+ */
 import { once } from "node:events";
 import t from "tap";
 import { WebSocket } from "ws";

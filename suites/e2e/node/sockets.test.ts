@@ -1,6 +1,6 @@
 /**
- * Neither greedy nor vanished clients keep the others from the VM. The tests use a link within this
- * process, and a small cluster of real processes (small-cluster.ts).
+ * Neither clients with a large backlog nor vanished clients lock the others out of the VM. The
+ * tests use a link within this process, and a small cluster of real processes (small-cluster.ts).
  */
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";
@@ -22,7 +22,7 @@ const FRAMES = 1_200;
  */
 const KEEP_ALIVE = "02";
 
-await t.test("what a host says again to a switch in one turn arrives, however much", async (t) => {
+await t.test("a host's retransmission to a switch arrives, however large", async (t) => {
   // 1. Clients have 75 MiB of unread replies. 2. The host's link to the switch breaks, or the VM
   // fails over. 3. The host retransmits it all in one step.
   // Bug: with over 64 MiB queued, the link was dropped before a byte had left. Every redial did the
@@ -83,8 +83,8 @@ await t.test(
   "a client that vanished without closing is detected",
   { skip: process.platform === "linux" ? false : "reads /proc/net/tcp" },
   async (t) => {
-    // A client that loses its power, or its way through a NAT, closes nothing. Its session stayed
-    // for ever, and the guest has 256: then every newcomer is reset.
+    // A client that loses power or its NAT mapping never closes its connection. Without keep-alive
+    // its session stays for ever. The guest has 256 sessions, and then resets every new client.
     const { files, client, start } = await smallCluster(t);
     const s1 = await start(files.s1);
     const [, a] = await Promise.all([start(files.q1), start(files.a), start(files.b)]);
@@ -98,7 +98,7 @@ await t.test(
     });
     socket.write(encodeCommand(["PING"]));
     t.equal(await within(answer, "an answer"), "+PONG\r\n");
-    // Until the answer is acknowledged its own timer is shown.
+    // Until the reply is acknowledged, the kernel shows the retransmission timer instead.
     await new Promise((resolve) => setTimeout(resolve, 500));
     t.equal(timerOf(client.port, socket.localPort ?? 0), KEEP_ALIVE, "the switch's kernel asks");
   },

@@ -1,4 +1,8 @@
-/** What each link fault does to open and new connections, in Toxiproxy and the embedded proxy. */
+/**
+ * What each link fault does to open and new connections, in Toxiproxy and in Faultline's embedded
+ * replacement for it. `refuse` closes connections, `blackhole` drops bytes, and `jam` holds bytes
+ * until the link is healed (`mend`).
+ */
 
 import t from "tap";
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
@@ -6,8 +10,8 @@ import { type Client, eventually } from "../local/echo.ts";
 import { echoes, LOOK_MS, SOURCES, setUp } from "./proxied-link.ts";
 
 /**
- * True when some round trip takes less than that: a busy machine makes any of them slow, and a
- * delay every one.
+ * True if any of 100 round trips takes less than `spanMs`. A busy machine slows some of them, but a
+ * delay on the link slows all.
  */
 async function isFaster(client: Client, spanMs: number): Promise<boolean> {
   for (let nth = 0; nth < 100; nth += 1) {
@@ -17,7 +21,7 @@ async function isFaster(client: Client, spanMs: number): Promise<boolean> {
   return false;
 }
 
-/** True when nothing more arrived at the client while we looked. */
+/** True if the client receives nothing for `LOOK_MS`. */
 async function isSilent(client: Client): Promise<boolean> {
   const before = client.received();
   return !(await eventually(() => client.received() !== before, LOOK_MS));

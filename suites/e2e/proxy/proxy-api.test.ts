@@ -88,7 +88,7 @@ async function statusOf(url: string, init: RequestInit = {}): Promise<number> {
 
 const post = (body: unknown): RequestInit => ({ method: "POST", body: JSON.stringify(body) });
 
-/** Each gets servers of its own, so that nothing leaks from one into the next. */
+/** Runs a test against both servers. Each test gets fresh ones, so no state leaks into the next. */
 async function both(
   title: string,
   test: (t: Test, served: Served) => Promise<void>,

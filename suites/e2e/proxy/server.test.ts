@@ -1,4 +1,4 @@
-/** The proxy server is found, installed and started, and its errors are reported. */
+/** The Toxiproxy server is found, installed and started, and its errors are reported. */
 import { once } from "node:events";
 import { chmodSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -11,10 +11,10 @@ import { createProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
 import { eventually } from "../local/echo.ts";
 import { echoes, REAL, setUp } from "./proxied-link.ts";
 
-/** Refuses connections. */
+/** A download URL that refuses connections. */
 const releases = "http://127.0.0.1:9/none";
 
-await t.test("two servers side by side do not meet", async (t) => {
+await t.test("two servers side by side do not interfere", async (t) => {
   const one = await setUp(t, REAL, 141);
   const two = await setUp(t, REAL, 141);
   t.not(one.number.plan.number, two.number.plan.number);
@@ -24,7 +24,7 @@ await t.test("two servers side by side do not meet", async (t) => {
   t.equal(await two.proxy.ready(), "toxiproxy 2.12.0");
 });
 
-await t.test("a failed call says what the server or the system said", async (t) => {
+await t.test("a failed call reports the server's or the system's error", async (t) => {
   const { links, name, link, upstream } = await setUp(t, REAL, 161);
   const again = links.create([{ name: `${name}-2`, listen: link, upstream, delayMs: 0 }]);
   await t.rejects(again, { code: "PROXY_FAILED", message: /status 500: .*address already in use/ });

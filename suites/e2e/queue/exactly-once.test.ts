@@ -1,3 +1,7 @@
+/**
+ * `sim --queue` distributes seeds to worker processes through Redis. Each seed must count exactly
+ * once, even if its worker dies or returns a result late.
+ */
 import t from "tap";
 import { NEEDS_REDIS } from "../../support/redis.ts";
 import { setUp } from "./setup.ts";

@@ -1,3 +1,7 @@
+/**
+ * `run --queue` sends runs through Redis to workers that offer the run's system. The results must
+ * equal those of a local run.
+ */
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
 import type { AddressInfo } from "node:net";

@@ -1,6 +1,7 @@
 /**
- * Real Redis clients work with the guest in their default settings: npm's ioredis and redis,
- * redis-cli and redis-benchmark. Missing tools are reported as skips.
+ * Real Redis clients work in their default settings with the VM's built-in Redis-compatible store
+ * (the guest): npm's ioredis and redis, redis-cli and redis-benchmark. `startBridge` serves the
+ * guest on a TCP port. Missing tools are reported as skips.
  */
 import { spawn, spawnSync } from "node:child_process";
 import { Redis } from "ioredis";
@@ -15,7 +16,7 @@ const skip =
     : "redis-cli is not installed (Debian: apt-get install redis-tools)";
 const PATIENCE_MS = 20_000;
 
-/** As its users write it; ends with the test. */
+/** Connects with the default options, and disconnects when the test ends. */
 async function connectIoredis(t: Test, { port }: Bridge): Promise<Redis> {
   const client = new Redis(port, "127.0.0.1");
   t.teardown(() => client.disconnect());
@@ -143,7 +144,7 @@ await t.test("redis for Node does with its defaults what it does with Redis", as
   t.equal(bridge.trap(), null);
 });
 
-await t.test("clients find what they were told again after a reboot of the guest", async (t) => {
+await t.test("clients read their acknowledged writes after a guest reboot", async (t) => {
   const bridge = await startBridge(t);
   const [one, other] = [await connectIoredis(t, bridge), await connectNodeRedis(t, bridge)];
   one.on("error", () => undefined);

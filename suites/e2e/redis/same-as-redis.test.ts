@@ -1,6 +1,6 @@
 /**
- * The guest's replies equal those of real Redis byte for byte, including errors. Skipped if Redis
- * is not installed.
+ * The VM's built-in Redis-compatible store (the guest) replies as real Redis does, byte for byte,
+ * including errors. Skipped if Redis is not installed.
  */
 
 import { type ChildProcess, spawn, spawnSync } from "node:child_process";
@@ -17,7 +17,7 @@ const skip =
     : "redis-server is not installed (Debian: apt-get install redis-server)";
 const PATIENCE_MS = 10_000;
 
-/** Resolves once it accepts connections. */
+/** Starts redis-server, and returns its port once it accepts connections. */
 async function startRedis(t: Test): Promise<number> {
   const port = await freePort();
   const options = ["--port", `${port}`, "--bind", "127.0.0.1", "--save", "", "--dir", t.testdir()];
@@ -36,7 +36,7 @@ async function startRedis(t: Test): Promise<number> {
   return port;
 }
 
-/** Sends texts in one go, an ECHO behind each, and tells the answers apart by it. */
+/** Pipelines the texts, with an ECHO after each to separate the replies. */
 async function askAll(t: Test, port: number, texts: readonly string[]): Promise<readonly string[]> {
   const socket = connect(port, "127.0.0.1");
   t.teardown(() => socket.destroy());
@@ -66,7 +66,7 @@ async function askAll(t: Test, port: number, texts: readonly string[]): Promise<
   });
 }
 
-/** A line is a command; words apart by single spaces, `""` an empty one. */
+/** Commands, separated by `|` or a newline. Single spaces separate words; `""` is an empty word. */
 const SCRIPT = `
 PING|PING a|PING a b|ping ""|ECHO|ECHO a b|FOO|foo a b|FLUSHALL FOO|FLUSHALL SYNC x|FLUSHDB ASYNC|FLUSHALL
 GET|GET a|GET a b|SET a|SET a b|SET a c NX|SET n c NX|SET a c XX|SET x c XX|SET a b NX XX|SET a b GET|SET z 1 GET|SET z 2 NX GET|SET zz 2 XX GET
@@ -91,7 +91,10 @@ const lines = SCRIPT.trim()
   .split(/[\n|]/)
   .map((line) => line.split(" ").map((word) => (word === '""' ? "" : word)));
 
-/** An ECHO in the middle of a transaction would be a part of it. */
+/**
+ * Groups the commands into steps. A transaction is one step, because the ECHO that follows each
+ * step would otherwise become part of it.
+ */
 function scriptFor(protocol: string): readonly (readonly (readonly string[])[])[] {
   const steps: (readonly string[])[][] = [[["HELLO", protocol]], [["FLUSHALL"]]];
   let isMulti = false;
@@ -107,7 +110,7 @@ function scriptFor(protocol: string): readonly (readonly (readonly string[])[])[
   return steps;
 }
 
-/** Numbers that belong to a server: its version, the connection. */
+/** Normalizes the parts of a HELLO reply that differ by server: version and connection ID. */
 const plain = (words: readonly string[], reply: string): string =>
   words[0] === "HELLO" && words.length === 2
     ? reply.replace(/\$6\r\n7\.0\.\d+/, "$6\r\n7.0.15").replace(/(id\r\n):\d+/, "$1:n")

@@ -1,4 +1,7 @@
-/** Stacks that do not start or are killed, and clients without a built-in protocol. */
+/**
+ * Runs on a user's compose file, whose running services are called a stack. Tests a stack that does
+ * not start, clean-up after the harness is killed, and clients without a built-in protocol.
+ */
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
@@ -49,7 +52,8 @@ await t.test("SIGKILL during the start leaves nothing", options, async (t) => {
   await waitFor(() => processesWith("guard/main.js", project).length === 0);
   t.same(await leftOf(project), [], "its guard has removed the project");
 
-  // As if the guard had been killed too. The same name with a running process must stay.
+  // Recreate leftovers, as if the clean-up process (the guard) had been killed too. A project whose
+  // name holds the PID of a running process must stay.
   const alive = project.replace(/-\d+-(\w+)$/, `-${process.pid}-$1`);
   await docker("volume", "create", `${alive}_data`);
   t.teardown(() => execa("docker", ["volume", "rm", `${alive}_data`]));

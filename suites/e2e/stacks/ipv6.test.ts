@@ -1,4 +1,7 @@
-/** No service gets past a cut over IPv6, and a cut that leaks proves nothing. */
+/**
+ * On a user's compose file, no service can bypass a network cut over IPv6. A cut that leaks packets
+ * makes the run `unknown`. Each service's firewall rules live in a separate "holder" container.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";

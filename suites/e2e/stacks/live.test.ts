@@ -1,4 +1,7 @@
-/** One stack under `up`: its flags, a set-up container, and logs while it runs. */
+/**
+ * `faultline up` on a user's compose file: its flags, a one-off set-up container, and `logs` while
+ * the services run.
+ */
 import t from "tap";
 import { faultline, waitFor } from "../../support/command.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";

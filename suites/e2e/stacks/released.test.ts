@@ -1,4 +1,7 @@
-/** A project's request file and baseline of release 86958241 still work on a real engine. */
+/**
+ * Backward compatibility: a request file (`.http`) and a `--baseline` summary from release 86958241
+ * still work on a real Docker engine.
+ */
 import { join } from "node:path";
 import t from "tap";
 import { readIntactSummary } from "../../../chaos/experiments/batch/summary-file.ts";
@@ -10,7 +13,7 @@ import { checksOf, inProject, latestVerdict } from "../../support/stacks.ts";
 const FLAGS =
   "--system ./compose.yml --workload ./requests.http --rate 5 --seed 1 --option stableMs=1s";
 
-await t.test("a cell runs and is compared", { skip, timeout: 600_000 }, async (t) => {
+await t.test("restart/db runs and is compared", { skip, timeout: 600_000 }, async (t) => {
   const dir = t.testdir(unpacked("86958241/shop"));
   const { out, err } = await inProject(dir, `run restart/db ${FLAGS} --baseline baseline.json`);
   t.match(checksOf(latestVerdict(dir)), { durability: /^pass/, duplicates: /^pass/ }, out + err);

@@ -1,4 +1,7 @@
-/** Request files find three classic bugs on a real engine, and pass once each is fixed. */
+/**
+ * A request file (`.http`) writes to an application and reads the writes back. Request files find
+ * three classic bugs on a real Docker engine, and pass once each is fixed.
+ */
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";

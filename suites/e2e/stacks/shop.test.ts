@@ -1,4 +1,8 @@
-/** An HTTP application in front of PostgreSQL, tested while the user's own project runs. */
+/**
+ * Faultline tests a copy of a user's compose project, here an HTTP application in front of
+ * PostgreSQL. The original runs at the same time, and must stay untouched. In the copy, a separate
+ * "holder" container owns each service's network.
+ */
 import { once } from "node:events";
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer } from "node:net";
@@ -54,7 +58,7 @@ async function userState(): Promise<object> {
 }
 
 if (skip === false) {
-  // By then the folder is gone.
+  // Run from `/`, because the project's folder is gone by the time of the teardown.
   t.teardown(() => compose("/", "-p", "shop", "down", "-v", "-t", "0"));
   await compose(dir, "up", "-d", "--wait");
   await get(`${REAL}/add`);

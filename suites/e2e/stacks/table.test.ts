@@ -1,4 +1,8 @@
-/** Cells of the service table on a real engine. suites/long/service-table.test.ts runs a whole one. */
+/**
+ * The service table runs each fault on each service of a compose file, and one such run is a cell.
+ * These tests run a few cells on a real Docker engine. suites/long/service-table.test.ts runs a
+ * whole table.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

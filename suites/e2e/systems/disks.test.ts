@@ -1,4 +1,7 @@
-/** Power losses and disk faults of an adapter's nodes, and what they leave behind. */
+/**
+ * Power losses and disk faults on the nodes of an external system, which an adapter module starts.
+ * Tests their effect on the nodes' files, and that no process, mount or loop device is left.
+ */
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -18,7 +21,7 @@ import { processesWith } from "../local/fake-bed.ts";
 
 t.setTimeout(600_000);
 
-/** Its one node syncs a file of its own for ever, and exits on an I/O error. */
+/** An adapter whose only node syncs a file in a loop, and exits on an I/O error. */
 const syncing: Adapter = {
   name: "syncing",
   nodes: ["a"],

@@ -1,4 +1,7 @@
-/** Clients, copies and checkers on every node of the mock. */
+/**
+ * Features that involve every node of a system: leaderless peers, clients on several nodes, and the
+ * comparison of replicas. The system is the mock replicated store of mock/server.ts.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -14,7 +17,10 @@ const RUN = "case.json --system ./mock.ts";
 const operationsIn = (cwd: string) =>
   allOperationsOf(readHistory(join(cwd, LATEST, "history.ndjson")).lines);
 
-/** Every node is a peer, and passes writes to c. Its ping is empty, and its second port opens late. */
+/**
+ * Adapter overrides that make every node a leaderless peer, which passes writes to c. The adapter's
+ * ping is empty, and its second port opens late.
+ */
 const PEERS = `failoverMs: () => 500, peerAddresses: true, ping: "", ports: [7490, 7491],
   checkers: [{
     name: "sources",

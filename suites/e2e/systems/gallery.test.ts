@@ -1,4 +1,7 @@
-/** The short rows of docs/guides/gallery.md. The others are in suites/long. */
+/**
+ * Each row of docs/guides/gallery.md reproduces a finding on a real server, and has a control that
+ * passes. This file runs the short rows. The others are in suites/long.
+ */
 import t from "tap";
 import { testGallery } from "../../support/gallery.ts";
 

@@ -1,4 +1,7 @@
-/** One known result for each adapter. The others are in suites/long/systems.test.ts. */
+/**
+ * Each adapter (etcd, Redis Sentinel, PostgreSQL) reproduces one well-known behaviour of its real
+ * server. The others are in suites/long/systems.test.ts.
+ */
 import t from "tap";
 import { BIN, needs, nodeIn, problemsOf, runIn, userProject } from "../../support/servers.ts";
 

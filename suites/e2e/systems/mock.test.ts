@@ -1,4 +1,7 @@
-/** What adapters for servers such as NATS and MongoDB need, on a mock that behaves like them. */
+/**
+ * Adapter features that servers such as NATS and MongoDB need, tested on a mock that behaves like
+ * them (mock/server.ts). An adapter is the module that starts and queries an external system.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

@@ -1,4 +1,8 @@
-/** The guide's protocol client and workload, on an adapter, a native guest and a compose file. */
+/**
+ * The protocol client and the workload of docs/guides/extending.md work unchanged with all three
+ * ways to run a server: an adapter module, a native guest (a program on the mirrored disk) and a
+ * compose file.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -13,7 +17,8 @@ t.setTimeout(900_000);
 const IMPORT = 'import store from "./store.mjs";';
 const COMMAND = `({ address }) => ["redis-server", "--bind", address, "--port", "7500"]`;
 const FILES = {
-  // The client drops the probe's writes of some keys, and none of the workload's.
+  // A deliberate bug: the client drops some writes of the probe, which measures downtime, and none
+  // of the workload's.
   "store.mjs": exampleIn("extending", 'name: "store"').replace(
     "write: (key, value) => redis",
     'write: async (key, value) => key.endsWith("7") || redis',

@@ -1,5 +1,6 @@
 /**
- * The PostgreSQL client and the SQL workloads, on a database that holds an application's tables.
+ * The PostgreSQL client and the SQL workloads keep their data in their own schema, so they are safe
+ * on a database that holds an application's tables.
  */
 import pg from "pg";
 import t from "tap";

@@ -1,4 +1,7 @@
-/** Fixed plans find injected bugs and name their kind. The correct server passes them. */
+/**
+ * A test server has deliberate ("planted") bugs, which an option turns on. Fixed fault sequences
+ * find each bug and name its kind. The correct server passes them.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
@@ -41,7 +44,7 @@ await t.test(
   },
 );
 
-await t.test("random faults of which none takes effect are no pass", async (t) => {
+await t.test("a random run in which no fault takes effect does not pass", async (t) => {
   const steps = [{ when: recovered, fault: "cut-power", forMs: 0, secondAfterMs: 0 }];
   const verdict = await run(t, "none", { swarm: true, options: { blockDevice: "off" }, steps });
   t.match(problemsOf(verdict), [{ name: "faults", verdict: "unknown" }]);

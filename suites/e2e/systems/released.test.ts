@@ -1,4 +1,7 @@
-/** The guides' adapter and fault of release f1906709, and released volumes, still work. */
+/**
+ * Backward compatibility: the guides' example adapter and custom fault from release f1906709 still
+ * work, and so do data volumes that earlier releases wrote.
+ */
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

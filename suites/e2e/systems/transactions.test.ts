@@ -63,7 +63,7 @@ async function findingOf(
 }
 
 const LOST_UPDATE = { verdict: "fail", why: /^G-single .* violates snapshot-isolation/ };
-/** No remark on what could not be checked follows. */
+/** The `$` ensures that the reason ends without a remark about unchecked properties. */
 const STRICT = { verdict: "pass", why: /strict-serializable holds$/ };
 
 async function neverCommitsAfterError(t: Test, client: NodeClient): Promise<void> {

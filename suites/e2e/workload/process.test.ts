@@ -1,6 +1,7 @@
 /**
- * The workload process keeps its contract with the bed: input file, stdin, stdout, exit status and
- * a complete history. It runs against a fake guest.
+ * The workload process runs the clients of a test. It keeps its contract with the harness: input
+ * file, stdin, stdout, exit status and a complete history. It runs against a fake of the VM's
+ * key-value store (the guest).
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";
@@ -19,7 +20,7 @@ const PATIENCE_MS = 10_000;
 interface Child {
   readonly process: ChildProcess;
   readonly historyFile: string;
-  /** Resolves with the first line of stdout, from the start, that fits. */
+  /** Resolves with the first matching line of stdout, including lines already printed. */
   line(fits: (line: string) => boolean): Promise<string>;
   say(command: string): void;
   readonly exited: Promise<number | NodeJS.Signals>;
@@ -217,7 +218,7 @@ await t.test(
   },
 );
 
-await t.test("a history that cannot be written ends it with status 3 and the reason", async (t) => {
+await t.test("an unwritable history gives exit status 3 and the reason", async (t) => {
   const guest = await guestOf(t);
   const child = start(t, guest.port, { historyFile: "/nowhere/history.ndjson" });
   t.equal(await child.exited, 3);

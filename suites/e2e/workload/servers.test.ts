@@ -1,4 +1,7 @@
-/** Users' workloads, a URL and `bank` on real processes, from a folder outside the checkout. */
+/**
+ * `--workload` with a user's module, a URL, a `.http` file and the built-in `bank`, on real
+ * processes, from a folder outside the checkout.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -64,7 +67,7 @@ await Promise.all([
     t.ok(run.checks.some(({ name }) => name === "durability"));
   }),
 
-  t.test("the pair's client process proves a request file", { timeout: 180_000 }, async (t) => {
+  t.test("a request file is validated on the pair too", { timeout: 180_000 }, async (t) => {
     const cwd = userProject(t);
     const file = fileOf("/orders/{{write.response.body.$.none}}");
     const host = `127.0.0.1:${await new Shop().listen(t)}`;

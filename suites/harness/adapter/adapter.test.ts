@@ -1,3 +1,8 @@
+/**
+ * The harness's support for external systems, which adapter modules start and query: following the
+ * primary, client links, leader changes, and detecting connections that bypass the proxy. No server
+ * runs here.
+ */
 import t from "tap";
 import { findServers } from "../../../chaos/cli/start/doctor/diagnose.ts";
 import { itsLinks } from "../../../chaos/faults/link-target.ts";

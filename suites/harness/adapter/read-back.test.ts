@@ -1,3 +1,7 @@
+/**
+ * At the end of a run the harness reads every key back. A replica may lag, so missing keys are read
+ * again before they count as lost. The clock is simulated.
+ */
 import t from "tap";
 import type { Clock } from "../../../harness/rig/connection.ts";
 import { readFromReplicas } from "../../../harness/workload/read-back.ts";

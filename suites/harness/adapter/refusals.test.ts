@@ -1,6 +1,7 @@
 /**
- * A write that ends in an error may have taken effect. If it were recorded as failed, a later read
- * of its value would be blamed on the system.
+ * How the history records an external system's errors. A write that ends in an error may have taken
+ * effect, so it is indeterminate (`info`) unless the adapter's `isRefusal` rules that out. If it
+ * were recorded as failed, a later read of its value would be blamed on the system.
  */
 import { setImmediate } from "node:timers/promises";
 import t from "tap";

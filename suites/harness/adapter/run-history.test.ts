@@ -1,3 +1,4 @@
+/** Reading a long history of client operations must not block the event loop. */
 import t from "tap";
 import { RunHistory } from "../../../harness/systems/external/run-history.ts";
 

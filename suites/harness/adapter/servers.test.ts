@@ -1,4 +1,7 @@
-/** Finding, starting and watching a server, with scripts and sockets in its place. */
+/**
+ * How the harness finds, starts and watches an external server such as etcd. Shell scripts and
+ * sockets stand in for the server.
+ */
 import { once } from "node:events";
 import { appendFileSync, chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { type AddressInfo, createServer, type Server, type Socket } from "node:net";

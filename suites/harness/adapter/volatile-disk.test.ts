@@ -1,4 +1,8 @@
-/** What a server's disk holds after a power loss, and how its faults affect flushes. */
+/**
+ * `VolatileDisk` is the block device under an external server. Tests what it holds after a power
+ * loss, and how its faults affect flushes. A tear is a power loss that keeps some unflushed
+ * sectors.
+ */
 import { closeSync, openSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";

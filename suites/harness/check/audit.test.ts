@@ -1,7 +1,9 @@
 /**
- * The disk audit finds every block that differs, distinguishes marked differences from undetected
- * ones, and gives a clear result for any input. The disks are built byte by byte from
- * docs/internals/protocol/disk-format.md, then damaged.
+ * The disk audit compares the two hosts' disks. It finds every block that differs, and gives a
+ * clear result for any input. A difference is `known` if a host has marked it for resync, and
+ * otherwise `silent`. The disks are built byte by byte from docs/internals/protocol/disk-format.md,
+ * then damaged. A disk's `page` is its metadata, in which `right: "sole"` means that the host is
+ * standalone.
  */
 import { ftruncateSync, openSync, readFileSync, statSync, writeFileSync, writeSync } from "node:fs";
 import { join } from "node:path";
@@ -117,7 +119,7 @@ await t.test("every difference from a blank or quarantined copy is known", (t) =
   t.end();
 });
 
-await t.test("one torn page slot falls back to the older; two quarantine the host", (t) => {
+await t.test("a torn metadata slot uses the older one; two quarantine the host", (t) => {
   const disk = b({ right: "sole", copy: "ahead", written: { 5: 1 }, dirty: [5] });
   disk.fill(0xff, PAGE_OFFSETS[1] + 512, PAGE_OFFSETS[1] + 1_024);
   t.equal(pageOf(disk)?.right, "sole", "bytes after the JSON text do not matter");
@@ -266,8 +268,8 @@ await t.test("only the written blocks of a sparse disk are compared", (t) => {
 });
 
 /**
- * The same disk with its tables moved behind the builder's, so that they have room for 16,384
- * blocks.
+ * Writes the disk as a sparse file. Its tables are moved past those of `buildDisk`, so that they
+ * have room for 16,384 blocks.
  */
 function writeSparse(path: string, disk: Buffer): void {
   const layout = { intents: 2_097_152, dirty: 2_101_248, sums: 2_109_440, data: 4_194_304 };

@@ -1,4 +1,7 @@
-/** Availability is the share of probe writes after the first fault that succeed within 2 s. */
+/**
+ * The probe is a client that writes at a fixed rate. Availability is the share of its writes after
+ * the first fault that succeed within 2 s.
+ */
 import t from "tap";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";

@@ -1,6 +1,7 @@
 /**
- * No sentence about lost writes contradicts the history. Method: seeded random histories with random
- * faults, failovers and lost periods. Each sentence is checked against what the generator did.
+ * A report explains lost writes in a few sentences, and none may contradict the history. Method:
+ * seeded random histories with random faults, failovers and periods of lost writes. Each sentence
+ * is checked against what the generator did.
  */
 import t from "tap";
 import { describeIncidents } from "../../../harness/check/causes/describe.ts";
@@ -89,7 +90,7 @@ function incidentsIn({ writes, faults, failoverAt }: World): readonly Incident[]
   return lossesIn({ operations, faults, events });
 }
 
-/** For each kind of sentence, whether the world bears it out. */
+/** For each kind of sentence, whether it is true of the generated history. */
 function claimsOf({ writes, faults, failoverAt }: World, { from, to, fault }: Incident) {
   const { at = Number.NaN, until = Number.NaN, effect } = fault ?? {};
   const keptIn = (start: number, end: number): number =>

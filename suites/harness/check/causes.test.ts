@@ -1,4 +1,7 @@
-/** Lost writes and stale reads get a cause only where the history excludes the others. */
+/**
+ * A report names a likely cause for lost writes and stale reads, but only if the history rules out
+ * the other causes. The histories are built by hand.
+ */
 import t from "tap";
 import { describeIncidents } from "../../../harness/check/causes/describe.ts";
 import { type FaultPeriod, leadingIncident } from "../../../harness/check/causes/incidents.ts";
@@ -183,7 +186,7 @@ await t.test("a write that takes effect twice is named as a duplicate", async (t
   t.match(judgeLinearizability(list).check.why, /a duplicate: the append .* twice/);
 });
 
-await t.test("a fault counts only with a proof, and the others are named", async (t) => {
+await t.test("only faults that took effect count, and the others are listed", async (t) => {
   const tally = tallyFaults([
     event("proof", 1, { fault: "partition", hasBitten: false }),
     event("proof", 2, { fault: "partition", hasBitten: true }),

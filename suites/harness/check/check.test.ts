@@ -1,7 +1,8 @@
 /**
  * Each checker rejects a history that breaks its guarantee, accepts one that keeps it, and returns
  * unknown if it saw too little. The histories and events are stored files; the comments derive the
- * expected recovery figures.
+ * expected recovery figures. Downtime is measured by the probe, a client that writes at a fixed
+ * rate. The check `one-runner` detects two hosts serving at once.
  */
 import t from "tap";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
@@ -113,7 +114,7 @@ await t.test("downtime runs between acknowledgements and splits into stages", (t
     redundantMs: null,
     otherGaps: [],
   });
-  // Of the slots from 20 to 310 ms two were served before the gap and 16 after it, 123 not.
+  // Of the probe writes from 20 to 310 ms, 2 were served before the gap, 16 after it, and 123 not.
   t.equal(availability, 18 / 141);
   t.end();
 });

@@ -1,6 +1,8 @@
 /**
- * The copy or machine that an operator chose must be the one that survives. Each test builds a
- * record by hand, with a correct variant as its control.
+ * An operator resolves a split brain, or a halt after a lockstep mismatch, by choosing a host. That
+ * host's disk copy or VM instance ("machine") must be the one that survives. Each test builds
+ * events by hand, with a correct variant as its control. A `page` event is a host's persisted
+ * state, in which `right: "sole"` means that the host is standalone.
  */
 import t from "tap";
 import { checkChoices } from "../../../harness/check/pair/choices.ts";

@@ -1,4 +1,7 @@
-/** Results are read from codes, so rewording a message changes none. */
+/**
+ * Code that acts on a check's result reads its `code`, not its message. Rewording a message must
+ * therefore change no behaviour.
+ */
 import t from "tap";
 import { reasonOf } from "../../../chaos/experiments/replay/reason.ts";
 import { expectingViolation } from "../../../chaos/run/verdict/registry.ts";
@@ -36,7 +39,7 @@ await t.test("an expected violation stays one, reworded or among several VMs", a
   t.match(merged, { code: "violated-as-expected", why: /vm2: violated as expected/ });
 });
 
-await t.test("results that a release stored without codes get theirs", async (t) => {
+await t.test("codes are derived for results that older releases stored", async (t) => {
   const late = "recovered 12.0 s after the last fault, but the deadline is 10 s";
   t.equal(codeOf({ name: "convergence", why: late }), "recovered-late");
   t.equal(codeOf({ name: "my-checker", why: late }), undefined);

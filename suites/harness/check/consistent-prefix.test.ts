@@ -1,3 +1,8 @@
+/**
+ * The disaster recovery checker. After a forced promotion, the recovery site must hold a prefix of
+ * the acknowledged writes. After a planned one, it must hold all of them. The histories are built
+ * by hand.
+ */
 import t from "tap";
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
@@ -60,7 +65,7 @@ await t.test("a write concurrent with the last kept one may be lost", async (t) 
   t.equal(verdictOf([...history("ab"), ...concurrent]), "pass");
 });
 
-await t.test("overwrites, lists and deletes must fit the same cut", async (t) => {
+await t.test("overwrites, lists and deletes must fit the same prefix", async (t) => {
   const withOps = (...more: Operation[]): string => verdictOf([...history("ab"), ...more]);
   const overwrites = [3, 15, 45].map((ms) => op(ms, "write", "x", `v${ms}`));
   const reads = ["v3", "v15", "v45"].map((it) => withOps(...overwrites, op(200, "read", "x", it)));
