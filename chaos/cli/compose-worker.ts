@@ -1,6 +1,7 @@
 /**
- * The entry point in the controller container of bed `compose` (chaos/run/compose/protocol.ts).
- * It takes calls on stdin and ends when stdin closes.
+ * The entry point of the controller: the container that drives the cluster in a run with
+ * `--bed compose`. The `faultline` process outside Docker calls it by RPC over stdin and stdout
+ * (chaos/run/compose/protocol.ts). It exits when stdin closes.
  */
 import { existsSync } from "node:fs";
 import { join } from "node:path";
@@ -28,6 +29,9 @@ let cluster: Cluster | null = null;
 let eventsSent = 0;
 let wait = { isOver: false };
 
+/**
+ * Pushes the cluster's state to the caller, which replies whether its `waitFor` condition holds.
+ */
 async function update(of: Cluster): Promise<void> {
   const asked = wait;
   const newEvents = of.events().slice(eventsSent);
@@ -43,7 +47,7 @@ async function update(of: Cluster): Promise<void> {
   asked.isOver ||= holds;
 }
 
-/** The caller sees the state after a call before it sees the result. */
+/** Runs a call on the open cluster. The caller gets the new state before the call's result. */
 async function withCluster<Result>(act: (open: Cluster) => Promise<Result>): Promise<Result> {
   const open = cluster;
   invariant(open !== null, "a cluster is opened before it is used");

@@ -1,4 +1,7 @@
-/** The entry point, and the only reader of arguments, environment, terminal and signals. */
+/**
+ * The entry point of the `faultline` command. Only this file reads the process's arguments,
+ * environment, terminal and signals. Commands get them through a `Shell`.
+ */
 import { readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { watchLauncher } from "../../harness/bed/process/launcher.ts";
@@ -24,7 +27,10 @@ function screenOf(stream: NodeJS.WriteStream): Screen {
   };
 }
 
-/** npm and npx add a folder to PATH that the user's shell does not have. */
+/**
+ * Whether the user can type `faultline` without `npx`. Under npm and npx the answer is no, because
+ * they add a folder to PATH that the user's shell does not have.
+ */
 function isOnPath(): boolean {
   const { PATH: path = "", npm_command: npm } = process.env;
   const folders = npm === undefined ? path.split(delimiter) : [];
@@ -76,7 +82,7 @@ const shell: Shell = {
 
 function crash(error: unknown): never {
   reportFailure(error, shell);
-  // Whatever the error was: 1 would mean that the system under test failed.
+  // Never exit with Node's default of 1, which means that the system under test failed.
   process.exit(STATUS.crashed);
 }
 process.on("uncaughtException", crash);

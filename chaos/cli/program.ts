@@ -1,4 +1,8 @@
-/** Declares commands and options. Implementations load on demand to keep `--help` fast. */
+/**
+ * Assembles the `faultline` command line from the `*-program.ts` files, and runs it for main.ts.
+ * Those files only declare commands and options. Implementations load on demand to keep `--help`
+ * fast.
+ */
 import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
 import { escapeLines } from "../../harness/support/input/escape.ts";
 import { addClusterCommands, addFaultFlags } from "./cluster/cluster-program.ts";
@@ -32,7 +36,7 @@ export async function runProgram(
     await program.parseAsync([...argv], { from: "user" });
     return status;
   } catch (error: unknown) {
-    // Help and version end a command line too.
+    // Commander also throws after --help and --version, with exit code 0.
     if (error instanceof CommanderError) return error.exitCode === 0 ? STATUS.done : STATUS.usage;
     const { errorAt, placeOf } = await import("./cluster/place.ts");
     return reportFailure(errorAt(error, placeOf(given, shell)), shell);
@@ -56,7 +60,7 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
       getErrHelpWidth: () => shell.errScreen.width,
     })
     .exitOverride();
-  // Settings are handed down only to commands that are made by their parent.
+  // Subcommands inherit the settings above only if they are made with `program.command`.
   addRunCommands(program, shell, end);
   addWorker(program, shell, end);
   addMerge(program, shell, end);

@@ -1,4 +1,4 @@
-/** Alerts and hints, as `status` and `up` print them. */
+/** Renders a live cluster's alerts and their hints as the lines that `status` and `up` print. */
 
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
@@ -24,7 +24,7 @@ export function alertLines(
   ];
 }
 
-/** Each command stays on one line, so that it can be copied. */
+/** Wraps a hint without breaking the commands in it, so that each can be copied. */
 export function hintLines(hint: string, width: number, place: CommandPlace): readonly string[] {
   const joined = withCommandsAt(hint, place).replace(/`[^`]*`/g, (command) =>
     command.replaceAll(" ", NO_BREAK),

@@ -1,4 +1,7 @@
-/** `status`, `console`, `logs`, `audit` and `down` on a live cluster. */
+/**
+ * The commands `status`, `console`, `logs`, `audit` and `down`. Each is a client of a live cluster:
+ * one that `faultline up` keeps running in another process.
+ */
 import { resolve } from "node:path";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
@@ -12,7 +15,7 @@ import { statusLines, statusPrinter } from "./cluster-text.ts";
 import { placeOf } from "./place.ts";
 
 export interface ClusterOptions {
-  /** Undefined: the only one that runs. */
+  /** The cluster's name. Undefined selects the only running cluster. */
   readonly cluster?: string | undefined;
   readonly out: string;
   readonly json: boolean;
@@ -21,7 +24,10 @@ export interface ClusterOptions {
 const WATCH_EVERY_MS = 500;
 const CONTROLLER_WITHIN_MS = 60_000;
 
-/** In Compose it waits for a controller that is still starting. */
+/**
+ * Finds the cluster. Under Docker Compose it first waits for the controller, the container that
+ * manages the cluster, which may still be starting.
+ */
 export async function connect(options: ClusterOptions, shell: Shell): Promise<ClusterClient> {
   const out = resolve(shell.cwd, options.out);
   const isStarting = (): boolean =>

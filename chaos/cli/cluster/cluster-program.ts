@@ -1,4 +1,7 @@
-/** The commands for a live cluster. */
+/**
+ * Declares the options and help of `up`, which starts a cluster and keeps it running, and of the
+ * commands that address that live cluster. Each action imports its implementation on demand.
+ */
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../plan/choices.ts";
 import { addOption, GUEST, OPTION, SITE, SITE_FLAGS, SYSTEM } from "../shared/setting-options.ts";
@@ -82,7 +85,8 @@ Examples:
   faultline fault delay-link --on between-sites --latency 5 --jitter 1`;
 
 /**
- * Completes the command with the flags that the faults define. Other commands need not load them.
+ * Adds each fault's own flags to the command `fault`. This is a separate step, so that other
+ * commands need not load the faults' definitions.
  */
 export async function addFaultFlags(program: Command): Promise<void> {
   const { faultOptions } = await import("./fault-flags.ts");

@@ -1,4 +1,4 @@
-/** Renders a live cluster's status and usage hints. */
+/** Renders a live cluster for the terminal: the banner of `up`, and the output of `status`. */
 import type { DrStatus } from "../../../harness/record/dr.ts";
 import { protectionLevelOf } from "../../../harness/record/level.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
@@ -195,6 +195,7 @@ function whatRuns({ vm, level, vms = [] }: ClusterStatus): string {
   return vms[0]?.level === null ? `${vm} unprotected` : `${vm} at level ${level}`;
 }
 
+/** `derived` is the state that the host last reported, such as `duplex` (redundant). */
 function stateOf({ host, alive, derived }: HostView, status: ClusterStatus): string {
   return outageOf(host, alive, status) ?? stateName(derived ?? "starting");
 }

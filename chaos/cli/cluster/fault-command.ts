@@ -1,4 +1,4 @@
-/** `fault` and `heal` on a live cluster. */
+/** The commands `fault` and `heal`, which inject and end faults on a running cluster. */
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { wrap } from "../../../reports/support/screen.ts";
@@ -14,7 +14,7 @@ export interface FaultOptions extends ClusterOptions {
   readonly vm?: string | undefined;
   readonly option?: Readonly<Record<string, string>> | undefined;
   readonly on?: string | undefined;
-  /** Unit: milliseconds; undefined: until it is healed. */
+  /** The fault's duration in milliseconds. Undefined: it lasts until it is healed. */
   readonly for?: number | undefined;
 }
 

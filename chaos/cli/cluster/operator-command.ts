@@ -1,4 +1,8 @@
-/** Operator commands, such as `migrate`, on a live cluster. */
+/**
+ * Sends operator commands, such as `migrate`, to a running cluster and prints the outcome. The
+ * reply has the same shape as that of a fault: `proof.hasBitten` means that the command took
+ * effect.
+ */
 
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
@@ -53,7 +57,10 @@ async function requireVm(vm: string, options: ClusterOptions, shell: Shell): Pro
   throw new UsageError(`${status.name} has no VM "${vm}"`, hint);
 }
 
-/** Between Levels 2 and 3 the VM keeps running; to or from Level 1 it restarts. */
+/**
+ * Changes a VM's protection level. Between Levels 2 (mirrored disk) and 3 (lockstep) the VM keeps
+ * running. A change to or from Level 1 (a pool of hosts with shared storage) restarts it.
+ */
 export async function levelCommand(
   vm: string,
   level: Level,
@@ -88,7 +95,7 @@ export async function levelCommand(
 
 const POLL_MS = 50;
 
-/** Starts the copy, and with `--wait` follows it. */
+/** Starts copying an unprotected VM to the other host. With `--wait`, prints the progress. */
 export async function protectCommand(
   vm: string,
   options: ClusterOptions & { readonly level: string; readonly wait: boolean },
@@ -103,13 +110,16 @@ export async function protectCommand(
   return STATUS.done;
 }
 
-/** Ctrl-C ends only the wait. An `unprotect` from elsewhere makes it fail. */
+/**
+ * Prints progress until the VM is redundant. Ctrl-C ends the wait but not the copy. The wait fails
+ * if someone runs `unprotect` meanwhile.
+ */
 async function followCopy(vm: string, options: ClusterOptions, shell: Shell): Promise<number> {
   const cluster = await connect(options, shell);
   const onProgress = progressTo(shell, { isQuiet: false });
   let shown = "";
   while (!shell.signal.aborted) {
-    // The hosts' own reports may trail the reply.
+    // The hosts may report their new state only after the command's reply.
     await pause(POLL_MS);
     const status = (await cluster.ask("status", {})).vms?.find((status) => status.vm === vm);
     if (status === undefined) return EXIT_STATUS.fail;

@@ -1,4 +1,7 @@
-/** The options of the operator commands. */
+/**
+ * Declares the options and help of the operator commands, such as `migrate`, `drain` and `resolve`.
+ * operator-command.ts sends them to the running cluster.
+ */
 
 import { type Command, Option } from "@commander-js/extra-typings";
 import type { End, Shell } from "../shared/shell.ts";

@@ -1,4 +1,8 @@
-/** Where the user types commands, as the options and the environment of this one show it. */
+/**
+ * Makes the commands in error hints ready to paste. A place says how the user reaches the cluster:
+ * through Docker Compose, or with `--out` and `--cluster`. `placeOf` reads it from the current
+ * command's options and environment.
+ */
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { type CommandPlace, withCommandsAt } from "../../live/commands.ts";
@@ -28,7 +32,7 @@ const COMPOSE_HINTS: Readonly<Record<string, string>> = {
   CLUSTER_EXISTS: "Docker Compose has started it already. Run `faultline status`.",
 };
 
-/** The error with a hint that works at this place. */
+/** Returns the error with the commands in its hint rewritten for `place`. */
 export function errorAt(error: unknown, place: CommandPlace): unknown {
   if (error instanceof UsageError)
     return new UsageError(error.message, withCommandsAt(error.hint, place));

@@ -80,7 +80,11 @@ export async function upCommand(
   return shell.signal.aborted ? STATUS.interrupted : STATUS.done;
 }
 
-/** A protocol's URL has become an option by now. Only the console requests an HTTP one. */
+/**
+ * Refuses a `--workload` that `up` would not use. Only the web console sends HTTP requests, and
+ * only to a compose file's services. `expandSystemFlags` has already turned the URL of any other
+ * protocol into a system option.
+ */
 function requireProbedUrl(workload: string, system?: string, consolePort?: number): void {
   const isHttp =
     traitsOf(workload).requests !== undefined ||

@@ -1,4 +1,7 @@
-/** The VMs of a live cluster as text: their states, their pool and their health. */
+/**
+ * Renders the VMs of a running cluster for `status` and `up`: their states, the health of their
+ * hosts' components and, at Level 1, the spare capacity of the pool of hosts.
+ */
 
 import type { Capacity } from "../../../harness/rig/system.ts";
 import { type Paint, painter, type Screen } from "../../../reports/support/screen.ts";
@@ -54,7 +57,7 @@ export function poolLines(
   return [...rows, `  planner     ${paint(style, toleranceOf(pool))}`];
 }
 
-/** The phrases of the one-line status. */
+/** A pool's part of the one-line status: its VMs, its absent hosts and its spare capacity. */
 export function poolSummary({ vms = [], hosts }: ClusterStatus, pool: Capacity): readonly string[] {
   const outside = hosts.filter(({ derived }) => derived !== "member");
   return [
@@ -78,7 +81,7 @@ const COLUMN = 12;
 
 const distinct = <Value>(values: readonly Value[]): readonly Value[] => [...new Set(values)];
 
-/** With several VMs, a cell shows the worst state that any of them reports. */
+/** A table of components by host. With several VMs, it shows the worst state that any reports. */
 export function healthLines(vms: readonly VmStatus[], screen: Screen): readonly string[] {
   const paint = painter(screen);
   const findings = vms.flatMap(({ health = [] }) =>

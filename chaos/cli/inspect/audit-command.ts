@@ -1,4 +1,7 @@
-/** `faultline audit <disk> <disk>`: prints the comparison of two disk files. */
+/**
+ * `faultline audit <disk> <disk>`: prints the block-by-block comparison of two hosts' disk files. A
+ * differing block is `known` if a resync would copy it, and `silent` if neither host has marked it.
+ */
 import { existsSync, statSync } from "node:fs";
 import { resolve } from "node:path";
 import {
@@ -95,6 +98,7 @@ function diskRows({ side, path, state, sizeBytes, error, image }: FoundDisk): re
   return [[side, `${path}: host ${host} of cluster ${cluster}${size}`], ...vms.map(vmRow)];
 }
 
+/** Describes a VM from its metadata page, the state that a host persists about it. */
 function vmRow({ vm, page }: VmImage): Row {
   if (page === null) {
     return [vm, "both metadata pages are unreadable"];
@@ -106,6 +110,7 @@ function vmRow({ vm, page }: VmImage): Row {
   return [vm, `${RIGHTS.get(right) ?? right}, copy ${copy}, ${generation}${held}`];
 }
 
+/** The stored values of `right`, which says what a host may do without its peer. */
 const RIGHTS: ReadonlyMap<string, string> = new Map([
   ["sole", "standalone"],
   ["open", "paired"],
@@ -114,7 +119,7 @@ const RIGHTS: ReadonlyMap<string, string> = new Map([
   ["none", "not joined"],
 ]);
 const WAYS = { none: "", one: ", changed on one side", two: ", changed on both sides" } as const;
-/** Blocks named in a row; `--json` has more. */
+/** The most blocks that the text output lists. `--json` lists more. */
 const SHOWN_MAX = 10;
 
 function volumeRows(volume: VolumeFigures, { disks, figures }: FileAudit): readonly Row[] {

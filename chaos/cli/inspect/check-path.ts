@@ -1,4 +1,4 @@
-/** Checks a history file, standard input (`-`) or the folder of a recorded run. */
+/** Resolves one path argument of `faultline check` and runs the checkers on it. */
 
 import { existsSync, statSync } from "node:fs";
 import { join, resolve } from "node:path";

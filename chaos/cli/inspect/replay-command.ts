@@ -1,4 +1,8 @@
-/** `faultline replay`: prints how a repeated run compares with its record. */
+/**
+ * `faultline replay`: repeats a recorded run and prints how the result compares with the record.
+ * The run's test bed decides how: a simulated run (bed `sim`) must match byte for byte, while a run
+ * of real processes is repeated several times and compared by verdict.
+ */
 
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
@@ -42,11 +46,11 @@ import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
 export interface ReplayCommandOptions {
-  /** Number of an event, or an instant: the run stops there. Bed `sim`. */
+  /** The event number or time at which to stop. Only for simulated runs. */
   readonly until?: string | undefined;
-  /** Rows of the trace before it. */
+  /** How many rows of the trace to print before `until`. */
   readonly lines: number;
-  /** Bed `local`: repetitions. */
+  /** How often to repeat a run of real processes. */
   readonly runs?: number | undefined;
   readonly system?: string | undefined;
   readonly guest?: string | undefined;

@@ -15,7 +15,7 @@ import { type Shell, STATUS } from "../shared/shell.ts";
 
 /** @throws UsageError for a wrong path; HarnessError BAD_RECORD if no run is readable */
 export function reportCommand(folders: readonly string[], output: string, shell: Shell): number {
-  // This also keeps a slip from overwriting a file of the record.
+  // This also keeps a mistyped --output from overwriting a file in a run folder.
   if (!/\.html?$/i.test(output)) {
     throw new UsageError(`--output must end in .html, got ${output}`, "Try --output report.html.");
   }

@@ -1,4 +1,7 @@
-/** `faultline shrink`: prints the smaller plan and how to run it. */
+/**
+ * `faultline shrink`: reduces a failed run's plan (its exact steps, cluster and load) to a smaller
+ * one that still fails, and prints that plan and how to run it.
+ */
 
 import { counted } from "../../../harness/check/wording.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";

@@ -1,4 +1,4 @@
-/** `faultline trace`: prints a run's record as a table. */
+/** `faultline trace`: prints the events in a run folder as a table, in time order. */
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import {
@@ -70,14 +70,14 @@ function recordIn(given: string, isAsked: boolean, { cwd }: Shell): Recorded {
     plan === null ? "no plan.json: this is an interactive cluster or a partial record" : null,
   ].filter((gap) => gap !== null);
   const lines = history?.lines ?? null;
-  // `latest` will be another run tomorrow.
+  // Print the real folder, because the symlink `latest` moves with each run.
   const own = realpathSync(folder);
   const short = relative(cwd, own);
   const named = short.startsWith("..") ? own : short;
   return { folder: named, plan, verdict, events: events?.lines ?? [], history: lines, gaps };
 }
 
-/** Null: it is there and whole. */
+/** Says that the file is missing or truncated. Null if it is complete. */
 function describeGap(name: string, file: RecordFile<unknown> | null): string | null {
   if (file === null) return `no ${name}`;
   const cut = file.truncated;

@@ -1,4 +1,7 @@
-/** `faultline compare`: prints the table, and where its files are. */
+/**
+ * `faultline compare`: runs one fault against several systems, then prints the table of results and
+ * the paths of the report files.
+ */
 
 import { join } from "node:path";
 import { EXIT_STATUS, worstVerdict } from "../../../harness/check/verdict.ts";

@@ -1,4 +1,8 @@
-/** `faultline limits`: measures a sweep or loads a stored one, and prints the answer. */
+/**
+ * `faultline limits`: prints how far apart two sites can be and still meet the user's objectives.
+ * It measures a sweep, a series of runs at different distances, or loads a stored one. Each
+ * distance of a sweep is a point.
+ */
 
 import { join, resolve } from "node:path";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
@@ -66,7 +70,7 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
     from === undefined ? await measure(options, shell) : load({ ...options, from }, shell);
   if (failure !== null && sweep.measurements.length === 0) return reportFailure(failure, shell);
   const findings = findingsOf(sweep, objectivesOf(sweep.objectives));
-  // Drawing takes a second or more, which an interrupted command does not have.
+  // Drawing the charts takes a second or more, so it is skipped after Ctrl-C.
   const isDrawn = !shell.signal.aborted;
   if (isDrawn) await writeReports(folder, findings, shell.cwd);
   else saveSweep(folder, sweep);
@@ -162,7 +166,7 @@ async function workloadFrom(
   return { name, options: spec.options ?? {} };
 }
 
-/** The reports go to a new folder, so the stored ones stay as they are. */
+/** Loads the sweep of `--from`. Its reports go to a new folder, leaving the stored ones intact. */
 function load(options: LimitsOptions & { readonly from: string }, shell: Shell): Obtained {
   const { from, objective, out, json: _json, ...rest } = options;
   const [surplus] = Object.keys(rest);

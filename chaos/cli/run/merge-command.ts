@@ -1,3 +1,5 @@
+/** `faultline merge`: joins the summaries of runs that were split with `--shard` into one. */
+
 import { resolve } from "node:path";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import { compareWithBaseline } from "../../experiments/batch/baseline.ts";

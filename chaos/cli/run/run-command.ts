@@ -1,4 +1,8 @@
-/** `faultline run`, and `sim`, which is a preset of it. */
+/**
+ * `faultline run`, and its preset `sim`: runs scenarios and prints the results. With `sim`,
+ * `--time-limit` or `--resume` the runs form a campaign: one scenario for many seeds, with progress
+ * that can be resumed.
+ */
 import { dirname, join, resolve } from "node:path";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
@@ -88,7 +92,10 @@ function seedsOf({
     : { seed: undefined, seeds: { first: seed, last: seed + runs - 1 } };
 }
 
-/** FAULTLINE_QUEUE moves every campaign. Other runs, such as a pasted replay, need `--queue`. */
+/**
+ * The URL of the worker queue, or undefined to run on this machine. Campaigns use FAULTLINE_QUEUE
+ * whenever it is set. Other runs, such as a pasted replay command, use it only with `--queue`.
+ */
 function queueOf(flags: RunFlags, { env, err }: Shell): string | undefined {
   const url = env["FAULTLINE_QUEUE"] || undefined;
   if (typeof flags.queue === "string") return flags.queue;
@@ -152,7 +159,10 @@ function singleOutput(own: OwnOutput, summary: RunSummary, json: boolean, shell:
   return `${parts.join("")}${shortPath(own.folder, shell.cwd)}\n`;
 }
 
-/** Until Ctrl-C, or `faultline down`. */
+/**
+ * For `--keep-cluster`: keeps a failed run's cluster up until Ctrl-C or `faultline down`. `rig` is
+ * the harness's handle on that cluster.
+ */
 async function keepFailed(rig: Rig, left: LeftBehind, out: string, shell: Shell): Promise<void> {
   const { cwd, err, errScreen } = shell;
   const { keepCluster } = await import("../../live/service.ts");

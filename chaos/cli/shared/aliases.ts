@@ -1,4 +1,4 @@
-/** The released names of flags that have another name now. They work, but `--help` hides them. */
+/** Keeps the old names of renamed flags working. `--help` hides them. */
 import { type Command, type CommandUnknownOpts, Option } from "@commander-js/extra-typings";
 import { PROFILES } from "../../../harness/rig/profiles.ts";
 import { duration, wholeNumber } from "../../../harness/support/input/quantities.ts";
@@ -7,6 +7,7 @@ import { parseDuration, parseFlag, parseTimes } from "./values.ts";
 
 interface Alias {
   readonly commands: readonly string[];
+  /** The old name, which an earlier release had. */
   readonly released: string;
   /** The flag whose value it sets. Absent: the command reads it under its released name. */
   readonly sets?: string;
@@ -31,10 +32,10 @@ export const ALIASES: readonly Alias[] = [
   { commands: ["fault"], released: "--rate <kB/s>", sets: "--bandwidth", parse: kBps },
   { commands: ["limits"], released: "--link <file>", sets: "--ping" },
   { commands: ["limits"], released: "--dr", sets: "--with-dr" },
-  // `--distance`, with a unit for bare numbers.
+  // These two act as `--distance`, and give bare numbers their unit.
   { commands: ["limits"], released: "--miles <range>" },
   { commands: ["limits"], released: "--km <range>" },
-  // The argument `swarm/<profile>`.
+  // Stands for the scenario argument `swarm/<profile>`.
   { commands: ["sim"], released: "--profile <profile>", choices: [...PROFILES, "pool"] },
 ];
 
@@ -52,7 +53,7 @@ export function addAliases(program: Command): void {
   }
 }
 
-/** Both set one value, so the earlier would be ignored. */
+/** Refuses an alias together with its new name, because the later one would silently win. */
 function refuseBoth(command: CommandUnknownOpts, alias: Option, flag: Option): void {
   const given = new Set<Option>();
   for (const option of [alias, flag]) {

@@ -1,3 +1,5 @@
+/** Turns the error that ended a command into a message on stderr and an exit status. */
+
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { escapeLines } from "../../../harness/support/input/escape.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";

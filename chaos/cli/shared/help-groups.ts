@@ -17,7 +17,7 @@ const COMMANDS: Groups = {
 const UNDER_TEST = "system env-file without option site guest level";
 const TIMEOUTS = "failure-timeout lease assumed-rtt";
 
-/** Settings bring their own heading. */
+/** The flags of chaos/plan/settings.ts are not listed: `settingOptions` sets their headings. */
 const RUNS: Groups = {
   "What to run:": "all system env-file without option site plan",
   "Seeds:": "seed seeds runs time-limit keep-going resume require-marks",

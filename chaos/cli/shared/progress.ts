@@ -1,3 +1,5 @@
+/** The progress output of long-running commands. */
+
 import { painter, wrap } from "../../../reports/support/screen.ts";
 import type { Shell } from "./shell.ts";
 

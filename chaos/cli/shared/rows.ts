@@ -1,4 +1,4 @@
-/** Labelled rows on the terminal. */
+/** Formats the two-column output of commands: a verdict headline, then rows of label and text. */
 import type { Verdict } from "../../../harness/record/types.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { type Screen, wrap } from "../../../reports/support/screen.ts";

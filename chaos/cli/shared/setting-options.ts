@@ -1,4 +1,7 @@
-/** The flags of chaos/plan/settings.ts, and the flags that several commands share. */
+/**
+ * Command-line options that several commands share. Most are generated from the table of run
+ * settings in chaos/plan/settings.ts.
+ */
 import { Option } from "@commander-js/extra-typings";
 import { SETTINGS, type Setting } from "../../plan/settings.ts";
 import { parseFlag } from "./values.ts";

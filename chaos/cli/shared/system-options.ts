@@ -1,4 +1,7 @@
-/** The flags that qualify `--system`, on every command that can load a compose file. */
+/**
+ * Adds `--env-file` and `--without` to every command that can load a compose file, and folds their
+ * values into `--system` before the command runs.
+ */
 
 import type { Command, CommandUnknownOpts } from "@commander-js/extra-typings";
 import { joinSystem, type SystemParts } from "../../../harness/support/system-flags.ts";

@@ -1,4 +1,4 @@
-/** Values of options, from text. */
+/** Parses and validates the values of command-line options, for Commander. */
 import { InvalidArgumentError } from "@commander-js/extra-typings";
 import * as v from "valibot";
 import { duration, percentage, wholeNumber } from "../../../harness/support/input/quantities.ts";
@@ -23,9 +23,9 @@ function parserOf<Value>(schema: v.GenericSchema<unknown, Value>): (text: string
 export const parseSeed = parserOf(wholeNumber(0, SEED_MAX));
 export const parseLevel = parserOf<1 | 2 | 3>(SETTINGS.level.schema);
 export const parseJobs = parserOf(wholeNumber(1, 256));
-/** Runs of one plan. */
+/** Parses `--runs`. */
 export const parseTimes = parserOf(wholeNumber(1, 10_000));
-/** Rows before and after one. */
+/** Parses `--lines`: the rows of a trace to show around an event. */
 export const parseLines = parserOf(wholeNumber(0, 1_000_000));
 /** `500ms`, `3s`, `2m`; a bare number is milliseconds. Unit of the result: milliseconds. */
 export const parseDuration = parserOf(duration());

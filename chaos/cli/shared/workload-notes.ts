@@ -1,10 +1,10 @@
-/** Tells the user, once for a command, what of a workload's file is not used. */
+/** Warns, once per command, about the parts of a `.http` workload file that are ignored. */
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { wrap } from "../../../reports/support/screen.ts";
 import type { Shell } from "./shell.ts";
 
-/** @param workload its name, once it is loaded */
+/** @param workload the name that `loadWorkload` returned */
 export function printWorkloadNotes(workload: string | undefined, shell: Shell): void {
   for (const note of traitsOf(workload).requests?.notes() ?? [])
     shell.err(`${wrap(escapeControls(`note: ${note}`), shell.errScreen.width).join("\n")}\n`);

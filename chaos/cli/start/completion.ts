@@ -1,4 +1,4 @@
-/** Completion for shells, made from the program's own commands and options. */
+/** Generates the script of `faultline completion` from the program's commands and options. */
 import type { CommandUnknownOpts } from "@commander-js/extra-typings";
 
 const IS_NPX_TAKEN = {

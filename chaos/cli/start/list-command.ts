@@ -1,4 +1,7 @@
-/** `faultline list`: what can be run, broken and checked. */
+/**
+ * `faultline list`: prints the scenarios, faults, checkers, systems, guests and workloads. For a
+ * compose file it prints cells instead: the generated scenarios, each of one fault on one service.
+ */
 import { CHECKERS } from "../../../harness/check/registry.ts";
 import { protectionLevelOf } from "../../../harness/record/level.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
@@ -87,7 +90,7 @@ function sectionsOf(catalogue: Catalogue) {
   } satisfies Sections;
 }
 
-/** A compose file gets its table's cells, and what a scenario of its own can name. */
+/** For a compose file: its cells, and the faults and links that the user's scenarios can name. */
 function stackSections(catalogue: Catalogue): Sections {
   const { Faults, Links } = sectionsOf(catalogue);
   const cells = (catalogue.cells ?? []).map(({ name, title }) => ({ name, text: title }));

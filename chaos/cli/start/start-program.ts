@@ -1,4 +1,4 @@
-/** The commands `list`, `init`, `schema` and `doctor`. */
+/** Declares the commands for getting started: `list`, `init`, `schema` and `doctor`. */
 import { resolve } from "node:path";
 import type { Command } from "@commander-js/extra-typings";
 import { quoted } from "../../../harness/support/command-line.ts";

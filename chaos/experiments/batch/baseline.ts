@@ -1,4 +1,7 @@
-/** Finds the scenarios that became slower than a baseline by more than run-to-run noise. */
+/**
+ * Implements `--baseline`: finds the scenarios that became slower than in an earlier summary.json
+ * by more than run-to-run noise.
+ */
 import { median, medianAbsoluteDeviation } from "simple-statistics";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import type { Comparison, Regression, Results, RunEntry } from "../../../reports/ci/summary.ts";
@@ -17,6 +20,7 @@ const METRICS = [
 ] as const;
 type Metric = (typeof METRICS)[number];
 
+/** An increase of more than this many standard errors is not put down to noise. */
 const STANDARD_ERRORS = 3;
 /** Converts a median absolute deviation to a standard deviation, assuming normal noise. */
 const MAD_TO_SIGMA = 1.4826;
@@ -120,7 +124,7 @@ function increase(
   const spacingMs = 1_000 / Math.min(...rates);
   const allowed = Math.max(floorMs, share * base, 2 * spacingMs);
   const rise = median(rises);
-  // Scatter is no excuse when every single run is too slow.
+  // If every run exceeds the limit, that is a regression however much the runs vary.
   const isClear = rise > STANDARD_ERRORS * error || rises.every((each) => each > allowed);
   if (rise <= allowed || !isClear) return null;
   const change = `from ${formatMs(base)} to ${formatMs(base + rise)}`;

@@ -1,4 +1,8 @@
-/** Finds the campaign that a command names. Other settings name another, so results never mix. */
+/**
+ * Opens the progress file of a campaign, which runs one scenario for a range of seeds. The file's
+ * name is derived from the scenario, seeds and settings, so results of different settings never
+ * mix.
+ */
 
 import { readFileSync } from "node:fs";
 import { isAbsolute, join, resolve } from "node:path";
@@ -18,7 +22,7 @@ import type { Place } from "./types.ts";
 
 /** The seeds of a campaign that has only a time limit. */
 const OPEN_SEEDS = { first: 1, last: 1_000_000 } as const;
-/** The settings that a campaign's file and a queue's job spell out. */
+/** The settings that a campaign's file and a queue's job store by name. All others are hashed. */
 const SPELLED_OUT = ["bed", "level", "guest", "workload"];
 
 /** @throws UsageError if there is nothing to resume, or a flag cannot be honoured */
@@ -52,6 +56,10 @@ export function openCampaign(scenario: ScenarioRuns, flags: RunFlags, { cwd }: P
   return Campaign.open(join(folder, `${words.join("-")}.json`), scope, flags.resume === true);
 }
 
+/**
+ * A simulated random profile (`swarm/<profile>`) with only `SPELLED_OUT` settings needs no
+ * `subject`. Any other campaign gets one, with a hash of its settings, plan and files.
+ */
 function scopeOf(scenario: ScenarioRuns, flags: RunFlags): CampaignScope {
   const { asked, name, bed } = scenario;
   const { guest, workload, commit } = asked;

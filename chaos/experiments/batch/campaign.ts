@@ -1,7 +1,8 @@
 /**
  * The progress of a campaign: one scenario or random profile, run for a range of seeds. It is saved
  * in a file so that it can be resumed. Seeds finish out of order: all below `next` are complete, as
- * are those in `early`. `marks` counts how often each coverage point was reached.
+ * are those in `early`. `marks` counts how often each coverage point, a rare branch of the
+ * protocol's code, was reached.
  */
 
 import { dirname } from "node:path";

@@ -1,4 +1,8 @@
-/** Worker threads for runs. A simulated run keeps one core busy; a real one drives a cluster. */
+/**
+ * The pool of worker threads behind `--jobs`. Callers get one runner function per thread from
+ * `openJobs`, and keep them busy with `drain`. A thread either simulates a run, which keeps one
+ * core busy, or drives a cluster of real processes.
+ */
 import { MessageChannel, type MessagePort } from "node:worker_threads";
 import { Piscina } from "piscina";
 import { decodeError, type SentError } from "../../../harness/support/errors.ts";
@@ -33,7 +37,7 @@ export interface Jobs {
   close(): Promise<void>;
 }
 
-/** With --enable-source-maps, the modules instead of the bundle, as in bin.js. */
+/** The threads' entry point. As in bin.js, --enable-source-maps selects the unbundled modules. */
 const WORKER = `${process.sourceMapsEnabled ? "chaos/experiments/batch" : "bin/harness"}/worker.js`;
 
 /** @throws HarnessError NOT_BUILT */

@@ -1,6 +1,6 @@
 /**
- * Loads every selected scenario and lists its runs, before any of them starts. Every run belongs to
- * exactly one shard.
+ * Loads every selected scenario and lists its runs, before any of them starts. A task is one
+ * scenario with one seed. With `--shard i/n`, every task belongs to exactly one shard.
  */
 import { resolve } from "node:path";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -64,7 +64,7 @@ export function planBatch(
   };
 }
 
-/** Deals the runs in turn, which spreads a slow scenario's seeds over all shards. */
+/** Assigns the runs round-robin, which spreads a slow scenario's seeds over all shards. */
 export function shardOfRuns<Run>(runs: readonly Run[], shard: Shard | undefined): readonly Run[] {
   if (shard === undefined) return runs;
   refuseEmptyShards(runs.length, shard);

@@ -1,4 +1,8 @@
-/** Runs of a plan that is there already, whatever drew it. */
+/**
+ * Runs a ready-made plan: a scenario with every random choice made. `planRunner` returns the
+ * function through which `run`, `replay`, `shrink` and `compare` start the plan's test bed and get
+ * a verdict.
+ */
 import { resolve } from "node:path";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import { factsOfMachine } from "../../../harness/record/origin.ts";

@@ -1,4 +1,7 @@
-/** Runs a list of tasks: simulated ones in parallel, then real ones as far as cores allow. */
+/**
+ * Runs a list of tasks, each one scenario with one seed. Simulated runs go first, in parallel. Runs
+ * of real processes follow, side by side only if each cluster gets CPUs of its own.
+ */
 
 import { setImmediate } from "node:timers/promises";
 import { isSimulated, usesChildProcesses } from "../../../harness/record/beds.ts";
@@ -48,7 +51,10 @@ export async function runBatch(
   return inRunOrder(runs);
 }
 
-/** Runs what `take` gives on the threads of the pools, or on this one without any. Closes them. */
+/**
+ * Runs tasks until `take` returns none, then closes the pools. Without pools, this thread runs the
+ * tasks.
+ */
 export async function runTasks(
   take: () => Task | undefined,
   pools: readonly Jobs[],
@@ -73,7 +79,10 @@ export async function runTasks(
   }
 }
 
-/** Decides how many real clusters run at once, and says so unless the default is one. */
+/**
+ * Returns a set of CPUs for each real cluster that can run at once, or none to run one at a time.
+ * It prints the decision, except for the default of one at a time.
+ */
 export function clustersFor(
   runs: number,
   jobs: number | undefined,
@@ -88,7 +97,10 @@ export function clustersFor(
   return sets;
 }
 
-/** Containers are not children of the harness, so they would not inherit its CPUs. */
+/**
+ * Whether a run can be confined to a set of CPUs. Containers cannot: they are not children of the
+ * harness, so they would not inherit its CPU affinity.
+ */
 export function canBePinned({ bed, asked }: Task["scenario"]): boolean {
   return usesChildProcesses(bed) && systemOf(asked).stack === undefined;
 }

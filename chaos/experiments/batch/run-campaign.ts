@@ -1,4 +1,7 @@
-/** Runs the seeds of one scenario in order, until they are done, time is up or one fails. */
+/**
+ * Runs a campaign: the seeds of one scenario in order, until they are done, time is up or one
+ * fails. The seeds run on this machine, or on the workers of a queue.
+ */
 import { sumOfTallies } from "../../../harness/check/fault-tally.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { CampaignFailure, CampaignState } from "../../../harness/record/campaign-file.ts";
@@ -62,7 +65,7 @@ export async function runCampaign(
   return { summary, campaign: summarizeCampaign(state, by) };
 }
 
-/** Adds the kinds of fault that no plan had, which the summary must name too. */
+/** Adds the kinds of fault that no random plan chose, so that the summary names them too. */
 function withUndrawnFaults(state: CampaignState, { name, asked }: ScenarioRuns): CampaignState {
   const profile = profileNamed(name);
   if (state.faults === undefined || profile === null) return state;
@@ -74,8 +77,10 @@ function withUndrawnFaults(state: CampaignState, { name, asked }: ScenarioRuns):
 }
 
 /**
- * A random plan on a server takes about a minute, so the time limit also cuts the last one short.
- * @returns the time that a run needs for its last round, convergence and the read-back
+ * A random plan for an external system is a series of rounds of faults and takes about a minute.
+ * The time limit therefore also cuts the last plan short.
+ * @returns the time that a run needs for its last round, its recovery and the final read of all
+ * writes
  */
 function windDownMs(scenario: ScenarioRuns): number {
   const plan = scenario.planFor(1);

@@ -1,4 +1,7 @@
-/** Validates the arguments of `run` and loads what they name, before anything starts. */
+/**
+ * Validates the arguments of `run` and `sim` and loads what they name, before anything starts.
+ * `readRequest` returns what run-scenarios.ts then runs.
+ */
 
 import { resolve } from "node:path";
 import { isSimulated, usesChildProcesses, usesServices } from "../../../harness/record/beds.ts";
@@ -50,7 +53,7 @@ export interface RunFlags extends RunSettings, ReportOptions {
   readonly resume?: boolean;
   /** False ends a campaign at the first seed that does not pass. Default: true. */
   readonly keepGoing?: boolean;
-  /** Every coverage point must be reached, however few seeds there are. */
+  /** Every coverage point (a counted rare branch) must be reached, however few seeds there are. */
   readonly requireMarks?: boolean;
   readonly queue?: string | true | undefined;
 }
@@ -58,7 +61,7 @@ export interface RunFlags extends RunSettings, ReportOptions {
 export interface RunRequest extends Selection {
   /** One scenario was named, so the output is that scenario's and not the summary table. */
   readonly isSingle: boolean;
-  /** Every scenario is a cell of the service table. */
+  /** Every scenario is a cell: one generated for a compose file, with one fault on one service. */
   readonly isTable: boolean;
   readonly commit: string;
   readonly baseline: Baseline | null;
@@ -113,7 +116,7 @@ export async function readRequest(
   const baseline = file === undefined ? null : readIntactSummary(resolve(place.cwd, file));
   const baselineRate = rateOfBaseline(baseline);
   const settings = { ...options, ...words, baselineRate, bed, commit, isLean: isCampaign(options) };
-  // What prevents one cell prevents all, and is an error rather than a reason to skip them.
+  // If one cell cannot run then none can, so that is an error and not a reason to skip.
   const prepare = (scenarioName: string): ScenarioRuns =>
     prepareRuns({ ...settings, name: scenarioName }, place);
   const selection =
@@ -127,7 +130,10 @@ export async function readRequest(
   return { ...selection, isSingle, isTable, commit, baseline, options };
 }
 
-/** With paths as they were typed, and without the options that shorthand flags stand for. */
+/**
+ * The settings as words for a replay command. Paths stay as typed, and shorthand flags are not
+ * expanded into options.
+ */
 function typedWords(typed: RunFlags & SystemFlags, { system }: RunFlags): readonly string[] {
   const sites = (typed.site ?? []).flatMap((site) => ["--site", site]);
   return [...givenIn({ ...typed, system }).flatMap(wordsOf), ...sites];

@@ -1,4 +1,8 @@
-/** Runs the scenarios of a request and compares them with its baseline. */
+/**
+ * Runs a validated `run` command (run-request.ts) as one run, as a batch, or as a campaign: a
+ * resumable range of seeds of one scenario. Then it compares the results with the summary of
+ * `--baseline`.
+ */
 import { randomInt } from "node:crypto";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import type { Comparison, RunEntry, RunSummary } from "../../../reports/ci/summary.ts";

@@ -1,6 +1,8 @@
 /**
- * Runs the cells of the service table. Starting a stack takes longer the more services it has, so
- * cells share one for as long as they pass. One that does not pass is repeated on a fresh stack.
+ * Tests a user's compose file with a table of services against faults. A cell of the table is the
+ * scenario of one fault on one service, and a stack is the file's running services. Starting a
+ * stack takes longer the more services it has, so cells share one for as long as they pass. A cell
+ * that does not pass is repeated on a fresh stack.
  */
 import { counted } from "../../../harness/check/wording.ts";
 import type { Spare } from "../../../harness/rig/definition.ts";
@@ -73,7 +75,7 @@ function isUnknown({ verdict }: RunEntry, check: string): boolean {
   return verdict.checks.some(({ name, verdict: found }) => name === check && found === "unknown");
 }
 
-/** Why a result without a failure says nothing about the stack. Null for any other result. */
+/** Why an `unknown` verdict is not the stack's doing. Null for any other result. */
 function disturbanceOf(run: RunEntry): string | null {
   if (run.verdict.verdict !== "unknown") return null;
   if (run.verdict.starved !== undefined) return "ran on a starved machine";
@@ -86,15 +88,19 @@ function reasonToRepeat(run: RunEntry, before: readonly string[]): string | null
   return disturbanceOf(run) ?? (isSuspect ? "did not pass on a used stack" : null);
 }
 
-/** What would end the remaining cells in the same way. @param number of the run, from 1 */
+/**
+ * A problem that would also spoil all remaining cells, or null.
+ * @param number of the run, from 1
+ */
 function obstacleIn(run: RunEntry, number: number): string | null {
   if (isUnknown(run, "baseline")) return "a fresh stack had no healthy baseline";
   return number === 1 && run.verdict.broken !== null ? "the first was broken" : null;
 }
 
 /**
- * A failure that was seen stays in its cell, as intermittent if the repeat does not show it.
- * @param again null if it was interrupted
+ * Picks the result that a repeated cell reports. A failure of the first run is kept, and marked as
+ * intermittent if the repeat does not show it.
+ * @param again the repeat; null if it was interrupted
  */
 function resultOfCell(
   first: RunEntry,
@@ -111,7 +117,10 @@ function resultOfCell(
   return { ...first, verdict: { ...first.verdict, replay, intermittent: { after: before } } };
 }
 
-/** A first run without a result keeps the table from passing, unless the repeat has a problem too. */
+/**
+ * Reports a first run that was `unknown` or `broken`, so that a clean repeat does not let the table
+ * pass. If the repeat has a problem too, the cell already shows that.
+ */
 function unexplained(
   first: RunEntry,
   again: RunEntry | null,
@@ -129,9 +138,10 @@ class SharedStack {
   readonly served: string[] = [];
   /** Services that turned out to complete during the start. */
   readonly jobs = new Set<string>();
+  /** Holds the running stack between two cells, in `parked`. */
   readonly #spare: Spare = { parked: null };
   readonly #progress: (line: string) => void;
-  /** The rate of the first cell that had a baseline. Later cells reuse it, so that they compare. */
+  /** The request rate that the first healthy cell chose. Later cells reuse it to be comparable. */
   #rate: number | undefined;
 
   constructor(progress: (line: string) => void) {

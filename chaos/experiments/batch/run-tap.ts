@@ -1,4 +1,7 @@
-/** Runs a user's tap files and collects their assertions and run folders. */
+/**
+ * Runs a user's node-tap test files for `faultline suite`, and collects their assertions and run
+ * folders.
+ */
 
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { createRequire } from "node:module";

@@ -1,4 +1,9 @@
-/** Plans and runs one scenario with the options of a command line. */
+/**
+ * Binds one scenario to the options of a command line. `prepareRuns` checks that they fit and
+ * returns `planFor`, which makes every random choice from a seed, and `run`, which runs such a
+ * plan. A profile (`swarm/<name>`) generates random plans in place of a scenario. The test bed is
+ * where a plan runs: the simulator, local processes or containers.
+ */
 
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
@@ -33,7 +38,10 @@ import type { RunOptions, RunOutcome } from "../../run/run.ts";
 import { type PlanRunsAsked, planRunner } from "./plan-runs.ts";
 import type { Place } from "./types.ts";
 
-/** Plain data, which can be sent to a worker thread. Files are named as their loaders returned. */
+/**
+ * Plain data, which can be sent to a worker thread. `system`, `guest` and `workload` hold the names
+ * that their loaders returned.
+ */
 export interface RunsAsked extends RunSettings, PlanRunsAsked {
   /** A built-in scenario, a random profile or a file path. */
   readonly name: string;
@@ -41,7 +49,7 @@ export interface RunsAsked extends RunSettings, PlanRunsAsked {
   readonly plan?: string | undefined;
   /** In bed `sim`, records only the runs that do not pass, by running them again. */
   readonly isLean?: boolean;
-  /** Workers do the runs, so this machine need not be able to. */
+  /** If set, a queue's workers do the runs, so this machine's prerequisites are not checked. */
   readonly queue?: string | true | undefined;
   /** The rate of requests in the run of `--baseline`. It applies unless another is given. */
   readonly baselineRate?: number | undefined;
@@ -120,7 +128,10 @@ function orNotRunnable<Value>(name: string, act: () => Value, hint?: string): Va
   }
 }
 
-/** A simulated seed repeats exactly. If the two runs differ, neither result can be trusted. */
+/**
+ * Runs without writing a record, and again with one if the run does not pass. A simulated seed
+ * repeats exactly, so if the two runs differ, neither result can be trusted.
+ */
 async function runLean(run: (isRecorded: boolean) => Promise<RunOutcome>): Promise<RunOutcome> {
   const first = await run(false);
   if (first.verdict.verdict === "pass" || first.isInterrupted) return first;
@@ -172,7 +183,7 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
   };
 }
 
-/** Random plans for Faultline's own hosts. They also draw the cluster. */
+/** Random plans for Faultline's own hosts. The seed also picks the cluster's configuration. */
 function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): Plans {
   const { name, bed = "sim", level, guest, bootMs = 0 } = asked;
   const profile = profileNamed(name);
@@ -254,10 +265,13 @@ function refuseLevel(
   );
 }
 
-/** A simulated run repeats from its seed. A real-time run, or one of `--plan`, needs its plan. */
+/**
+ * The command that repeats a run. A simulated run repeats from its seed. A real-time run, or one of
+ * `--plan`, needs its stored plan.
+ */
 export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd: string): string {
   const { seed, bed } = plan;
-  // The name of a cell decides its plan.
+  // A compose file's generated scenario, `<fault>/<service>`, is determined by its name.
   if (asked.name === plan.scenario && cellOf(plan) !== null && asked.plan === undefined) {
     const { rate } = asked.rate === undefined ? rateOf(plan) : {};
     const chosen = rate === undefined ? [] : ["--rate", String(rate)];
@@ -293,7 +307,10 @@ export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd:
   return [FAULTLINE, ...words.map(quoted)].join(" ");
 }
 
-/** A plan cannot load a workload's file or URL, so that too must be named again. */
+/**
+ * Whether a setting must be given again beside `--plan`. That includes a workload's file or URL,
+ * which a stored plan is not allowed to load.
+ */
 export function isBesidePlan(given: ReturnType<typeof givenIn>[number]): boolean {
   return given.name === "workload"
     ? isModulePath(String(given.value))

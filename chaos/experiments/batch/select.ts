@@ -1,4 +1,4 @@
-/** Expands names, globs and folders into scenario names and files. */
+/** Expands the arguments of `run` (names, globs and folders) into scenario names and files. */
 import { readdirSync, statSync } from "node:fs";
 import { join, normalize, resolve } from "node:path";
 import { minimatch } from "minimatch";

@@ -75,7 +75,10 @@ export function readIntactSummary(path: string): RunSummary {
   throw badSummary(path, "is damaged: its checksum does not match");
 }
 
-/** What the summary in an `--out` folder holds against its batch, which no run folder shows. */
+/**
+ * The regressions and problems in the summary of an `--out` folder. They concern the batch as a
+ * whole, so no run folder shows them.
+ */
 export function batchFindings(folder: string): readonly Omit<Regression, "scenario">[] {
   const path = join(folder, summaryFileName(null));
   if (!existsSync(path)) return [];

@@ -1,4 +1,7 @@
-/** Module hooks that replace tap's TypeScript plugin with the loader of users' modules. */
+/**
+ * Node module hooks that run-tap.ts registers where tap's TypeScript plugin does not work. They
+ * disable that plugin, and load `.ts` files with Faultline's own loader for users' modules.
+ */
 import type { LoadHook } from "node:module";
 import { fileURLToPath } from "node:url";
 

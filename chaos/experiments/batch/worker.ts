@@ -1,4 +1,4 @@
-/** Entry point of a worker thread that runs one seed at a time. */
+/** Entry point of a worker thread of jobs.ts. It runs one scenario with one seed at a time. */
 
 import { isDeepStrictEqual } from "node:util";
 import { workerData } from "piscina";

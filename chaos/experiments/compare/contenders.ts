@@ -1,4 +1,8 @@
-/** Turns the arguments of `faultline compare` into one scenario for each system. */
+/**
+ * Turns the arguments of `faultline compare` into one scenario for each system. A contender is a
+ * named configuration that a system offers for comparison, such as `level2` or `postgres-async`. An
+ * entrant is a contender that the user chose, with its scenario.
+ */
 
 import type { Contender } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -47,7 +51,7 @@ interface Offer {
   readonly contender: Contender;
 }
 
-/** Checks every argument and installed server, so that no mistake costs a finished run. */
+/** Checks every argument and required server first, so that a mistake wastes no runs. */
 export async function entrantsOf(
   names: readonly string[],
   conditions: Conditions,

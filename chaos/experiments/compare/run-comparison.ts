@@ -119,7 +119,7 @@ function resultOf(
   };
 }
 
-/** Drawing takes a second or more, which an interrupted command does not have. */
+/** Drawing the chart takes a second or more, so `isDrawn` is false after Ctrl-C. */
 async function writeReports(
   comparison: SystemComparison,
   folder: string,

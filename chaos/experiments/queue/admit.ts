@@ -1,6 +1,7 @@
 /**
- * Decides what a worker may run. A job is data from the network: it can select among what the
- * worker was started with and what is built in, but never make it load a file or call a URL.
+ * Validates a job that a `faultline worker` takes from the queue. A job is untrusted data from the
+ * network. It may select the systems that the worker was started with and whatever is built in, but
+ * must never make the worker load a file or call a URL.
  */
 import * as v from "valibot";
 import { isSimulated } from "../../../harness/record/beds.ts";

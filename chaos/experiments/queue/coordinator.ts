@@ -1,6 +1,7 @@
 /**
- * Runs a campaign on the workers of a queue. A range may run twice when a worker is lost, but each
- * seed is counted once, because only the campaign's own file says which seeds are done.
+ * Runs a campaign (one scenario for many seeds) on the workers of a BullMQ queue. Each job is a
+ * range of seeds. A range may run twice when a worker is lost, but each seed is counted once,
+ * because only the campaign's own file records which seeds are done.
  */
 import { randomUUID } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";

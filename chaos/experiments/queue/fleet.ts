@@ -1,4 +1,8 @@
-/** The workers that a command sees come and go. */
+/**
+ * Tracks a queue's workers for the command that submits jobs. The command calls `update` after each
+ * heartbeat. It counts the usable threads, and prints when a worker joins or leaves. A lane is the
+ * queue of one system's simulated or real runs, and a build is a hash of Faultline's code.
+ */
 import { counted } from "../../../reports/model/format.ts";
 import { type Lane, laneName } from "./lanes.ts";
 import type { Member } from "./server.ts";

@@ -1,14 +1,20 @@
-/** One command's jobs in one lane. Several commands can share a lane and its workers. */
+/**
+ * Submits one command's jobs to BullMQ and collects their results. It covers one lane: the queue of
+ * one system's simulated or real runs. Several commands can share a lane and its workers.
+ */
 import { Queue } from "bullmq";
 import { type Lane, queueName } from "./lanes.ts";
 import type { QueueServer } from "./server.ts";
 
-/** How long results wait for a killed campaign to be resumed, in seconds. */
+/** Seconds for which results are kept, so that a killed command can collect them on `--resume`. */
 const KEEP = { age: 7 * 24 * 3_600 };
 const JOB_OPTIONS = { attempts: 3, removeOnComplete: KEEP, removeOnFail: KEEP };
 /** BullMQ copies every result into a stream of events, which nothing here reads. */
 const STREAMS = { events: { maxLen: 0 } };
-/** Only a window of the jobs is queued, so commands take turns and a dead one drains soon. */
+/**
+ * Only a window of the jobs is queued at a time. Commands therefore take turns, and the jobs of a
+ * killed command soon run out.
+ */
 const WINDOW = { min: 16, perThread: 4 };
 
 export interface QueuedJob {

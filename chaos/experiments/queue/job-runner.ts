@@ -1,4 +1,7 @@
-/** Runs the jobs that a worker receives. */
+/**
+ * Runs the jobs that a `faultline worker` takes from the queue. A job is either a range of
+ * simulated seeds, or the plan of one run. Run folders are sent back as part of the result.
+ */
 
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -14,7 +17,7 @@ import type { Place } from "../batch/types.ts";
 import { type Admitted, admit, type OwnSystems } from "./admit.ts";
 import { type PlanResult, resultsSchema, type SeedResult, seedsIn } from "./messages.ts";
 
-/** Redis accepts values of up to 512 MB. Unit: characters of Base64. */
+/** The largest run folder to send, in characters of Base64. Redis accepts values up to 512 MB. */
 const RECORD_MAX = 200_000_000;
 
 type Of<Kind> = Extract<Admitted, { readonly kind: Kind }>;

@@ -1,6 +1,7 @@
 /**
- * A lane is the queue of one system's simulated or real runs. A worker listens only on the lanes of
- * its systems, so it never receives a job that it cannot run.
+ * Names the BullMQ queues that `--queue` uses. A lane is the queue of one system's simulated or
+ * real runs. A worker listens only on the lanes of its systems, so it never receives a job that it
+ * cannot run.
  */
 
 import { createHash } from "node:crypto";
@@ -31,12 +32,15 @@ export function laneName({ system, isReal }: Lane): string {
   return `${system}-${isReal ? "real" : "sim"}`;
 }
 
-/** The build is part of the name, so that a worker of another build can never receive a job. */
+/**
+ * The name includes the build, a hash of Faultline's code, so that a worker with other code can
+ * never receive a job.
+ */
 export function queueName(build: string, lane: Lane): string {
   return lane.system === keyOf(undefined) && !lane.isReal ? build : `${build}-${laneName(lane)}`;
 }
 
-/** A campaign's profile decides its system. */
+/** The lane for a profile of random plans: the pool's for `pool`, otherwise the pair's. */
 export function laneOfProfile(profile: string): Lane {
   return { system: keyOf(profile === "pool" ? profile : undefined), isReal: false };
 }

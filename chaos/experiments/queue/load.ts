@@ -1,4 +1,7 @@
-/** BullMQ and ioredis are optional, so the modules that need them are imported through this. */
+/**
+ * BullMQ and ioredis are optional dependencies. Callers wrap the `import()` of a module that needs
+ * them in `needingBullMq`, which turns their absence into an error with a hint.
+ */
 import { HarnessError } from "../../../harness/support/errors.ts";
 
 export function needingBullMq<Module>(loading: Promise<Module>): Promise<Module> {

@@ -1,4 +1,7 @@
-/** Jobs and results. Both cross the network, so neither can name a command or a path. */
+/**
+ * Schemas of the jobs and results that commands and workers exchange through the queue. Both cross
+ * the network, so neither may name a command or a path.
+ */
 
 import * as v from "valibot";
 import type { PackedFile } from "../../../harness/bed/compose/packed-files.ts";
@@ -19,7 +22,7 @@ const rangeJob = v.object({
   last: count,
 });
 
-/** A range of a campaign's seeds. */
+/** A job of a campaign: a range of seeds to simulate with one profile of random plans. */
 export const jobSchema = v.pipe(
   rangeJob,
   v.check(
@@ -28,7 +31,7 @@ export const jobSchema = v.pipe(
   ),
 );
 
-/** One run of `run`. `admit` validates the plan. */
+/** A job of `faultline run --queue`: the plan of one run. `admit` validates the plan. */
 export const planJobSchema = v.object({ plan: v.unknown(), commit: v.string() });
 
 /** A run folder. */

@@ -1,6 +1,7 @@
 /**
- * Runs the tasks of `run` on the workers of a queue. Each job is one plan, so a worker needs no
- * scenario file. Each record comes back whole.
+ * Implements `faultline run --queue`. Each job is one plan (a scenario with its seed applied), so a
+ * worker needs no scenario file. The worker sends the whole run folder back. Jobs are grouped by
+ * lane: the queue of one system's simulated or real runs.
  */
 import { randomUUID } from "node:crypto";
 import { join, resolve } from "node:path";
@@ -94,7 +95,7 @@ async function coordinate(
   place: Place,
 ): Promise<readonly RunEntry[]> {
   const fleet = new Fleet(server.build, onProgress);
-  /** By job, because one that could not be removed is collected again. */
+  /** Keyed by job id, because a job that could not be removed is collected again. */
   const runs = new Map<string, RunEntry>();
   const store = async (finished: readonly Finished<PlanJob>[]): Promise<void> => {
     for (const one of finished.filter(({ job }) => !runs.has(job.id))) {

@@ -1,4 +1,7 @@
-/** A connection to the queue's Redis or Valkey server, and the list of who else is using it. */
+/**
+ * A connection to the Redis or Valkey server behind `--queue`. Commands and workers also use it to
+ * find each other: each is a member that announces itself with `heartbeat`.
+ */
 
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync } from "node:fs";
@@ -31,7 +34,7 @@ const memberSchema = v.pipe(
     name: printable,
     build: printable,
     threads: v.number(),
-    /** The names of the lanes that a worker serves. */
+    /** The queues that a worker serves, as `laneName` names them. */
     lanes: v.optional(v.array(printable), []),
   }),
 );

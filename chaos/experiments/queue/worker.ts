@@ -1,4 +1,8 @@
-/** Serves the lanes of its systems, for any command of this build, until it is interrupted. */
+/**
+ * `faultline worker`: runs jobs from the queue until it is interrupted. It listens on the lanes of
+ * its systems, a lane being the queue of one system's simulated or real runs. It takes jobs from
+ * any command of the same build, that is, with the same hash of Faultline's code.
+ */
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { Worker } from "bullmq";
@@ -45,7 +49,7 @@ export async function runWorker(options: WorkerOptions, place: Place): Promise<v
   }
 }
 
-/** A worker without a system's server would take its jobs and break them all. */
+/** Fails if a system's server is not installed, since the worker would break all of its jobs. */
 async function loadSystems(typed: readonly string[], { cwd, env }: Place): Promise<OwnSystems> {
   const systems = new Map<string, string>();
   for (const name of typed) {
@@ -91,7 +95,7 @@ async function serve(
       .on("failed", (job, { message }) => warn(`${job?.name ?? "a job"} failed: ${message}`))
       .on("error", ({ message }) => warn(`queue: ${message}`)),
   );
-  // A running worker stays, or one campaign from a modified checkout would stop a shared fleet.
+  // Only warn once running, or one command from a modified checkout would stop all workers.
   const check = (members: readonly Member[]): void => {
     const refusal = refusalOf(members, server.build);
     if (refusal !== null) warn(`refused: ${refusal}`);

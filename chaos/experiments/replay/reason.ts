@@ -1,8 +1,11 @@
-/** Identifies a failure without times or figures, so that two runs can be compared. */
+/**
+ * A failure's reason is the list of its failed checks, without times or figures. `replay` and
+ * `shrink` compare reasons to decide whether two runs failed in the same way.
+ */
 import { codeOf, ruleOf } from "../../../harness/check/codes.ts";
 import type { CheckResult } from "../../../harness/record/types.ts";
 
-/** The distinct names of the failed checks, in order, with the rule for `invariants`. */
+/** The sorted names of the failed checks. The check `invariants` also names the violated rule. */
 export function reasonOf(checks: readonly CheckResult[]): readonly string[] {
   const failed = checks.filter(({ verdict }) => verdict === "fail");
   return [...new Set(failed.map(wordOf))].sort();

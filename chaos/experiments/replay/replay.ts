@@ -24,7 +24,7 @@ export interface FileDifference extends Difference {
 
 export interface ExactReplay {
   readonly outcome: RunOutcome;
-  /** The files that the stored run has. */
+  /** The files that were compared: the events and the history, if the stored run has them. */
   readonly compared: readonly string[];
   readonly difference: FileDifference | null;
   /** The verdict on the replay itself, or on the run if there was nothing to compare. */

@@ -1,4 +1,8 @@
-/** Simulates a plan without writing a record, and captures the hosts' state on the way. */
+/**
+ * Simulates a plan without writing a run folder, for `replay --until` and `shrink`. Callers can
+ * stop between two simulator steps and read the hosts' state from the rig, the harness's handle on
+ * the simulated cluster.
+ */
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -94,7 +98,7 @@ export function matchesRecord(folder: string | null, events: readonly RunEvent[]
   const text = events.map((event) => `${encodeEvent(event)}\n`).join("");
   const again = Buffer.from(text);
   const stored = readFileSync(path);
-  // The record of a run that was cut off may end before.
+  // The stored events are shorter if that run was cut off.
   const length = Math.min(stored.length, again.length);
   return stored.subarray(0, length).equals(again.subarray(0, length));
 }

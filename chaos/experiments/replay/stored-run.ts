@@ -1,4 +1,7 @@
-/** Opens a recorded run from its folder or from a plan file. */
+/**
+ * Opens a recorded run for `replay` and `shrink`, from its folder or from a plan file. A plan is
+ * the run's exact input: its scenario with every random choice made.
+ */
 
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";

@@ -32,7 +32,10 @@ export async function ddmin<Item>(
   return left;
 }
 
-/** As even as it goes, none empty: there are at most as many parts as items. */
+/**
+ * Splits the items into `count` parts of nearly equal size. None is empty, because `count` never
+ * exceeds the number of items.
+ */
 function divide<Item>(items: readonly Item[], count: number): readonly (readonly Item[])[] {
   return Array.from({ length: count }, (_, part) => {
     const [from, to] = [part, part + 1].map((edge) => Math.floor((edge * items.length) / count));

@@ -1,4 +1,7 @@
-/** Tests plans on real processes, where the same plan need not fail every time. */
+/**
+ * Tests the candidates of `faultline shrink` on real processes. The same plan need not fail every
+ * time there, so each candidate gets several runs.
+ */
 import { rmSync } from "node:fs";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { decodeError, type SentError } from "../../../harness/support/errors.ts";
@@ -25,7 +28,7 @@ export interface Reproduction {
   readonly of: number;
 }
 
-/** A broken run proves nothing and is repeated, but not for ever. */
+/** A broken run (the harness failed) is repeated. This many in a row end the search. */
 const BROKEN_MAX = 3;
 
 export class RealTrials {
@@ -53,7 +56,10 @@ export class RealTrials {
     return null;
   }
 
-  /** Counts fresh runs: those of the search are biased, since a failure selected the plan. */
+  /**
+   * Measures how often the final plan fails. It uses new runs: those of the search are biased,
+   * since a failure selected the plan.
+   */
   async measure(plan: Plan, onRun: (so: Reproduction) => void): Promise<Reproduction> {
     let count = { failed: 0, of: 0 };
     while (count.of < this.#options.times) {

@@ -1,5 +1,6 @@
 /**
- * Shrinks a failing plan while it fails for the same reason. It tries fewer steps, simpler steps, a
+ * The search of `faultline shrink`. It reduces a plan (a run's exact steps, cluster and load) for
+ * as long as the caller's `fails` reports the same failure. It tries fewer steps, simpler steps, a
  * smaller cluster, less load and less time, until none helps.
  */
 import { canonicalJson } from "../../../harness/record/json.ts";
@@ -25,7 +26,7 @@ export interface ShrinkOptions {
   readonly fails: (plan: Plan) => Promise<Failure | null>;
   /** For real runs, where shorter faults and less load only make a failure rarer. */
   readonly dropsStepsOnly?: boolean;
-  /** No run is begun any more. */
+  /** Once this returns true, no further run starts. */
   readonly isOver: () => boolean;
   /** Called after each run. */
   readonly onTry: (state: ShrinkState) => void;
@@ -44,11 +45,11 @@ export interface ShrinkState {
 export interface Shrunk {
   readonly plan: Plan;
   readonly tries: number;
-  /** Nothing helps any more; false: time was over. */
+  /** True if no further change keeps the failure. False if `isOver` ended the search. */
   readonly isDone: boolean;
 }
 
-/** @param failure what the plan's own run came to: it is not run again */
+/** @param failure the known result of `plan`, which is not run again */
 export function shrinkPlan(plan: Plan, failure: Failure, options: ShrinkOptions): Promise<Shrunk> {
   return new Shrinker(plan, failure, options).run();
 }

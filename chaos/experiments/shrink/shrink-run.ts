@@ -1,4 +1,7 @@
-/** Reduces the plan of a failed run to a small one that fails for the same reason. */
+/**
+ * Implements `faultline shrink`: opens a failed run, reproduces the failure, searches for a smaller
+ * plan (the run's exact steps, cluster and load) that fails the same checks, and writes it.
+ */
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { counted } from "../../../harness/check/wording.ts";
@@ -187,7 +190,10 @@ function failedIn({ folder, verdict }: StoredRun, given: string): Failed {
  */
 const PATIENCE_US = 3_000_000;
 
-/** Returns the test. Each failure that it finds lowers the time limit for later runs. */
+/**
+ * Returns a function that simulates a plan and reports whether it fails for `reason`. Each
+ * invariant violation that it finds lowers the time limit for later runs.
+ */
 function failsFor(
   reason: readonly string[],
   runPlan: RunPlan,

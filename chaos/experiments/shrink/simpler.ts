@@ -1,10 +1,14 @@
-/** Proposes simpler variants of a plan, one change at a time. */
+/**
+ * Proposes simpler variants of a plan (a run's exact steps, cluster and load), one change at a
+ * time. shrink-plan.ts runs them and keeps those that still fail. A `place` is a step's zero-based
+ * index, and `calm` is the baseline phase before the first fault.
+ */
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
 import { VOLUME_BLOCKS } from "../../plan/choices.ts";
 import { completePlan, type Plan } from "../../plan/plan.ts";
 import type { PlanStep } from "../../plan/steps.ts";
 
-/** Shorter than this nothing is made: it would only cost tries. Unit: milliseconds. */
+/** Milliseconds below which a time is not shortened, because that would only cost runs. */
 const SHORT_MS = 10;
 const CALM_SHORT_MS = 50;
 
@@ -107,7 +111,7 @@ export function simplerLoads(plan: Plan): readonly Plan[] {
   ];
 }
 
-/** Less time between the steps that have an instant, and before the first one. */
+/** Variants with less time between the steps that have an `atMs`, and before the first one. */
 export function shorterTimes(plan: Plan): readonly Plan[] {
   const { calmMs } = plan.workload.spec;
   const gaps = plan.steps.flatMap(({ atMs }, place) => {

@@ -1,6 +1,8 @@
 /**
- * First guesses for shrinking a long random plan on a server, where each trial takes a minute. The
- * record shows when the damage was done, and the rounds around that instant usually suffice.
+ * First guesses for shrinking a long random plan of an external system, where each trial takes a
+ * minute. Such a plan is a series of rounds: groups of faults, each begun once the system has
+ * recovered. The failed run's history shows when the damage was done, and the rounds around that
+ * instant usually reproduce it.
  */
 import { join } from "node:path";
 import { type Incident, leadingIncident } from "../../../harness/check/causes/incidents.ts";
@@ -15,9 +17,9 @@ import { keepSteps } from "./simpler.ts";
 
 /** A plan with no more steps is shrunk as it is. */
 const FEW_STEPS = 4;
-/** So few lost writes may be a rare bug of the write path, whatever fault is near. */
+/** Up to this many lost writes may come from a rare bug of the write path, not from a fault. */
 const FEW_WRITES = 2;
-/** Enough load for a bug that needs no fault. */
+/** How long to run the load alone, to reproduce a bug that needs no fault. */
 const LOAD_MS = 30_000;
 
 /** Parts of the plan, the smallest first. */
@@ -27,7 +29,7 @@ export function suspectsOf(plan: Plan, folder: string, checks: readonly string[]
   const evidence = evidenceOf(plan, lines, readEvents(join(folder, RUN_FILES.events)).lines);
   const seen = { ...evidence, operations: operationsOf(lines) };
   const incident = leadingIncident(checks.flatMap((check) => incidentsOf(check, seen)));
-  // Without an incident, the run failed in its last round.
+  // An incident locates a failure in the history. Without one, assume the last round.
   const at = incident?.fault?.at ?? incident?.to ?? Infinity;
   const step = evidence.injected.findLast((injection) => injection.at <= at)?.step;
   const place = step === undefined ? 0 : plan.steps.indexOf(step);

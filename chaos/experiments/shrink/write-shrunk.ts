@@ -1,4 +1,7 @@
-/** Writes a shrunk plan, also as a scenario, with the commands that repeat it. */
+/**
+ * Writes the result of `faultline shrink` in two forms: as a plan, which fixes every field of the
+ * run, and as an editable scenario. Each comes with the command that repeats it.
+ */
 
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -29,6 +32,7 @@ export interface Written {
   /** The folder of a real run of the plan that failed. */
   readonly record?: string;
   readonly replay: string;
+  /** The fields of the plan that the scenario cannot express. */
   readonly unsaid: readonly string[];
 }
 
@@ -85,8 +89,8 @@ export async function writeShrunk(
     workload: plan.workload.name,
     bootDelayMs: topology.bootDelayMs,
   });
-  // A scenario that omits no field gives the same plan. That saves a real run, and one after
-  // Ctrl-C.
+  // A scenario that omits no field gives the same plan, so it need not be run to check that. This
+  // shortcut is taken for real runs, and after Ctrl-C.
   const isSame =
     place.signal.aborted || record !== null ? unsaid.length === 0 : (await fails(again)) !== null;
   const files = {

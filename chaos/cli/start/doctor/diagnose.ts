@@ -1,4 +1,8 @@
-/** Checks prerequisites and timing noise. Installs nothing and removes the files it writes. */
+/**
+ * `faultline doctor`: checks prerequisites and timing noise. Most checks concern the test bed
+ * `local`, which runs a cluster as processes on this machine. Installs nothing and removes the
+ * files it writes.
+ */
 
 import { accessSync, constants, existsSync } from "node:fs";
 import { createServer } from "node:net";
@@ -23,7 +27,7 @@ type Env = Readonly<Record<string, string | undefined>>;
 const NODE_MIN = [20, 20] as const;
 const CORES_MIN = 2;
 const MEMORY_MIN_MIB = 1_024;
-/** A run's addresses are of this kind: 127.n.j.i. Port 0: any free one. */
+/** A sample of the loopback addresses that runs use. The check binds any free port on it. */
 const ALIAS = "127.250.101.201";
 
 export interface Finding {
@@ -136,7 +140,7 @@ function checkFolder(folder: string): Finding {
   }
 }
 
-/** Above these times (ms), bed `local` measures the machine rather than the pair. */
+/** Above these times (ms), a run would measure this machine rather than the system under test. */
 const LIMITS = { flushP95: 10, loopMax: 50, proxyP50: 1 } as const;
 
 /** Skips measurements whose prerequisites are missing. */
@@ -187,7 +191,7 @@ async function proxyFinding(env: Env): Promise<Finding | null> {
     const found = `round trip through ${name}: ${textOf(through)}; direct p50 ${straight.p50.toFixed(2)} ms`;
     return judged("proxy", found, hint);
   } catch (error: unknown) {
-    // Not the error's own hint: it names a log that went with the measurement.
+    // The error's own hint names a log that was deleted after the measurement.
     const hint = "Set FAULTLINE_TOXIPROXY to a working Toxiproxy, or to embedded.";
     return failed("proxy", error, hint);
   }
@@ -208,6 +212,7 @@ interface Server {
   readonly hint: string | null;
 }
 
+/** Looks for optional software. Only some runs need it, so its absence is a warning. */
 export function findServers(env: StartContext["env"]): Promise<readonly Server[]> {
   const systems = SYSTEMS.filter(({ servers }) => servers?.installed !== undefined);
   return Promise.all([

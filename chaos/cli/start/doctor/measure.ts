@@ -1,4 +1,7 @@
-/** Measures the flush, timer and proxy latency that every real-time figure depends on. */
+/**
+ * Measures, for `faultline doctor`, this machine's flush, timer and proxy latency. Every figure of
+ * a real-time run depends on them.
+ */
 
 import { once } from "node:events";
 import { closeSync, fdatasync, mkdtempSync, openSync, rmSync, writeSync } from "node:fs";
@@ -21,6 +24,7 @@ const BLOCK_BYTES = 4_096;
 const ROUND_TRIPS = 300;
 const LOOP_MS = 1_000;
 const TICK_MS = 5;
+/** The smallest topology that gets a proxied link: two hosts and one route. */
 const MEMBERS = {
   hosts: ["a", "b"],
   services: [],
