@@ -1,7 +1,11 @@
 /**
- * A damaged disk or an invalid frame is reported, loses no data, and never causes a wrong reply. On
- * a pair of real processes, a stopped host's disk file is damaged, or a peer with the secret sends
- * garbage.
+ * A damaged disk or an invalid frame is reported, loses no data, and never causes a wrong reply.
+ * The tests run a pair of hosts as real processes. They damage a stopped host's disk file, or send
+ * garbage from a peer that has the cluster's secret.
+ *
+ * A host's page is its persisted protocol state, which its disk stores in two slots. The state
+ * `duplex` means redundant, and `simplex` means standalone. The switch s1 forwards clients to the
+ * active host, and q1 is the quorum service.
  */
 import { createHash } from "node:crypto";
 import { readFileSync, truncateSync, writeFileSync } from "node:fs";
@@ -38,7 +42,7 @@ interface Pair extends SmallCluster {
   readonly a: Started;
 }
 
-/** `a` serves a few keys; `b` was duplex with it and is dead. */
+/** Starts a pair, writes 20 keys and kills `b`, which leaves `a` standalone. */
 async function leftAlone(t: Test): Promise<Pair> {
   const cluster = await smallCluster(t);
   const { files, client, start } = cluster;
@@ -54,7 +58,7 @@ async function leftAlone(t: Test): Promise<Pair> {
   return { ...cluster, a };
 }
 
-/** The returning `b` becomes the equal of `a` again, and serves everything when `a` dies. */
+/** Restarts `b` and waits for its resync. Then kills `a`, and asserts that `b` serves every key. */
 async function isMadeWhole(t: Test, { files, client, start, a }: Pair): Promise<Started> {
   const before = lastSeq(a);
   const b = await start(files.b);
@@ -69,7 +73,7 @@ async function isMadeWhole(t: Test, { files, client, start, a }: Pair): Promise<
   return b;
 }
 
-/** The switch follows the new host within a moment. */
+/** Retries, because the switch takes a moment to forward clients to the new active host. */
 async function askUntilServed(client: Endpoint, words: readonly string[]): Promise<string | null> {
   const deadline = performance.now() + 5_000;
   for (;;) {
@@ -119,8 +123,8 @@ await t.test("a disk whose superblock is bad is left as it is, and named", async
 
 await t.test("a truncated disk file is repaired from the peer before it serves", async (t) => {
   const pair = await leftAlone(t);
-  // Behind the metadata: every block that was written is zero now, and its checksum says
-  // otherwise.
+  // The file is cut just after the metadata. Every written block now reads as zeros, which
+  // contradicts its checksum.
   truncateSync(pair.files.b.diskFile, 286_720);
   const b = await isMadeWhole(t, pair);
   t.ok(b.events.length > 0);

@@ -1,6 +1,7 @@
 /**
- * Every scenario passes on real processes, alternating between the installed proxy and the embedded
- * one. The simulator checks their downtime limits.
+ * Every scenario that supports the test bed `local` passes there, on real processes. The runs
+ * alternate between the installed Toxiproxy and the embedded substitute. Downtime limits are left
+ * out here, because the simulator checks them.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

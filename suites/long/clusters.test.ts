@@ -1,13 +1,14 @@
 /**
- * At Level 3, a client session survives every operator command, and clusters on one machine do not
- * affect each other. The setup is that of suites/e2e/cli/cluster.test.ts.
+ * At Level 3 (lockstep), a client session survives every operator command, and clusters on one
+ * machine do not affect each other. The tests drive `faultline up` clusters through the command
+ * line, with the setup of suites/e2e/cli/cluster.test.ts.
  */
 import t from "tap";
 import { listeningIn } from "../../harness/bed/local/leftovers.ts";
 import { BOTH_DUPLEX, isGone, json, start, until, up } from "../e2e/cli/by-hand.ts";
 import { eventually, openClient } from "../e2e/local/echo.ts";
 
-await t.test("one session outlives its host, a migration, a dial and a drain", async (t) => {
+await t.test("a session survives a kill, a migration, level changes and a drain", async (t) => {
   const { running, cluster } = await up(t, "three", "--level", "3");
   const [at] = cluster.clients;
   const client = await openClient({ address: at?.address ?? "", port: at?.port ?? 0 });

@@ -1,4 +1,7 @@
-/** The compose profile of docs/guides/many-machines.md. */
+/**
+ * A campaign (simulated runs over many seeds) runs on workers in containers. This tests the compose
+ * profile of docs/guides/many-machines.md.
+ */
 import t from "tap";
 import { faultline } from "../support/command.ts";
 import { newProject, skipWithoutDocker as skip } from "../support/docker.ts";

@@ -1,4 +1,7 @@
-/** The console's actions on each kind of cluster. */
+/**
+ * Drives the web console in Chromium against live clusters. The tests click its actions on a pair
+ * of hosts, on several VMs, on a split brain, on a pool and on a recovery site.
+ */
 import { join } from "node:path";
 import t from "tap";
 import { ClusterClient } from "../../chaos/live/client.ts";

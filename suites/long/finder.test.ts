@@ -1,4 +1,7 @@
-/** Random plans on a server with injected bugs, and on the same server without them. */
+/**
+ * Random fault plans must find the bugs that were deliberately put into a test server, and must
+ * pass on the same server without them. `shrink` must then reduce a failing plan to a few steps.
+ */
 import t from "tap";
 import type { ShrunkRun } from "../../chaos/experiments/shrink/shrink-run.ts";
 import { faultline } from "../support/command.ts";

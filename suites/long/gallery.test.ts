@@ -1,4 +1,7 @@
-/** The rows of docs/guides/gallery.md that are too long for CI, and the recovery of Galera. */
+/**
+ * The gallery (docs/guides/gallery.md) lists known results on third-party servers. This file
+ * reproduces the rows that take too long for CI, and tests Galera's recovery from a lost quorum.
+ */
 import t from "tap";
 import { runGallery, testGallery } from "../support/gallery.ts";
 import { needs, problemsOf } from "../support/servers.ts";

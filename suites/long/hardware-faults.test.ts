@@ -1,4 +1,8 @@
-/** Hardware faults take effect inside real host processes. */
+/**
+ * Hardware faults, such as a failed disk or a clock jump, take effect inside real host processes.
+ * They run in two test beds: `local` (processes) and `compose` (containers). `hasBitten` means that
+ * a fault left evidence of its effect.
+ */
 import t from "tap";
 import { startCluster } from "../../chaos/index.ts";
 import { tourHardwareFaults } from "../chaos/faults/hardware-tour.ts";

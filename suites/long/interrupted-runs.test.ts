@@ -19,7 +19,7 @@ const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-stages-")));
 t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
 t.setTimeout(600_000);
 
-/** Words of the progress after which the signal is sent. */
+/** Patterns of the run's progress lines. The signal is sent as soon as one appears. */
 const STAGES = [
   /: starting/,
   /: up in/,

@@ -1,4 +1,8 @@
-/** Commands to a kept cluster work even while other commands run against it. */
+/**
+ * A kept cluster is one that stays up for an operator, after `faultline up` or `run --keep`.
+ * Commands to it must work even while other commands run against it. In its status, `sole` means
+ * that a host is standalone.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -46,7 +50,7 @@ await t.test("a command that needs the peer succeeds once the fault expires", as
   t.match(stdout, /done/);
 });
 
-await t.test("the cluster of a failed run is handed over, and its verdict stays", async (t) => {
+await t.test("a failed run keeps its cluster, and later faults leave its verdict", async (t) => {
   const scenario = readFileSync("chaos/scenarios/level2/kill-active.yaml", "utf8");
   const strict = scenario.replace("workload: reference", "workload: short");
   writeFileSync(join(cwd, "strict.yaml"), `${strict}expect: { boots: 0 }\n`);

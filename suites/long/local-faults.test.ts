@@ -1,6 +1,7 @@
 /**
- * A fault in the local bed does what was asked to a real process or link, and breaks nothing else.
- * The time limits are the harness's own deadlines.
+ * In the test bed `local`, a cluster runs as processes on this machine. A fault there does what was
+ * asked to a real process or link, and breaks nothing else. The tests inject faults through the
+ * `rig`, the handle that controls a cluster. Their time limits are the harness's own deadlines.
  */
 import { join } from "node:path";
 import t from "tap";
@@ -61,7 +62,7 @@ await t.test("pausing a process as it restarts does not break the run", async (t
   t.ok(await rig.waitFor(isStarted, rig.now() + 3 * SECOND), "it says that it is ready");
 });
 
-await t.test("of two delays on one link the newer one outlives the older one's heal", async (t) => {
+await t.test("healing the older of two delays on a link keeps the newer one", async (t) => {
   const rig = await start(t);
   const [link = ""] = LINKS;
   const slow = { fault: "delay-link", on: link, way: "both", jitterMs: 0, rateKBps: 0 } as const;

@@ -1,7 +1,11 @@
 /**
- * After any power failure, the guest boots to a state that is consistent with every released reply.
- * Each seeded test cuts the power after some flush, keeps random sectors of the open epoch,
- * reboots, and looks for a matching state in a model's history, several times in a row.
+ * After any power failure, the kv guest (the Redis-compatible store in the VM) boots to a state
+ * that is consistent with every reply that clients saw. Each seeded test cuts the power after some
+ * flush, keeps random sectors of the next epoch, reboots, and looks for a matching state in a
+ * model's history, several times in a row.
+ *
+ * An epoch is the writes between two flushes. A reply's `barrier` is the flush that it waits for. A
+ * `rig` runs the guest without a host, and feeds it its input as entries.
  */
 import t from "tap";
 import type { BootBlock } from "../../node/core/machine/entry.ts";
@@ -17,12 +21,12 @@ import {
 import { command, type Rig, startRig, volumeAfter } from "../node/machine/rig.ts";
 
 /**
- * What the next boot may show: a state not older than what was acknowledged. Returns a sentence
- * when it does not.
+ * The result of a boot, which must find a state no older than the last acknowledged one. `why` is
+ * null if it does, and otherwise describes the failure.
  */
 interface Found {
   readonly why: string | null;
-  /** Which of the states it is. */
+  /** The index of the model's state that the boot found, or -1. */
   readonly explained: number;
 }
 
@@ -46,7 +50,7 @@ function bootFrom(
 interface Life {
   readonly seed: number;
   readonly volumeBlocks: number;
-  /** Most entries of one boot. */
+  /** Bounds the number of input entries in one boot. */
   readonly entries: number;
   /** Flushed epochs that the disk loses. */
   readonly forget: number;
@@ -82,8 +86,8 @@ const failures = (count: number, life: Omit<Life, "seed">): readonly string[] =>
   );
 
 /**
- * Logs that are never cut, cut about every 60 KiB and kept in place, and cut rarely but brought
- * back to their beginning.
+ * Three cases for the guest's log: no checkpoint ever truncates it; one does about every 60 KiB,
+ * and it stays in place; or one does rarely, and it wraps to its beginning.
  */
 const LIVES = [
   { volumeBlocks: 256, entries: 8, count: 100 },
@@ -98,6 +102,7 @@ await t.test("every released reply is still true after any power failure", async
   }
 });
 
+/** The two blocks in which the guest, in turn, records where its latest checkpoint starts. */
 const ANCHORS = [1, 2];
 
 await t.test(
@@ -126,8 +131,8 @@ await t.test(
 );
 
 /**
- * Numbers from `from` on, each to the next of 20 keys, all in one entry, so that checkpoints are
- * completed in the middle of it.
+ * `burst` writes consecutive numbers to this many keys in rotation. They are sent as one entry, so
+ * that checkpoints complete in the middle of it.
  */
 const KEYS = 20;
 const numbered = (n: number): string => `${n}`.padEnd(2000, "v");
@@ -136,7 +141,7 @@ const burst = (from: number, count: number): string =>
     command("SET", `k${(from + n) % KEYS}`, numbered(from + n)),
   ).join("");
 
-/** The last number that a boot finds; null when the others are not those before it. */
+/** The highest number in the store, or null if the other keys lack the numbers just before it. */
 function lastNumber(rig: Rig): number | null {
   const keys = Array.from({ length: KEYS }, (_, n) => `k${n}`);
   const reply = rig.ask(1, command("MGET", ...keys));
@@ -247,8 +252,8 @@ await t.test(
     first.ask(1, command("SET", "z", "1"));
     const start = volumeAfter([], first.writes);
 
-    // The size makes the record of `a` end with its block, so that of `b` stands in a block of its
-    // own.
+    // The size makes the record of `a` end at a block boundary, so the record of `b` gets a block
+    // of its own.
     const filling = command("SET", "a", "x".repeat(3980));
     const second = boot(2, start);
     second.ask(1, filling + command("SET", "b", "stale"));

@@ -1,7 +1,10 @@
 /**
- * The local bed kills, restarts, pauses and resumes processes, delays links, replaces disks and
- * sends commands. Each effect is verified from outside, and none outlives the run. Uses
- * fake-bed.ts.
+ * The test bed `local` runs a cluster as processes on this machine. It kills, restarts, pauses and
+ * resumes them, delays links, replaces disks and sends commands. Each effect is verified from
+ * outside, and none outlives the run.
+ *
+ * The processes are stand-ins from fake-bed.ts. A `rig` is the handle that controls the cluster,
+ * and a `life` is one incarnation of a process.
  */
 import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,8 @@
-/** Queued campaigns when the coordinator, the server or the workers misbehave. */
+/**
+ * A campaign is a simulation of many seeds. With `--queue`, a coordinator (`faultline sim`) hands
+ * ranges of seeds to workers through a Redis server. These tests cover what happens when the
+ * coordinator, the server or the workers misbehave.
+ */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { Queue, Worker } from "bullmq";

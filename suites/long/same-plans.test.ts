@@ -1,7 +1,7 @@
 /**
- * The simulator agrees with real processes: the same plans give the same verdicts and downtimes,
- * within the model's error (docs/internals/simulator.md, "Agreement with real processes"). Two
- * plans of each of ten scenarios run in both beds.
+ * The simulator agrees with real processes: the same fault plans give the same verdicts and
+ * downtimes, within the model's error (docs/internals/simulator.md, "Agreement with real
+ * processes"). Two plans of each of ten scenarios run in both test beds, `sim` and `local`.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -21,7 +21,10 @@ const SCENARIOS = [
   ...["level2/switch-over", "power/both-at-once", "resync/blank-disk"],
 ];
 const SEEDS = [1, 2];
-/** The downtime in `local` minus that in `sim`, in milliseconds (docs/internals/simulator.md). */
+/**
+ * Bounds on the difference in downtime between `local` and `sim`, in milliseconds: for the median
+ * and for each plan (docs/internals/simulator.md).
+ */
 const MODEL_ERROR = { median: 60, each: 300 } as const;
 const FIGURES_MIN = 10;
 
@@ -78,7 +81,7 @@ await t.test("twenty plans come to the same verdict in both beds", async (t) => 
 // A host that waits for a CPU stalls, which the simulator models only as a fault. The skip fails the
 // nightly run, and names the machine as the cause.
 const skip = (await wasStarved(watch.stop())) ?? false;
-await t.test("and are interrupted for as long, within the model's error", { skip }, (t) => {
+await t.test("the downtimes agree within the model's error", { skip }, (t) => {
   errors.sort((left, right) => left - right);
   const median = errors[Math.floor(errors.length / 2)] ?? Number.NaN;
   const worst = Math.max(...errors.map(Math.abs));

@@ -1,4 +1,8 @@
-/** Failovers that are easy to misjudge, on real servers. */
+/**
+ * Failovers that are easy to misjudge, on real Redis Sentinel, etcd and PostgreSQL servers and on
+ * one mock. Each test runs a scenario and asserts which checks fail. The workload `probe` is a
+ * client that writes at a fixed rate.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";

@@ -1,4 +1,7 @@
-/** The whole service table, on a shop that loses orders and on a correct one. */
+/**
+ * Runs a compose file's whole service table, in which a cell is one fault on one service. A correct
+ * sample shop must pass every cell, and one that replies before it stores must lose orders.
+ */
 import t from "tap";
 import { skipWithoutDocker as skip } from "../support/docker.ts";
 import { runShopTable } from "../tools/bench/service-table.ts";

@@ -1,6 +1,7 @@
 /**
- * `shrink` reduces a failing plan to one that fails for the same reason. It runs a mutant on a
- * stored plan of 40 faults.
+ * `faultline shrink` reduces a failing fault plan to a smaller one that fails for the same reason.
+ * The test builds a mutant (the program with a deliberate bug in its lease), and shrinks a stored
+ * plan of 40 faults.
  */
 import { mkdtempSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,4 +1,7 @@
-/** The clients mysql:// and nats:// on compose files. */
+/**
+ * The workloads `mysql://` and `nats://` run against real servers in compose files, and their
+ * checks pass across a restart of the primary.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

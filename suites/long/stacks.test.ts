@@ -1,4 +1,7 @@
-/** A sweep of a user's compose file. On a busy machine it repeats points, which takes minutes. */
+/**
+ * Runs `faultline limits` on a user's compose file. It measures request latency at several round
+ * trip times between two sites. On a busy machine it repeats measurements, which takes minutes.
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
@@ -8,7 +11,7 @@ import { copySample, inProject } from "../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
 
-await t.test("a request with five queries has a slope of five", options, async (t) => {
+await t.test("five queries add five round trips to a request", options, async (t) => {
   const dir = copySample("shop", t.testdir({}));
   const ran = await inProject(
     dir,

@@ -83,15 +83,15 @@ for (const moment of ["starting", "load:", "kill-host of"]) {
   });
 }
 
-await t.test("five runs at once do not meet", async (t) => {
+await t.test("five runs at once do not interfere", async (t) => {
   const runs = [1, 2, 3, 4, 5].map((seed) =>
     execa(process.execPath, [BIN, ...ARGS, "--seed", String(seed), "--out", out], OPTIONS),
   );
   const clusters: number[] = [];
   for (const run of runs) {
     const { exitCode, stdout, stderr } = await run;
-    // Five clusters on a small machine may leave a figure unproven: `unknown`. None may fail or
-    // break.
+    // Five clusters on a small machine may be too slow to measure, which gives `unknown` (status
+    // 2). None may fail, or end with an error of the harness.
     t.ok(exitCode === 0 || exitCode === 2, `${stdout.slice(0, 1_500)}\n${stderr.slice(-500)}`);
     clusters.push(Number(/cluster (\d+): starting/.exec(stderr)?.[1]));
   }

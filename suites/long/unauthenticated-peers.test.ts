@@ -1,8 +1,8 @@
 /**
- * A peer without the secret changes nothing in a serving cluster, and costs its clients at most one
- * probe write. Under load, every listening address gets random bytes and frames, foreign and
- * oversized hellos, pages, and slow and silent connections. The history and the hosts' events are
- * then checked.
+ * A peer without the cluster's secret changes nothing in a serving cluster, and costs its clients
+ * at most one operation. Under load, every listening address gets random bytes and frames, foreign
+ * and oversized handshakes (hellos), requests from a web page's origin, and slow and silent
+ * connections. The history and the hosts' events are then checked.
  */
 import { randomBytes, randomInt } from "node:crypto";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
@@ -30,7 +30,7 @@ t.setTimeout(900_000);
 const out = mkdtempSync(join(tmpdir(), "faultline-hostile-"));
 t.teardown(() => rmSync(out, { recursive: true, force: true }));
 
-/** Ends when the server closes the connection, or after 3 s. */
+/** Opens a TCP connection. Resolves when the server closes it, or after 3 s of silence. */
 function dial(address: string, then: (socket: Socket) => void): Promise<void> {
   const [host = "", port] = address.split(":");
   return new Promise((resolve) => {
@@ -73,7 +73,7 @@ sec-websocket-key: ${"A".repeat(22)}==
  */
 async function sendFrame(address: string, frame: Buffer | string): Promise<boolean> {
   const payload = Buffer.from(frame);
-  // A whole message, text or binary; its length in two bytes; masked with nothing.
+  // The WebSocket header: a final frame, text or binary, with a 16-bit length and a zero mask.
   const head = Buffer.from([typeof frame === "string" ? 0x81 : 0x82, 0xfe, 0, 0, 0, 0, 0, 0]);
   head.writeUInt16BE(payload.length, 2);
   let isEnded = false;
@@ -111,7 +111,7 @@ function randomFrame(nth: number): Buffer | string {
   return `${foreignHello.slice(0, at)}${other}${foreignHello.slice(at + 1)}`;
 }
 
-/** @param atOnce how many are under way */
+/** Calls `act` on every item, with at most `atOnce` calls in flight. */
 async function inTurns<Item>(
   items: readonly Item[],
   act: (item: Item) => Promise<void>,
@@ -173,7 +173,7 @@ await t.test("unauthenticated peers change nothing", async (t) => {
   await cluster.close();
   const { lines } = readHistory(join(cluster.folder, "history.ndjson"));
   const operations = operationsOf(lines);
-  // After some 50 s the guest's memory is full: a write that it refuses was answered.
+  // After about 50 s the VM's memory is full. A write that it refuses still counts as answered.
   const refused = new Set(
     lines.flatMap((line) =>
       line.type === "fail" && line.error.startsWith("OOM ") ? [line.op] : [],

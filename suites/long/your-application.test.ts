@@ -1,4 +1,7 @@
-/** The tutorial on the example shop, as written. Only the numbers of its output may differ. */
+/**
+ * Runs the commands of docs/guides/your-application.md on the example shop, as written. Their
+ * output must match the guide's, apart from the numbers.
+ */
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

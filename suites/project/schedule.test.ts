@@ -1,4 +1,8 @@
-/** Test files run side by side only if they share nothing, and the longest start first. */
+/**
+ * Tests the scheduler of the test run: files run side by side only if they share nothing, and the
+ * longest start first. A lane is a shared resource, such as the Docker engine, that only one
+ * running file may hold. A file that only computes needs no lane.
+ */
 import { resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
@@ -17,7 +21,10 @@ const { lanesOf, runScheduled } = (await import(
   runScheduled: (jobs: readonly Job[], run: (job: Job) => Promise<void>) => Promise<void>;
 };
 
-/** The jobs that were running at each start, the new one last. A second is one turn of the loop. */
+/**
+ * For each job's start, the jobs that were running, with the new one last. One turn of the event
+ * loop stands for a second.
+ */
 async function startsOf(jobs: readonly Job[]): Promise<readonly (readonly Job[])[]> {
   const running = new Set<Job>();
   const starts: Job[][] = [];

@@ -1,7 +1,8 @@
 /**
  * Each static check can fail, and none passes because it checked nothing. They run with the
  * repository's configuration on a clean tree, a tree with violations and an empty tree. The
- * repository's sources are also tested for rules that no tool covers.
+ * repository's sources are also tested for rules that no tool covers. A gate is one of the checks
+ * of .config/check.mjs. `plantTree` creates a temporary source tree, and `fell` removes it.
  */
 import t from "tap";
 import {

@@ -1,11 +1,15 @@
-/** Event types. The `types` gate checks the annotations here; the assertion checks the parser. */
+/**
+ * Tests the types of a run's events. The compiler checks the annotations here, and the one
+ * assertion checks the parser.
+ */
 import t from "tap";
 import type { Note, RunEvent } from "../../harness/record/events.ts";
 import { parseEvent } from "../../harness/record/parse.ts";
 import type { HostNote } from "../../node/core/pair/contract/contract.ts";
 import type { SwitchNote } from "../../node/core/switch/contract.ts";
 
-// Checkers import nothing from the hosts, so this is where the two declarations meet.
+// The checkers import nothing from the hosts, so each declares the events' fields. This line
+// compiles only if the two declarations agree.
 export const kindOf = (note: HostNote | SwitchNote): Note => note;
 
 export const isMisspelled = (event: RunEvent): boolean =>

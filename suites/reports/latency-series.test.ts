@@ -1,3 +1,7 @@
+/**
+ * `LatencySeries` feeds the live console. It reduces a steady stream of writes to the last minute
+ * of latency and the last downtime. Its times are in seconds.
+ */
 import t from "tap";
 import { LatencySeries } from "../../reports/console/latency-series.ts";
 

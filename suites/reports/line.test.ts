@@ -1,6 +1,7 @@
 /**
- * The first screen shows the verdict, the violated invariant, the figures and how to repeat the
- * run. It fits 80 columns, plain or coloured, and claims nothing unproven.
+ * Tests the terminal summary of a run and of a batch of runs. It shows the verdict, the violated
+ * invariant, the figures and how to repeat the run. It fits 80 columns, plain or coloured, and
+ * claims nothing unproven.
  */
 import { execFileSync } from "node:child_process";
 import t from "tap";
@@ -129,7 +130,7 @@ await t.test("a fail names the broken rule before any figure", (t) => {
   t.end();
 });
 
-await t.test("what was not judged is unknown, not nothing", (t) => {
+await t.test("a figure that was not checked is shown as unknown", (t) => {
   const nothing = { checks: [], recovery: [], availability: null } as const;
   const text = renderVerdict({ ...PASS, ...nothing, verdict: "unknown" }, PLAIN);
   t.match(text, /lost writes +unknown \(not checked\)/);

@@ -1,4 +1,8 @@
-/** The view model, checked against records whose right values are known. */
+/**
+ * Tests the view model behind the reports: the timeline, traffic chart, block map, matrix of runs
+ * and summary. Its input is runs whose correct values are known. `RELEASED` is a stored failover
+ * that version 0.1.0 recorded. A gate is a limit on a figure, such as downtime.
+ */
 import { join } from "node:path";
 import fc from "fast-check";
 import t from "tap";

@@ -1,4 +1,7 @@
-/** The overview of a report of many runs. */
+/**
+ * Tests the overview page of an HTML report of many runs. A gate is a limit on a figure, such as
+ * downtime.
+ */
 import t from "tap";
 import type { GateResult } from "../../harness/record/types.ts";
 import { renderReport } from "../../reports/html/report.ts";

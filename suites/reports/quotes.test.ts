@@ -1,4 +1,7 @@
-/** What a finding quotes of logs and replies, and that it stays text in every format. */
+/**
+ * The report of a failed run quotes error lines from logs and HTTP replies. These tests cover which
+ * lines are chosen, and that no output format interprets them as markup.
+ */
 import t from "tap";
 import { sampleOf, stampedLinesOf } from "../../harness/bed/containers/engine/saved-log.ts";
 import { quotesOf } from "../../harness/check/quotes.ts";

@@ -1,4 +1,7 @@
-/** The report's events tell a fault's story in plain sentences, and leave out protocol detail. */
+/**
+ * The story is the report's list of events in plain sentences. It starts at the fault, includes
+ * every problem, and leaves out routine events and protocol detail.
+ */
 import t from "tap";
 import { asRunEvent } from "../../harness/record/events.ts";
 import { eventLines } from "../../harness/record/reader.ts";

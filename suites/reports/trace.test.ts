@@ -1,7 +1,7 @@
 /**
- * The event table shows every event once, in time order, in columns that no text can break, and
- * says what it omits. A hand-built record, with errors added, is rendered for an 80-column terminal
- * and a pipe.
+ * Tests the event table of `faultline trace`. It shows every event once, in time order, in columns
+ * that no text can break, and says what it omits. A hand-built run, with errors added, is rendered
+ * for an 80-column terminal and a pipe.
  */
 import t from "tap";
 import { asRunEvent } from "../../harness/record/events.ts";

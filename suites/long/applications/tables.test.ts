@@ -1,6 +1,7 @@
 /**
- * Applications that this project did not write, each with its whole table and no tuning flag. Each
- * also has a control: one changed setting with which one cell must lose writes.
+ * Runs Faultline on the compose files of third-party applications, with no tuning flag. Each must
+ * pass its whole table, in which a cell is one fault on one service. Each also has a control: one
+ * changed setting (control.yml) with which one cell must lose writes.
  */
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,8 +1,9 @@
 /**
- * The kv guest can run for hours in fixed memory and disk: its log never fills, its disk usage
- * stays flat, no log entry causes a burst of writes, and it boots quickly. The test applies a
- * million changes like those of the reference workload, in batches, then boots from the resulting
- * disk. Timings are printed but not asserted, because they vary on a shared CPU.
+ * The kv guest (the Redis-compatible store in the VM) can run for hours in fixed memory and disk:
+ * its log never fills, its disk usage stays flat, no input entry causes a burst of writes, and it
+ * boots quickly. The test applies a million changes like those of the default workload, in batches,
+ * then boots from the resulting disk. Timings are printed but not asserted, because they vary on a
+ * shared CPU. A `rig` runs the guest without a host.
  */
 import t from "tap";
 import type { BootBlock, GuestWrite, Segment } from "../../../node/core/machine/entry.ts";

@@ -1,8 +1,11 @@
 /**
- * No combination of link cuts and host deaths violates an invariant or loses an acknowledged write.
- * Each seed picks a few cuts of any kind and direction, heals and kills. The invariants run after
- * every step, and the history checkers at the end. Surviving hosts must reconnect afterwards.
- * Service is not required, since a storm may leave no host with the right to run.
+ * A storm is a seeded simulation of a few link cuts of any kind and direction, heals and kills. No
+ * storm may violate an invariant or lose an acknowledged write. The invariants run after every
+ * step, and the history checkers at the end. Surviving hosts must reconnect afterwards. Service is
+ * not required, since a storm may leave no host that is permitted to run the VM.
+ *
+ * A `rig` is the handle that controls a simulated cluster. Its `marks` are coverage points: rare
+ * branches of the protocol that the run reached.
  */
 
 import t from "tap";
@@ -57,6 +60,7 @@ async function storm(seed: number): Promise<SimPairRig> {
   return rig;
 }
 
+/** Takes one random step: heals links, kills a process, or cuts links. */
 async function strike(rig: SimPairRig, draws: Draws): Promise<void> {
   const { links, hosts, services } = rig.topology;
   const blow = draws.below(10);

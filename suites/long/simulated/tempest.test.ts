@@ -1,7 +1,7 @@
 /**
- * No mix of crashes, pauses, link cuts and lost state violates an invariant or loses an
- * acknowledged write, and the pair is redundant again afterwards. The runs are seeded (tempest.ts),
- * with all invariants and checkers. Regression seeds name the bug that they found.
+ * A tempest is a seeded simulation that mixes crashes, pauses, link cuts and lost state
+ * (tempest.ts). No tempest may violate an invariant or lose an acknowledged write, and the pair of
+ * hosts must be redundant again afterwards. Regression seeds name the bug that they found.
  */
 import t from "tap";
 import { auditDisks } from "../../../harness/check/disk/divergence.ts";
@@ -22,7 +22,10 @@ const ONCE_FAILED: readonly (readonly [seed: number, found: string])[] = [
 ];
 const FRESH = Array.from({ length: 12 }, (_, index) => 100 + index);
 
-/** Coverage points that a dozen runs must reach, or their faults are too mild to prove anything. */
+/**
+ * Coverage points (`marks`) are rare branches of the protocol. A dozen runs must reach these, or
+ * their faults are too mild to prove anything.
+ */
 const REACHED = ["reconnect-D7", "copied-and-touched", "peer-suspected", "reconnect-D12"];
 
 function check({ rig, isRedundant, wasSplit }: Tempest): readonly CheckResult[] {

@@ -1,3 +1,7 @@
+/**
+ * The hosts' health checks raise no false alert during one simulated hour of load without faults,
+ * at Level 2 (mirrored disk) and at Level 3 (lockstep).
+ */
 import t from "tap";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";

@@ -1,4 +1,7 @@
-/** Random plans on two VMs, one of which is protected and unprotected between the faults. */
+/**
+ * Random fault plans on two simulated VMs. Between the faults, an operator protects and unprotects
+ * one of them, that is, adds and removes its second copy.
+ */
 
 import t from "tap";
 import { damagesData } from "../../../chaos/faults/registry.ts";
@@ -15,7 +18,7 @@ function randomPlan(seed: number): Plan {
   const plan = planSwarm("everything", { seed, bed: "sim", level: seed % 2 === 0 ? 2 : 3 });
   const random = forkRandom(seed, "vms");
   const steps = plan.steps
-    // The only copy of an unprotected VM cannot survive these.
+    // An unprotected VM has only one copy, which cannot survive faults that damage its data.
     .filter((step) => !damagesData(nameOfStep(step)) && nameOfStep(step) !== "memory-bitflip")
     .flatMap((step, index) => {
       const change =

@@ -1,4 +1,7 @@
-/** The VMs of a host share one dial attempt while their peer's address is down. */
+/**
+ * Each VM of a host dials the peer host separately. While the peer's address is down, the dial
+ * queue lets one VM try at a time and shares the result with the others.
+ */
 import t from "tap";
 import { createDialQueue, type DialResult } from "../../../node/io/dial-queue.ts";
 

@@ -1,6 +1,8 @@
 /**
- * A disk file loses only unflushed data. The device is compared with a plain byte array and
- * reopened without its cache, and a separate process is killed.
+ * `FileDevice` is a host's disk: a file with a volatile write cache, which loses only unflushed
+ * data. With a seed, it also writes random sectors back before the flush, as a real disk may. The
+ * tests compare it with a plain byte array, reopen it without its cache, and kill a process that
+ * uses it.
  */
 import { spawn } from "node:child_process";
 import { readFileSync, statSync } from "node:fs";

@@ -1,6 +1,7 @@
 /**
- * Flushes are small enough that a slow disk is not declared dead, and reads yield often enough that
- * its host is not. The tests use a device that counts, and a full volume in memory.
+ * A host's disk layer splits large jobs. It keeps flushes small, so that a slow disk is not
+ * declared dead. It yields during long reads, so that the peer does not declare the host dead. The
+ * tests use a device that counts blocks, and a full volume in memory.
  */
 import t from "tap";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";
@@ -12,15 +13,13 @@ import { openHostDisk } from "../../../node/io/host-disk.ts";
 const BLOCKS = 4_096;
 const OWNER = { cluster: "c-1", host: "a", vm: "vm1", volumes: [{ id: 0, blocks: BLOCKS }] };
 const DATA = layoutOf(OWNER).volumes[0]?.data ?? 0;
-/** The same as in one round of the mirror. */
+/** The same limit as for one round of mirrored writes. */
 const BLOCKS_A_FLUSH = 256;
 
 await t.test("resync blocks that arrive together are flushed in parts", async (t) => {
-  // The guest wrote all over its volume while `b` was down, so the resync has 2,048 blocks in
-  // flight.
-  // Bug: all that arrived during a flush shared the next one. At 300 scattered blocks a second that
-  // took 6 s, and after one second the disk counted as dead until a restart. The resync never
-  // finished.
+  // A resync has 2,048 scattered blocks in flight. If all that arrive during a flush shared the
+  // next one, it would take 6 s at 300 scattered blocks a second. After one second the disk would
+  // count as dead until a restart, and the resync would never finish.
   const bytes = new Uint8Array(DATA + BLOCK_SIZE * BLOCKS);
   const flushed: number[] = [];
   let given = 0;
@@ -62,7 +61,7 @@ await t.test("resync blocks that arrive together are flushed in parts", async (t
   t.ok(Math.max(...flushed) <= BLOCKS_A_FLUSH, `at most ${Math.max(...flushed)} in one flush`);
 });
 
-/** Keeps what it is given, and flushes at once. */
+/** A device in memory whose flushes complete at once. */
 function memoryDevice(): FileDevice {
   const bytes = new Uint8Array(DATA + BLOCK_SIZE * BLOCKS);
   return {

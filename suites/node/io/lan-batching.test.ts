@@ -1,4 +1,8 @@
-/** Batching delays a switch's frames for one tick at most. */
+/**
+ * `LanBatching` batches a host's traffic with its switches, which forward clients to it. It delays
+ * a frame by one timer tick at most. A receipt (`rack`) tells a switch that the VM has received a
+ * client's bytes.
+ */
 import t from "tap";
 import type { ToSwitch } from "../../../node/core/switch/frames.ts";
 import { LanBatching } from "../../../node/io/lan-batching.ts";

@@ -1,6 +1,7 @@
 /**
- * A peer that reads nothing costs bounded memory, and one that pauses briefly loses nothing. The
- * link sends over 80 MiB to a paused WebSocket.
+ * A link is a WebSocket connection between two processes. A peer that reads nothing from it costs
+ * the sender bounded memory, and one that pauses briefly loses nothing. The tests send over 80 MiB
+ * to a paused peer.
  */
 import { once } from "node:events";
 import t, { type Test } from "tap";

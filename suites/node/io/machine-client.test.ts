@@ -1,6 +1,8 @@
 /**
- * A machine behaves the same in a worker thread, and one that hangs or dies affects nothing else.
- * The tests run the kv guest and tiny faulty guests through the host's client.
+ * A machine is one host's instance of the VM. It runs a WebAssembly guest in a worker thread, and
+ * takes its input as numbered entries. It must behave the same there, and one that hangs or dies
+ * must affect nothing else. The tests run the key-value guest and tiny faulty guests through
+ * `MachineClient`, the host's handle on that thread.
  */
 import { readFileSync } from "node:fs";
 import { pathToFileURL } from "node:url";
@@ -29,8 +31,7 @@ const SECOND = { id: "2".repeat(32), n: 2 };
 
 interface Driven {
   readonly client: MachineClient;
-  /** Resolves with the next of each. */
-  /** Also reports a restored copy. */
+  /** Each function resolves with the next callback of its kind; `ready` also covers `frozen`. */
   readonly ready: () => Promise<string>;
   readonly result: () => Promise<MachineResult>;
   readonly part: () => Promise<Uint8Array>;

@@ -1,4 +1,7 @@
-/** Runs and results cross the thread boundary unchanged. */
+/**
+ * A host sends batches of input entries to its VM's worker thread, and gets results back. Both are
+ * packed into buffers for the trip, and must arrive unchanged.
+ */
 import fc from "fast-check";
 import t from "tap";
 import {

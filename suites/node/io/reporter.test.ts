@@ -1,6 +1,7 @@
 /**
- * An observer that attaches late gets a process's earlier events, in order. The exception is
- * `outputs`, a switch's running count of replies, which is not retained once an observer has it.
+ * The reporter publishes a process's events to observers. One that attaches late gets the earlier
+ * events, in order. The exception is `outputs`, a running count of the replies forwarded to
+ * clients, which is not retained once an observer has it.
  */
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";

@@ -1,6 +1,7 @@
 /**
- * A copy is discarded only once all its blocks are saved. Here a process whose files are limited to
- * 20 KiB saves ten blocks.
+ * Before a host discards its side of a split brain, it saves the discarded blocks to a file. A
+ * partial save must be reported as an error. Here a process whose files are limited to 20 KiB tries
+ * to save ten blocks.
  */
 import { spawn } from "node:child_process";
 import { readdirSync } from "node:fs";

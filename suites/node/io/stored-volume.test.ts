@@ -1,4 +1,7 @@
-/** A native guest reads its host's disk, and never gets a corrupt or stale block. */
+/**
+ * A native guest is an ordinary program that runs as the protected VM. It reads its host's disk
+ * through `HostVolume`, and must never get a corrupt or stale block.
+ */
 import { closeSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

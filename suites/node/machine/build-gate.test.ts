@@ -1,7 +1,7 @@
 /**
- * The committed guests match their sources, and the build rejects a guest that could behave
- * differently on two hosts. The tests run it with `--check`, then on guests that each break one
- * rule.
+ * Guests are the WebAssembly programs that run in the VM. The committed ones must match their
+ * sources, and their build must reject a guest that could behave differently on two hosts. The
+ * tests run the build with `--check`, then on guests that each break one rule.
  */
 import { spawnSync } from "node:child_process";
 import { mkdirSync, writeFileSync } from "node:fs";

@@ -1,7 +1,11 @@
 /**
- * A copy of a machine gives the same results, checksums and memory for the same entries, whatever
- * the original did while it was being copied. The kv guest is copied in parts under random load;
- * tiny guests cover the rest.
+ * A machine is one host's instance of the VM. To start lockstep, it is frozen (snapshotted) and
+ * copied in parts while it keeps running. The copy must give the same results, checksums and memory
+ * for the same input entries, whatever the original did meanwhile.
+ *
+ * The key-value guest is copied under random load, and tiny guests cover the rest. A `rig` runs a
+ * machine without a host (rig.ts). In a result, `chains` are running checksums of the execution,
+ * and `pages` are checksums of memory pages.
  */
 import t from "tap";
 import type {
@@ -29,7 +33,7 @@ interface Listened {
   };
 }
 
-/** A rig that reports each batch after it has run. */
+/** Starts a rig that calls `heard` after each batch of entries. */
 function listen(
   factory: MachineFactory,
   seed: number,
@@ -113,7 +117,7 @@ await t.test(
       });
       const begun: Store = play(rig, new Map(), chance, 150).stores.at(-1) ?? new Map();
       rig.enter({ kind: "sent-through", session: 1, position: 40 });
-      // Of the second word little is done when the copy is made.
+      // The wall clock slews to its second setting, and has hardly begun when the copy is made.
       rig.enter({ kind: "wall", offset: 1e15 }, { kind: "wall", offset: 1e15 + 1e6 });
       rig.wait(1e6);
       take();

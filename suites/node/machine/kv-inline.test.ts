@@ -1,4 +1,8 @@
-/** The guest's inline commands, its defence against HTTP, and volumes written by version 0.1.0. */
+/**
+ * Tests the kv guest, the Redis-compatible store in the VM: its inline commands, its defence
+ * against HTTP requests, and volumes written by version 0.1.0. A `rig` runs the guest without a
+ * host, and `rig.ask` sends bytes on a client session and returns the reply.
+ */
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 import t from "tap";

@@ -3,7 +3,8 @@
  * must accept every write and transaction, whatever the log's position.
  *
  * Each test first forces two checkpoints of a small store. The next record then wraps the log,
- * which leaves little free space until the next checkpoint. Many new keys follow.
+ * which leaves little free space until the next checkpoint. Many new keys follow. A `rig` runs the
+ * guest without a host.
  */
 import t from "tap";
 import { command, type Rig, startRig, volumeAfter } from "./rig.ts";

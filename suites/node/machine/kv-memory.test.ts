@@ -1,13 +1,15 @@
 /**
- * A guest with fixed memory replies OOM when it is full, keeps running, and reuses freed space. The
- * tests fill it, churn it, also on a small volume, and reboot it.
+ * The kv guest (the Redis-compatible store in the VM) has fixed memory. It replies OOM when it is
+ * full, keeps running, and reuses freed space. The tests fill it, overwrite its keys, also on a
+ * small volume, and reboot it. A `rig` runs the guest without a host, and `rig.ask` sends bytes on
+ * a client session and returns the reply.
  */
 import t from "tap";
 import { chanceFrom } from "./lives.ts";
 import { command, startRig, volumeAfter } from "./rig.ts";
 
 const OOM = "-OOM command not allowed when used memory > 'maxmemory'.\r\n";
-/** 64 MiB. */
+/** 4 MiB of memory and a volume of 64 MiB. */
 const LARGE = { memoryPages: 64, volumeBlocks: 16_384 };
 
 const bulk = (text: string): string => `$${text.length}\r\n${text}\r\n`;
@@ -148,7 +150,7 @@ await t.test("random commands in nearly full memory match a model", async (t) =>
     let volume = volumeAfter([], []);
     const model: Model = new Map();
     const text = (most: number): string => `${chance(10)}`.repeat(1 + chance(most));
-    // Short ones, long ones, and in between longer than a node.
+    // Short, long and medium values. The medium ones are longer than a list node.
     const value = (): string => text([12, 300, 300, 3000, 20_000][chance(5)] ?? 1);
     for (let step = 1; step <= 12_000 && wrong.length === 0; step += 1) {
       const [list, one] = [`l${chance(200)}`, `t${chance(4_000)}`];

@@ -1,6 +1,10 @@
 /**
- * A key with a TTL exists until exactly its expiry and never again, also across reboots and power
- * failures. The tests advance virtual time, and deliver the ticks that the guest requests.
+ * In the kv guest (the Redis-compatible store in the VM), a key with a TTL exists until exactly its
+ * expiry and never again, also across reboots and power failures.
+ *
+ * A `rig` runs the guest without a host, and feeds it input entries 10 µs of virtual time apart.
+ * `rig.wait` only advances the time. `rig.live` also delivers the timer ticks that the guest
+ * requests.
  */
 import t from "tap";
 import { survivors } from "./lives.ts";
@@ -41,7 +45,7 @@ await t.test("a key expires on the microsecond, and no command sees it afterward
   for (const [line, reply] of gone) {
     const rig = start();
     ask(rig, "SET k 5 PX 100");
-    // Its entry has time 30; the next two come at 40 and 50.
+    // That SET ran at 30 µs. Without a wait, the next two commands would run at 40 and 50.
     rig.wait(100 * MS - 20);
     t.equal(ask(rig, "PTTL k"), ":1\r\n", "its last 10 microseconds");
     t.equal(ask(rig, line), reply, line);
@@ -113,7 +117,7 @@ await t.test("a power failure never extends an unacknowledged TTL", async (t) =>
   // Nothing is logged in this hour, since nothing expires.
   rig.live(3600 * SECOND);
   ask(rig, "SET k v PX 1000");
-  // Sectors of the last epoch that a boot replays its records from, one after the other.
+  // The power fails with 1 to 8 sectors of the last unflushed writes on the disk.
   for (let kept = 1; kept <= 8; kept += 1) {
     let sectors = 0;
     const keeps = (): boolean => {
@@ -190,7 +194,7 @@ await t.test("a key that expired before the last boot is removed unprompted", as
   rig.live(10 * SECOND);
   ask(rig, "SET k v PX 50");
   rig.wait(60 * MS);
-  // Its record carries the time, and the power fails before the expiry scan.
+  // This write logs the current time, and the power fails before the expiry scan.
   ask(rig, "SET other v PX 5000");
   const next = start({ seed: 2 }, rig);
   t.same(next.writes, [], "no command is sent");

@@ -1,6 +1,8 @@
 /**
- * The kv guest replies as Redis does, however a client's bytes are split. The tests use a table of
- * commands, one stream cut at every offset, and random commands against a model across reboots.
+ * The kv guest, the key-value store in the VM, replies as Redis does, however a client's bytes are
+ * split. The tests use a table of commands, one stream cut at every offset, and random commands
+ * against a model across reboots. A `rig` runs the guest without a host, and `rig.ask` sends bytes
+ * on a client session and returns the reply.
  */
 import fc from "fast-check";
 import t from "tap";

@@ -1,6 +1,11 @@
 /**
- * A guest sees only log entries, and everything that it does comes back as a result. The tests use
- * tiny guests that echo or misbehave, and the kv guest where a disk is needed.
+ * A machine is one host's instance of the VM. It runs a guest, a WebAssembly program. The guest
+ * sees only numbered log entries, and everything that it does comes back as a result. The tests use
+ * tiny guests that echo or misbehave, and the key-value guest where a disk is needed.
+ *
+ * A `rig` feeds a machine its entries without a host (rig.ts). A session is a client connection,
+ * and a position is an offset in its byte stream. An output's `cause` is the entry that produced
+ * it, and its `barrier` is the flush that it waits for.
  */
 import t from "tap";
 import type { EntryPayload, MachineSpec } from "../../../node/core/machine/entry.ts";
@@ -21,7 +26,7 @@ const UNREACHABLE = [0x00];
 const FIRST_IMPORT = [0x10, 0];
 const SEND: TinyImport = { module: "faultline", name: "send", signature: "(i32,i32,i32)" };
 const CLOSE: TinyImport = { module: "faultline", name: "close", signature: "(i32)" };
-/** Sends each piece back as it comes. */
+/** A guest that echoes each piece of input. */
 const ECHO: TinyGuest = {
   imports: [SEND],
   bodies: { session_data: [0x20, 0, 0x41, 0, 0x20, 1, ...FIRST_IMPORT] },

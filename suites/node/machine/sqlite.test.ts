@@ -1,4 +1,8 @@
-/** The SQLite guest on a bare machine: its protocol, its locks, and what a power failure leaves. */
+/**
+ * Tests SQLite as the guest, the program in the VM: its protocol, its locks, and what a power
+ * failure leaves. A `rig` runs the guest without a host (rig.ts). A reply's `barrier` is the flush
+ * that it waits for.
+ */
 import { readFileSync } from "node:fs";
 import t, { type Test } from "tap";
 import { checkIntegrity } from "../../../harness/check/integrity.ts";
@@ -113,7 +117,7 @@ await t.test("too many connections get an error, and the others go on", async (t
 });
 
 /**
- * Commits rows and cuts the power, several times. Returns the acknowledged commits that it lost.
+ * Commits rows and cuts the power, several times. Returns the number of acknowledged commits lost.
  */
 function lostInPowerFailures(t: Test, seed: number, setting: string): number {
   const chance = chanceFrom(seed);

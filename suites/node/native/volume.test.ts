@@ -1,4 +1,8 @@
-/** The mirrored volume, as a program's kernel and its host see it. */
+/**
+ * `MirroredVolume` is the block device of a native guest, an ordinary program that runs as the
+ * protected VM. The guest's kernel calls `read`, `write` and `flush`. The host collects writes with
+ * `take`, and reports with `settle` how many are durable on every copy.
+ */
 import fc from "fast-check";
 import t from "tap";
 import { sumOfBlock } from "../../../node/core/block-sum.ts";

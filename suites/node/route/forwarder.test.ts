@@ -1,4 +1,8 @@
-/** The forwarder between real sockets, with a clock and links that the test controls. */
+/**
+ * The forwarder carries clients' TCP connections straight to a native guest, an ordinary program
+ * that runs as the protected VM. It passes bytes only while the guest's host holds a lease for that
+ * boot of the VM. The tests use real sockets, and control the clock and the links.
+ */
 import { createHash, randomBytes } from "node:crypto";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
@@ -23,7 +27,10 @@ const LEASE: RouteLease = {
   untilUs: 1_000,
 };
 const CLEAR_PATH: LinkPath = { toGuest: [], toClient: [] };
-/** Time for a packet to arrive that must not. A busy machine can only make the test less strict. */
+/**
+ * How long to wait for a packet that must not arrive. A busy machine can only make the test less
+ * strict.
+ */
 const SETTLE_MS = 20;
 
 async function listen(t: Test, accept: (socket: Socket) => void): Promise<number> {

@@ -1,7 +1,10 @@
 /**
- * Each codec reads back what it writes, and accepts no other bytes. fast-check generates frames for
- * every channel. They must round-trip, and be refused by other channels and after bits are flipped
- * or bytes cut or added. Frames with a valid checksum but invalid contents are listed by hand.
+ * Tests the wire codecs between hosts (`peer`), quorum services and switches, and between two
+ * switches (`trunk`). Each codec reads back what it writes, and accepts no other bytes.
+ *
+ * fast-check generates frames for every channel. They must round-trip, and be refused by other
+ * channels and after bits are flipped or bytes cut or added. Frames with a valid checksum but
+ * invalid contents are listed by hand. A `rack` is a receive acknowledgement.
  */
 import { crc32 } from "node:zlib";
 import fc from "fast-check";
@@ -73,7 +76,7 @@ const channels: readonly Channel[] = [
   channel("trunk", trunkFrame, (frame) => Buffer.concat(encodeTrunk(frame)), parseTrunk),
 ];
 
-/** As a socket gives it: a view of a larger buffer. */
+/** Returns the bytes as a socket delivers them: as a view of a larger buffer. */
 function received(bytes: Uint8Array): Uint8Array {
   const buffer = new Uint8Array(bytes.length + 7);
   buffer.set(bytes, 3);
@@ -86,7 +89,8 @@ for (const { name, samples, parse } of channels) {
       if (bytes.length > FRAME_BYTES_MAX) throw new Error("above the limit");
       const wire = received(bytes);
       const parsed = parse(wire);
-      // Blocks between hosts stay where they arrived: they go to the disk at once.
+      // A parsed frame must not alias the buffer. Peer frames may, since their blocks go to the
+      // disk at once.
       if (name !== "peer") wire.fill(0);
       t.matchOnly(parsed, { ok: true, value: frame });
       const readers = channels.filter((other) => other.parse(bytes).ok).map((it) => it.name);
@@ -274,7 +278,7 @@ await t.test("the largest frames fit, larger ones are refused", async (t) => {
     bytes,
   } as const;
   t.equal(parseFromSwitch(encodeFromSwitch(client)).ok, true);
-  // Between switches each is carried whole.
+  // The trunk between two switches carries each of these frames in one piece.
   const host = "h".repeat(64);
   for (const frame of [positions, client]) {
     const [carried = new Uint8Array(0)] = encodeTrunk({ kind: "to", host, frame });

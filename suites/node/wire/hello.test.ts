@@ -1,6 +1,7 @@
 /**
- * A hello identifies its sender or is refused, and a refusal never echoes its input. The cases
- * include the harness's own client.
+ * A hello is the handshake message that opens a connection between two processes. It identifies its
+ * sender or is refused, and a refusal never echoes its input. The cases include the harness's own
+ * client.
  */
 import t from "tap";
 import {

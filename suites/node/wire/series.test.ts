@@ -1,4 +1,8 @@
-/** A series returns its frames unchanged and in order, and a damaged one is refused whole. */
+/**
+ * A series packs consecutive frames between a host and a switch into one message, if they differ
+ * only in the fields of their client session. It must return its frames unchanged and in order, and
+ * a damaged one is refused whole. A `rack` is a receive acknowledgement.
+ */
 import { setImmediate } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
 import fc from "fast-check";

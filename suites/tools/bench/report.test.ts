@@ -1,4 +1,8 @@
-/** The manual gets a group's selected figures, and neither targets nor uncommitted results. */
+/**
+ * The benchmark writes its results into marked sections of the documentation. Only the selected
+ * rows of each group of measurements go there, without their targets, and never from uncommitted
+ * code.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import t from "tap";
 import { PUBLISHED } from "./published.ts";

@@ -1,4 +1,8 @@
-/** A benchmark row without a number, or without a bound to compare it with, misses its target. */
+/**
+ * A benchmark row compares a measured figure with its target. If the figure or the target's bound
+ * is unknown, the row misses its target. Measuring a group again replaces only that group's section
+ * of the page.
+ */
 import t from "tap";
 import { figure } from "./row.ts";
 import { withSection } from "./section.ts";

@@ -1,4 +1,7 @@
-/** A campaign replaces the row of its level and starts after the seeds that already ran. */
+/**
+ * A campaign runs random fault plans over many seeds. Its results table has one row for each
+ * protection level. A new campaign replaces that row, and starts after the seeds that already ran.
+ */
 import t from "tap";
 import { nextSeed, type PlansDocument, renderPlans, rowOf, rowsOf } from "./plans.ts";
 

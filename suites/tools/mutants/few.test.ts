@@ -1,6 +1,6 @@
 /**
- * The checkers and invariants catch real bugs. A few mutants each run random plans until one fails;
- * `npm run mutants` runs them all.
+ * The checkers and invariants catch real bugs. A mutant is the program with one deliberate bug.
+ * Here a few mutants each run random fault plans until one fails; `npm run mutants` runs them all.
  */
 import t from "tap";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";

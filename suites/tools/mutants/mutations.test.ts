@@ -1,6 +1,6 @@
 /**
- * Every mutant still applies to the sources, parses, and changes the compiled code. `npm run
- * mutants` tests whether random plans catch it.
+ * A mutant is a deliberate bug, defined as text edits to the sources. Each must still apply, parse,
+ * and change the compiled code. `npm run mutants` tests whether random fault plans catch it.
  */
 import { readFileSync } from "node:fs";
 import { resolve } from "node:path";

@@ -1,4 +1,7 @@
-/** Each mutant that random plans cannot reach fails the scripted test that it names. */
+/**
+ * A mutant is a deliberate bug. One that random fault plans cannot reach names a scripted test
+ * instead (`beyondPlans`). That test must fail with the mutant and pass without it.
+ */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";

@@ -1,5 +1,7 @@
 /**
- * The results table survives from one search to the next: it is written, read and written again.
+ * A mutant is a deliberate bug, and `npm run mutants` searches for a random fault plan that catches
+ * it. The results table carries over from one search to the next: it is written, read and written
+ * again, and it decides which mutants are tried first.
  */
 import t from "tap";
 import type { Mutation } from "./mutations/mutation.ts";
