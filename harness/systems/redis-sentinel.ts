@@ -1,4 +1,7 @@
-/** A Redis primary and an asynchronous replica, watched by three Sentinels at the third site. */
+/**
+ * The adapter that starts and queries Redis with Sentinel (`--system redis-sentinel`): a primary,
+ * an asynchronous replica, and three Sentinels at a third site.
+ */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { Adapter, AdapterCluster, AdapterNode } from "./adapter/adapter.ts";
@@ -41,7 +44,8 @@ export const redisSentinel: Adapter = {
     // Written once: Redis keeps its role in this file, and a restart must find it there.
     for (const node of cluster.nodes) {
       const own = isSentinel(node) ? sentinelConfig(node, cluster) : serverConfig(node, cluster);
-      // Spares the relay a lookup. Before version 7, Redis connects from `bind` by itself.
+      // A fixed source address spares the harness's relay a lookup of the caller. Before version 7,
+      // Redis connects from `bind` by itself.
       const source =
         Number.parseInt(cluster.version ?? "", 10) >= 7 ? [`bind-source-addr ${node.address}`] : [];
       const lines = [...source, `bind ${node.address}`, `port ${PORT}`, ...own, ""];

@@ -1,4 +1,9 @@
-/** The systems that Faultline can test. */
+/**
+ * The systems that Faultline can test: the built-in ones, and users' adapters and compose files. A
+ * command calls `loadSystem` once with what the user typed, and all other code then calls
+ * `systemOf`. A bed (test bed) is where a run executes: the simulator, local processes or
+ * containers.
+ */
 
 import { resolve } from "node:path";
 import { BEDS, type BedName, isSimulated } from "../record/beds.ts";
@@ -39,8 +44,9 @@ export const SYSTEMS: readonly SystemDefinition[] = [
 const loaded = new Map<string, SystemDefinition>();
 
 /**
- * Loads an adapter or compose file, and returns the name under which `systemOf` finds the system. Call it
- * only with what the user typed: a scenario or a stored plan is data and must not execute code.
+ * Loads an adapter or compose file, and returns the name under which `systemOf` finds the system.
+ * Call it only with what the user typed: a scenario or a stored plan is data and must not execute
+ * code.
  *
  * @throws HarnessError BAD_SCENARIO
  */
@@ -87,7 +93,10 @@ export function expandSystemFlags<Given extends SystemFlags>(given: Given): Give
   throw new UsageError("--site is for a compose file", hint);
 }
 
-/** The coverage points that a campaign at this level must reach. The level selects the system. */
+/**
+ * The rare protocol branches that a run over many seeds must reach at this protection level. The
+ * level selects the system.
+ */
 export function coveragePointsAt(level: number): readonly string[] {
   const system = SYSTEMS.find((system) => system.level === level) ?? pair;
   return system.random?.coveragePoints?.(level) ?? [];

@@ -1,4 +1,8 @@
-/** The nodes and links of a pair, on every bed. */
+/**
+ * Lists the nodes of a pair and the links between them, for simulated and real runs alike. The
+ * nodes are two hosts, up to two quorum services, the switches that forward clients to the active
+ * host, and an optional disaster-recovery host.
+ */
 
 import type { DrConfig } from "../../../node/core/dr/contract/messages.ts";
 import type { Members, Route } from "../../bed/local/address-plan.ts";

@@ -1,4 +1,10 @@
-/** Whether a pair is redundant, according to its hosts. */
+/**
+ * Decides from its hosts' reports whether a pair is redundant. Waits for recovery poll these tests.
+ *
+ * `derived` is the state that a host reports. In `duplex` the copies are in sync and either host
+ * can take over. `right` is what a host may do without its peer: with `open` it needs a quorum
+ * grant to go standalone, with `elected` it needs none, and with `ceded` it may not.
+ */
 
 import { isReplicating } from "../../record/dr.ts";
 import type { ClusterSpec, HostView, Rig } from "../../rig/rig.ts";

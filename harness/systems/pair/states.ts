@@ -1,4 +1,11 @@
-/** The pair's states that a plan can wait for, according to its hosts' reports. */
+/**
+ * The pair's states that a scenario can wait for, according to its hosts' reports. `triggers` serve
+ * a step's `when`, and `converge` serves the wait for recovery after the faults.
+ *
+ * In `duplex` the copies are in sync and either host can take over. In `pre-elected` they are in
+ * sync, but only one agreed host can. A host's `right` is what it may do without its peer (see
+ * invariants/rights.ts), and its metadata page is where it persists that.
+ */
 import { ASKED } from "../../check/pair/choices.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { has, type Rig, type RigWith } from "../../rig/rig.ts";
@@ -29,8 +36,8 @@ export const pairStates: SystemStates = {
       const isJoining = saw(
         (event) => isOfHost(event) && event.what === "lockstep" && event.state === "joining",
       );
-      // Until the pair is armed, only one host may go standalone. A fault then would not test the
-      // join.
+      // Until the pair has registered with a quorum service, only one host may go standalone. A
+      // fault then would not test the standby's joining of lockstep.
       const isArmed = (): boolean =>
         spec.quorum === "none" || rig.hosts().every(({ right }) => right === "open");
       return () => isJoining() && isArmed();
@@ -104,7 +111,7 @@ function isInSync(rig: Rig): boolean {
   return rig.hosts().every(({ alive, derived }) => alive && derived === "duplex");
 }
 
-/** The host's metadata page says so, or the write of such a page may be in flight. */
+/** True if the host has persisted that it is standalone, or may be persisting it right now. */
 function isStandalone(rig: Rig, host: string): boolean {
   const own = rig.events().filter(({ source }) => source === `host ${host}`);
   const lastPage = own.findLastIndex(({ what }) => what === "page");

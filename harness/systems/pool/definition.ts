@@ -1,4 +1,7 @@
-/** The pool: Level 1. */
+/**
+ * Defines the system `pool` (Level 1): hosts that restart a failed host's VMs from shared storage.
+ * ../registry.ts lists it, and the harness reads it to start a pool and check its runs.
+ */
 
 import { POOL_TICK, poolTiming } from "../../../node/core/pool/timing.ts";
 import { topologyOf } from "../../bed/local/address-plan.ts";
@@ -11,7 +14,7 @@ import { moveDisk, requireSameVm } from "./move-disk.ts";
 import { poolConfigOf, poolMembersOf, poolOptions, validatePool } from "./options.ts";
 import { randomScenario } from "./random-scenario.ts";
 
-/** For reading the disk, booting the bundled guest and reconnecting a client. */
+/** Time allowed for reading the disk, booting the bundled guest and reconnecting a client. */
 const BOOT_ALLOWANCE_MS = 250;
 
 export const pool: SystemDefinition = {

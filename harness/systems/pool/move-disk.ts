@@ -1,4 +1,7 @@
-/** Moves a stopped VM's data between a pair's two disks and a pool's shared storage. */
+/**
+ * Moves a stopped VM's data between a pair's two mirrored disks and a pool's shared storage. A
+ * change of protection level to or from Level 1 (the pool) calls `moveDisk`.
+ */
 
 import { randomBytes } from "node:crypto";
 import {
@@ -126,7 +129,7 @@ function writeDisk(path: string, identity: DiskIdentity, blocks: readonly BootBl
   }
 }
 
-/** A pair's host starts standalone on the new disk, and resyncs its blank peer in full. */
+/** The new disk's metadata. A pair's host starts standalone, and resyncs its blank peer in full. */
 function firstPage({ host, ...vm }: DiskIdentity): Page {
   if (host === STORAGE) return { ...blankPage(vm), copy: "inconsistent" };
   const gen = { n: 1, id: randomBytes(16).toString("hex"), kind: "alone", by: host } as const;

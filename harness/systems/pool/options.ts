@@ -1,4 +1,7 @@
-/** The options of a pool, and the configuration and processes that follow from them. */
+/**
+ * The options of a pool (Level 1), whose hosts restart VMs from shared storage. Validates them, and
+ * derives the pool's configuration, nodes and links for simulated and real runs.
+ */
 
 import * as v from "valibot";
 import { type PoolConfig, STORAGE } from "../../../node/core/pool/contract.ts";
@@ -18,7 +21,9 @@ import { wholeNumber } from "../../support/input/quantities.ts";
 import { pairsOf, route, routesBetween, switchesIn } from "../vm/routes.ts";
 import { vmNamesOf } from "../vm/vms.ts";
 
+/** A page of VM memory has 64 KiB. */
 export const PAGES_PER_MIB = 16;
+/** The topology settings that only a pair has. */
 const PAIR_ONLY = /^(lease|quorumSite|quorumRtt|hardware|policy|dr)$/;
 const HOST_NAMES = "abcdefghijklmnop".split("");
 

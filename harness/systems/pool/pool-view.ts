@@ -1,4 +1,7 @@
-/** The state of a pool, according to its hosts. Each event is read once. */
+/**
+ * Derives a pool's health from its hosts' events, reading each event once. Simulated and real pools
+ * use it to report whether they are redundant. The planner is the code that places VMs on hosts.
+ */
 
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import { eventFold } from "../../record/event-fold.ts";
@@ -30,7 +33,10 @@ export class PoolView {
     return this.#members() === planned.length && vmsInTopology(topology).every(isRunning);
   }
 
-  /** The planner's latest result. Negative if a VM with reserved capacity cannot run. */
+  /**
+   * How many host failures the pool can survive, by the planner's latest result. Negative if a VM
+   * with reserved capacity cannot run.
+   */
   tolerates(): number {
     return Math.min(latestPlan(this.#bed)?.tolerates ?? -1, this.#members() - 1);
   }

@@ -1,4 +1,7 @@
-/** The random profile `pool`: a pool of random size, and overlapping faults that all heal. */
+/**
+ * Generates a scenario from a seed, for the random profile `pool`: a pool of random size, and
+ * overlapping faults that all heal.
+ */
 import { forkRandom, type Random } from "../../workload/forked-random.ts";
 import { hostNames } from "./options.ts";
 

@@ -1,4 +1,7 @@
-/** A pool of real processes, on this machine or in containers. */
+/**
+ * Starts a pool (Level 1) of real processes, on this machine or in containers. `startRealPool`
+ * returns a rig, the object through which faults and the scenario runner control the pool.
+ */
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import type { PoolFile, PoolLink } from "../../../node/ports/process-file.ts";
 import type { RealBedName } from "../../bed/registry.ts";
@@ -27,7 +30,7 @@ export async function startRealPool(
   const nodes = await startNodes(bedName, spec, deployment, context);
   const system = realSystemOf(nodes, { ...context, spec });
   const view = new PoolView(nodes.bed, system);
-  // An earlier controller may have ended in the middle of an audit.
+  // The containers may outlive a harness process that ended in the middle of an audit.
   if (usesContainers(bedName)) {
     await system.release().catch(async (error: unknown) => {
       await nodes.bed.teardown();

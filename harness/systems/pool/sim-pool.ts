@@ -1,4 +1,7 @@
-/** A pool in the simulator. */
+/**
+ * Starts a pool (Level 1) in the simulator: its hosts, shared storage, switches and links.
+ * `startSimPool` returns a rig, the object through which faults and the scenario runner control it.
+ */
 
 import { invariant } from "../../../node/core/invariant.ts";
 import type { PoolMessage } from "../../../node/core/pool/messages.ts";

@@ -1,4 +1,8 @@
-/** A pool host or the pool's storage in the simulator. */
+/**
+ * One process of a simulated pool: a host, or the shared storage. It feeds events to the protocol's
+ * state machine (the core), and performs the resulting effects on simulated links, disks and VMs.
+ * sim-pool.ts creates one for each node.
+ */
 
 import { crc32 } from "node:zlib";
 import type { DiskContents } from "../../../node/core/disk/ops.ts";
@@ -40,7 +44,7 @@ interface Options {
 
 const START_MAX_US = 30_000;
 
-/** There is no second copy to compare, so nothing has to be drained for an audit. */
+/** It needs no quiescing before an audit, because a pool has no second copy to compare. */
 export class SimPoolProcess implements SimProcess {
   readonly name: string;
   readonly source: string;

@@ -1,7 +1,6 @@
 /**
- * A commit that waits for its standby holds a connection even after its client has timed out.
- * Without a limit these fill the server and lock out readers and the failover manager. Cancelling
- * them would not do, because that makes unreplicated commits visible.
+ * Limits the PostgreSQL connections that timed-out writes leave behind. postgres.ts wraps each
+ * client with `Backlog.limit`.
  */
 
 import type { Pool } from "pg";

@@ -2,6 +2,7 @@
  * A minimal failover manager, since PostgreSQL has none. It checks the primary over the standby's
  * own link, so it sees partitions as the standby does. It never fences: a synchronous primary
  * cannot commit without its standby, and an asynchronous one loses what it commits alone.
+ * postgres.ts calls `step` repeatedly.
  */
 import type { Pool } from "pg";
 import { within } from "../../bed/process/deadline.ts";
@@ -33,7 +34,9 @@ export class Failover {
     this.#standby = cluster.node("b");
   }
 
-  /** True once for a node that must be cloned again. */
+  /**
+   * Whether the node must be cloned from the primary again. Returns true only once for each need.
+   */
   takeStale(node: AdapterNode): boolean {
     if (node !== this.#standby || !this.#isStale) return false;
     this.#isStale = false;

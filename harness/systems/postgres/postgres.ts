@@ -1,4 +1,7 @@
-/** PostgreSQL with one streaming standby, which ./failover.ts promotes. */
+/**
+ * The adapter that starts and queries PostgreSQL with one streaming standby (`--system postgres`).
+ * ./failover.ts promotes the standby.
+ */
 import { spawnSync } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs";
@@ -63,7 +66,8 @@ export const postgres: Adapter = {
       command(node) {
         releaseLocks(node, cluster);
         const data = join(node.dir, "data");
-        // The script deletes it: here that would stall the clients. A blank disk has none.
+        // The start script deletes the old data, since doing so here would stall the clients. A
+        // blank disk has no old data.
         if (failover.takeStale(node) && existsSync(data)) renameSync(data, join(node.dir, "new"));
         return ["sh", "-ec", scriptOf(node, failover.primary, cluster.hasDevices)];
       },

@@ -1,4 +1,8 @@
-/** Makes a system of a user's compose file. See docs/guides/your-compose-file.md. */
+/**
+ * Turns a user's compose file into a system that the harness can test. A stack is the services of
+ * such a file. ../registry.ts calls `defineStack` to run one, and `recordedStack` to check a stored
+ * run. See docs/guides/your-compose-file.md.
+ */
 
 import { parse } from "node:path";
 import type { ServerSystem, ServiceFacts, SystemDefinition, Timing } from "../../rig/definition.ts";

@@ -1,7 +1,8 @@
 /**
- * The rule for "not exercised": decides whether any request depended on what a fault hit. It compares
- * each link's traffic under load with its traffic in the idle stack. A fault on which nothing
- * depended proves nothing, so its run is `unknown`. See docs/internals/compose-stacks.md.
+ * Decides whether any request depended on what a fault hit in a stack (the services of a compose
+ * file). It compares each link's traffic under load with its traffic while the stack was idle. A
+ * fault on which nothing depended proves nothing, so its run is `unknown` ("not exercised").
+ * findings.ts calls `exerciseOf`. See docs/internals/compose-stacks.md.
  */
 import { faultsOf } from "../../check/events.ts";
 import { phaseStart } from "../../check/operations.ts";
@@ -14,15 +15,16 @@ import { failuresIn, tally } from "./failures.ts";
 import { CLIENT_NODES } from "./file/stack.ts";
 
 /**
- * A link is busier under load if it has this many more messages for each request, within these
- * bounds. A scrape or health check that the idle period missed adds a few, whatever the load.
+ * A link counts as busier under load if it carries `perRequest` extra messages for each request.
+ * That threshold is clamped to `min` and `max` messages in total. A scrape or health check that the
+ * idle period missed adds a few messages, whatever the load.
  */
 const EXTRA_MESSAGES = { perRequest: 0.2, min: 8, max: 60 };
 /** A steady rate varies by less than this factor. */
 const RATE_FACTOR = 1.25;
 /**
- * A worker that polls at a fixed rate gets no more messages, but larger ones: by this factor, and by
- * at least a short id for each request.
+ * A worker that polls at a fixed rate gets no more messages under load, but larger ones. They must
+ * grow by `factor`, and by at least a short id for each request.
  */
 const SIZE = { factor: 1.5, bytesPerRequest: 4 };
 const NO_FLOW = { connections: 0, calls: 0, replies: 0, bytes: 0 };
@@ -36,7 +38,7 @@ const messagesOf = (counts: Counts): number => counts.connections + counts.calls
 const roundTripsOf = (counts: Counts): number =>
   counts.connections + Math.min(counts.calls, counts.replies);
 
-/** Who called whom before the first fault. */
+/** Which service called which before the first fault, and whether the requests caused that. */
 export function callsOf(traffic: Traffic, requests: number): readonly Call[] {
   const scale = (traffic.toUs - traffic.fromUs) / traffic.idleUs;
   const { perRequest, min, max } = EXTRA_MESSAGES;

@@ -1,10 +1,16 @@
-/** The failed requests of a run on a stack, counted by HTTP status or by kind of error. */
+/**
+ * Counts the failed requests of a run on a compose file, by HTTP status or by kind of error.
+ * exercised.ts adds the counts to the verdict.
+ */
 import { phaseStart } from "../../check/operations.ts";
 import { commonestFirst } from "../../check/stats.ts";
 import { ABORTED, type HistoryLine, type Micros, NOT_SENT } from "../../record/types.ts";
 import type { SystemFindings } from "../../rig/definition.ts";
 
-/** A cell of the table has room for this many lines. The rest count as `other`. */
+/**
+ * The report's table of services and faults has room for this many labels in each entry. The rest
+ * count as `other`.
+ */
 const LABELS_MAX = 5;
 
 export interface Failure {

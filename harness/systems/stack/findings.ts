@@ -1,4 +1,8 @@
-/** What a stack adds to a verdict: whether its traffic passed the proxies, and what is unchecked. */
+/**
+ * The checks, warnings and notes that a run on a compose file adds to its verdict, such as whether
+ * all traffic passed the fault-injecting proxies. `reportFindings` records the facts while the
+ * services run, and `findingsOf` later reads them from the record.
+ */
 
 import type { ContainerBed } from "../../bed/containers/bed.ts";
 import { leadersIn } from "../../check/leaders.ts";
@@ -27,7 +31,10 @@ function sharersOf({ nodes }: Stack): readonly string[] {
   return [...new Set(groups.flatMap((names) => (names.length > 1 ? names.join(" and ") : [])))];
 }
 
-/** Records the holders' counters, and what only the running stack knows. */
+/**
+ * Records the connection counters of the holders, and what only the running stack knows. A holder
+ * is the helper container that owns one node's network, with its firewall and proxies.
+ */
 export async function reportFindings(
   bed: ContainerBed,
   stack: Stack,

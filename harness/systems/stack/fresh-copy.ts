@@ -1,4 +1,7 @@
-/** A second copy of a stack, on which a workload can see what happens without a fault. */
+/**
+ * Starts a second copy of a compose file's services on demand. A workload uses it as a control, to
+ * see what happens without a fault. system.ts creates it and stops it at teardown.
+ */
 import { join } from "node:path";
 import type { ReusableDeployment } from "../../rig/connection.ts";
 import type { StartContext } from "../../rig/definition.ts";

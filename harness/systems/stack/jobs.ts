@@ -1,7 +1,8 @@
 /**
- * Waits for set-up containers that the compose file does not mark as jobs. After a fault, their
- * exit could not be told from that of a worker which gave up. Before it, the application may refuse
- * requests until they are done.
+ * Waits for set-up containers, such as migrations, that the compose file does not mark as jobs
+ * (containers that run once and exit). After a fault, their exit could not be told from that of a
+ * worker which gave up. Before a fault, the application may refuse requests until they are done.
+ * system.ts calls `untilJobsEnd` at start-up, and servers.ts starts the load with `startAfterJobs`.
  */
 import type { ContainerBed } from "../../bed/containers/bed.ts";
 import { PORTS } from "../../bed/containers/holder/protocol.ts";
@@ -9,18 +10,18 @@ import { HarnessError } from "../../support/errors.ts";
 import type { Stack, StackNode } from "./file/stack.ts";
 import { isTask, mayBeTask, WORKER } from "./setup/kinds.ts";
 
-/** For a service that may just as well be a worker. */
+/** How long to wait for a service that may be either a job or a long-running worker. */
 const GRACE_MS = 15_000;
 /** Most servers listen by then, and need no progress line. */
 const QUIET_MS = 2_000;
 
-/** They have outlasted the wait once, so later runs of this process skip it. */
+/** Nodes that have outlasted the wait once. Later runs of this process do not wait for them. */
 const lasting = new WeakSet<StackNode>();
 
 const mayBeJob = (node: StackNode): boolean =>
   mayBeTask(node) && (isTask(node) || !WORKER.test(node.service));
 
-/** It has ended, or has shown that it is a server. */
+/** Whether the node has exited, or has shown by a health check or a port that it is a server. */
 function isKnown(bed: ContainerBed, node: StackNode): boolean {
   const container = bed.containers.of(node.name);
   const ports = node.networks.length === 0 ? [] : bed.network.holderOf(node.name).ports;

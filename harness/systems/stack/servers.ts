@@ -1,6 +1,9 @@
 /**
- * Where a stack's servers are, and how to log in. Connections start at a holder on the stack's
- * networks, so clients have a site and links like any node.
+ * Tells the shared client code (../external) how to reach and log in to the servers of a stack, the
+ * running services of a compose file. system.ts creates one `StackServers` for each run.
+ *
+ * Connections start at a holder, a helper container that owns one node's network. Clients are
+ * therefore on the stack's networks, and have a site and links like any node.
  */
 import type { Socket } from "node:net";
 import type { ContainerBed } from "../../bed/containers/bed.ts";
@@ -103,7 +106,8 @@ export class StackServers implements Servers {
       return;
     }
     const isMonitor = protocol.monitor !== undefined;
-    // Two databases on one port may have nothing in common. Members and Sentinels usually do.
+    // Also watch other nodes on the same port, but only for cluster members and Sentinels. Two
+    // plain databases on one port may have nothing in common.
     const held = stack.nodes.filter((node) => !node.isJob && node.networks.length > 0);
     const peers = (isMonitor || this.servedBy === "any" ? this.targets : []).flatMap(({ port }) =>
       held
@@ -216,7 +220,10 @@ export class StackServers implements Servers {
     };
   }
 
-  /** Without a protocol, the probe only opens a connection to one of the URL's nodes. */
+  /**
+   * Without a protocol, the client that measures downtime only opens a connection to one of the
+   * URL's nodes.
+   */
   #portProbe(site: SiteName): NodeClient {
     const tryPort = async ({ node, port }: Target): Promise<null> => {
       const code = await this.#bed.network.tryPort(CLIENT_NODES[site], node.name, port);

@@ -1,4 +1,8 @@
-/** Watches restarted services for a crash loop, and gives a recovery the time that it needs. */
+/**
+ * Detects crash loops among the restarted services of a compose file. `watchStability` observes
+ * them at the end of a run, and `checkStability` turns its event into a verdict.
+ * `healthAllowanceMs` derives from the file's health checks how long a recovery may take.
+ */
 import * as v from "valibot";
 import type { ContainerBed } from "../../bed/containers/bed.ts";
 import type { ServiceConfig } from "../../bed/containers/deployment.ts";
@@ -14,7 +18,7 @@ export const STABILITY_OPTIONS = { stableMs: v.optional(duration({ min: 1 })) };
 const STABLE_MS = 10_000;
 /** This many crashes after the last fault are a loop. */
 const LOOP_CRASHES = 3;
-/** For Docker's back-off between them. */
+/** Extra time for Docker's back-off between those crashes. */
 const BACK_OFF_MS = 5_000;
 /** Docker's defaults. */
 const HEALTH = { intervalMs: 30_000, retries: 3 };

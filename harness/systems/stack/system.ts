@@ -1,4 +1,8 @@
-/** A running stack: which node is the primary, whether it is healthy, and its clients. */
+/**
+ * Starts a stack, the services of a compose file, and tracks its primary, health and clients.
+ * `startStack` returns a rig, the object through which faults and the scenario runner control it.
+ * The bed (`ContainerBed`) owns the containers and their network.
+ */
 
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
@@ -50,7 +54,7 @@ const TICK_MS = 50;
 /** A primary that changes later than this after the start has been disturbed. */
 const STEADY_US = 500_000;
 
-/** The beds that are parked in a `Spare`. */
+/** Beds whose containers keep running between two runs. A `Spare` passes one to the next run. */
 const PARKED = new WeakMap<object, ContainerBed>();
 
 export class StackSystem {
@@ -203,7 +207,10 @@ export class StackSystem {
     throw new HarnessError("PROCESS_NOT_READY", message, { hint });
   }
 
-  /** Where the protocol can, the named node becomes the primary. Its successors are then followed. */
+  /**
+   * Makes the node in the option `primary` the primary, if the protocol can promote one. From then
+   * on, the harness follows whichever node is the primary.
+   */
   async #promoteNamed(deadline: Micros, limit: string): Promise<void> {
     const { members, protocol } = this.#servers;
     const { roles } = this.#watch;
@@ -221,7 +228,10 @@ export class StackSystem {
     if (roles.primary === this.#named) this.#named = null;
   }
 
-  /** In place of the user's published ports. These connections are those of a client at site a. */
+  /**
+   * Forwards local ports in place of the file's published ones. Their connections count as those of
+   * a client at site a.
+   */
   async #forwardPorts(): Promise<readonly ClientAddress[]> {
     const stack = this.#stack;
     const topology = this.#topology;

@@ -1,7 +1,12 @@
 /**
- * The lockstep invariants output-rule and later-holder: no client sees the output of a log entry
- * that a takeover could lose. A takeover can abandon writes, so the ledger forks the boot under a
- * new id for each host that runs it.
+ * Checks that no client sees output which a lockstep takeover could lose. In lockstep (Level 3),
+ * the standby executes a copy of the active host's input log. rule-watch.ts calls two invariants:
+ * - output-rule: output is released to a client only after the standby has logged its entry.
+ * - later-holder: a host that takes over has every entry whose output was released.
+ *
+ * A boot is one lifetime of the VM's memory, and the ledger (ledger.ts) records its guest writes. A
+ * takeover can abandon writes, so the ledger forks the boot under a new id for each host that runs
+ * it. Rule numbers such as LS6 refer to docs/internals/protocol/lockstep.md.
  */
 
 import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
@@ -18,6 +23,7 @@ import {
   successorOf,
 } from "./view.ts";
 
+/** What a standby has executed of one boot. */
 interface Follower {
   readonly boot: RandomId;
   /** Results that the active host may not have reached. */

@@ -1,4 +1,8 @@
-/** The invariants on a VM's log: log-order, time, input-kept, closed-log and silent-standby. */
+/**
+ * The invariants on a VM's input log, the numbered entries that each host's instance of the VM (its
+ * machine) executes: log-order, time, input-kept, closed-log and silent-standby. rule-watch.ts
+ * calls them in the simulator. Each returns a description of the violation, or null.
+ */
 import type { RandomId } from "../../../../node/core/identity.ts";
 import type { Entry, Position, SessionId } from "../../../../node/core/machine/entry.ts";
 import { type Finding, type HostView, type PairView, successorOf } from "./view.ts";
@@ -51,7 +55,9 @@ export class LogWatch {
   }
 
   /**
-   * The switch may drop client bytes only if every host that can take over from memory has them.
+   * input-kept: the switch, which forwards clients to the active host, buffers their bytes until
+   * that host acknowledges them. It may drop them only if every host that can take over from memory
+   * has them.
    */
   free(
     view: PairView,
@@ -90,14 +96,15 @@ function note({ input }: HostLog, entry: Entry): void {
 }
 
 /**
- * A claiming standby acknowledges no more entries, or the active host would release them (LS15).
+ * closed-log: a standby that has asked to take over acknowledges no more entries. Otherwise the
+ * active host would release their output (LS15 in docs/internals/protocol/lockstep.md).
  */
 export function closedLog({ name, peek }: HostView): Finding {
   if (peek?.isClaiming !== true) return null;
   return `${name} acknowledges entries while it claims the right`;
 }
 
-/** Only the active host sends to clients. */
+/** silent-standby: only the active host sends to clients. */
 export function silentStandby({ name, peek }: HostView): Finding {
   if (peek?.lockstep?.role !== "standby") return null;
   return `${name} is the standby but sends to clients`;

@@ -1,6 +1,9 @@
 /**
- * Checks from the machines' own checksums that equal logs give equal results, and that with
- * `release: compared` (LS6) both machines produced each released output.
+ * Compares the checksums of the two machines in lockstep. A machine is one host's instance of the
+ * VM, and both execute the same input log. rule-watch.ts passes each result to `note`, and checks:
+ * - `equalRule`: equal logs give equal results and equal memory.
+ * - `releaseRule`: with the setting `release: compared`, both machines produced each output that a
+ *   client is sent (LS6 in docs/internals/protocol/lockstep.md).
  */
 import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
 import type { MachineResult } from "../../../../node/core/machine/entry.ts";
@@ -59,7 +62,7 @@ export class MachineChecksums {
       : `after entry ${page.i} the machines differ in page ${page.page} of memory`;
   }
 
-  /** The host has a new machine, whose earlier state was copied. */
+  /** Call it when the host restores a machine from a copy of its peer's state. */
   forget(name: string): void {
     this.#machines.delete(name);
   }

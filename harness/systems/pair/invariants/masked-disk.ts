@@ -1,6 +1,7 @@
 /**
- * A host's disk without the metadata damage that it suffered while running. The host acts on its
- * metadata in memory, so the other invariants see that damage only if it is still there at a stop.
+ * A view of a simulated host's disk that hides metadata sectors damaged while the host runs. A
+ * running host acts on its metadata in memory, so that damage matters only if it is still there
+ * when the host stops. rule-watch.ts calls `mask` on damage, and `unmask` when the host dies.
  */
 import { SECTOR_SIZE } from "../../../../node/core/units.ts";
 import type { DiskSource } from "../../../rig/rig.ts";
@@ -36,6 +37,7 @@ export class MaskedDisk {
       if (!this.#masks.has(offset)) this.#masks.set(offset, bytes);
   }
 
+  /** These ranges became durable, which repairs the damaged sectors in them. */
   landed(ranges: readonly LandedRange[]): void {
     for (const sector of this.#masks.keys()) {
       if (ranges.some(({ offset, bytes }) => sector >= offset && sector < offset + bytes.length))

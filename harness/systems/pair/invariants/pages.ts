@@ -1,7 +1,12 @@
 /**
- * The invariants on the metadata page, a host's persisted protocol state (like DRBD's metadata). A
- * page holds the host's right to run without its peer, the state of its copy, its generation (like
- * DRBD's current UUID), and the quorum service that it registered with (`arbiter`).
+ * The invariants on the metadata page, a host's persisted protocol state (like DRBD's metadata).
+ * rule-watch.ts calls them in the simulator. A page holds:
+ * - `right`: what the host may do without its peer. rights.ts explains the values.
+ * - `copy`: the state of its copy of the disk.
+ * - `gen`: its generation, like DRBD's current UUID.
+ * - `arbiter`: the quorum service that it registered with.
+ *
+ * Rule numbers such as D11 refer to docs/internals/protocol/sessions.md.
  */
 import type { Page } from "../../../../node/core/disk/page.ts";
 import type { Finding, HostView, PairView } from "./view.ts";

@@ -1,8 +1,13 @@
 /**
- * The invariants on authority: one-runner, no-orphan-vm, one-right and one-grant. A host's right is
- * what it may do without its peer: `sole` is standalone, `elected` may go standalone by itself,
- * `open` needs a quorum grant first, and `ceded` may not. A dead host's metadata page counts, since
- * the host may restart.
+ * The invariants on which host may run the VM: one-runner, no-orphan-vm, one-right and one-grant.
+ * rule-watch.ts calls them in the simulator. A host's right is what it may do without its peer:
+ * - `sole`: it is standalone.
+ * - `elected`: it may go standalone by itself.
+ * - `open`: it needs a grant from the quorum service first.
+ * - `ceded`: it may not go standalone.
+ *
+ * The right is persisted in the host's metadata page. A dead host's page counts too, since the host
+ * may restart.
  */
 
 import type { Micros } from "../../../record/types.ts";
@@ -56,6 +61,7 @@ function describe({ name, peek }: HostView): string {
   return `${name} (${peek?.right ?? "?"})`;
 }
 
+/** Pairs of rights that the two hosts must never have persisted at once, in either order. */
 const FORBIDDEN = [
   ["sole", "sole"],
   ["elected", "elected"],

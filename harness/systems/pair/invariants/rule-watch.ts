@@ -1,4 +1,8 @@
-/** Checks each invariant when its inputs change. The first violation ends the run. */
+/**
+ * Checks the pair's invariants (rules.ts) in the simulator, whose hosts and disks report each
+ * change to `RuleWatch`. The first violation ends the run. The ledger records all guest writes. A
+ * page is a host's metadata, and its right is what the host may do alone (rights.ts).
+ */
 
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import type { VmBoot } from "../../../../node/core/identity.ts";
@@ -56,7 +60,7 @@ export interface RuleWatchOptions {
   readonly stepUs: Micros;
   /** The failure timeout, if the plan sets one. */
   readonly silenceUs?: Micros;
-  /** Memory was flipped on purpose. */
+  /** A fault has flipped a bit of the VM's memory, so the two hosts' results may differ. */
   readonly mayFlip: () => boolean;
   /** The policy allows a split brain, which another check measures. */
   readonly maySplit: boolean;
@@ -155,9 +159,7 @@ export class RuleWatch implements Watch {
       this.#check("damage-contained", damage.damageContained(effect.frame.body, this.#ledger));
   }
 
-  /**
-   * Checks a machine's boot blocks at its first input. A paused host may start one it never runs.
-   */
+  /** Checks a VM's boot disk at its first input: a paused host may start a VM it never runs. */
   #checkBootBlocks(name: string, { id }: VmBoot): void {
     const started = this.#started.get(name);
     if (started === undefined) return;

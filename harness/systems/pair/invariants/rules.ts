@@ -1,4 +1,7 @@
-/** The names of the pair's invariants. */
+/**
+ * The names of the pair's invariants. rule-watch.ts checks them in the simulator, and reports a
+ * violation under one of these names.
+ */
 
 /** Described in docs/internals/protocol/invariants.md. */
 export const RULES = [

@@ -1,6 +1,10 @@
 /**
- * session-truth: within a session, a host's view of its peer's right and generation is wrong for no
- * longer than the step timeout. A host also never receives more frames than its peer sent.
+ * The invariant session-truth, which rule-watch.ts checks after each step of a simulated host. A
+ * session is the ordered stream between the two hosts after a handshake.
+ *
+ * Within a session, each host tracks its peer's generation and right (what the peer may do alone).
+ * That view may be wrong for no longer than the timeout of a protocol step. A host also never
+ * receives more frames than its peer sent.
  */
 
 import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";

@@ -1,4 +1,7 @@
-/** The invariants' view of all hosts and quorum services at one moment of true time. */
+/**
+ * What the invariants read: all hosts and quorum services at one moment of simulated time. That
+ * time is the true one, from which each host's own clock may drift.
+ */
 import type { HostPeek, LockstepPeek } from "../../../../node/core/pair/host/peek.ts";
 import type { QuorumRecord } from "../../../../node/core/quorum/messages.ts";
 import type { Instant } from "../../../../node/core/units.ts";
@@ -45,8 +48,9 @@ export function peerIn(view: PairView, name: string): HostView | null {
 }
 
 /**
- * The standby that could take over from memory, or null. It remains one until it learns that
- * lockstep ended or the active host is durably standalone (LS28).
+ * The lockstep standby that could take over from memory, or null. It remains one until it learns
+ * that lockstep ended or the active host is durably standalone (LS28 in
+ * docs/internals/protocol/lockstep.md).
  */
 export function successorOf(view: PairView, active: HostView): LockstepPeek | null {
   const { peek, name } = active;
@@ -57,7 +61,7 @@ export function successorOf(view: PairView, active: HostView): LockstepPeek | nu
   return isOn ? standby : null;
 }
 
-/** The persisted right; null without a page. */
+/** What the host may do without its peer (see rights.ts); null if its disk has no metadata. */
 export function rightIn({ image }: HostView): string | null {
   return image.page()?.right ?? null;
 }

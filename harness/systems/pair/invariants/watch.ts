@@ -1,4 +1,8 @@
-/** An observer of the simulation. It sees each change before any process can react. */
+/**
+ * The callbacks through which simulated hosts, disks and quorum services report each change, before
+ * any process can react. `RuleWatch` implements them to check the invariants. A step is a host's
+ * handling of one event, and its effects are the actions that it requests.
+ */
 
 import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { MachineResult } from "../../../../node/core/machine/entry.ts";
@@ -6,11 +10,11 @@ import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts
 import type { LandedRange, SilentDamage } from "../../../bed/sim/disk.ts";
 
 export interface Watch {
-  /** Before the effect is performed. */
+  /** Called before the effect is performed. */
   effect(host: string, effect: HostEffect): void;
-  /** After all effects of a host's step. */
+  /** Called after all effects of a host's step. */
   stepped(host: string): void;
-  /** Before the host receives the result. */
+  /** Called before the host receives the result of executing the guest. */
   result(host: string, vmBoot: VmBoot, result: MachineResult): void;
   /** A write enters the cache of a host's disk. */
   given(host: string, offset: number, length: number): void;
@@ -22,7 +26,10 @@ export interface Watch {
   replaced(host: string, ranges: readonly LandedRange[]): void;
   /** Sectors of a host's disk changed without a write. */
   damaged(host: string, damage: SilentDamage): void;
-  /** A host's scrub has advanced by this many addresses. The host has not seen the result yet. */
+  /**
+   * A host's scrub, its background check of the disk, has advanced by this many block addresses.
+   * The host has not seen the result yet.
+   */
   scrubbed(host: string, blocks: number): void;
   /** The durable record of a quorum service changed. */
   recorded(service: string): void;

@@ -1,4 +1,7 @@
-/** The state that the invariants keep for each host. */
+/**
+ * The state that `RuleWatch` (rule-watch.ts) keeps for each simulated host, and the helpers that
+ * update it. A boot is one lifetime of the VM's memory, and the ledger records its guest writes.
+ */
 
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
@@ -27,6 +30,7 @@ export interface Watched extends HostView {
   readonly damage: DamageWatch;
   peek: HostView["peek"];
   image: HostView["image"];
+  /** For each boot, how many of its writes this disk holds without a gap. */
   readonly reach: Reach;
   /** Blocks about to be repaired. See `noteRepairs`. */
   readonly repairs: Set<BlockKey>;
@@ -55,7 +59,10 @@ export function watch(host: ObservedHost): Watched {
   };
 }
 
-/** A class, because V8 is slow with many object literals that each define an accessor. */
+/**
+ * A `PairView` whose `now` follows the clock. It is a class, because V8 is slow with many object
+ * literals that each define an accessor.
+ */
 export class LiveView implements PairView {
   readonly hosts: PairView["hosts"];
   readonly record: PairView["record"];
@@ -85,9 +92,10 @@ export function blocksOf(ops: readonly DiskOp[]): readonly Written[] {
 }
 
 /**
- * A repair writes the peer's durable data to a damaged copy that is in sync, or standalone and not
- * yet booted. If only the checksum was damaged, both disks hold that data already. A repair cannot
- * make the copies differ, so it needs no intent bit.
+ * Notes which of the blocks about to be written are repairs. A repair writes the peer's durable
+ * data to a damaged copy that is in sync, or standalone and not yet booted. If only the checksum
+ * was damaged, both disks hold that data already. A repair cannot make the copies differ, so it
+ * needs no bit in the write-intent log.
  */
 export function noteRepairs(
   host: Watched,

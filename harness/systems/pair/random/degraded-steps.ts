@@ -1,4 +1,7 @@
-/** Steps that degrade a pair: lossy links, commands while a part is slow, and damaged disks. */
+/**
+ * Generates steps of a random plan that degrade a pair: lossy links, operator commands while a disk
+ * or link is slow, and damaged disks. families.ts calls these. Chances are per mille.
+ */
 
 import type { PlanDraws } from "../../../workload/plan-draws.ts";
 import type { DrawnStep, Episode } from "./episode.ts";
@@ -18,7 +21,10 @@ export function lossyLink(draws: PlanDraws): DrawnStep {
   };
 }
 
-/** Writes are still in flight when the command arrives, so a move has to wait for them. */
+/**
+ * Slows a disk or the replication links before an operator command. Writes are then still in flight
+ * when the command arrives, so a move of the VM has to wait for them.
+ */
 export function whileSlow(command: Episode, draws: PlanDraws): Episode {
   const on = draws.pick(["active", "standby"]);
   const forMs = draws.between(800, 3_000);
@@ -44,7 +50,7 @@ export function damageWhileStopped(draws: PlanDraws): Episode {
     on: draws.pick(["active", "standby"]),
     how: draws.pick(["flip", "zero", "truncate"]),
     part: draws.pick(["data", "data", "data", "checksums", "checksums", "headers", "bitmaps"]),
-    // The newest blocks are those with an intent bit.
+    // The newest blocks are those marked in the write-intent log.
     place: draws.between(draws.chance(400) ? 900 : 0, 999),
     first: draws.pick(["active", "standby"]),
     forMs: draws.between(20, 400),

@@ -1,4 +1,8 @@
-/** The random profile `dr`: up to three promotions, each among faults of the WAN and the hosts. */
+/**
+ * Generates a random plan for the profile `dr` (disaster recovery). It has up to three rounds,
+ * which alternately fail over to the recovery site and fail back, among faults of the WAN and the
+ * hosts. plan.ts calls `planDr`. Chances are per mille.
+ */
 
 import type { RandomRequest } from "../../../rig/definition.ts";
 import { PROFILE_TABLE } from "../../../rig/profiles.ts";

@@ -1,4 +1,11 @@
-/** Steps of a random plan, by family. Each step uses its own random streams. */
+/**
+ * Generates the faults of a random plan. A family is a kind of fault, such as `kill` or `links`,
+ * and an episode is a few steps that belong together. plan.ts picks a family and calls its entry in
+ * `EPISODES`, with a random stream of that episode's own. Chances are per mille.
+ *
+ * The A-links (`alink0`, `alink1`) carry replication, `mgmt` is a third path for heartbeats, and
+ * `lan` leads to the clients. A claim is a host's request to a quorum service to go standalone.
+ */
 
 import type { Family } from "../../../rig/profiles.ts";
 import type { PlanDraws } from "../../../workload/plan-draws.ts";
@@ -70,7 +77,8 @@ const farApart = (draws: PlanDraws): DrawnStep => ({
 });
 
 /**
- * Jams one of the two A-links, so that its frames arrive after a session has moved to the other.
+ * Jams one of the two A-links: it holds its frames and delivers them later, after the hosts'
+ * session has moved to the other link.
  */
 const lateFrames = (draws: PlanDraws): DrawnStep => ({
   fault: "jam-link",
@@ -147,8 +155,8 @@ function lateFramesDuringClaim(draws: PlanDraws): Episode {
     ["alink1", "alink0"],
   ]);
   const jam = { fault: "jam-link", way: "both" };
-  // A gap shorter than `silence` goes unnoticed. A connection that is still silent that long after
-  // the hosts reconnect is closed.
+  // A gap shorter than the failure timeout goes unnoticed. A connection that is still silent that
+  // long after the hosts reconnect is closed.
   const gapMs = draws.between(210, 320);
   const forMs = gapMs + draws.between(0, 160);
   return {
@@ -315,7 +323,7 @@ export const EPISODES: Readonly<Record<Family, (draws: PlanDraws) => Episode>> =
 /** Per mille of operator steps that drain a host for maintenance. */
 const DRAINED = 300;
 
-/** Drains a host and returns it. Any fault in between hits a pair that is deliberately simplex. */
+/** Drains a host and returns it. Any fault in between hits a deliberately standalone host. */
 function maintenance(draws: PlanDraws): Episode {
   // Target by name: a role would refer to the other host by the time of the undrain.
   const on = draws.pick(["a", "b"]);

@@ -1,6 +1,7 @@
 /**
- * Steps of the profile `grey`: one to three partial failures that all stay for longer than the
- * liveness bound, so the pair has to work around them instead of waiting for the repair.
+ * Generates the steps of the random profile `grey` (grey failures), for plan.ts. One to three
+ * partial failures all last longer than the time in which the pair must restore service. The pair
+ * therefore has to work around them instead of waiting for the repair. Chances are per mille.
  */
 
 import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
@@ -10,6 +11,7 @@ import type { DrawnStep } from "./episode.ts";
 const STAY_MS = { min: 5_000, max: 6_000 } as const;
 
 const EVERY_CHANNEL = ["alink", "mgmt", "quorum", "lan"] as const;
+/** The sets of links that a fault may hit. A repeated entry is more likely. */
 const CHANNELS = [
   EVERY_CHANNEL,
   EVERY_CHANNEL,
@@ -26,7 +28,7 @@ const CHANNELS = [
   ["lan"],
 ] as const;
 
-/** @param extraMs how much a slow boot or a long failure timeout adds to the liveness bound */
+/** @param extraMs how much a slow boot or a long failure timeout adds to the allowed downtime */
 export function greySteps(seed: number, extraMs: number): readonly DrawnStep[] {
   const draws = planDraws(seed, "grey");
   let lastMs = 0;
@@ -81,6 +83,7 @@ function jittery(draws: PlanDraws): DrawnStep {
   return { latencyMs, jitterMs: draws.between(1, latencyMs) };
 }
 
+/** Limits the bandwidth. */
 function thin(draws: PlanDraws): DrawnStep {
   return { fault: "delay-link", ...links(draws), rateKBps: degree(draws, 2, 8) };
 }

@@ -1,9 +1,13 @@
-/** Adapts the steps of a random plan to Level 3. */
+/**
+ * Adapts the steps of a random plan to Level 3 (lockstep), where the standby runs a copy of the VM
+ * too. Each host's instance of the VM is its machine. plan.ts passes each group of steps through
+ * `inLockstep`.
+ */
 
 import type { PlanDraws } from "../../../workload/plan-draws.ts";
 import type { DrawnStep, Episode } from "./episode.ts";
 
-/** How often a bit flips in a page that the guest does not use; `never` if it has no such page. */
+/** How often a bit flips in a memory page that the guest does not use; `never` if it has none. */
 export type Flips = "never" | "rarely" | "often";
 /** Per mille of lockstep faults that are followed by a bit flip in a machine's memory. */
 const FLIPPED: Readonly<Record<Flips, number>> = { never: 0, rarely: 60, often: 300 };

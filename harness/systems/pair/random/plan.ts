@@ -1,8 +1,8 @@
 /**
- * Generates a random plan, as plain data, from a seed. The seed selects which of the profile's
- * fault families are enabled, their order and their targets. This is swarm testing: omitting some
- * families lets the others reach deeper states. All faults are then healed, and the pair must
- * recover within a deadline.
+ * Generates a random plan for the pair, as plain data, from a seed and a profile. A profile gives
+ * the chance of each family (kind) of faults. The seed selects which families are enabled, their
+ * order and their targets. This is swarm testing: omitting some families lets the others reach
+ * deeper states. All faults are then healed, and the pair must recover within a deadline.
  */
 import type { RandomRequest } from "../../../rig/definition.ts";
 import { FAMILIES, type Family, PROFILE_TABLE, type ProfileName } from "../../../rig/profiles.ts";
@@ -19,14 +19,17 @@ import { drawBurst, drawFailureTimeout, drawLoad } from "./settings.ts";
 /** Per mille of plans with a quorum service that lose all such services permanently. */
 const QUORUM_LOST = 150;
 /**
- * Per mille of plans with heavy writes to a small volume. Extents repeatedly go cold and are
- * written again, and the intent log may hold only a few at a time.
+ * Per mille of plans with heavy writes to a small volume. Extents (runs of 64 blocks) repeatedly
+ * leave the write-intent log and are written again, and that log may hold only a few at a time.
  */
 const BULKY = 250;
 const BULKY_VOLUME = 768;
-/** So small that the guest's log wraps early in a burst, and reuses its blocks from then on. */
+/**
+ * The volume's blocks in a burst, a plan whose clients barely pause. It is so small that the
+ * guest's log wraps early, and reuses its blocks from then on.
+ */
 const BURST_VOLUME = 48;
-/** The baseline of a burst, in which the log wraps several times. */
+/** How long a burst runs before the first fault. The guest's log wraps several times in it. */
 const BURST_MS = 2_500;
 /** Per mille of plans in which a boot takes longer than the hosts wait for each other. */
 const SLOW_BOOT = 100;
@@ -37,7 +40,7 @@ const COMPARED = 300;
  * plans also have more memory bit flips.
  */
 const STOPPED = 150;
-/** Memory sizes, in 64 KiB pages, of a machine that is copied and compared. */
+/** Memory sizes of a Level 3 VM, in 64 KiB pages. The hosts copy and compare that memory. */
 const MEMORY_PAGES = [64, 64, 64, 16, 128] as const;
 /**
  * Recovery deadline after the last fault, in milliseconds. A pair that flapped may back off for a

@@ -1,6 +1,7 @@
 /**
  * Targeted faults for races that last only milliseconds and need a healthy pair. Randomly timed
- * faults miss these windows in hundreds of plans.
+ * faults miss these windows in hundreds of plans. families.ts uses `aimed` as one kind of fault in
+ * a random plan.
  */
 
 import type { PlanDraws } from "../../../workload/plan-draws.ts";
@@ -9,7 +10,10 @@ import type { DrawnStep, Episode } from "./episode.ts";
 export const aimed = (draws: PlanDraws): Episode =>
   undisturbed(draws, draws.chance(500) ? lateGrant(draws) : crashWhileIdle(draws));
 
-/** Wraps the steps in two host restarts. The steps and the last restart each wait for duplex. */
+/**
+ * Wraps the steps in two host restarts. The steps and the last restart each wait until the pair is
+ * redundant (`duplex`).
+ */
 function undisturbed(draws: PlanDraws, steps: Episode["steps"]): Episode {
   const crash = (): DrawnStep => ({
     fault: "restart-host",
@@ -27,9 +31,10 @@ function undisturbed(draws: PlanDraws, steps: Episode["steps"]): Episode {
 }
 
 /**
- * A host dies and returns over a slow link while the grant for its peer's claim is still in flight.
- * Until the handshake completes, only the cancellation of the claim stops the peer from accepting
- * that grant. Only the lower host cancels its claim that early.
+ * Host b dies, and host a claims: it asks the quorum service to go standalone. Host b returns over
+ * a slow link while the grant is still in flight. Until the handshake completes, only the
+ * cancellation of the claim stops host a from accepting that grant. Only the host whose name sorts
+ * first cancels its claim that early.
  */
 function lateGrant(draws: PlanDraws): Episode["steps"] {
   const latencyMs = draws.between(20, 60);
@@ -44,10 +49,10 @@ function lateGrant(draws: PlanDraws): Episode["steps"] {
 }
 
 /**
- * Blocks writes for as long as intents are kept (`intentWarm`). Each host clears them at its own
- * next check, and one dies just before that, so it returns with intents that its peer never marked.
- * Writes stay blocked until the peer has learnt of them; otherwise it would mark the same extents
- * itself.
+ * Blocks client writes for as long as bits stay in the write-intent log (`intentWarm`). Each host
+ * clears its bits at its own next check. One host dies just before that, so it returns with bits
+ * for extents that its peer never marked dirty. Writes stay blocked until the peer has learnt of
+ * those bits; otherwise it would mark the same extents itself.
  */
 function crashWhileIdle(draws: PlanDraws): Episode["steps"] {
   const idle = { fault: "jam-link", on: "all", channels: ["lan"], forMs: 3_500 };

@@ -1,6 +1,7 @@
 /**
  * Adds erased and garbled sectors to a random plan, in every part of the disk format. The choices
- * come from random streams of their own, so the plan's other steps do not depend on them.
+ * come from random streams of their own, so the plan's other steps do not depend on them. plan.ts
+ * calls it last. The scrub is a host's background check of its disk.
  */
 import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
 import type { DrawnStep } from "./episode.ts";

@@ -1,13 +1,15 @@
 /**
- * Varies the clients and the timeout of a random plan. Simulation time grows with the number of
- * operations, so many clients usually think for longer, and only a few short plans get a burst.
+ * Varies the clients and the failure timeout of a random plan, for plan.ts and dr-plan.ts.
+ * Simulation time grows with the number of operations. Plans with many clients therefore usually
+ * pause longer between operations, and only a few short plans get a burst, in which clients barely
+ * pause.
  */
 import type { WorkloadSpec } from "../../../rig/rig.ts";
 import { planDraws } from "../../../workload/plan-draws.ts";
 
 /** Per mille of plans whose clients barely pause. The guest's log wraps and reuses its blocks. */
 const BURST = 30;
-/** Per mille of the other plans that vary each of these. */
+/** Per mille of plans that vary the number of clients, vary the value size, or add idle clients. */
 const OTHER_CLIENTS = 400;
 const OTHER_VALUES = 400;
 const IDLE = 250;
@@ -49,7 +51,7 @@ export function drawLoad(
   return { ...idleClients, clients, thinkMs, valueBytes };
 }
 
-/** Per mille of plans with a failure timeout as it is chosen for distant sites. */
+/** Per mille of plans with a long failure timeout, such as distant sites use. */
 const LONG_TIMEOUT = 150;
 
 /** Milliseconds; absent for the default. Most faults are then too short to cause a failover. */

@@ -1,4 +1,7 @@
-/** Copies and compares sparse disk files, preserving their holes. */
+/**
+ * Copies and compares sparse disk files, preserving their holes. real-hardware.ts uses it to take
+ * and restore snapshots of a host's disk.
+ */
 import { type FileHandle, open } from "node:fs/promises";
 import { execa } from "execa";
 import { writtenChunks } from "../../../check/disk/block-compare.ts";
@@ -7,7 +10,7 @@ import { openDiskFile, readDisk } from "../../../check/disk/disk-image.ts";
 const BLOCK = 4_096;
 const CHUNK = 256 * BLOCK;
 const LARGE_HOLE = 8 * CHUNK;
-/** Only a native guest's disk, which has one volume, is larger. */
+/** Only the disk of a native guest, such as PostgreSQL, is larger. It has one volume. */
 const LARGE_FILE = 2 ** 31;
 const ZEROS = Buffer.alloc(BLOCK);
 

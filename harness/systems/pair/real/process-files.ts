@@ -1,4 +1,7 @@
-/** The configuration files of a pair's hosts and quorum services. */
+/**
+ * Builds the configuration file of each host and quorum service of a real pair. start-real.ts
+ * passes `pairFileOf` to the code that writes the files and launches the processes.
+ */
 
 import { dirname, join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";

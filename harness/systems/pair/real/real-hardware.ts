@@ -1,4 +1,8 @@
-/** The disks, clocks and quorum stores of a real pair, as faults and audits reach them. */
+/**
+ * Gives faults and audits access to the disk files, clocks and quorum stores of a pair of real
+ * processes. real-rig.ts adds these methods to the object that faults act on. An image is a
+ * snapshot of a disk file.
+ */
 import {
   existsSync,
   mkdirSync,
@@ -23,7 +27,10 @@ import { diskFileOf } from "../../vm/real/run-files.ts";
 import { copySparse, countDifferent } from "./disk-copy.ts";
 
 export const REQUEST_DEADLINE_MS = 2_000;
-/** Lets a host send heartbeats. One long pause for all its VMs would cause a failover. */
+/**
+ * The gap between the snapshots of a host's VMs, in which it can send heartbeats. One long pause
+ * for all its VMs would cause a failover.
+ */
 const BETWEEN_IMAGES_US = 50_000;
 const QUICK_BYTES_MAX = 256 * 2 ** 20;
 
@@ -121,6 +128,7 @@ function diskOf({ files, bed }: Nodes, host: string, vm: string | undefined): st
 function brokenDisksOf(nodes: Nodes): BrokenDisks {
   return {
     set: (host, disk) => setFaults(nodes, host, { disk }),
+    /** Counts the disk calls that the fault has hit, as evidence that it took effect. */
     bitten(host) {
       // A host that cannot open its disk exits before it can report the failed call.
       const failedStarts = nodes.bed

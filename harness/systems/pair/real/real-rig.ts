@@ -1,4 +1,8 @@
-/** The pair as real processes. */
+/**
+ * Builds the rig of a pair of real processes: the object through which faults and the scenario
+ * runner control and observe it. start-real.ts calls `realRigOf` once the processes are up. A
+ * machine is one host's instance of a VM.
+ */
 
 import { vmName } from "../../../record/by-vm.ts";
 import {

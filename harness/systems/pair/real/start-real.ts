@@ -1,4 +1,8 @@
-/** Starts a pair of real processes. It may not be duplex yet when the start resolves. */
+/**
+ * Starts a pair of real processes, on this machine (`startLocal`) or in containers
+ * (`startCompose`). Both return a rig, the object through which faults and the scenario runner
+ * control the pair. The pair may not be redundant yet at that point.
+ */
 
 import { join } from "node:path";
 import { mounterHere, withSystemFolders } from "../../../bed/process/mount-tools.ts";
@@ -40,7 +44,7 @@ export async function startCompose(spec: ClusterSpec, options: RealOptions): Pro
   const nodes = await startPairNodes("compose", spec, options);
   const rig = realRigOf(nodes, spec, options);
   try {
-    // An earlier controller may have ended in the middle of an audit or a fault.
+    // The containers may outlive a harness process that ended in the middle of an audit or a fault.
     await rig.release();
     for (const host of rig.topology.hosts.filter((name) => rig.alive(name))) {
       await nodes.ask(host, { kind: "resume-machine" }, nodes.options.readyMs);
@@ -67,8 +71,8 @@ const BOOT_BEGINS_US = 10_000_000;
 const MARGIN_MS = 30_000;
 
 /**
- * Starts the pair and waits until the program serves, so that no later deadline has to allow for
- * its installation.
+ * Starts a pair whose guest is a native program or a VM image. Waits until the guest serves, so
+ * that no later deadline has to allow for its installation.
  *
  * @throws HarnessError SERVER_NOT_FOUND; GUEST_NOT_STARTED, after stopping everything
  */
@@ -91,7 +95,7 @@ async function withNativeGuest(
     await rig.teardown();
     throw error;
   }
-  // What an image's disk holds is the business of its own operating system.
+  // A VM image's file systems belong to its own operating system, so they get no fsck.
   if (isImage) return rig;
   const scratch = join(rig.real.privateDir, "fsck.img");
   const fsck = { scratch, path: withSystemFolders(env["PATH"]), isUnjournaled: mount !== "loop" };

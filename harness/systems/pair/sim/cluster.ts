@@ -1,4 +1,8 @@
-/** Builds the hosts, quorum services and switches, and the links between them. */
+/**
+ * Builds a simulated pair: its hosts, quorum services and switches, and the links between them.
+ * start-sim.ts calls `buildCluster`. A `World` holds the simulation's clock, seed and log, and a
+ * `Watch` checks the invariants of one VM.
+ */
 
 import { Reservations } from "../../../../node/core/admission/reservations.ts";
 import { invariant } from "../../../../node/core/invariant.ts";

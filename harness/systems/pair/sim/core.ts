@@ -1,4 +1,7 @@
-/** The simulator's interface to a host core. Tests substitute their own. */
+/**
+ * The simulator's interface to a host core, the state machine that implements a host's protocol. A
+ * core takes one event per step and returns the effects to perform. Tests substitute their own.
+ */
 
 import { withDisasterRecovery } from "../../../../node/core/dr/host/dr-host.ts";
 import type {
@@ -14,7 +17,10 @@ import type { HostInput } from "../../vm/sim/host-input.ts";
 
 export type { HostCore as Core, HostInput };
 
-/** Stamps the event in place, because copying it would cost more than many steps do. */
+/**
+ * Runs one step. It adds the host's time to the event in place, because a copy would cost more than
+ * many steps do.
+ */
 export function stepAt(
   core: HostCore,
   event: HostInput,

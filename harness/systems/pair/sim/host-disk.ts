@@ -1,4 +1,7 @@
-/** The disk driver of one incarnation of a simulated host. */
+/**
+ * Performs the disk operations that a simulated host's protocol code requests, and delivers their
+ * results as events. sim-host.ts creates one driver each time the host's process starts.
+ */
 
 import type { DiskContents } from "../../../../node/core/disk/ops.ts";
 import type { DiskEffect } from "../../../../node/core/pair/contract/contract.ts";
@@ -12,9 +15,9 @@ export type HostDisk = ReturnType<typeof createHostDisk>;
 
 interface Options extends CommitQueueOptions {
   readonly host: string;
-  /** Drops the cache and the failure. */
+  /** Drops the disk's write cache and clears its failed state. */
   readonly reopen: () => void;
-  /** The scrub has advanced by this many addresses. */
+  /** The scrub, a background check of the disk, has advanced by this many block addresses. */
   readonly scrubbed: (blocks: number) => void;
 }
 

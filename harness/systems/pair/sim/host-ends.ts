@@ -1,4 +1,8 @@
-/** Turns link activity into events of a host core. */
+/**
+ * A simulated host's ends of its links: to its peer (a path), a quorum service, a switch and the
+ * disaster-recovery WAN. Each end turns connects, disconnects and frames into events for the host's
+ * protocol code. sim-host.ts creates them.
+ */
 
 import type { WanEffect, WanFrame } from "../../../../node/core/dr/contract/messages.ts";
 import type { PeerFrame } from "../../../../node/core/pair/contract/frames.ts";

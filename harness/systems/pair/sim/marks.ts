@@ -1,4 +1,8 @@
-/** The coverage points that a campaign must reach. */
+/**
+ * Lists the coverage points that a campaign, a run over many seeds, must reach. A coverage point
+ * (`mark` in the code) is a rare branch of the protocol that counts how often it runs. All points
+ * are required except those in `BEYOND_PLANS`, which gives the reason for each.
+ */
 import { HOST_MARKS, SWITCH_MARKS } from "../../../../node/core/marks.ts";
 
 /**

@@ -1,4 +1,7 @@
-/** Access to a simulated pair's disks, clocks and quorum stores, for faults and audits. */
+/**
+ * Access to a simulated pair's disks, clocks and quorum stores, for faults and audits. sim-rig.ts
+ * adds these methods to the object that faults act on.
+ */
 
 import { isDeepStrictEqual } from "node:util";
 import { invariant } from "../../../../node/core/invariant.ts";
@@ -53,6 +56,7 @@ export function simDisksOf(bed: SimBed, cluster: Cluster): Disks {
         for (const host of hit) host.rawDisk().setFault(fault);
         return bed.now();
       },
+      /** Counts the disk calls that the fault has hit, as evidence that it took effect. */
       bitten: (name) =>
         partsOf(cluster, name).reduce((sum, host) => sum + host.rawDisk().bitten(), 0),
     },

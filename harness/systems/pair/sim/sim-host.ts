@@ -1,4 +1,8 @@
-/** A host core with simulated links, disk and machine. A step's effects start in order, at once. */
+/**
+ * One VM's part of a simulated host process. It drives the core, the protocol's state machine, with
+ * simulated links, a disk and a machine (the host's instance of the VM). In each step the core
+ * takes one event and returns effects, which start in order and at once. cluster.ts creates it.
+ */
 
 import { crc32 } from "node:zlib";
 import type { DiskContents } from "../../../../node/core/disk/ops.ts";
@@ -137,7 +141,7 @@ export class SimHost implements SimProcess {
     this.#armed = condition;
   }
 
-  /** Has no effect on a dead host. */
+  /** Stalls the host for the given reason until `end`. Has no effect on a dead host. */
   hold(as: Standing): void {
     if (this.#isAlive) this.#standstill.hold(as);
   }

@@ -1,4 +1,8 @@
-/** A quorum service between simulated links, with a store whose every change takes time. */
+/**
+ * A simulated quorum service, which decides which host may continue when the two lose contact. It
+ * runs the real service's logic over simulated links. Each write to its store takes time, so a
+ * crash can interrupt it. cluster.ts creates it.
+ */
 import { unreachable } from "../../../../node/core/invariant.ts";
 import type {
   QuorumAnswer,

@@ -1,4 +1,8 @@
-/** The pair on the simulated bed. */
+/**
+ * Builds the rig of a simulated pair: the object through which faults and the scenario runner
+ * control and observe it. start-sim.ts calls `simRigOf`. The core is a host's protocol state
+ * machine. In one step it takes an event and returns effects, such as sends and disk writes.
+ */
 
 import type { HostPeek } from "../../../../node/core/pair/host/peek.ts";
 import type { SimBed } from "../../../bed/sim/sim-bed.ts";
@@ -42,9 +46,15 @@ export interface SimRigOptions {
   readonly killAtEffectPerMille: number;
 }
 
-/** A host steps at every tick, and the probe writes once per period. */
+/**
+ * How long a mid-step kill waits for a suitable step. A host steps at every tick, and the probe,
+ * the client that measures downtime, writes once per period.
+ */
 const ARMED_KILL_MAX_US = millis(25);
-/** A heartbeat period is half of the longest round trip that the timeouts allow. */
+/**
+ * How many heartbeat periods to allow for quiescing. One period is half of the longest round trip
+ * that the timeouts allow.
+ */
 const QUIET_HEARTBEATS = 4;
 
 export function simRigOf(bed: SimBed, cluster: Cluster, options: SimRigOptions): SimPairRig {

@@ -1,3 +1,7 @@
+/**
+ * Starts a pair in the deterministic simulator, with its invariants checked at every step.
+ * `startSim` returns a rig, the object through which faults and the scenario runner control it.
+ */
 import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import { SimBed, type SimBedOptions } from "../../../bed/sim/sim-bed.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
@@ -9,13 +13,13 @@ import { type MakeCore, makeCore } from "./core.ts";
 import { type SimPairRig, simRigOf } from "./sim-rig.ts";
 
 export interface SimOptions extends Omit<SimBedOptions, "seed"> {
-  /** Period of the probe in milliseconds. Default 10. */
+  /** Milliseconds between two writes of the client that measures downtime. Default 10. */
   readonly probePeriodMs?: number;
-  /** The share of host kills that fall between two effects of a step. Default 500. */
+  /** Per mille of host kills that fall between two actions for one event. Default 500. */
   readonly killAtEffectPerMille?: number;
   /** Default: the built guest. */
   readonly factory?: MachineFactory;
-  /** Creates a host's core. Tests substitute a faulty one. */
+  /** Creates a host's protocol state machine. Tests substitute a faulty one. */
   readonly makeCore?: MakeCore;
 }
 

@@ -23,7 +23,7 @@ export function isComposeFile(system: string): boolean {
   return /\.ya?ml(,|$)/i.test(system);
 }
 
-/** A system names compose files and clients' modules, with commas between them. */
+/** Splits the value of `--system`: compose files and client modules, separated by commas. */
 export function composePaths(system: string, cwd: string): readonly string[] {
   return system.split(/(?<=\.ya?ml|\.[cm]?[jt]s),/i).map((path) => resolve(cwd, path));
 }
@@ -50,7 +50,7 @@ async function run([file, ...args]: CommandLine, env: Env, timeout = WITHIN_MS) 
   return execa(file, args, { ...options, stdin: "ignore" });
 }
 
-/** It needs no engine. @throws HarnessError NO_DOCKER */
+/** Finds the Compose command, without a running Docker engine. @throws HarnessError NO_DOCKER */
 export async function findComposeProgram(env: Env): Promise<CommandLine> {
   let printed = "";
   for (const command of [["docker", "compose"], ["docker-compose"]] as const) {

@@ -1,4 +1,7 @@
-/** What a local Dockerfile says about the image that a service builds. */
+/**
+ * Reads a service's local Dockerfile for its base image, ports and commands, without building it.
+ * ../setup uses them to guess what the service is and where it listens.
+ */
 import { resolve } from "node:path";
 import type { ServiceConfig } from "../../../bed/containers/deployment.ts";
 import { contentOf } from "./sources.ts";
@@ -14,7 +17,7 @@ export interface Built {
 
 const UNKNOWN: Built = { base: "", exposed: [], commands: {} };
 
-/** Of the stage that `target` names, or the last. */
+/** Describes the build stage that `target` names, or else the last stage. */
 export function builtFrom({ build }: Pick<ServiceConfig, "build">): Built {
   if (build === undefined) return UNKNOWN;
   const { context = ".", dockerfile = "Dockerfile", dockerfile_inline: inline, target } = build;

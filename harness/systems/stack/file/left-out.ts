@@ -1,4 +1,6 @@
-/** Removes the services that a run does not start: those of `--without`, and those scaled to 0. */
+/**
+ * Removes the services of a compose file that a run does not start. stack.ts calls `withoutIdle`.
+ */
 
 import type { Config, ServiceConfig } from "../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../support/errors.ts";
@@ -47,6 +49,7 @@ const NOTHING = {
   ...{ ports: [], expose: [], volumes: [] },
 };
 
+/** The services whose network, processes or volumes this service shares. */
 function hostsOf(service: ServiceConfig): readonly string[] {
   const modes = [service.network_mode, service["pid"], service["ipc"]];
   return [

@@ -1,4 +1,7 @@
-/** What would let a service reach the user's machine or real data, or escape the faults. */
+/**
+ * Finds the compose settings that would let a service reach the user's machine or real data, or
+ * escape the faults. stack.ts refuses to test a file for which `refusalsOf` returns any.
+ */
 import { readdirSync, realpathSync, statSync } from "node:fs";
 import type { Config, ServiceConfig } from "../../../bed/containers/deployment.ts";
 

@@ -1,4 +1,7 @@
-/** Finds the values that must not appear in a record, report or log, and removes them from text. */
+/**
+ * Finds the secrets of a compose file, which must not appear in a record, report or log.
+ * `redactorOf` returns a function that replaces them in any text.
+ */
 
 import { unescape as decoded } from "node:querystring";
 import type { Config, Env } from "../../../bed/containers/deployment.ts";
@@ -87,7 +90,7 @@ function isSecretName(name: string): boolean {
   return SECRET_NAME.test(name) && !SETTING_NAME.test(name);
 }
 
-/** What the containers get. It includes the values of files that `sourcesOf` has missed. */
+/** The values that the containers get. They include those of files that `sourcesOf` has missed. */
 function variablesOf(config: Config | undefined): readonly Variable[] {
   const walk = (name: string, value: unknown): readonly Variable[] => {
     if (typeof value === "string") return [[name, value]];

@@ -1,4 +1,7 @@
-/** The files from which Compose takes a stack's text and the values of its variables. */
+/**
+ * Finds and reads the compose files and env files that Compose would use. secrets.ts searches them
+ * for values to redact.
+ */
 
 import { readFileSync, statSync } from "node:fs";
 import { dirname, resolve } from "node:path";
@@ -34,8 +37,7 @@ export function contentOf(path: string | undefined): string {
 }
 
 /**
- * The files from which Compose takes a stack's text and the values of its variables. It misses a
- * remote include, and one whose path has a variable.
+ * Follows `include` and `extends`. It misses a remote include, and one whose path has a variable.
  */
 export function sourcesOf({ files, envFile }: Given, env: Env): Sources {
   const project = dirname(files[0] ?? "");

@@ -1,4 +1,8 @@
-/** A stack: the services of a user's compose file, and the nodes that they become. */
+/**
+ * Reads a user's compose file into a stack: its services, and the nodes that they become. A node is
+ * one container, and a job is a node that runs once and exits. `readStack` refuses a file that
+ * cannot be tested.
+ */
 
 import type { Config, ContainerNode, Deployment, Env } from "../../../bed/containers/deployment.ts";
 import { HarnessError } from "../../../support/errors.ts";
@@ -14,7 +18,10 @@ export interface Stack extends Deployment {
   readonly nodes: readonly StackNode[];
 }
 
-/** One container. It is a job if another service waits for its end, or by `faultline.job`. */
+/**
+ * One container. It is a job if another service waits for its end, or if it has the label
+ * `faultline.job: true`.
+ */
 export interface StackNode extends ContainerNode {
   /** The TCP ports under `ports` and `expose`, as the container sees them. */
   readonly ports: readonly number[];
@@ -24,7 +31,7 @@ export interface StackNode extends ContainerNode {
   readonly primaryCommand: string | undefined;
 }
 
-/** Each pair of nodes has proxies of its own. */
+/** The number of containers is limited, because each pair of nodes has proxies of its own. */
 const NODES_MAX = 32;
 /** The nodes from which clients connect, by site. */
 export const CLIENT_NODES = { a: "clients-a", b: "clients-b" } as const;

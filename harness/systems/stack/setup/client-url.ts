@@ -1,4 +1,7 @@
-/** The URL that says where and how clients connect, such as `etcd://etcd1,etcd2:2379`. */
+/**
+ * Parses the option `client`: a URL that says where and how clients connect, such as
+ * `etcd://etcd1,etcd2:2379`.
+ */
 
 import { PLAIN_SCHEMES, PROTOCOLS } from "../../external/protocols/registry.ts";
 
@@ -15,10 +18,7 @@ const URL_PATTERN = new RegExp(
   String.raw`^([a-z][a-z0-9-]*)://(?:([\w.-]+)@)?(${HOST}(?:,${HOST})*)(?:/([\w.-]*))?$`,
 );
 
-/**
- * The URL that says where and how clients connect, such as `etcd://etcd1,etcd2:2379`. The problem
- * must not repeat the text, which may hold a password.
- */
+/** A returned `problem` must not repeat the text, which may hold a password. */
 export function parseClientUrl(text: string): ClientUrl | { readonly problem: string } {
   if (/^[^/]*\/\/[^@]*:.*@/s.test(text))
     return {

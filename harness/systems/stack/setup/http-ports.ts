@@ -1,4 +1,7 @@
-/** Collects the evidence that a service answers HTTP on a port, for the URL that `init` suggests. */
+/**
+ * Guesses on which ports a compose service answers HTTP, and records the evidence for each.
+ * starters.ts uses `httpPortsOf` for the URL that `faultline init` suggests.
+ */
 import { builtFrom } from "../file/dockerfile.ts";
 import { contentOf } from "../file/sources.ts";
 import { nodesNamed, type StackNode } from "../file/stack.ts";

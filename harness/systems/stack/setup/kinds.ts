@@ -1,4 +1,8 @@
-/** Tells a stack's application from its stores, proxies and tools, by their images and names. */
+/**
+ * Guesses from images, names and commands what each service of a compose file is: the application,
+ * a data store, a proxy, a tool or a one-off task. The guesses guide the suggestions of `faultline
+ * init`, the wait for set-up containers, and the search for the primary.
+ */
 import { builtFrom } from "../file/dockerfile.ts";
 import type { StackNode } from "../file/stack.ts";
 

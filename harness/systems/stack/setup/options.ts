@@ -1,4 +1,7 @@
-/** The options of a stack. See docs/reference/compose-files.md. */
+/**
+ * The `--option` values of a run on a compose file (a stack): their schema, their defaults and the
+ * flags that abbreviate them. See docs/reference/compose-files.md.
+ */
 import * as v from "valibot";
 import type { SystemFlags } from "../../../rig/definition.ts";
 import type { SystemSpec } from "../../../rig/rig.ts";

@@ -1,6 +1,7 @@
 /**
- * Clients run inside the stack, which publishes no port. In an HTTP URL, `localhost` and a port
- * therefore stand for the service that the compose file publishes on that port.
+ * Resolves `localhost` URLs for a run on a compose file. Clients run inside its networks, and no
+ * port is really published. In an HTTP URL, `localhost` and a port therefore stand for the service
+ * that the file would publish on that port.
  */
 import type { Address } from "../../../rig/connection.ts";
 import { HarnessError } from "../../../support/errors.ts";

@@ -1,4 +1,8 @@
-/** What `faultline init` suggests for a stack: the services to restart, and the URL to load. */
+/**
+ * Chooses what `faultline init` suggests for a compose file: the services to restart
+ * (`startersOf`), and the URLs to send load to (`entrancesOf`). A node is one container of a
+ * service.
+ */
 import type { Env } from "../../../bed/containers/deployment.ts";
 import type { Entrance, StarterTarget } from "../../../rig/definition.ts";
 import { exposedBy } from "../file/config.ts";
@@ -39,8 +43,8 @@ function isCommandLine(node: StackNode): boolean {
 }
 
 /**
- * It runs a command of its own in the image of a server, and nothing calls it. The image's port
- * belongs to that server.
+ * Whether the node runs its own command in another service's image, and nothing calls it. The
+ * image's port then belongs to that other service.
  */
 function borrowsImage(node: StackNode, services: readonly StackNode[]): boolean {
   const others = services.filter((other) => other !== node);
@@ -89,7 +93,7 @@ function candidatesOf(
     borrowsImage(node, services) ||
     (hasBackEnd && SECONDARY.test(node.service) && !hasStore(node));
   const ofKind = (kind: Kind) => services.filter((node) => kindOf(node) === kind && !isAside(node));
-  // Then a web server is the application, but the balancer of a store is not.
+  // Without an application, a web server takes its place. A store's load balancer does not.
   if (ofKind("app").length === 0)
     return ofKind("proxy").filter(
       (node) => ofKind("store").length === 0 || (isWebServer(node) && hasStore(node)),

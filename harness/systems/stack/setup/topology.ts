@@ -1,4 +1,7 @@
-/** The sites and links of a stack, and the runs that they allow. */
+/**
+ * Derives the sites and links of a stack (the services of a compose file), and refuses runs that
+ * they cannot support. A node is one container. Two nodes have a link if they share a network.
+ */
 import { networkOwner } from "../../../bed/containers/deployment.ts";
 import type { DeviceNeeds, PlannedRun } from "../../../rig/definition.ts";
 import type { LinkName, SiteName, SystemSpec, Topology } from "../../../rig/rig.ts";
