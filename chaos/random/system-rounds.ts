@@ -69,10 +69,7 @@ const depose = (choices: FaultChoices, fault: string): RandomFault => ({
 
 const anyHost = (choices: FaultChoices): string => oneOf(choices, choices.topology.hosts);
 
-/**
- * Sequences of faults that expose the classic bugs of replicated servers. Every random plan has
- * each one that its system and profile allow.
- */
+/** Each recipe generates one sequence, with random targets and durations. */
 export const RECIPES: readonly Recipe[] = [
   // A bad write after the repair of a torn log shows only at the node's next start.
   {

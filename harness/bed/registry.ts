@@ -1,6 +1,7 @@
 /**
- * Opens the beds of real processes by name. Each is imported when it is first used. The names and
- * traits of all beds are in record/beds.ts, because records and reports need them too.
+ * Opens a test bed, the environment that runs the system under test, by name. This covers `local`
+ * (child processes) and `compose` (Faultline's containers). Each is imported when first used. The
+ * names and traits of all beds are in record/beds.ts, because records and reports need them too.
  */
 import type { BedName } from "../record/beds.ts";
 import type { BedSetup, RealBed } from "./local/real-bed.ts";

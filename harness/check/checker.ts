@@ -1,4 +1,7 @@
-/** The contract of a checker. See docs/guides/extending.md. */
+/**
+ * The interface of a checker, which reads a run's history and events and returns a verdict. Also
+ * validates and runs users' own checkers. See docs/guides/extending.md.
+ */
 import * as v from "valibot";
 import { eventsNamed } from "../record/events.ts";
 import type { CheckResult, Json, RunEvent } from "../record/types.ts";
@@ -28,7 +31,7 @@ export interface CheckerInput {
   readonly operations: readonly AnyOperation[];
   /** The lines of `events.ndjson`. */
   readonly events: readonly RunEvent[];
-  /** Those of the workload or system that owns the checker. */
+  /** The options of the workload or system that owns the checker. */
   readonly options: Readonly<Record<string, unknown>>;
   /** What `ask` returned, by node. If it threw for a node, the check cannot pass. */
   readonly answers?: Readonly<Record<string, Json>>;
@@ -37,7 +40,7 @@ export interface CheckerInput {
 /** A running node, as a checker's `ask` gets it. */
 export interface AskedNode {
   readonly name: string;
-  /** With `port`, where clients reach it past every link fault. */
+  /** With `port`, an address that reaches the node directly and bypasses link faults. */
   readonly address: string;
   readonly port: number;
   /** Its working directory. Undefined for a container. */

@@ -1,7 +1,11 @@
 /**
- * Classifies the differences between the copies that a system's nodes hold. A copy is *behind* if
- * applying later writes could make it equal to the reference copy. Otherwise it has *diverged*: it
- * lacks a write older than one that it holds, or holds something that the reference does not.
+ * Classifies the differences between the replicas of an external server such as etcd. A copy is
+ * *behind* if applying later writes could make it equal to the reference copy. Otherwise it has
+ * *diverged*: it lacks a write older than one that it holds, or holds something that the reference
+ * does not.
+ *
+ * `compare` picks the reference. `auditCopies` reports in the format of the disk comparison, with
+ * keys in place of blocks: `known` means behind, and `silent` means diverged.
  */
 import { BlockMapBuilder } from "../record/block-map.ts";
 import type { AuditFields } from "../record/event-fields.ts";
@@ -12,7 +16,10 @@ import { counted } from "./wording.ts";
 /** A list is its elements on separate lines. Null: no such key. */
 export type Value = string | null;
 
-/** When an indeterminate write counts as applied. It only separates `behind` from `diverged`. */
+/**
+ * How long after its invocation an indeterminate write may still be applied. This only separates
+ * `behind` from `diverged`.
+ */
 const LATE_US = 4_000_000;
 const SHOWN_MAX = 24;
 
@@ -42,7 +49,7 @@ export class WrittenKeys {
     return (value === null ? undefined : this.#writersOf(key, value)[0]?.invokedAt) ?? -1;
   }
 
-  /** Whether a copy that is `newest` old can go from `own` to `wanted` by later writes alone. */
+  /** Whether writes that ended at or after `newest` can take a copy from `own` to `wanted`. */
   leadsTo(key: string, own: Value, wanted: Value, newest: Micros): boolean {
     if (own !== null && this.#writersOf(key, own).length === 0) return false;
     if (this.isList(key) && wanted?.startsWith(own ?? "") === false) return false;
@@ -193,7 +200,7 @@ function shown(value: Value): string {
   return isList ? `a list of ${value.split("\n").length} that ends in ${clipped}` : clipped;
 }
 
-/** The pair's block map, with a key in place of each block. */
+/** A block map as for mirrored disks, with a key in place of each block. */
 function mapOf({ copy, behind, diverged }: Difference, written: WrittenKeys, scope: Scope): object {
   const map = new BlockMapBuilder();
   const keys = written.keys();

@@ -1,4 +1,7 @@
-/** Reads fields of events; what a field means stands in docs/internals/events.md. */
+/**
+ * Helpers with which checkers read a run's events: validated fields, and when faults were injected
+ * and healed. docs/internals/events.md describes each field.
+ */
 
 import type { Micros, RunEvent } from "../record/types.ts";
 import { HarnessError } from "../support/errors.ts";

@@ -1,4 +1,7 @@
-/** Counts the faults of random plans by kind. A fault that did not prove its effect did not run. */
+/**
+ * Counts the faults of random plans by kind, for the summary of a run. A fault counts only if its
+ * `proof` event shows that it took effect (`hasBitten`).
+ */
 import { eventsNamed } from "../record/events.ts";
 import type { RunEvent } from "../record/types.ts";
 

@@ -1,4 +1,7 @@
-/** Cuts and delays expressed as Toxiproxy toxics. */
+/**
+ * Translates link cuts and delays into toxics, Toxiproxy's faults on one direction of a proxy. Some
+ * delays need the embedded proxy, Faultline's own server with Toxiproxy's API and extra toxics.
+ */
 import { type Direction, type LinkDelay, LOSS_STALL_MAX_MS } from "../../rig/rig.ts";
 
 export type Stream = "upstream" | "downstream";
@@ -35,8 +38,8 @@ export function isCut({ name }: ToxicSpec): boolean {
 }
 
 /**
- * In the order in which bytes pass them. Toxiproxy takes whole milliseconds, so the round trip
- * is rounded once and split, unequally if need be.
+ * Returns the toxics in the order in which bytes pass them. Toxiproxy takes whole milliseconds, so
+ * the round trip is rounded once and split, unequally if need be.
  *
  * @param isEmbedded the server has the toxics `tcp` and `spike`
  */
@@ -45,7 +48,7 @@ export function delayToxics(
   backward: LinkDelay,
   isEmbedded = false,
 ): readonly ToxicSpec[] {
-  // It draws jitter from -j to j - 1, which is half a millisecond short on average.
+  // Toxiproxy draws jitter from -j to j - 1, which is half a millisecond short on average.
   const meanOf = ({ latencyMs, jitterMs }: LinkDelay): number =>
     latencyMs + (jitterMs > 0 ? 0.5 : 0);
   const out = Math.round(meanOf(forward));

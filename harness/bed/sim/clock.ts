@@ -1,4 +1,7 @@
-/** Virtual time, advanced only by a heap of scheduled actions, so a seed determines its run. */
+/**
+ * The simulator's virtual clock. Components schedule actions on it, and time advances only when
+ * `step` runs the next one. Ties are broken by seeded random numbers, so a seed determines its run.
+ */
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Random } from "../../workload/forked-random.ts";
@@ -8,7 +11,7 @@ export type SimClock = ReturnType<typeof createClock>;
 interface Planned {
   readonly at: Micros;
   readonly tie: number;
-  /** Order of planning: decides between equal ties, so that equal seeds give equal orders. */
+  /** Order of scheduling. It breaks equal ties, so that equal seeds give equal orders. */
   readonly order: number;
   readonly act: () => void;
 }
@@ -29,16 +32,16 @@ export function createClock(ties: Random) {
     /** Schedules `act`. Actions due at the same time run in random order. */
     at,
     after: (span: Micros, act: () => void): void => at(now + Math.max(0, Math.round(span)), act),
-    /** Instant of what happens next; null when nothing is planned. */
+    /** The time of the next action; null if none is scheduled. */
     next: (): Micros | null => heap[0]?.at ?? null,
-    /** Moves to what happens next and does it. */
+    /** Advances to the next action and runs it. */
     step(): void {
       const first = pop(heap);
       invariant(first !== undefined, "a step needs something planned");
       now = first.at;
       first.act();
     },
-    /** Moves to `time`, before which nothing may be planned. */
+    /** Advances to `time`. No action may be scheduled before it. */
     moveTo(time: Micros): void {
       invariant(time >= now && (heap[0]?.at ?? time) >= time, "time skips nothing that is planned");
       now = time;

@@ -1,4 +1,7 @@
-/** The byte ranges in a simulated disk's cache: how they are cut, overlap and survive. */
+/**
+ * Byte-range helpers for the simulated disk (`disk.ts`): splitting a cached write into sectors,
+ * testing for overlap, and choosing what survives a power failure during a flush.
+ */
 import type { SectorRun } from "../../../node/core/disk/destage.ts";
 import { BLOCK_SIZE, SECTOR_SIZE } from "../../../node/core/units.ts";
 import type { Draws } from "./draws.ts";
@@ -13,11 +16,11 @@ export interface LandedRange {
 
 /** The part of a write that is only in the cache. */
 export interface Cached extends LandedRange {
-  /** Counts the writes. */
+  /** The sequence number of the write. */
   readonly write: number;
 }
 
-/** The range itself where it goes whole. */
+/** The parts of a range that the sector runs select. A run that covers it all returns it as is. */
 export function piecesOf(range: Cached, runs: readonly SectorRun[]): readonly Cached[] {
   const [first] = runs;
   if (first?.count === range.bytes.length / SECTOR_SIZE) return [range];
@@ -34,12 +37,12 @@ export function areOverlapping(one: LandedRange, other: LandedRange): boolean {
   );
 }
 
-/** 0 for a write that does not begin at a sector border: it waits for its flush. */
+/** The sectors that may be written back early. 0 for an unaligned write: it waits for its flush. */
 export function wholeSectors({ offset, bytes }: LandedRange): number {
   return offset % SECTOR_SIZE === 0 ? Math.floor(bytes.length / SECTOR_SIZE) : 0;
 }
 
-/** Small copies come from the pool of buffers; an allocation of its own costs ten times that. */
+/** Small copies come from Node's Buffer pool; a separate allocation costs ten times as much. */
 export function copyOf(bytes: Uint8Array): Uint8Array {
   return bytes.length < BLOCK_SIZE ? Buffer.from(bytes) : new Uint8Array(bytes);
 }

@@ -1,6 +1,7 @@
 /**
- * An in-memory disk with a volatile cache. A power failure keeps flushed data, sectors that were
- * written back early (chosen as on a real host), and a random part of a flush in progress.
+ * The simulator's in-memory disk, with a volatile write cache and injectable faults. A power
+ * failure keeps flushed data, sectors that were written back early (chosen as on a real host), and
+ * a random part of a flush in progress. Data "lands" when it becomes durable.
  */
 import { destaged, type SectorRun } from "../../../node/core/disk/destage.ts";
 import type { DiskCall, DiskFault } from "../../../node/core/faults/hardware.ts";
@@ -45,7 +46,7 @@ export interface DiskOptions {
 }
 
 interface Waiting {
-  /** Writes that it covers: all up to this count. */
+  /** The flush covers all writes up to this sequence number. */
   readonly upTo: number;
   readonly done: (error: string | null) => void;
 }
@@ -122,7 +123,7 @@ export class SimDisk implements RawDisk {
     if (this.#flushing === null) this.#beginFlush();
   }
 
-  /** Only what a power failure now would surely leave. */
+  /** A view of the durable contents: what would certainly survive a power failure now. */
   source(host: string): DiskSource {
     const durable = this.#durable;
     return {
@@ -163,7 +164,7 @@ export class SimDisk implements RawDisk {
     this.#changedUntold();
   }
 
-  /** Notifies the invariants of a change that the host cannot see. */
+  /** Notifies the invariant checker of a change that the host cannot see. */
   #changedUntold(): void {
     this.#options.replaced?.(this.#durable.ranges());
   }
@@ -199,7 +200,7 @@ export class SimDisk implements RawDisk {
     return copy;
   }
 
-  /** From now on; replaces the fault before. What a stall held back ends as the new one has it. */
+  /** Replaces the current fault. A flush that was stalled then ends under the new fault. */
   setFault(fault: DiskFault): void {
     this.#fault = fault;
     // When the fault ends, the faked flushes become durable.
@@ -247,12 +248,12 @@ export class SimDisk implements RawDisk {
     this.#options.damaged?.({ sectors, contents: () => this.#durable.ranges() });
   }
 
-  /** Writes and flushes not yet durable. */
+  /** True if no write is cached and no flush is pending. */
   isIdle(): boolean {
     return this.#cache.length === 0 && this.#waiting.length === 0;
   }
 
-  /** Code with which this call fails; null: it does not. */
+  /** The error code with which the current fault fails this call, or null. */
   #bite(call: DiskCall): string | null {
     if (this.#isUnplugged) return "ENODEV";
     if (this.#fault.kind !== "error" || !this.#fault.on.includes(call)) return null;

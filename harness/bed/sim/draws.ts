@@ -1,6 +1,10 @@
+/**
+ * Seeded random numbers for the simulator. Each component forks its own stream by name, so that
+ * drawing more numbers in one does not change what the others get.
+ */
 import { forkRandom } from "../../workload/forked-random.ts";
 
-/** One purpose's stream of draws. Another purpose's draws do not move it. */
+/** One named stream of random numbers. */
 export type Draws = ReturnType<typeof forkDraws>;
 
 export function forkDraws(seed: number, purpose: string) {

@@ -1,16 +1,20 @@
-/** Queues events for a paused process. Its kernel, disk and clock keep running. */
+/**
+ * Pauses a simulated process. While a gate is closed, the process's events and timers are queued,
+ * and they run when it opens. The process's kernel, disk and clock keep running. A `Standstill` has
+ * two gates: one for all events, and one for client input.
+ */
 import type { Draws } from "./draws.ts";
 
 /** Why a host is paused or accepts no client input. */
 export type Standing =
   /** Stopped by a fault. */
   | "paused"
-  /** Stopped while idle, for the audit. */
+  /** Stopped while idle, so that the disks can be compared. */
   | "frozen"
-  /** Clients' data waits. */
+  /** Only client input is queued. */
   | "quiesced";
 
-/** The ways in which a host can be held; each ends on its own. */
+/** The reasons for which a host is currently paused. Each is set and cleared independently. */
 export type Standstill = Readonly<ReturnType<typeof createStandstill>>;
 
 export function createStandstill(draws: Draws) {
@@ -34,7 +38,7 @@ export function createStandstill(draws: Draws) {
     /** Closed while the host processes no events at all. */
     all,
     clients,
-    /** The process died: what waits is never done. */
+    /** The process died: discards everything that is queued. */
     reset(): void {
       holds.clear();
       all.reset();
@@ -47,7 +51,7 @@ function createGate(draws: Draws) {
   let waiting: (() => void)[] = [];
   let timers: (() => void)[] = [];
   let isClosed = false;
-  /** Grows with each death: what was to be done is not meant any more. */
+  /** Incremented when the process dies, which cancels the actions that are being replayed. */
   let life = 0;
   return {
     /** Runs the action now, or queues it in order until the process resumes. */
@@ -61,7 +65,7 @@ function createGate(draws: Draws) {
       else act();
     },
     isClosed: (): boolean => isClosed,
-    /** Opening does everything that waits. */
+    /** Opening the gate runs everything that is queued. */
     setClosed(closed: boolean): void {
       const isOpening = isClosed && !closed;
       isClosed = closed;
@@ -72,7 +76,7 @@ function createGate(draws: Draws) {
       const own = life;
       for (const act of acts) if (own === life) act();
     },
-    /** The process died: what waits is never done. */
+    /** The process died: discards everything that is queued. */
     reset(): void {
       life += 1;
       isClosed = false;

@@ -1,3 +1,13 @@
+/**
+ * Gives each simulated host imperfect clocks: a monotonic clock with a random offset and drift, and
+ * a wall clock that is wrong by seconds. Clock faults apply on top. The run clock is the true
+ * simulated time.
+ *
+ * host's own clocks => A host's own clocks. Their zero and their rate differ from the run clock's.
+ *
+ * frame to a switch as => Converts a frame's `intakeAtUs` from the host's clock to the run clock,
+ * for the checks.
+ */
 import type { ClockError, ClockFault } from "../../../node/core/faults/hardware.ts";
 import { SkewedClock } from "../../../node/core/faults/skewed-clock.ts";
 import type { ToSwitch } from "../../../node/core/switch/frames.ts";
@@ -22,7 +32,7 @@ export interface FaultyHostClock extends HostClock {
   lastError(): ClockError;
 }
 
-/** When runs begin, on a right clock: 2026-01-01. */
+/** The true wall-clock time at which every run begins: 2026-01-01. */
 const BEGIN_MS = 1_767_225_600_000;
 /** The largest wall-clock error. Each clock gets a new error every `SET_EVERY_US`. */
 const WRONG_MAX_MS = 4_000;

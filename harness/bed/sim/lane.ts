@@ -1,13 +1,16 @@
-/** One direction of one connection: first in, first out, whatever the delays. */
+/**
+ * A lane is one direction of one simulated connection (`link.ts`). It delivers items first in,
+ * first out, whatever their delays. A cut makes it drop items, or hold them until the heal.
+ */
 import type { Micros } from "../../record/types.ts";
 import type { SimClock } from "./clock.ts";
 import type { Draws } from "./draws.ts";
 
 /** A frame in flight. */
 export interface Parcel<Frame> {
-  /** Where it arrives. Null: its bytes are no frame. */
+  /** Decodes the frame at the receiver. Null if its bytes are not a valid frame. */
   readonly open: () => Frame | null;
-  /** On the wire. Unit: bytes. */
+  /** Its size on the wire, in bytes. */
   readonly size: () => number;
 }
 
@@ -95,7 +98,7 @@ export function createLane<Frame>(options: LaneOptions<Frame>) {
   }
 
   function arriveNext(): void {
-    // Its own item may have been taken out; then the head is not due yet.
+    // The item that set this timer may have been removed; then the head is not due yet.
     const head = queue[0];
     if (head === undefined || head.at > clock.now()) return;
     queue.shift();
@@ -122,7 +125,7 @@ export function createLane<Frame>(options: LaneOptions<Frame>) {
       if (flow === "pass") unsent.pass(item);
       else stop([item]);
     },
-    /** Applies mid-link: a random number of the oldest items in flight has already passed. */
+    /** Starts or ends a cut. A random number of the oldest items in flight still arrive. */
     setFlow(next: Flow): void {
       if (next === flow) return;
       const wasPassing = flow === "pass";

@@ -1,6 +1,10 @@
 /**
- * One link, whose dialler redials until it is connected. Either end can die, and either direction
- * can be cut. Order holds only within one connection and direction.
+ * A simulated network link between two processes. One end, the dialler, reconnects to the other,
+ * the listener, until it is connected. Either end can die, and either direction can be cut. Order
+ * holds only within one connection and direction.
+ *
+ * A cut is `refuse` (closes and refuses connections), `blackhole` (drops data) or `jam` (holds data
+ * until `mend`). A `greeting` is the transport handshake.
  */
 import type { Micros } from "../../record/types.ts";
 import type { Carried } from "../../rig/bed.ts";
@@ -91,7 +95,7 @@ export class SimLink<Forward, Backward> {
     this.#baseUs = options.delayUs + options.draws.between(BASE_US.min, BASE_US.max);
   }
 
-  /** Ends are known after their links, since they send over them. */
+  /** Sets both ends. They are created after the link, because they send over it. */
   attach(dialler: LinkEnd<Backward>, listener: LinkEnd<Forward>): void {
     this.#dialler = dialler;
     this.#listener = listener;
@@ -169,7 +173,7 @@ export class SimLink<Forward, Backward> {
     return this.#delay("forward") + this.#delay("backward");
   }
 
-  /** That process is dead from now on. */
+  /** Closes the connections of a process that has died. */
   died(process: string): void {
     const side = this.#sideOf(process);
     if (side === null) return;
@@ -322,7 +326,7 @@ export class SimLink<Forward, Backward> {
     else this.close(side, connection.id);
   }
 
-  /** This end knows now that the connection is over. */
+  /** Tells one end that the connection is over. A dialler then reconnects. */
   #lose(connection: Connection<Forward, Backward>, side: Side): void {
     const before = connection[side];
     if (before === "gone") return;
@@ -336,7 +340,7 @@ export class SimLink<Forward, Backward> {
     if (this.#dialler?.isAlive() !== true) return;
     if (before === "up") this.#dialler.down(connection.id);
     else this.#dialler.refused?.();
-    // At once when a connection that lived breaks; in turns when each one ends as soon as it began.
+    // Redial at once after a long-lived connection breaks; otherwise wait for the redial interval.
     const isShort = this.#clock.now() - connection.dialledAt < this.#options.redialUs;
     this.#dialAfter(before === "up" && !isShort ? 0 : this.#options.redialUs);
   }

@@ -1,4 +1,4 @@
-/** The events and history of a simulated run. */
+/** Collects a simulated run's events, client history and coverage counts in memory. */
 
 import { asRunEvent, type FieldsOf, type Note } from "../../record/events.ts";
 import type { EventName, HistoryLine, RunEvent } from "../../record/types.ts";
@@ -7,7 +7,7 @@ import type { SimClock } from "./clock.ts";
 export interface RunLog {
   readonly events: readonly RunEvent[];
   readonly history: readonly HistoryLine[];
-  /** Rare branches of the core, by name: how often. */
+  /** Hits for each coverage point (mark): a named, rare branch of the protocol code. */
   readonly marks: ReadonlyMap<string, number>;
   report<Name extends EventName>(source: string, what: Name, fields: FieldsOf<Name>): void;
   record(line: HistoryLine): void;

@@ -1,3 +1,8 @@
+/**
+ * The test bed `sim`: a deterministic, single-threaded simulator. It offers the same waits and
+ * faults as the beds of real processes, in virtual time. A system builds its simulated nodes and
+ * links on `world`, and passes them to `bringUp`.
+ */
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { invariant } from "../../../node/core/invariant.ts";
@@ -27,7 +32,7 @@ export interface SimBedOptions extends WorldOptions {
 const QUIESCE_MAX_US = millis(20_000);
 /** After this long without work, none can still be in flight. */
 const QUIET_US = millis(20);
-/** Steps of one call: beyond it something plans at one instant for ever. */
+/** The most steps in one wait. More means that actions are rescheduled at one instant forever. */
 const STEPS_MAX = 200_000_000;
 
 /** Virtual time moves only inside these calls, and nothing depends on real time. */

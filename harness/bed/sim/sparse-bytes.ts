@@ -54,7 +54,7 @@ export class SparseBytes {
     return [...this.#chunks].map(([index, bytes]) => ({ offset: index * BLOCK_SIZE, bytes }));
   }
 
-  /** Pieces of 4 KiB that differ. */
+  /** Counts the 4 KiB chunks that differ. */
   countDifferent(other: SparseBytes): number {
     const theirs = other.share();
     const all = new Set([...this.#chunks.keys(), ...theirs.keys()]);

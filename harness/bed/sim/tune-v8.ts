@@ -1,4 +1,4 @@
-/** V8's settings for a process that simulates. */
+/** Sets V8 flags that speed up a process that runs many simulations. `createWorld` calls it. */
 import { setFlagsFromString } from "node:v8";
 import { CHEAP_JIT, flagsFor } from "../../../node/core/jit-flags.ts";
 

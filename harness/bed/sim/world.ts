@@ -1,4 +1,11 @@
-/** The context shared by all simulated components. */
+/**
+ * `World` is the context that all simulated components share: the seed, the virtual clock and the
+ * event log. This file also defines a simulated node (`SimProcess`), and wraps protocol frames as
+ * parcels, the form in which simulated links carry them.
+ *
+ * frame as it travels => Wraps a frame for a link: serialized as between real processes if
+ * `isEncoded`, else as is.
+ */
 
 import { EXIT } from "../../../node/wire/control.ts";
 import type { Parsed } from "../../../node/wire/parsed.ts";
@@ -15,11 +22,11 @@ export interface World {
   readonly log: RunLog;
   readonly cluster: string;
   readonly vm: string;
-  /** Frames pass through their codecs; else as the objects that they are. */
+  /** Whether frames are serialized and parsed. Otherwise they are passed as objects. */
   readonly isEncoded: boolean;
   /** If `act` throws, the process exits with the status of an invariant violation. */
   guarded(process: string, act: () => void): void;
-  /** What `guarded` does with an error. A core's step calls it directly, to save a closure. */
+  /** What `guarded` does with an error. A node's step calls it directly, to save a closure. */
   threw(process: string, error: unknown): void;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Packet loss on one TCP connection, for beds that carry messages instead of packets. It holds each
- * message back for as long as the kernel's retransmissions would. The bed then adds its delay.
+ * Models packet loss on one TCP connection for the simulator and the embedded proxy, which carry
+ * messages instead of packets. It holds each message back for as long as the kernel's
+ * retransmissions would. The caller then adds the link's latency.
  */
 import { type Path, Sender } from "./sender.ts";
 

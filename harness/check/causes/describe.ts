@@ -1,4 +1,7 @@
-/** Puts a run's incidents into words: first what was seen, and then any likely cause. */
+/**
+ * Describes a run's incidents, which are groups of lost writes or stale reads close in time. The
+ * text gives first what was seen, and then any likely cause.
+ */
 import { counted } from "../wording.ts";
 import { type Incident, leadingIncident, nameOfFault, secondsOf } from "./incidents.ts";
 

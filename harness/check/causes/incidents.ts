@@ -1,7 +1,8 @@
 /**
  * An incident is a group of lost writes or stale reads that are close together in time. `losses.ts`
  * and `stale-reads.ts` find them in a history, and `describe.ts` puts one into words. An incident
- * has a cause only if the history bears out each claim of that cause. A cause is never a verdict.
+ * gets a cause only if the history supports every claim of that cause. A cause only explains a
+ * failure, and never changes a verdict.
  */
 import type { Micros, RunEvent } from "../../record/types.ts";
 import type { FaultInstant } from "../events.ts";

@@ -1,6 +1,10 @@
 /**
- * The four causes of lost writes that a history can bear out. Each function checks every claim of
- * its sentence, and returns null if another cause fits as well.
+ * Diagnoses a group of lost writes (`causeOfLoss`). A history can support four causes: the writes
+ * were not replicated, not stored, not synced to disk, or only in memory. Each function checks
+ * every claim of the explanation that it returns, and returns null if another cause fits as well.
+ *
+ * process serves on between => When the fault's target exited. A process keeps serving between the
+ * kill command and its exit.
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros } from "../../record/types.ts";
@@ -8,7 +12,7 @@ import type { AcknowledgedWrite } from "../durability/read-back.ts";
 import { grouped } from "../wording.ts";
 import { type Cause, type FaultPeriod, type Observed, secondsOf } from "./incidents.ts";
 
-/** One incident. All instants are those of acknowledgements. */
+/** One incident: lost writes that are close in time. All times are those of acknowledgements. */
 export interface Loss extends Observed {
   /** In order. */
   readonly lost: readonly AcknowledgedWrite[];
@@ -30,14 +34,14 @@ export function causeOfLoss(loss: Loss): Found | null {
   return unreplicated(loss) ?? unstored(loss) ?? notYetDurable(loss);
 }
 
-/** It can take away what a node had already stored or buffered. */
+/** Whether the fault can destroy what a node had already stored or buffered. */
 export function isDestructive({ effect }: FaultPeriod): boolean {
   return effect !== "clock" && effect !== "other";
 }
 
 /**
- * The destructive fault since which no write had survived when the loss began. The recovery from it
- * may be to blame, for example if it left a torn record in the log.
+ * The last destructive fault before the loss, if no write survived between the two. The recovery
+ * from it may be to blame, for example if it left a torn record in the log.
  */
 export function recoveryBefore({ faults, from, keptBefore }: Loss): FaultPeriod | undefined {
   return faults.findLast(
@@ -45,7 +49,7 @@ export function recoveryBefore({ faults, from, keptBefore }: Loss): FaultPeriod 
   );
 }
 
-/** They are the last writes of one primary, and its successor stores writes but lacks these. */
+/** The lost writes are a primary's last, and its successor stores new writes but lacks these. */
 function unreplicated(loss: Loss): Found | null {
   const { lost, kept, from, to, events, faults } = loss;
   const node = lost[0]?.operation.node;
@@ -68,7 +72,7 @@ function unreplicated(loss: Loss): Found | null {
   return { cause: { kind: "unreplicated", text } };
 }
 
-/** Some were sent and acknowledged during a fault, and no other fault could have taken them. */
+/** Some lost writes were sent and acknowledged during a fault, and no other fault explains them. */
 function unstored(loss: Loss): Found | null {
   const { faults, from, keptAfter, events } = loss;
   const active = activeIn(faults, from, keptAfter);
@@ -83,7 +87,7 @@ function unstored(loss: Loss): Found | null {
   return { cause: { kind: "unstored", text }, fault };
 }
 
-/** They begin with an unbroken run of the last writes before a crash or a power loss. */
+/** The loss begins with an unbroken run of the last writes before a crash or a power loss. */
 function notYetDurable(loss: Loss): Found | null {
   const { lost, kept, from, keptBefore, faults, events } = loss;
   const fault = faults.find((candidate) => isDestructive(candidate) && candidate.until >= from);

@@ -1,4 +1,7 @@
-/** Groups a history's lost writes into incidents, and notes what survived around each. */
+/**
+ * Groups a history's lost writes into incidents: runs of losses that are close in time. For each,
+ * `lossesIn` notes the nearest fault, what survived around it, and any likely cause.
+ */
 import type { Micros } from "../../record/types.ts";
 import { isChecked } from "../durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../durability/read-back.ts";

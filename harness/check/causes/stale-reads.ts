@@ -1,6 +1,7 @@
 /**
- * Groups the reads of an overwritten value into incidents. Two causes give such reads: a node's
- * copy is out of date, or the old write was applied a second time.
+ * Finds stale reads, which return an overwritten value, and groups those close in time into
+ * incidents. Two causes give such reads: a node's copy is out of date, or the old write was applied
+ * a second time.
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { RunEvent } from "../../record/types.ts";
@@ -53,9 +54,9 @@ function groupsOf(regressions: readonly Regression[]): readonly Regression[][] {
   return groups;
 }
 
-/** Null unless the newer value is known to have been elsewhere, and not gone. */
+/** Blames an outdated copy, but only if the newer value is known to have survived elsewhere. */
 function staleCopy(group: readonly Regression[], events: readonly RunEvent[]): Cause | null {
-  // Among peers, a promotion only moves the probe.
+  // Without a primary, a `promoted` event only means that the measuring client changed nodes.
   const hasPeers = eventsNamed(events, "state").some(({ derived }) => derived === "peer");
   const promotions = hasPeers ? [] : eventsNamed(events, "promoted");
   const isDeposed = ({ read, newer }: Regression): boolean => {

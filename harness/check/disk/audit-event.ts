@@ -1,4 +1,8 @@
-/** Stores the audit as an event, so that a verdict can be recomputed after the disks are gone. */
+/**
+ * Converts the result of an audit, the comparison of two replicas, to an event and back. A verdict
+ * can then be recomputed after the disks are gone. `divergence.ts` defines the `known` and `silent`
+ * differences that it counts.
+ */
 import type { AuditFields } from "../../record/event-fields.ts";
 import type { CheckResult, Divergence, RunEvent } from "../../record/types.ts";
 import { numberField, textField } from "../events.ts";

@@ -1,6 +1,7 @@
 /**
- * Audits two disk files. This is stricter than the audit inside a run: the harness knows which
- * disks it wiped or powered off, but nothing is known about the past of a file.
+ * Audits two hosts' disk files outside a run: compares them block by block and checks their
+ * metadata. This is stricter than the audit inside a run. There the harness knows which disks it
+ * wiped or powered off, but nothing is known about the past of a file.
  */
 
 import { existsSync } from "node:fs";

@@ -1,4 +1,11 @@
-/** Compares two copies of one volume, block by block, each with its checksum table. */
+/**
+ * Compares two copies of one volume block by block, and verifies each block's checksum (`sum`).
+ *
+ * A difference is `known` if the hosts will resync it, and otherwise `silent`. Hosts track such
+ * blocks in a dirty map (one bit per block written while standalone) and a write-intent log (one
+ * bit per extent). A host's metadata `page` stores its `right`, what it may do without its peer:
+ * `sole` means that it runs standalone, and `none` that its copy cannot be trusted.
+ */
 import { crc32 } from "node:zlib";
 import { type BlockKind, type BlockMap, BlockMapBuilder } from "../../record/block-map.ts";
 import type { Divergence } from "../../record/types.ts";
@@ -41,7 +48,7 @@ export interface VolumeFigures {
     readonly dirty: number;
     /** In an extent of either intent log. */
     readonly intents: number;
-    /** Beside a copy that holds nothing valid. */
+    /** One of the copies holds no valid data. */
     readonly void: number;
   };
   /** Differing blocks that neither host has marked for resync. */
@@ -63,7 +70,7 @@ export interface CopySide {
   readonly volume: VolumeImage;
 }
 
-/** Blocks that are named one by one, of each kind. */
+/** The most blocks of each kind that are listed individually. */
 export const LISTED_MAX = 100;
 
 export const SUM_BYTES = 16;
@@ -110,7 +117,7 @@ export function* writtenChunks(
 
 interface Side extends CopySide {
   readonly isSole: boolean;
-  /** The copy claims to hold nothing: all that it lacks is known. */
+  /** The metadata says that the copy holds no valid data, so every difference is known. */
   readonly isVoid: boolean;
   readonly isInResync: boolean;
 }

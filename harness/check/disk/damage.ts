@@ -1,15 +1,12 @@
 /**
- * Damage to a disk's metadata. Hosts react to it by resyncing everything it covers, which would
- * excuse any difference between the copies. An audit that finds damage therefore never passes.
+ * Finds damage to a disk's metadata: its persisted protocol state, write-intent log and dirty map.
+ * Hosts react to damage by resyncing everything it covers, which would excuse any difference
+ * between the copies. A comparison of the disks that finds damage therefore never passes.
  */
 
 import type { DiskImage, VmImage } from "./disk-image.ts";
 
-/**
- * Damage to a disk's metadata. Hosts react to it by resyncing everything it covers, which would
- * excuse any difference between the copies. An audit that finds damage therefore never passes. One
- * sentence for each damaged structure.
- */
+/** Returns one sentence for each damaged structure. */
 export function metadataDamage(side: "left" | "right", image: DiskImage): readonly string[] {
   if (image.kind === "blank") return [];
   return image.vms.flatMap(damageOf).map((what) => `${side} disk: ${what}`);

@@ -2,6 +2,9 @@
  * Reads a host's disk in any state, without writing. This is a second implementation of
  * docs/internals/protocol/disk-format.md and imports nothing from `node/`, so it cannot share a
  * parser bug with the hosts.
+ *
+ * For each VM, a disk holds a metadata page in two slots, with the host's persisted protocol state.
+ * Each volume has a write-intent log, a dirty map, block checksums and data.
  */
 
 import { closeSync, constants, fstatSync, openSync, readSync } from "node:fs";
@@ -37,7 +40,7 @@ export type DiskImage =
 
 export interface VmImage {
   readonly vm: string;
-  /** Null: neither slot is valid, the host is in quarantine. */
+  /** The newest valid metadata page. Null if neither slot is valid: the copy is then untrusted. */
   readonly page: DiskPage | null;
   /** A page slot was written but is not valid. */
   readonly hasCorruptPage: boolean;
@@ -47,7 +50,7 @@ export interface VmImage {
 export interface VolumeImage extends DiskVolume {
   /** One bit per extent. */
   readonly intentBits: Bits;
-  /** One bit per block. Counts only while the page's right is `sole`. */
+  /** One bit per block. Valid only while the host is standalone (`page.right` is `sole`). */
   readonly dirtyBits: Bits;
 }
 

@@ -1,9 +1,11 @@
-/** The JSON records of a disk. Numbers are bounded, since each becomes an offset or a size. */
+/**
+ * Parses the JSON records on a host's disk: the superblock, which gives the layout, and each VM's
+ * metadata page, which holds the host's persisted protocol state. Numbers are bounded, since each
+ * becomes an offset or a size.
+ */
 
 import * as v from "valibot";
 import type { Parsed } from "../../record/parse.ts";
-
-// The JSON records of a disk. Numbers are bounded, since each becomes an offset or a size.
 
 /** 1 TiB of 4 KiB blocks. Larger bitmaps would not fit in memory beside a run. */
 const BLOCKS_MAX = 2 ** 28;
@@ -45,6 +47,7 @@ const superblock = v.object({
 
 /** The fields of a metadata page that the audit uses. */
 const page = v.object({
+  /** What the host may do without its peer. `sole` means that it runs standalone. */
   right: v.string(),
   copy: v.string(),
   /** Null before the first generation. */

@@ -23,9 +23,9 @@ import {
 } from "./disk-image.ts";
 
 export interface AuditOptions {
-  /** Also fail on known differences, as required once the pair is duplex. Default false. */
+  /** Also fail on known differences, as required once the pair is in sync. Default false. */
   readonly mustBeEqual?: boolean;
-  /** Allow both pages to be standalone. Default false. */
+  /** Allow both hosts to be standalone. Default false. */
   readonly isSplitExpected?: boolean;
   /** Name of the check. Default `divergence`. */
   readonly name?: string;
@@ -40,7 +40,7 @@ export interface DivergenceFigures {
   readonly volumes: readonly VolumeFigures[];
   /** Blocks that were compared: written on either side. */
   readonly compared: number;
-  /** Both pages of a VM have the right `sole`. */
+  /** Split brain: for some VM, both disks' metadata says that the host is standalone (`sole`). */
   readonly isSplit: boolean;
   /** Sums over the volumes. */
   readonly changed: VolumeFigures["changed"];

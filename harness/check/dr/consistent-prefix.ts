@@ -1,8 +1,10 @@
 /**
- * Checks that each promoted copy is a consistent prefix of its source, and measures the RPO.
+ * Checks disaster recovery: each promoted copy must be a consistent prefix of its source. Also
+ * measures the RPO, the writes that each promotion lost.
  *
- * An epoch's timeline is its parent's timeline followed by its own operations. A forced promotion
- * may cut off the end of the parent's; a planned one may not. Every timeline must be linearizable.
+ * An epoch is the period from one promotion of a site to the next. Its timeline is its parent's
+ * timeline followed by its own operations. A forced promotion may cut off the end of the parent's;
+ * a planned one may not. Every timeline must be linearizable.
  */
 import type { Promotion } from "../../record/dr.ts";
 import type { CheckResult, Micros, RunEvent } from "../../record/types.ts";

@@ -1,4 +1,8 @@
-/** Finds where a forced promotion cut the history, from what clients read afterwards. */
+/**
+ * A forced promotion of an asynchronous disaster-recovery replica loses the end of the history.
+ * `findCut` infers where that loss begins (the cut) from what clients read afterwards, and reports
+ * a replica that is not a prefix of the history.
+ */
 
 import type { Micros } from "../../record/types.ts";
 import type { Operation } from "../operations.ts";
@@ -21,7 +25,6 @@ export interface CutEvidence {
   readonly confirmedUntil: Micros;
 }
 
-/** Finds where a forced promotion cut the history, from what clients read afterwards. */
 export const isUpdate = ({ f }: Operation): boolean => f !== "read" && f !== "list" && f !== "ping";
 export const ackedAt = ({ end }: Operation): Micros =>
   end.kind === "ok" ? end.at : Number.POSITIVE_INFINITY;

@@ -1,4 +1,12 @@
-/** Splits a record into epochs: the periods in which one site ran the guest. */
+/**
+ * Splits a disaster-recovery run into epochs: the periods in which one site ran the application.
+ * `splitEpochs` assigns each operation to the epoch that served it. The rest reads the replication
+ * lag that the system reported.
+ *
+ * switch resets its clients => Assigns operations to epochs by time. The switch that routes clients
+ * to the active site resets their connections when the epoch changes, so an operation between two
+ * changes ran in one epoch.
+ */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
 import { nameOf, numberField, textField } from "../events.ts";

@@ -1,4 +1,7 @@
-/** Finds writes that were sent once and stored twice, in the listing of a request file. */
+/**
+ * Finds writes that were sent once and stored twice. It applies to a request file: a user's `.http`
+ * workload that writes unique ids and then lists them.
+ */
 
 import type { CheckResult } from "../../record/types.ts";
 import { listValue } from "../linearizability/models.ts";

@@ -1,3 +1,4 @@
+/** The error for a history file that cannot be read, with the file's name and line. */
 import { HarnessError } from "../../support/errors.ts";
 
 export function badHistory(name: string, line: number | null, why: string): HarnessError {

@@ -1,4 +1,8 @@
-/** Checks a history on its own, without the plan or the events of a run. */
+/**
+ * Checks a history on its own, such as one from Jepsen, without the plan or the events of a run. By
+ * default it checks linearizability, and also durability if the history reads its writes back. The
+ * option `model` selects another checker.
+ */
 import type { Truncation } from "../../record/reader.ts";
 import type { CheckResult } from "../../record/types.ts";
 import { UsageError } from "../../support/usage-error.ts";
