@@ -1,4 +1,10 @@
-/** Flattens results into test cases, so that all reporters and the exit status agree. */
+/**
+ * Flattens results into test cases, so that all reporters and the exit status agree.
+ *
+ * The batch is all runs of one command, a shard is one CI job's share of it, and a campaign runs
+ * random fault plans over many seeds. The baseline is an earlier batch that timings are compared
+ * with.
+ */
 
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
@@ -53,7 +59,11 @@ export function isTrouble({ status }: TestCase): boolean {
   return status !== "pass" && status !== "skipped";
 }
 
-/** Leaves out the cells of a service table that were not exercised, unless none was. */
+/**
+ * The runs that decide the verdict. In a compose file's table of services against faults, a run (a
+ * cell) is "not exercised" if no request depended on the service that it broke. Such runs are left
+ * out, unless no other run remains.
+ */
 export function decisive<Run extends Pick<RunEntry, "verdict">>(
   runs: readonly Run[],
 ): readonly Run[] {

@@ -1,4 +1,7 @@
-/** CSV with one row for each test case. An empty figure was not measured. */
+/**
+ * Renders a command's results as CSV, with one row for each test case. An empty figure was not
+ * measured. The `bed` column names the test bed: the environment that the run used.
+ */
 
 import { caveatText, figuresOf, type RunFigures } from "../model/figures.ts";
 import { csvField } from "../support/escape.ts";

@@ -1,4 +1,4 @@
-/** JUnit XML with one `testsuite` for each scenario or tap file. */
+/** Renders a command's results as JUnit XML, with one `testsuite` for each scenario or tap file. */
 
 import { caveatText, failuresOf, figuresOf } from "../model/figures.ts";
 import { formatMs } from "../model/format.ts";

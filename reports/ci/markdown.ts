@@ -1,4 +1,4 @@
-/** GitHub-flavoured Markdown, for a job's step summary. */
+/** Renders a command's results as GitHub-flavoured Markdown, for a CI job's step summary. */
 
 import { quoteTexts } from "../model/quotes.ts";
 import { markdownText, plainText } from "../support/escape.ts";

@@ -1,4 +1,9 @@
-/** The headline, table and notes that the terminal and the Markdown summary share. */
+/**
+ * The headline, table and notes that summarize many runs, for the terminal and for Markdown.
+ *
+ * A gate is a limit on a figure, such as `--max-redundancy`. The baseline is an earlier result that
+ * timings are compared with. The bed is the test bed: the environment that a run used.
+ */
 
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
@@ -24,7 +29,7 @@ export function headline({ counts, baseline, shard }: RunSummary): string {
   return `${pass} passed${others.join("")}${part}`;
 }
 
-/** Null unless `run` ran only cells of the service table. */
+/** The table of a compose file's services against faults. Null unless all runs belong to it. */
 export function servicesIn({ command, campaign, runs, baseline }: RunSummary): ServiceTable | null {
   if (command !== "run" || campaign !== null) return null;
   const slower = baseline?.regressions.map(({ scenario }) => scenario);

@@ -1,4 +1,9 @@
-/** The result of one `run`, `sim` or `suite` command: `summary.json`, and every reporter's input. */
+/**
+ * The result of one `run`, `sim` or `suite` command: `summary.json`, and every reporter's input.
+ *
+ * A campaign runs random fault plans over many seeds. A shard is one CI job's share of the work.
+ * The baseline is an earlier summary that timings are compared with.
+ */
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 
@@ -38,7 +43,7 @@ export interface Comparison {
   /** The baseline's commit. */
   readonly commit: string;
   readonly compared: readonly string[];
-  /** Scenarios with no passing baseline run of the same bed, level and seed. */
+  /** Scenarios with no passing baseline run of the same test bed, protection level and seed. */
   readonly unmatched: readonly string[];
   readonly regressions: readonly Regression[];
 }

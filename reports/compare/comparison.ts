@@ -1,4 +1,7 @@
-/** The result of `faultline compare`, and the table that all its formats show. */
+/**
+ * The result of `faultline compare`, which runs one fault against several systems. text.ts and
+ * page.ts render the title, table, settings and warnings that this file builds from it.
+ */
 
 import { median } from "../../harness/check/stats.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
@@ -25,7 +28,7 @@ export interface Sample extends Readonly<Record<Measure, number | null>> {
 
 export interface ComparedSystem {
   readonly name: string;
-  /** It suffered another fault than the rest, which its first note describes. */
+  /** It got a different fault from the other systems. Its first note describes that fault. */
   readonly hasOwnFault: boolean;
   readonly version: string;
   readonly options: Readonly<Record<string, unknown>>;
@@ -51,7 +54,7 @@ export interface SystemComparison {
 export const LEGEND =
   "Median (lowest to highest) of n runs, taken in turns. Write latency is from before the fault.";
 
-/** A run whose fault missed, or whose traffic bypassed the proxies, gives no figures. */
+/** A run gives no figures if its fault had no effect, or its traffic bypassed the fault proxies. */
 export function sampleOf(run: VerdictDocument, record: string): Sample {
   const { seed, verdict, checks } = run;
   const figures = figuresOf(run);
@@ -95,7 +98,7 @@ export function labelOf({ name, hasOwnFault }: ComparedSystem): string {
   return hasOwnFault ? `${name}*` : name;
 }
 
-/** The head, then one row for each system. */
+/** The header row, then one row for each system. */
 export function tableOf({ systems }: SystemComparison): readonly (readonly string[])[] {
   const rows = systems.map((system) => {
     const cells = MEASURES.map(({ key }) => {

@@ -1,4 +1,7 @@
-/** A comparison as an SVG chart and as an HTML page. Bars are medians, and dots are runs. */
+/**
+ * Renders the result of `faultline compare`, one fault against several systems, as an SVG chart or
+ * an HTML page. Bars are medians, and dots are runs.
+ */
 import * as Plot from "@observablehq/plot";
 import { median } from "../../harness/check/stats.ts";
 import { chart, svg } from "../html/chart.ts";

@@ -1,4 +1,4 @@
-/** A comparison for the terminal and as Markdown. */
+/** Renders the result of `faultline compare` for the terminal or as Markdown. */
 import { markdownText, plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
 import {

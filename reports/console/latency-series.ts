@@ -1,4 +1,8 @@
-/** Reduces a probe's writes to the last minute of latency and the last downtime. */
+/**
+ * Computes the web console's latency chart and its "last downtime" figure. The input is the probe,
+ * a client that writes at a fixed rate: call `acknowledge` or `fail` for each write, and `advance`
+ * for each point of the chart. Downtime is a gap between two acknowledgements.
+ */
 import { percentile } from "../../harness/check/stats.ts";
 import type { Fact } from "../model/fact.ts";
 import { ms, whole } from "../model/format.ts";

@@ -1,4 +1,7 @@
-/** What the web console's server and its page exchange. Times are seconds on the run's clock. */
+/**
+ * The messages between the web console's server and the browser. The server sends the view of a
+ * live cluster, and the browser sends the user's actions. Times are seconds on the run's clock.
+ */
 import type { Fact } from "../model/fact.ts";
 import type { FaultSpan } from "../model/timeline.ts";
 import type { Interval } from "../model/traffic.ts";

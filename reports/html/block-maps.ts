@@ -1,4 +1,8 @@
-/** Draws where the copies of a disk, or of a server's keys, differ. */
+/**
+ * The HTML report's divergence section: a grid that shows where the replicas of a disk, or of a
+ * server's keys, differ. Each `Audit` is one comparison of the replicas. A difference is `known` if
+ * it awaits a resync or is replication lag, and `silent` if the system has not detected it.
+ */
 import { BLOCK_KINDS } from "../../harness/record/block-map.ts";
 import type { Audit, VolumeMap } from "../model/details.ts";
 import { counted, seconds, whole } from "../model/format.ts";

@@ -1,4 +1,4 @@
-/** Draws the operations of a linearizability violation. */
+/** The HTML report's section that draws and lists the operations of a linearizability violation. */
 import * as Plot from "@observablehq/plot";
 import type { ConflictOperation, ConflictView } from "../model/conflicts.ts";
 import { chart } from "./chart.ts";

@@ -1,4 +1,4 @@
-/** What happened in a run as sentences, with the servers' logs beside them. */
+/** The HTML report's Events section: a run's events as sentences, beside the servers' logs. */
 import { clipped, seconds, whole } from "../model/format.ts";
 import { mostImportant, type Timeline } from "../model/timeline.ts";
 import type { Row } from "../trace/rows.ts";

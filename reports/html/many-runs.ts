@@ -1,4 +1,7 @@
-/** The overview of many runs, followed by the pages that it links to. */
+/**
+ * The HTML report of many runs: an overview, followed by a linked page for each of the worst runs.
+ * report.ts calls `manyRunsPage`.
+ */
 
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import type { ScenarioNote } from "../ci/summary.ts";
@@ -33,7 +36,6 @@ export interface Batch {
   readonly slower: readonly string[];
 }
 
-/** The overview of many runs, followed by the pages that it links to. */
 export function manyRunsPage(unordered: readonly ReportedRun[], batch: Batch): Html {
   const runs = worstFirst(unordered);
   const pages = runs.slice(0, SHOWN.pages);
@@ -91,7 +93,7 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
   ];
 }
 
-/** Nothing if no run had a gate. */
+/** How often each gate (a limit on a figure, such as downtime) held. Nothing without gates. */
 function gateSection(runs: readonly VerdictDocument[], link: LinkToRun): Content {
   const rows = gatesOverRuns(runs).map(({ verdict, held, judged, worst }) => [
     verdict === "exempt" ? html`<span class="badge muted">EXEMPT</span>` : badge(verdict),

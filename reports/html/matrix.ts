@@ -1,4 +1,7 @@
-/** The overview's table of downtime by fault and protection level. */
+/**
+ * The table of downtime by fault and protection level in the HTML overview of many runs. Each cell
+ * shows how many runs passed, and a histogram of their downtimes.
+ */
 import * as Plot from "@observablehq/plot";
 import { formatMs, whole } from "../model/format.ts";
 import { groupBy, largest } from "../model/lists.ts";
@@ -9,9 +12,9 @@ import { badge, note, section, table } from "./parts.ts";
 import type { LinkToRun } from "./service-table.ts";
 import { type Content, type Html, html } from "./template.ts";
 
-/** A bar is then about a fifth wider than the one before it. */
+/** Each bin of the log-scale histogram then covers about a fifth more than the one before. */
 const BINS_PER_DECADE = 12;
-/** An emptier grid is drawn as a list. */
+/** If a smaller share of the table's cells has runs, the table is drawn as a list. */
 const FILLED_SHARE_MIN = 0.75;
 
 export function matrixSection({ columns, rows }: Matrix, link: LinkToRun): Html {

@@ -24,7 +24,7 @@ export function callout(tone: Verdict, title: string, text: Content): Html {
   return html`<p class="callout ${tone}"><strong>${title}</strong> ${text}</p>`;
 }
 
-/** An application's own words. Consecutive quotes with one label share it. */
+/** Failed replies and log lines of the tested application. Consecutive quotes share a label. */
 export function quoteList(quotes: readonly QuoteView[]): Content {
   const items = quotes.map(({ label, text }, index) => [
     label !== quotes[index - 1]?.label && html`<dt>${label}</dt>`,

@@ -1,4 +1,8 @@
-/** The page of one run. */
+/**
+ * The HTML report of one run: its verdict, headline figures, charts, faults, events and checks.
+ * `runPage` is used for a single run, and for each run that an overview links to. A gate is a limit
+ * on a figure, such as downtime.
+ */
 
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
@@ -40,9 +44,9 @@ const STAGE_COLOURS: ReadonlyMap<string, string> = new Map(
     [UNEXPLAINED]: "var(--grey)",
   }),
 );
-/** For the stages that a system adds, in turn. */
+/** Used in turn for any other stages of a downtime, which a tested system may define. */
 const OTHER_COLOURS = ["var(--green)", "var(--red)", "var(--text)"];
-/** A dense plan's faults would fill several screens before the events. */
+/** With more faults than this, the list starts collapsed, since it would fill several screens. */
 const OPEN_FAULTS_MAX = 8;
 
 export interface RunPageOptions {

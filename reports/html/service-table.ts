@@ -1,4 +1,8 @@
-/** The service table, and the map of who called whom. */
+/**
+ * The HTML sections for a test of a user's compose file. The service table has a row for each
+ * service and a column for each fault, so each cell shows one fault on one service. A cell is "not
+ * exercised" if no request depended on that service. The call map shows which service called which.
+ */
 import { CELL_FAULTS } from "../../harness/record/cells.ts";
 import type { Call, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
@@ -68,7 +72,7 @@ function labelOf({ isExercised, roundTrips }: Call): string {
   return roundTrips < 0.1 ? "<0.1" : roundTrips.toFixed(1);
 }
 
-/** From the clients outwards. */
+/** Orders the map's nodes from the clients outwards, along the calls that requests caused. */
 function nodesOf(calls: readonly Call[]): readonly string[] {
   const nodes = new Set(calls.flatMap(({ from }) => (/^clients-[ab]$/.test(from) ? from : [])));
   for (const node of nodes)

@@ -1,4 +1,7 @@
-/** Host states, latency and throughput on one time axis, with faults shaded. */
+/**
+ * The HTML report's Timeline section: host states, logs, latency and throughput on one time axis,
+ * with faults shaded. In a run of a compose file (`isStack`), its services take the place of hosts.
+ */
 import * as Plot from "@observablehq/plot";
 import { clipped, ms, whole } from "../model/format.ts";
 import { stateView } from "../model/host-states.ts";
@@ -15,7 +18,7 @@ const AUDIT = { label: "paused for the disk audit", colour: "var(--line)" };
 const FAULT_COLOUR = "var(--red)";
 const LEADER = { label: "leader change", colour: "var(--purple)" };
 const NODE_COLOURS = ["blue", "teal", "amber", "purple", "green", "grey", "red", "text", "muted"];
-/** Log lines within this share of the run get one mark. */
+/** The run is cut into this many slots. A server's log lines in one slot share one tick mark. */
 const LOG_SLOTS = 150;
 const LOG_LINES_SHOWN = 4;
 

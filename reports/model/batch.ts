@@ -1,4 +1,7 @@
-/** The summary of many seeds of one scenario. */
+/**
+ * Summarizes many runs of one scenario, each with another seed. reports/text/batch.ts renders the
+ * result of `summarizeBatch`, and `run --seeds --json` prints it.
+ */
 import { type Summary, summarize } from "../../harness/check/stats.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import {
@@ -37,7 +40,7 @@ export interface BatchSummary extends Timings {
   readonly schema: number;
   readonly scenario: string;
   readonly bed: string;
-  /** 0 for a system without protection levels, which has no mirrored disks to audit. */
+  /** Protection level. 0 for a system without levels, which has no mirrored disks to compare. */
   readonly level: number | null;
   readonly commit: string;
   readonly proxy: string;
@@ -54,14 +57,15 @@ export interface BatchSummary extends Timings {
   readonly coarse: number;
   /** Runs on a machine that was too busy to measure times well. */
   readonly overloaded: number;
-  /** Runs that were exempt from a gate flag. */
+  /** Runs that were exempt from a limit on a figure (a gate) that a command-line flag set. */
   readonly exempt: number;
-  /** Runs with such a period or check. */
+  /** Runs with a period of intended unavailability. */
   readonly unavailableByDesign: number;
+  /** Runs with a check that the scenario expected to be violated. */
   readonly violatedAsExpected: number;
   readonly lost: number;
   readonly silentBlocks: number;
-  /** The number of runs in which each of the two was checked. */
+  /** The runs that checked for lost writes, and for blocks that differ undetected. */
   readonly judged: { readonly lost: number; readonly silentBlocks: number };
   readonly results: readonly {
     readonly seed: number;

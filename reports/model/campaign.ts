@@ -1,4 +1,7 @@
-/** The summary of a campaign of random plans. */
+/**
+ * Summarizes a campaign: runs of random fault plans over many seeds. A profile generates the plans.
+ * A mark is a coverage point: a rare branch of the protocol that the campaign should reach.
+ */
 
 import type { FaultTally } from "../../harness/check/fault-tally.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
@@ -79,7 +82,7 @@ export function summarizeCampaign(
     readonly listed: readonly string[];
     readonly jobs: number;
     readonly requireMarks: boolean;
-    /** The coverage of a shard is checked by `merge`, over all shards. */
+    /** This is one CI job's share of the campaign. `merge` checks coverage over all such shards. */
     readonly isShard?: boolean;
     readonly isInterrupted?: boolean;
   },

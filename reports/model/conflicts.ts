@@ -40,7 +40,7 @@ export function conflictsOf(
   events: readonly RunEvent[],
   isSplitExpected: boolean,
 ): readonly ConflictView[] {
-  // Writes that a forced DR failover gave up are no conflict.
+  // Writes that a forced failover to the disaster recovery site gave up are no conflict.
   const all = checkConsistentPrefix(operationsOf(history), events).surviving;
   const split = isSplitExpected ? findSplit(solePeriods(events)) : null;
   const sides = split === null ? [{ operations: all }] : splitSides(all, events, split);

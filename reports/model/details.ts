@@ -1,4 +1,8 @@
-/** Reads what a report shows beyond the verdict from a run folder. */
+/**
+ * Reads a run folder for what the HTML report shows beyond the verdict: the timeline, the traffic,
+ * the comparisons of replicas (audits) and any linearizability conflicts. `readDetails` tolerates
+ * missing and damaged files.
+ */
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";

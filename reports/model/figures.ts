@@ -1,4 +1,8 @@
-/** The figures of one run. Every report format, batch, baseline and comparison reads them here. */
+/**
+ * Derives a run's key figures, such as downtime and lost writes, from its stored verdict. Every
+ * report format, summary and comparison calls `figuresOf`, so they all agree. A `Recovery` is what
+ * one fault cost the clients of one site and VM. A gate is a limit on a figure.
+ */
 import { codeOf } from "../../harness/check/codes.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type {

@@ -1,4 +1,8 @@
-/** Each gate over many runs: how often it held, and the run that came closest or broke it worst. */
+/**
+ * Summarizes gates over many runs. A gate is a limit on a figure, such as downtime, that a flag or
+ * a scenario sets. `gatesOverRuns` gives how often each held, and the run that came closest to it
+ * or exceeded it most.
+ */
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type { GateResult, VerdictDocument } from "../../harness/record/types.ts";
 import { groupBy } from "./lists.ts";

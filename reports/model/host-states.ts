@@ -1,4 +1,8 @@
-/** The colour and name of each host state, in reports, in `status` and in the web console. */
+/**
+ * The colour and name of each host state, in reports, in `status` and in the web console.
+ * `HOST_STATES` in reports/trace/columns.ts gives their meanings: `duplex` is redundant, and
+ * `simplex` is standalone.
+ */
 import { type HostState, isState, stateName } from "../trace/columns.ts";
 
 const COLOURS: Readonly<Record<string, readonly HostState[]>> = {

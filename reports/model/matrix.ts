@@ -1,4 +1,7 @@
-/** Groups many runs by fault and protection level. */
+/**
+ * Groups many runs into a table for reports/html/matrix.ts. A row is a scenario. A column is a
+ * protection level or an external system, on one test bed (the simulator or a real environment).
+ */
 
 import { type Summary, summarize } from "../../harness/check/stats.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";

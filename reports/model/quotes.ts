@@ -1,4 +1,7 @@
-/** The words in which every report format quotes a run's failed replies and logs. */
+/**
+ * Labels the failed replies and log lines of the tested application that explain why a run did not
+ * pass. Every report format quotes them through `quoteViews` or `quoteTexts`.
+ */
 import type { Quote, VerdictDocument } from "../../harness/record/types.ts";
 import { isIdle } from "./figures.ts";
 import { whole } from "./format.ts";
@@ -10,7 +13,7 @@ export interface QuoteView {
   readonly text: string;
 }
 
-/** Empty for a run that has no finding. */
+/** Empty if the run passed, or if its only problem is that no request depended on the target. */
 export function quoteViews(run: VerdictDocument): readonly QuoteView[] {
   if (run.verdict === "pass" || isIdle(run)) return [];
   return (run.quotes ?? []).map((quote) => ({ label: labelOf(quote), text: quote.text }));

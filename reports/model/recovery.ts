@@ -1,4 +1,8 @@
-/** What one fault cost the clients of one site, in words. */
+/**
+ * Describes what one fault cost the clients of one site (a `Recovery`): downtime and its stages,
+ * time until redundancy returned, and write latency. summary.ts builds its views from this.
+ * `isStack` means that the run tested a compose file's services.
+ */
 import type { Latency, Recovery } from "../../harness/record/types.ts";
 import { faultLabel } from "../trace/stack-words.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
@@ -10,7 +14,7 @@ export interface RecoveryView {
   readonly downtime: Fact;
   /** Empty if no failover took place. */
   readonly stages: readonly Stage[];
-  /** All figures, including the two above. */
+  /** All figures, including `downtime` and `stages`. */
   readonly facts: readonly Fact[];
 }
 

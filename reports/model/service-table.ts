@@ -1,4 +1,9 @@
-/** The table of a compose file's services against faults. Every report format draws this one. */
+/**
+ * Builds the service table, the result of testing a user's compose file. It has a row for each
+ * service and a column for each fault, so a cell is one fault on one service. A cell is "not
+ * exercised" (`isIdle`) if no request depended on that service. Every report format draws the table
+ * from `serviceTableOf`.
+ */
 import { codeOf } from "../../harness/check/codes.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import { CELL_FAULTS, cellOf } from "../../harness/record/cells.ts";
@@ -35,7 +40,10 @@ export interface ServiceTable {
   readonly calls: readonly Call[];
 }
 
-/** Null unless every run is a cell. @param slower the scenarios that regressed */
+/**
+ * Null unless every run tested one cell of the table.
+ * @param slower the scenarios that regressed
+ */
 export function serviceTableOf(
   runs: readonly VerdictDocument[],
   slower: readonly string[] = [],
@@ -151,7 +159,7 @@ function notesOf(rows: ServiceTable["rows"]): readonly string[] {
   ];
 }
 
-/** Each link as the run with the median number of round trips saw it. */
+/** For each caller and callee, the observation with the median number of round trips. */
 function callsOf(runs: readonly VerdictDocument[]): readonly Call[] {
   const all = runs.flatMap(({ system }) => system?.calls ?? []);
   const rank = ({ isExercised, roundTrips }: Call): number => Number(isExercised) + roundTrips;

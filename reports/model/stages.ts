@@ -1,4 +1,7 @@
-/** The stages of a downtime, with one name for each. */
+/**
+ * Splits a downtime into the stages of a failover, such as detection, arbitration and guest boot,
+ * and gives each its name in reports.
+ */
 import type { Recovery, Stages } from "../../harness/record/types.ts";
 import { labelOfKey, ms } from "./format.ts";
 import { sum } from "./lists.ts";
@@ -29,10 +32,10 @@ export function stageLabel(key: string): string {
   return Object.hasOwn(LABELS, key) ? String(LABELS[key]) : labelOfKey(key);
 }
 
-/** The built-in stages, with a system's own before `serve`, which always ends a downtime. */
+/** The built-in stages, then any that the tested system adds, and `serve` last. */
 export function stageKeys(all: readonly object[]): readonly string[] {
   const keys = new Set([...Object.keys(LABELS), ...all.flatMap((stages) => Object.keys(stages))]);
-  // A native guest's boot is shown as its parts.
+  // The boot of an unmodified program or VM image is shown as its parts.
   const parts = ["loadMs", "mountMs", "osBootMs", "recoverMs"];
   const absent = parts.filter((key) => !all.some((stages) => key in stages));
   const hidden = ["serveMs", ...absent, ...(absent.length < parts.length ? ["startMs"] : [])];

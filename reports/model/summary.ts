@@ -1,4 +1,10 @@
-/** A verdict in words. The terminal and the HTML report both render this, so they agree. */
+/**
+ * Turns a run's stored verdict into labelled figures (`Fact`s). The terminal and the HTML report
+ * both render `summaryView`, so they agree.
+ *
+ * The bed is the test bed: the environment of the run. A stack is the running services of a user's
+ * compose file. A gate is a limit on a figure, and an audit is a comparison of the replicas.
+ */
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { usesServices } from "../../harness/record/beds.ts";
 import { protectionLevelOf } from "../../harness/record/level.ts";
@@ -100,12 +106,12 @@ function subjectOf({ level, system }: VerdictDocument): string {
   return `level ${level}${guest}`;
 }
 
-/** A stack is an application, unless its client could compare the copies of a database. */
+/** Whether there are replicas to compare. A stack has them only if its client compared some. */
 function hasCopies({ bed, checks }: VerdictDocument): boolean {
   return !usesServices(bed) || checks.some(({ name }) => name === "divergence");
 }
 
-/** The checks that had nothing to judge, without those that mean nothing for an application. */
+/** The checks that had no data. Omits `divergence` where there are no replicas. */
 export function notJudgedOf(document: VerdictDocument): NonNullable<VerdictDocument["notJudged"]> {
   const { notJudged = [] } = document;
   return hasCopies(document) ? notJudged : notJudged.filter(({ name }) => name !== "divergence");
@@ -258,7 +264,7 @@ function splitBrain({ splitBrain: split = null }: VerdictDocument): readonly Fac
   return [{ label: "split brain", value: `${since}: ${parts.join("; ")}`, tone: "unknown" }];
 }
 
-/** The baseline latency, unless the figures of a fault include it. */
+/** The write latency before the first fault, unless the figures of a fault include it. */
 function writeLatency({ calmWriteMs, recovery }: VerdictDocument): readonly Fact[] {
   if (calmWriteMs === undefined || recovery.some((entry) => "writeLatencyMs" in entry)) return [];
   const { n, p50, p95 } = calmWriteMs;

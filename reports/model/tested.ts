@@ -1,4 +1,7 @@
-/** The line with which a PASS says what was exercised and what was checked. */
+/**
+ * Builds the line that a passing report prints to show its scope: the faults that were exercised
+ * and the checks that ran.
+ */
 import type { Tested, VerdictDocument } from "../../harness/record/types.ts";
 import { counted } from "./format.ts";
 import { sum } from "./lists.ts";
@@ -9,7 +12,7 @@ const NAMED_MAX = 3;
 
 const kindOf = (fault: string): string => fault.split(" ")[0] ?? fault;
 
-/** Of many faults it names only the kinds. */
+/** With more than `NAMED_MAX` faults, it names only their kinds. */
 export function testedLine({ exercised, checked }: TestedLists, operations?: number): string {
   const faults = exercised.length > NAMED_MAX ? [...new Set(exercised.map(kindOf))] : exercised;
   const load =

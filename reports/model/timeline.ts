@@ -1,4 +1,7 @@
-/** Turns a run's events into host lanes, fault spans and a log. Times are in seconds. */
+/**
+ * Turns a run's events into the data of the HTML report's timeline: each host's states over time,
+ * the periods of faults, and the event log. Times are in seconds.
+ */
 import { isErrorLine } from "../../harness/check/error-lines.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { type HostState, processesIn } from "../trace/columns.ts";
@@ -45,7 +48,7 @@ export interface Timeline {
   readonly auditPauses: readonly Span[];
   /** Each takeover and re-election. */
   readonly leaders: readonly Moment[];
-  /** The output of an adapter's nodes or of a stack's services. */
+  /** The log output of external servers, such as etcd's nodes or a compose file's services. */
   readonly serverLogs: readonly LogLine[];
   readonly log: readonly Row[];
   /** The rows of `log` from the first fault on, as plain sentences. */

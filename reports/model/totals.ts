@@ -1,4 +1,4 @@
-/** The headline figures of many runs, and the order in which to show the runs. */
+/** The headline figures of the HTML overview of many runs, and the order in which it shows them. */
 
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";

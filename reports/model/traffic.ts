@@ -1,4 +1,7 @@
-/** Reduces a history of any length to a bounded series of latency and throughput. */
+/**
+ * Reduces a run's history of client operations, of any length, to a bounded series of latency and
+ * throughput for the report's charts. As in Jepsen, the outcome `info` means indeterminate.
+ */
 import { percentile } from "../../harness/check/stats.ts";
 import type { HistoryLine, Micros } from "../../harness/record/types.ts";
 import { seconds } from "./format.ts";
@@ -29,7 +32,7 @@ interface Bucket extends Record<Outcome, number> {
 }
 
 const INTERVALS_MAX = 300;
-/** Several probe periods, so that an empty interval means an outage. */
+/** Spans several of the fixed-rate client's writes, so that an empty interval means an outage. */
 const INTERVAL_MIN_US = 100_000;
 const READS: ReadonlySet<string> = new Set(["read", "list", "ping"]);
 

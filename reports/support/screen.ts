@@ -1,3 +1,4 @@
+/** Terminal output helpers: the properties of an output stream, colours and word wrapping. */
 import { styleText } from "node:util";
 
 /** The properties of an output stream. Tests pass their own. */

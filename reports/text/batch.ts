@@ -1,4 +1,4 @@
-/** Many seeds of one scenario on a terminal. */
+/** Renders the summary of many runs of one scenario, each with another seed, for the terminal. */
 
 import type { Summary } from "../../harness/check/stats.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";

@@ -1,4 +1,7 @@
-/** A campaign of random plans on a terminal. */
+/**
+ * Renders the summary of a campaign for the terminal. A campaign runs random fault plans over many
+ * seeds. Its marks are coverage points: rare branches of the protocol that it should reach.
+ */
 import { describeTally } from "../../harness/check/fault-tally.ts";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { type CampaignSummary, scenarioOf, seedsDone } from "../model/campaign.ts";

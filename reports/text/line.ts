@@ -1,4 +1,4 @@
-/** The result of one run on a terminal. */
+/** Renders the verdict and figures of one run for the terminal, in full or in brief. */
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
 import { type Fact, factText } from "../model/fact.ts";
@@ -29,7 +29,7 @@ export function renderVerdict(document: VerdictDocument, screen: Screen, brief?:
   const { recoveries, worst } = view;
   const isCut = brief !== undefined && recoveries.length > FAULTS_IN_BRIEF && worst !== null;
   const among = isCut ? `, the worst of ${recoveries.length}` : "";
-  // The problems already state each gate that failed.
+  // The problems already state each gate (a limit on a figure) that failed.
   const gates = view.gates.filter(({ tone }) => brief === undefined || tone !== "fail");
   return paragraphs([
     ...reason(document, view, screen),

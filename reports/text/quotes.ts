@@ -1,4 +1,4 @@
-/** An application's own words on a terminal, set off from Faultline's by a bar. */
+/** Quotes the tested application's failed replies and log lines on a terminal, behind a bar. */
 import type { QuoteView } from "../model/quotes.ts";
 import { plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";

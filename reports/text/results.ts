@@ -1,4 +1,7 @@
-/** The summary of many runs on a terminal. */
+/**
+ * Renders the summary of many runs for the terminal. That is a table of scenarios or, for a user's
+ * compose file, the service table: a row for each service and a column for each fault.
+ */
 
 import { batchCases, casesOf, isTrouble } from "../ci/cases.ts";
 import {
@@ -95,7 +98,7 @@ function gridLines([label = "", ...cells]: readonly string[], screen: Screen): r
   return [(label.padEnd(GRID.label) + painted.join("")).trimEnd()];
 }
 
-/** The comparison with the baseline, to follow the output of a single scenario. */
+/** The comparison with an earlier result (the baseline), printed after a single scenario. */
 export function renderComparison(summary: RunSummary, screen: Screen): string {
   if (summary.baseline === null) return "";
   return paragraphs([

@@ -1,4 +1,4 @@
-/** What the terminal reports of runs, batches and campaigns have in common. */
+/** Parts that the terminal reports share: the coloured verdict, and the seeds that did not pass. */
 import type { Verdict } from "../../harness/record/types.ts";
 import { plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";

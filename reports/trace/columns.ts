@@ -1,15 +1,19 @@
 /**
- * One narrow column per process, folded from the events so far. A host's letter is its reported
- * state, unless the harness saw it die or pause, which it cannot report. A quorum service's column
- * shows the grant holder; a switch's shows the host that gets its clients.
+ * Computes the state columns of `faultline trace`: one narrow column per process, folded from the
+ * events so far.
+ *
+ * A host's letter is its reported state, unless the harness saw it die or pause, which it cannot
+ * report. The other processes' columns point to a host. A quorum service's shows the grant holder:
+ * the host that may continue without its peer. A switch forwards clients, and its column shows the
+ * host that gets them.
  */
 import { nameOf } from "../../harness/check/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { textIn } from "./recorded.ts";
 
 /**
- * The letter and name of each state. Every page and command uses this name. A capital letter means
- * that the host has announced the VM and not withdrawn it.
+ * The letter and name of each state. Every report and command uses this name. A capital letter
+ * means that the host has the VM: it has announced that to the switches, and not withdrawn it.
  */
 export const HOST_STATES = {
   unheard: { letter: ".", meaning: "no report yet" },

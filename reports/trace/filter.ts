@@ -1,4 +1,8 @@
-/** Selects the rows that concern a process, link, VM or block, as far as the record shows. */
+/**
+ * The filters of `faultline trace`. `keeperOf` builds a predicate that selects the rows about a
+ * process, link, VM or disk block, as far as the recorded events show. A process is a host, a
+ * quorum service or a switch, which forwards clients to the active host.
+ */
 import { nameOf } from "../../harness/check/events.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import type { Processes } from "./columns.ts";
@@ -82,7 +86,10 @@ interface Target {
   readonly channels: readonly string[] | null;
 }
 
-/** The target of a fault, proof or heal event. `a (alink, mgmt)` means those channels of a. */
+/**
+ * The target of an event that injects a fault, proves that it took effect, or heals it. `a (alink,
+ * mgmt)` means those channels of host a.
+ */
 function targetOf(event: RunEvent): Target | null {
   const text = textIn(event, "target");
   if (text === null) return null;
@@ -163,7 +170,7 @@ function isAtEnd(event: RunEvent, { ends, channel }: Link, { hosts }: Processes)
     return SWITCHED.has(event.what) && isEnd(host) && event["via"] !== "trunk";
   }
   if (channel === "trunk") return SWITCHED.has(event.what) && event["via"] === "trunk";
-  // A session runs over all A-links and mgmt links between the two hosts at once.
+  // The two hosts' session runs over all their replication (`alink`) and `mgmt` links at once.
   const isOfPair = ends.every((end) => hosts.includes(end));
   return isOfPair && (event.what === "session" || event.what === "suspect");
 }
@@ -192,7 +199,8 @@ function byVm(vm: string, { vms }: Known): Keeps | Mistake {
 const BLOCK = /^(\d+)\/(\d+)$/;
 
 /**
- * Alerts and invariants write `0/70`, audits `volume 0 block 70`, and bad-block reports `block 70`.
+ * Alerts and invariants write a block as `0/70`, disk comparisons as `volume 0 block 70`, and
+ * bad-block reports as `block 70`.
  */
 function byBlock(block: string): Keeps | Mistake {
   const [, volume = "", lba = ""] = BLOCK.exec(block) ?? [];

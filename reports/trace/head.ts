@@ -1,4 +1,8 @@
-/** The header of a trace: the run's parameters, its verdict and its replay command. */
+/**
+ * The header that `faultline trace` prints: the run's parameters, its verdict and its replay
+ * command. `headOf` reads them from the run's verdict, or else from its plan (the scenario with its
+ * seed applied).
+ */
 
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import { isFields } from "../../harness/record/parse.ts";

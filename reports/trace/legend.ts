@@ -1,4 +1,4 @@
-/** The legend of the trace table. */
+/** The legend of the table that `faultline trace` prints, for its footer and its help. */
 import { HOST_STATES, type HostState, isState } from "./columns.ts";
 
 /** In lifecycle order, with each letter once. */

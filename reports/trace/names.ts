@@ -1,4 +1,8 @@
-/** Short names for generation and boot ids, with just enough digits to be unique in the record. */
+/**
+ * Shortens ids for `faultline trace`, to just enough digits to be unique in the run. A generation
+ * is a numbered period in which the hosts' permissions to serve do not change. A boot is one
+ * lifetime of the VM's memory.
+ */
 import type { RunEvent } from "../../harness/record/types.ts";
 import { textIn, wordOf } from "./recorded.ts";
 

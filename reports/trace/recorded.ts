@@ -1,4 +1,7 @@
-/** The parts of a run folder that a trace needs. The caller reads them; this module does no I/O. */
+/**
+ * The parts of a run folder that `faultline trace` needs, and helpers for their untyped fields. The
+ * caller reads the files; this module does no I/O.
+ */
 
 import { nameOf } from "../../harness/check/events.ts";
 import { canonicalJson } from "../../harness/record/json.ts";

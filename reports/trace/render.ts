@@ -1,4 +1,8 @@
-/** Renders a trace as a fixed-column table with one line per event. */
+/**
+ * Renders the output of `faultline trace`: a fixed-column table with one line per event of a run.
+ * Each line shows every process's state (columns.ts), and a mark that flags a fault, a heal or a
+ * problem. A pointer is the column of a quorum service or a switch, which names a host.
+ */
 import { protectionLevelOf } from "../../harness/record/level.ts";
 import { type Paint, painter, type Screen, wrap } from "../support/screen.ts";
 import { HOST_STATES, type HostState, hasPointerColumns, type PointerCell } from "./columns.ts";

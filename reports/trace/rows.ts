@@ -1,4 +1,7 @@
-/** Turns a record into table rows in run clock order, each with the process states after it. */
+/**
+ * Turns a run's events and client history into rows, for `faultline trace` and the HTML report. The
+ * rows are in time order, and each has the processes' states after it.
+ */
 
 import { concerns } from "../../harness/record/by-vm.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
@@ -15,6 +18,7 @@ export interface Row {
   readonly at: Micros;
   /** Since the last fault, command or heal. Null: there was none. */
   readonly sinceUs: Micros | null;
+  /** The row's highlight; null if it has none. */
   readonly mark: Mark | null;
   /** How many faults are in force. */
   readonly active: number;
@@ -27,7 +31,7 @@ export interface Row {
   readonly after: Snapshot;
   /** Null: it is a line of the history. */
   readonly event: RunEvent | null;
-  /** For a history line: the switch of the client's site. */
+  /** For a history line: the client's site, named by the switch that its clients connect to. */
   readonly site: string | null;
 }
 

@@ -1,4 +1,7 @@
-/** A compose file has services and no hosts, so its reports name faults as its table does. */
+/**
+ * Names faults in reports. A stack, the running services of a user's compose file, has no hosts.
+ * Its reports therefore say "crash" for `crash-host`, as its table of services and faults does.
+ */
 
 const FAULTS: ReadonlyMap<string, string> = new Map([
   ["stop-host", "restart"],

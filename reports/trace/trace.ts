@@ -1,4 +1,8 @@
-/** Selects the rows of a record that match the trace options. */
+/**
+ * Builds the model behind `faultline trace`, which lists a recorded run's events. `traceOf` selects
+ * the rows that match the options, and render.ts or document.ts prints them. Noise means frequent,
+ * low-information events, which are hidden by default.
+ */
 
 import type { Micros } from "../../harness/record/types.ts";
 import { readDuration } from "../../harness/support/input/duration.ts";

@@ -1,4 +1,12 @@
-/** Describes an event in words, most important fields first (see docs/internals/events.md). */
+/**
+ * Describes each recorded event in one line for `faultline trace`, most important fields first.
+ * `describeEvent` picks a table by the event's source. docs/internals/events.md lists the events.
+ *
+ * In the hosts' events, a `page` is the persisted protocol state, and its `right` is what the host
+ * may do without its peer. A `gen` (generation) is a period in which those rights do not change. A
+ * `claim` asks the quorum service for permission to continue standalone, and the `holder` is the
+ * host that got it. A switch forwards clients to the active host.
+ */
 import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";
 import { RECOVERY_SOURCE } from "../../harness/record/dr.ts";

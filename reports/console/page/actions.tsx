@@ -1,4 +1,7 @@
-/** Buttons, the confirmation of destructive actions, and the message that reports the outcome. */
+/**
+ * The web console's action buttons, the dialog that confirms a destructive action, and the message
+ * that reports the outcome. `Buttons` must be inside an `ActionScope`, which sends the requests.
+ */
 import { type ComponentChild, type ComponentChildren, createContext } from "preact";
 import { useContext, useLayoutEffect, useRef, useState } from "preact/hooks";
 import type { Action, Outcome, PageMessage } from "../view.ts";

@@ -1,4 +1,4 @@
-/** The live latency chart, in the colours of the report's. */
+/** The web console's live latency chart, with faults shaded. It uses the HTML report's colours. */
 import type { ComponentChild } from "preact";
 import { useLayoutEffect, useRef } from "preact/hooks";
 import UPlot from "uplot";

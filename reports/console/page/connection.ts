@@ -1,4 +1,7 @@
-/** The page's WebSocket. It reconnects by itself, and treats a silent server as gone. */
+/**
+ * The browser's WebSocket to the web console's server. `connect` reconnects by itself, and treats a
+ * silent server as gone.
+ */
 import { type PageMessage, PROTOCOL, type ServerMessage, UNAUTHORIZED } from "../view.ts";
 
 export type Phase = "connecting" | "live" | "disconnected" | "unauthorized";

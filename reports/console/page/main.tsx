@@ -1,4 +1,7 @@
-/** Entry point of the console's page. The server decides what is shown and what can be done. */
+/**
+ * Browser entry point of the web console, which shows a live cluster and injects faults into it.
+ * The server decides what is shown and what can be done.
+ */
 import { type ComponentChild, render } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import type { ChartView, ClusterView } from "../view.ts";

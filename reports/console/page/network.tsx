@@ -1,4 +1,7 @@
-/** A map of the processes and their links, and the distance slider. */
+/**
+ * The web console's Network panel: a map of the cluster's processes and their links, and a slider
+ * that sets the emulated distance between two sites.
+ */
 import type { ComponentChild } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import { KM_PER_MILE, milesOfRtt, rttOfMiles } from "../../../harness/record/fibre.ts";

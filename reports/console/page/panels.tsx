@@ -1,4 +1,4 @@
-/** The panels that are plain lists: figures, alerts, sites, VMs, links and events. */
+/** The web console's panels that are plain lists: figures, alerts, sites, VMs, links and events. */
 import type { ComponentChild, ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { Fact } from "../../model/fact.ts";

@@ -1,3 +1,4 @@
+/** Small components that the web console's panels share: a state badge, a legend and the frame. */
 import type { ComponentChild, ComponentChildren } from "preact";
 import type { State } from "../view.ts";
 
