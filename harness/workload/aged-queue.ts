@@ -1,3 +1,7 @@
+/**
+ * A FIFO queue with random access. Workloads keep their keys in one, to delete the oldest first.
+ */
+
 /** Compact after this many removals, so that a queue used for hours stays small. */
 const COMPACT_FROM = 1_024;
 

@@ -1,7 +1,8 @@
 /**
- * Bounds the work that the probe leaves with an application. A request that timed out may still be
- * in the application's queue, so it counts until any request is served again. Without a bound, the
- * requests of a long outage would keep the application down after it.
+ * Bounds the work that the probe leaves with an application. The probe is the client that measures
+ * downtime, by sending a request in each slot of a fixed timetable. A request that timed out may
+ * still be in the application's queue, so it counts until any request is served again. Without a
+ * bound, the requests of a long outage would keep the application down after it.
  *
  * The probe asks `admit` in each slot, and reports how each admitted request ended.
  */
@@ -12,7 +13,7 @@ import type { Ending } from "./contract.ts";
 const FULL_RATE_TIMEOUTS = 2;
 /** After that, the pause between requests is this share of the outage, which bounds the error. */
 const PAUSE_SHARE = 0.05;
-/** It sends in at most every other slot, so an application that sustained the rate catches up. */
+/** The probe then uses at most every other slot, so that the application can catch up. */
 const THINNED_PERIODS = 2;
 /** Timers are not exact, so a slot counts as due half a period early. */
 const EARLY_PERIODS = 0.5;

@@ -1,4 +1,8 @@
-/** Runs many operations as fast as the system replies, over several connections. */
+/**
+ * Runs a batch of operations as fast as the system replies, over several connections. The final
+ * reads and the deletion of old keys use it. A seat (loops.ts) is a place to connect to, together
+ * with the recorder of its history.
+ */
 import type { Micros } from "../record/types.ts";
 import type { Clock, Pace, SystemSession } from "../rig/connection.ts";
 import type { Choice } from "./choice.ts";
@@ -16,6 +20,7 @@ export interface Batch {
   done?(): void;
 }
 
+/** One connection, with its operations in flight. */
 interface Lane {
   readonly session: SystemSession;
   readonly slots: Slot;

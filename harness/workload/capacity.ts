@@ -6,7 +6,9 @@
 import type { Micros } from "../record/types.ts";
 import type { Clock, SystemSession } from "../rig/connection.ts";
 
-/** At half its capacity, an application works off the requests of an outage in as long again. */
+/**
+ * At half its capacity, an application clears an outage's backlog in as long as the outage took.
+ */
 const SPARE_FACTOR = 2;
 /** The lowest value of `--rate`. */
 const RATE_MIN = 1;
@@ -15,7 +17,7 @@ const ROUNDED = { above: 10, to: 5 } as const;
 /** A trial lasts this long, and until each client has had two replies. */
 const TRIAL = { us: 250_000, requestsPerClient: 2 } as const;
 const CLIENTS_MAX = 64;
-/** Twice the clients that add less throughput than this only queue. */
+/** If doubling the clients raises throughput by less than this factor, they only queue. */
 const GAIN_MIN = 1.25;
 /** One trial without a gain may be chance, such as a cache that was still cold. */
 const FLAT_TRIALS = 2;
@@ -30,7 +32,10 @@ export interface RateSearch {
   readonly isClosed: () => boolean;
 }
 
-/** Requests a second. The maximum if nothing was served, which the baseline then reports. */
+/**
+ * Returns requests a second. If nothing was served it returns the maximum, and the baseline phase
+ * then reports the failure.
+ */
 export async function chooseRate(clock: Clock, search: RateSearch): Promise<number> {
   const { rateMax, deadline, isClosed } = search;
   let best = await throughputOf(1, clock, search);

@@ -1,10 +1,14 @@
-/** An operation as the history records it, and its translation to a call of the client. */
+/**
+ * A `Choice` is an operation that a workload has chosen to invoke, as the history records it. This
+ * file validates what a generator returns, and translates it to the arguments of a client's method.
+ */
 import { inspect } from "node:util";
 import type { Json, OperationName } from "../record/types.ts";
 import type { Call, Ending } from "./contract.ts";
 
 interface Common {
   readonly key: string;
+  /** `probe` measures downtime, `load` is ordinary traffic, and `readback` checks durability. */
   readonly role: "probe" | "load" | "readback";
   readonly expected?: string | null;
 }

@@ -1,7 +1,8 @@
 /**
- * A TCP connection to the guest that reconnects automatically. Commands are pipelined and replies
- * arrive in order. An unanswered command times out, but the connection stays open: sessions are
- * idle during a takeover, which may outlast the deadline.
+ * A TCP connection, in the Redis protocol, to the application in the protected VM. It reconnects
+ * automatically. Commands are pipelined and replies arrive in order. An unanswered command times
+ * out, but the connection stays open: sessions are idle during a takeover, which may outlast the
+ * deadline.
  */
 
 import { connect, type Socket } from "node:net";

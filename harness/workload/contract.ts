@@ -32,7 +32,7 @@ export interface WorkloadDefinition {
   connect?(address: Address, options: WorkloadOptions): OwnClient | Promise<OwnClient>;
   /** True if the error proves that an operation had no effect. */
   isRefusal?(error: Error): boolean;
-  /** They get this workload's operations, without those of the probe. */
+  /** They get this workload's operations, without the writes that only measure downtime. */
   readonly checkers?: readonly Checker[];
 }
 
@@ -114,7 +114,10 @@ export type TransactionBody<Result> = (
   dialect: SqlDialect,
 ) => Promise<Result>;
 
-/** What a system or guest can offer. Only `read` and `write` are required of it. */
+/**
+ * The methods that the client of a system, or of a guest (the application in a protected VM), can
+ * offer. Only `read` and `write` are required.
+ */
 export interface SystemClient {
   /** Null for a missing key. */
   read(key: string): Promise<string | null>;

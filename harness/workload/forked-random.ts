@@ -1,3 +1,6 @@
+/**
+ * Seeded random streams. Callers get one from `forkRandom`, so that a seed replays a run's choices.
+ */
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
 import { invariant } from "../../node/core/invariant.ts";
 

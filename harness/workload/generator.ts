@@ -1,10 +1,10 @@
 /**
- * Generates the operations of the reference workload. It is deterministic: the same seed and the
- * same sequence of outcomes give the same choices, in the simulator and against real hosts.
+ * Generates the operations of `reference`, the default workload. It is deterministic: the same seed
+ * and the same sequence of outcomes give the same choices, in the simulator and against real hosts.
  *
  * Half of the operations are reads. The writes are split evenly among shared keys, write-once keys
  * ("once-keys") and lists. Old once-keys and full lists are read back and then deleted, so that a
- * guest with little memory can run for hours.
+ * guest (the application in the VM) with little memory can run for hours.
  *
  * This cleanup is suspended during fault windows, where it would hide the fault's effects, unless
  * the guest is full. A full guest accepts only overwrites, and an overwritten value cannot be

@@ -1,4 +1,4 @@
-/** Measures this process's own lag, which could otherwise be mistaken for guest downtime. */
+/** Measures the client process's own event-loop lag, which could be mistaken for downtime. */
 
 import type { Micros } from "../record/types.ts";
 
@@ -13,7 +13,6 @@ const PERIOD_MS = 10;
 const REPORT_EVERY_US = 100_000;
 
 /**
- * Measures this process's own lag, which could otherwise be mistaken for guest downtime.
  * @param report receives the worst lag since the last report, every 100 ms or after a longer stall
  */
 export function startLagMeter(now: () => Micros, report: (lagUs: number) => void): LagMeter {

@@ -1,19 +1,22 @@
 /**
- * Entry point of the workload process. It is a separate process because spawning blocks the parent
- * for tens of milliseconds, which would look like guest downtime.
+ * Entry point of the process that runs a workload's clients. It is a separate process because
+ * spawning blocks the harness for tens of milliseconds, which would look like downtime.
+ * harness/systems/vm/real/workload-process.ts starts it.
  *
- * stdin takes one command per line from the bed: `phase calm`, `phase fault` or `finish <deadline>`
- * (run clock, microseconds). EOF means that the bed is gone.
+ * stdin takes one command per line from the harness: `phase calm` (the baseline), `phase fault` or
+ * `finish <deadline>` (run clock, microseconds). EOF means that the harness is gone.
  *
- * stdout has one JSON document per line:
- * - `{"ready":true}` once the guest has replied at every site
+ * stdout has one JSON document per line. The probe is the client that measures downtime.
+ * - `{"ready":true}` once the application in the VM has replied at every site
  * - `{"inFlightWrites":n}` and `{"probeReplies":n}`, when they change
  * - `{"probeStatus":status}` before `ready`, and when it changes
  * - `{"finishing":true}` every second from `finish` on
- * - `{"failed":message,"hint":text,"code":code}` before it exits, if it finds no service or the workload is broken
+ * - `{"failed":message,"hint":text,"code":code}` before it exits, if it finds no service or the
+ *   workload is broken
  * - `{"done":true,"operations":{"ok":n,"fail":n,"info":n}}` once the history is complete
  *
- * Exit status: 0 if done, failed, asked to stop or the bed is gone; 3 for a bug; 4 for bad usage.
+ * Exit status: 0 if done, failed, asked to stop or the harness is gone; 3 for a bug; 4 for bad
+ * usage.
  */
 
 import { readFileSync } from "node:fs";
@@ -43,7 +46,7 @@ const target = v.object({
   port: v.pipe(count, v.minValue(1), v.maxValue(65_535)),
 });
 
-/** The JSON file with which the bed configures this process. */
+/** The JSON file with which the harness configures this process. */
 const WorkloadFileSchema = v.object({
   schema: v.literal(1),
   /** Loose, so that a new load setting reaches the clients without an entry here. */
@@ -114,7 +117,7 @@ function fileFromArguments(): WorkloadFile {
   return readWorkloadFile(path);
 }
 
-/** Stdout belongs to the bed, so what a user's workload prints goes to stderr. */
+/** The harness parses stdout, so what a user's workload prints goes to stderr. */
 const toBed = process.stdout.write.bind(process.stdout);
 process.stdout.write = process.stderr.write.bind(process.stderr);
 

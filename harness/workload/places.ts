@@ -1,4 +1,8 @@
-/** Where the clients of a workload are, and which of them use the same keys. */
+/**
+ * Distributes a workload's clients over VMs and sites, and decides which of them share keys. A
+ * place is one VM as reached from one site, through that site's switch. A key space is a group of
+ * places whose clients use the same keys.
+ */
 import { invariant } from "../../node/core/invariant.ts";
 import type { SiteName, Topology, WorkloadSpec } from "../rig/rig.ts";
 import { HarnessError } from "../support/errors.ts";
@@ -64,7 +68,9 @@ export function placesOf<Target>(
   }));
 }
 
-/** The longest probe period that still resolves a short downtime. */
+/**
+ * The longest period of the probe, the client that measures downtime, that resolves a short outage.
+ */
 const SHARED_PERIOD_MAX_MS = 20;
 
 /** The VMs share the probe's rate, so that adding VMs does not multiply the load. */

@@ -1,6 +1,13 @@
+/**
+ * Seeded random choices for the generators of random fault plans. Each decision calls `planDraws`
+ * with a name of its own, and so gets an independent stream.
+ */
 import { forkRandom } from "./forked-random.ts";
 
-/** Random draws for one purpose. Renaming the purpose changes every seed's plan; other draws do not. */
+/**
+ * Random draws for one purpose. Renaming the purpose changes every seed's plan, but adding draws
+ * for another purpose does not.
+ */
 export interface PlanDraws {
   /** Uniform whole number; both bounds are possible. */
   between(min: number, max: number): number;

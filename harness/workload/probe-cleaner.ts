@@ -1,6 +1,6 @@
 /**
- * Reads back and deletes the probe's oldest keys, so that a guest with little memory can run for
- * hours.
+ * Reads back and deletes the oldest keys of the probe, the client that measures downtime by writing
+ * a new key at a fixed rate. An application with little memory can then run for hours.
  */
 
 import type { Clock, Pace } from "../rig/connection.ts";
@@ -26,10 +26,7 @@ const BATCH = { min: 32, max: 256, share: 1 / 4 } as const;
 /** Factor by which the key limit rises during a measurement. */
 const MEASURED_SHARE = 1.5;
 
-/**
- * Reads back and deletes the probe's oldest keys, so that a guest with little memory can run for
- * hours.
- */
+/** Deletes in small batches, and only keys that it has read back first. */
 export class ProbeCleaner implements Loop {
   readonly #clock: Clock;
   readonly #options: ProbeCleanerOptions;

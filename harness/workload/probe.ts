@@ -1,6 +1,7 @@
 /**
- * The probe writes a new key in each slot of a fixed timetable, regardless of earlier results. It
- * is an open loop, because a closed one would stall along with the system that it measures.
+ * The probe is the client that measures downtime. It writes a new key in each slot of a fixed
+ * timetable, regardless of earlier results. It is an open loop, because a closed one would stall
+ * along with the system that it measures.
  */
 import { type Micros, NOT_SENT } from "../record/types.ts";
 import type { ProbeStatus } from "../rig/client.ts";
@@ -19,7 +20,7 @@ export interface Probe extends Loop {
   /** Operations that have succeeded. */
   replies(): number;
   status(): ProbeStatus;
-  /** The baseline shows how many failures are normal. */
+  /** `calm` is the baseline before the first fault. It shows how many failures are normal. */
   phase(name: "calm" | "fault"): void;
   /** Starts a new timetable. */
   setPeriod(periodUs: number): void;
@@ -46,14 +47,14 @@ export function probeWrite(prefix: string, slot: number): Choice {
   return { f: "write", key: `${prefix}p${slot}`, value, role: "probe" };
 }
 
-/** Takes the slots that are held back, so that they count as failed. */
+/** A stand-in session for the requests that `backlog` holds back, so that they count as failed. */
 const HELD_BACK: SystemSession = {
   isOpen: () => true,
   invoke: (_method, _args, done) => done({ kind: "fail", error: NOT_SENT }),
   close: () => undefined,
 };
 
-/** The first slot is the first after a connection has opened. */
+/** The probe sends nothing until one of its connections has opened. */
 export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   const { seat, periodUs, backlog, choose, late, ended } = options;
   const meter = new SteadinessMeter(periodUs);

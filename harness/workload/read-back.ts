@@ -1,4 +1,7 @@
-/** The final reads of a run. Each is retried until it succeeds or the system stops replying. */
+/**
+ * Reads the written keys back at the end of a run, so that the checkers can find lost writes. Each
+ * read is retried until it succeeds or the system stops replying.
+ */
 import type { Micros } from "../record/types.ts";
 import { type Clock, notConnected, type SystemSession } from "../rig/connection.ts";
 import type { Bulk } from "./bulk.ts";

@@ -1,4 +1,7 @@
-/** Waits for a system's first reply. These pings are not part of the history. */
+/**
+ * Waits for a system's first reply before the load starts. These pings are not part of the history.
+ * A place is one address at which clients connect.
+ */
 
 import type { Clock, Endpoint } from "../rig/connection.ts";
 import { HarnessError } from "../support/errors.ts";

@@ -1,3 +1,4 @@
+/** The clock that clients use in real runs. The simulator supplies a virtual one instead. */
 import type { Micros } from "../record/types.ts";
 import type { Clock } from "../rig/connection.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Writes operations to the history and enforces its invariant: a process has at most one operation
- * in flight and is not reused after an `info`.
+ * Writes operations to the history, in Jepsen's model. A process (a logical client) has at most one
+ * operation in flight, and is not reused after an `info` (an indeterminate result). Clients invoke
+ * each operation through a `Slot`, which takes a new process number when needed.
  */
 
 import { invariant } from "../../node/core/invariant.ts";
@@ -30,7 +31,7 @@ export interface Recorder {
   at(labels: Labels): Recorder;
   phase(name: HistoryPhase["phase"]): void;
   lag(lagUs: number): void;
-  /** Probes and key-value updates that are invoked and not yet ended. */
+  /** Key-value updates and downtime-measuring requests that are invoked and not yet ended. */
   inFlightWrites(): number;
   inFlight(): number;
   /** Completed operations by result. */

@@ -1,4 +1,8 @@
-/** The workloads: built-in ones by name, users' modules and request files by path, and HTTP requests by URL. */
+/**
+ * The workloads: built-in ones by name, users' modules and `.http` request files by path, and HTTP
+ * requests by URL. A command calls `loadWorkload` once with what the user typed, and all other code
+ * then calls `workloadOf`. The probe is the client that writes at a fixed rate to measure downtime.
+ */
 
 import { resolve } from "node:path";
 import * as v from "valibot";

@@ -7,11 +7,16 @@ import type { RunEvent } from "../../record/types.ts";
 import type { HostView } from "../../rig/rig.ts";
 
 interface LastReport {
+  /** The state that the host reports, such as `duplex` (redundant). */
   derived: string | null;
+  /** What the host may do without its peer, according to its persisted metadata. */
   right: string | null;
   runs: boolean;
   suspended: boolean;
-  /** Sequence number, across all hosts, of this host's last announcement; 0 if it made none. */
+  /**
+   * When this host last announced that it runs the VM, as a sequence number across all hosts; 0 if
+   * it never did.
+   */
   announced: number;
 }
 

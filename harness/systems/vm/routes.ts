@@ -1,8 +1,15 @@
-/** The networks, ports and links that the pair and the pool have in common. */
+/**
+ * Helpers with which the pair and the pool list their links. A route is one link: the node that
+ * dials, the node that listens, and a channel (the kind of link) that fixes its network and port.
+ */
 import type { Route } from "../../bed/local/address-plan.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";
 
-/** The network and port of each kind of link. */
+/**
+ * The network and port of each kind of link. The A-links carry replication, `mgmt` carries
+ * heartbeats, `lan` joins a host to a switch, `trunk` joins two switches, and `wan` leads to the
+ * recovery site.
+ */
 const CHANNELS = {
   alink0: { network: 1, port: 7002 },
   alink1: { network: 2, port: 7002 },
@@ -15,7 +22,10 @@ const CHANNELS = {
 } as const;
 type Channel = keyof typeof CHANNELS;
 
-/** A switch accepts route leases on this port of its `lan` address. */
+/**
+ * On this port of its `lan` address, a switch accepts route leases: a host's time-limited
+ * permissions to forward clients to its guest.
+ */
 export const ROUTE_LEASE_PORT = 7007;
 
 export function switchesIn({ switches }: Pick<ClusterSpec, "switches">): readonly string[] {

@@ -1,4 +1,8 @@
-/** A rig narrowed to one VM, so that faults, commands and waits need not know about the others. */
+/**
+ * Narrows a rig, the object through which faults control a cluster, to one VM. The result is a
+ * view: it has the same methods, but they concern only that VM. Faults, commands and waits call
+ * `onVm` or `eachVm`, and need not know about the other VMs.
+ */
 
 import { followVm, vmName } from "../../record/by-vm.ts";
 import type { PairRig, Rig, Topology } from "../../rig/rig.ts";

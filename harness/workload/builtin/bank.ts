@@ -1,4 +1,7 @@
-/** Transfers between accounts in SQL transactions. Every read must show the same total. */
+/**
+ * The workload `bank`, as in Jepsen: transfers between accounts in SQL transactions. Every read
+ * must show the same total.
+ */
 import { bankChecker } from "../../check/transactions/bank.ts";
 import { transfersChecker } from "../../check/transactions/transfers.ts";
 import { type Call, type Isolation, OWN_SCHEMA, type WorkloadDefinition } from "../contract.ts";

@@ -1,6 +1,6 @@
 /**
- * The load of random plans on servers. It needs only `read` and `write`. Each kind of key shows one
- * kind of bug:
+ * The workload `churn`, which random fault plans use on servers such as etcd. It needs only `read`
+ * and `write`. Each kind of key shows one kind of bug:
  *
  * - A new key is written once and read back, so the loss of any single write shows.
  * - A few registers are contended, so a stale read shows.
@@ -22,7 +22,7 @@ const REGISTER_LIFE = 4_000;
 const LIST_LENGTH = 24;
 /** Enough to make most servers compact their logs. Later values are short. */
 const BYTES_MAX = 16 * 2 ** 20;
-/** Readers look for this many unacknowledged writes, the newest. A successor may apply one late. */
+/** Readers poll this many of the newest unacknowledged writes. A new primary may apply one late. */
 const WATCHED = 24;
 
 export const churn: WorkloadDefinition = {
@@ -38,7 +38,7 @@ class Churn implements OperationGenerator {
   readonly #keys = new Map<string, "read" | "list">();
   /** New keys whose write has no result yet, or an indeterminate one. */
   #unacknowledged: readonly string[] = [];
-  /** Those that a read has found. */
+  /** The unacknowledged keys that a read has found. */
   readonly #visible: string[] = [];
   /** The last value seen in each register. A `cas` that expects it often succeeds. */
   readonly #known = new Map<string, string | null>();

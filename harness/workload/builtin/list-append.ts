@@ -1,4 +1,7 @@
-/** SQL transactions that read lists and append to them, in any order. */
+/**
+ * The workload `list-append`, as in Jepsen: SQL transactions that read lists and append to them, in
+ * any order. Its checker finds the anomalies that the isolation level forbids.
+ */
 import { ISOLATION_LEVELS } from "../../check/transactions/anomalies.ts";
 import { listAppendChecker } from "../../check/transactions/list-append.ts";
 import {

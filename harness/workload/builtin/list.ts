@@ -1,4 +1,7 @@
-/** Appends and whole-list reads. A list keeps every write, so a lost or repeated one shows. */
+/**
+ * The workload `list`: appends to shared lists, and reads of whole lists. A list keeps every write,
+ * so a lost or repeated one shows.
+ */
 import type { WorkloadDefinition } from "../contract.ts";
 import { randomPause, valuesOf } from "./register.ts";
 

@@ -1,7 +1,7 @@
 /**
- * One client keeps a write transaction open across the first fault. Each of its operations commits
- * transaction n and begins n + 1, which inserts the row n + 1. Other writers get their turn
- * between.
+ * The workload `open-transaction`: one client keeps a write transaction open across the first
+ * fault. Each of its operations commits transaction n and begins n + 1, which inserts the row n +
+ * 1. Other writers get their turn between the two.
  */
 import { openTransactionChecker } from "../../check/transactions/open-transaction.ts";
 import type { SystemClient, WorkloadDefinition } from "../contract.ts";

@@ -1,4 +1,8 @@
-/** The default workload. It uses as much of the client as there is. */
+/**
+ * The default workload, `reference`. If the system's client has lists and `delete`, it mixes shared
+ * keys, write-once keys and lists (../generator.ts). Otherwise it reads and writes a few shared
+ * keys. The guest is the application in the protected VM, and has little memory by default.
+ */
 import { outcomeOf } from "../choice.ts";
 import type { GeneratorContext, OperationGenerator, WorkloadDefinition } from "../contract.ts";
 import { createReferenceLoad, type ReferenceLoadOptions } from "../generator.ts";

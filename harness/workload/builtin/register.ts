@@ -1,4 +1,7 @@
-/** Reads, writes and compare-and-sets of a few shared keys, for the linearizability checker. */
+/**
+ * The workload `register`: reads, writes and compare-and-sets of a few shared keys, for the
+ * linearizability checker. Other workloads reuse its pauses and values.
+ */
 import type {
   Call,
   GeneratorContext,
@@ -22,7 +25,10 @@ export const register: WorkloadDefinition = {
 export const randomPause: NonNullable<OperationGenerator["pauseMs"]> = ({ random }, usualMs) =>
   random.below(2 * Math.max(usualMs, THINK_MIN_MS));
 
-/** Unique in the workload. Short values keep counterexamples readable, so only bulk is padded. */
+/**
+ * Returns a source of values that are unique in the workload. Short values keep counterexamples
+ * readable, so they are padded only if the run asks for a size other than the default.
+ */
 export function valuesOf({ valueBytes }: GeneratorContext): (client: number) => string {
   let count = 0;
   return (client) => {

@@ -1,4 +1,7 @@
-/** Adds unique numbers to an SQL table, and reads them all at the end. */
+/**
+ * The workload `set`, as in Jepsen: adds unique numbers to an SQL table, and reads them all at the
+ * end. That read must contain every acknowledged number.
+ */
 import { setChecker } from "../../check/transactions/set.ts";
 import { OWN_SCHEMA, type WorkloadDefinition } from "../contract.ts";
 import { randomPause } from "./register.ts";

@@ -1,4 +1,8 @@
-/** Performs the methods of `SystemClient` with the RESP commands of each kind of guest. */
+/**
+ * Maps client methods such as `read` and `cas` to commands in RESP, the Redis protocol. The
+ * built-in WebAssembly guests (the applications in the VM) both speak RESP, but each has its own
+ * commands: its dialect. `respSession` applies one to a connection.
+ */
 
 import { isUtf8 } from "node:buffer";
 import { invariant } from "../../../node/core/invariant.ts";
@@ -43,7 +47,7 @@ const kv = {
     result: (reply) => (reply.kind === "bulk" ? reply.text : undefined),
   },
   write: { command: (key: string, value: string) => ["SET", key, value], result: nullIf("simple") },
-  /** A write that leaves nothing behind, for the console's probe. */
+  /** A write that leaves nothing behind, with which the console measures downtime. */
   touch: { command: (key: string) => ["SET", key, "probe", "EX", "5"], result: nullIf("simple") },
   cas: {
     command: (key: string, expected: string | null, value: string) =>

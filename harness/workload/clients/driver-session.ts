@@ -1,4 +1,8 @@
-/** A session through a promise-based client, with deadlines and reconnects but without retries. */
+/**
+ * Wraps a promise-based client library (a driver) as the session on which workloads invoke
+ * operations. It adds timeouts and reconnects, but never retries an operation. As in Jepsen, an
+ * operation ends `ok`, `fail` (it had no effect) or `info` (indeterminate).
+ */
 
 import { setTimeout as pause } from "node:timers/promises";
 import { inspect, isDeepStrictEqual } from "node:util";
@@ -33,7 +37,7 @@ export function inTime<Value>(call: () => Value | Promise<Value>, ms = TIMEOUT_M
 class Timeout extends Error {}
 class Misuse extends Error {}
 
-/** A client that fails to close is of no further interest. */
+/** Closes a client and ignores any error. */
 export function discard(client: Closable | Promise<Closable>): void {
   (async () => (await client).close())().catch(() => undefined);
 }
@@ -71,7 +75,7 @@ export class DriverSession<Where> implements SystemSession {
     void this.#dial(this.#generation, 0);
   }
 
-  /** Operations that are pending elsewhere become indeterminate. */
+  /** Reconnects to another server. Operations pending on the old one become indeterminate. */
   moveTo(where: Where): void {
     if (isDeepStrictEqual(where, this.#where)) return;
     this.#where = where;

@@ -1,4 +1,8 @@
-/** Reaches a guest over TCP, through the client that its definition names. */
+/**
+ * Opens client sessions to a guest, the application in the protected VM, over TCP. It uses the
+ * client that the guest's definition names: the built-in one for the Redis protocol (RESP), or a
+ * module that wraps a client library.
+ */
 
 import {
   type DialOptions,

@@ -12,7 +12,7 @@ import { decoded } from "./content-encoding.ts";
 /** As a URL's host, it stands for the address at which clients reach the cluster at the time. */
 export const CLUSTER_HOST = "cluster";
 
-/** A request that is only measured. */
+/** The history's entry for a request that only measures downtime, and whose data is not checked. */
 export const PING = { f: "ping", key: "request", value: null, role: "probe" } as const;
 
 /** A listing of 100,000 rows fits. */
@@ -73,7 +73,7 @@ export class HttpSender {
     const at = url.hostname === CLUSTER_HOST ? this.#cluster.address?.() : undefined;
     const host = at === undefined ? url.host : `${at.address}:${url.port || at.port}`;
     const headers = { ...own, ...(body !== "" && { "content-length": Buffer.byteLength(body) }) };
-    // The system under test usually has a self-signed certificate. Any other host must prove itself.
+    // The system under test usually has a self-signed certificate. Other hosts need a valid one.
     const isUnderTest =
       at !== undefined || this.#cluster.tunnel !== undefined || LOOPBACK.test(url.hostname);
     const agent = this.#agentFor(url.protocol);

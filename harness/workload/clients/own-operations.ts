@@ -1,4 +1,8 @@
-/** Sessions for the operations that a workload defines, through its `invoke` or `connect`. */
+/**
+ * Opens sessions for a workload that defines operations of its own, such as a bank transfer. It
+ * either composes them from calls of the system's client (`invoke`), or brings its own client
+ * (`connect`). Callers use `dialFor`, which also handles workloads that do neither.
+ */
 import { ABORTED } from "../../record/types.ts";
 import {
   type Clock,

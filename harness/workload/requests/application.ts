@@ -1,6 +1,7 @@
 /**
- * One running application, as the requests of a file see it. It sends the setup once, keeps the
- * cookies and values that the setup returns, and logs in again when the login has expired.
+ * Sends the requests of a user's `.http` file to one running application. The file has a write,
+ * usually a read that finds it, and setup requests such as a login. `Application` sends the setup
+ * once, keeps the cookies and values that it returns, and logs in again when the login has expired.
  */
 import { addSecret } from "../../support/secrets.ts";
 import type { HttpFailure, HttpReply, HttpSender } from "../clients/http.ts";
@@ -23,7 +24,7 @@ export interface Exchange {
   readonly reply: HttpReply | null;
   /** Null if the reply means success. */
   readonly failure: HttpFailure | null;
-  /** What later requests use of it. */
+  /** The values of this exchange that later requests refer to. */
   readonly picked: Values;
   /** A value that a later request needs, and that the reply lacks. */
   readonly missing?: Reference | undefined;
@@ -47,9 +48,11 @@ export class Application {
   readonly file: RequestFile;
   /** How often it has logged in again. */
   renewals = 0;
-  /** Whether a redirect to this location acknowledges a write. The proof narrows it. */
+  /**
+   * Whether a redirect to this location acknowledges a write. proof.ts narrows it before any fault.
+   */
   isStoredAt: (location: string) => boolean = () => true;
-  /** How a read that reports errors with a 2xx replied for an id that was never written. */
+  /** For an application that reports errors with a 2xx: its reply to a read of an unwritten id. */
   absentReply: string | undefined;
   readonly #agent: UserAgent;
   readonly #credentials: ReadonlySet<Part>;

@@ -1,6 +1,7 @@
 /**
- * Decides whether a listing that has stopped growing is full. A size limit and a worker that hangs
- * look the same, so the same number of writes goes to a fresh copy that no fault has hit.
+ * Decides whether a listing, a read that returns all writes, has reached a size limit.
+ * missing-writes.ts asks when a new write does not show in it. A size limit and a hung worker look
+ * the same, so the same number of writes goes to a fresh copy of the system that no fault has hit.
  */
 import { messageOf } from "../../support/errors.ts";
 import type { Write } from "./application.ts";

@@ -1,4 +1,7 @@
-/** The cookies of one session. The library is loaded with the first, since most runs have none. */
+/**
+ * The cookie jar of one login session of a `.http` request file. The cookie library is loaded only
+ * when a reply sets a cookie, since most runs have none.
+ */
 import type { CookieJar } from "tough-cookie";
 
 export class Cookies {

@@ -1,6 +1,6 @@
 /**
- * Finds the passwords and tokens that a request file spells out. An application may repeat them in
- * an error or in its log, which findings quote.
+ * Finds the passwords and tokens that a `.http` request file spells out, so that file.ts can have
+ * them redacted. An application may repeat them in an error or in its log, which reports quote.
  */
 import { unescape as decoded } from "node:querystring";
 import type { Request } from "./request.ts";
@@ -44,7 +44,7 @@ function inHeader(name: string, value: string): readonly string[] {
   if (!SECRET_NAME.test(name)) return [];
   const [, scheme, rest = value] = /^([a-z]+) +(.+)/i.exec(value) ?? [];
   if (scheme?.toLowerCase() !== "basic") return [rest];
-  // The editors take `user:password`, `user password` and the encoded form.
+  // VS Code and JetBrains take `user:password`, `user password` and the encoded form.
   const isEncoded = !/[ :]/.test(rest);
   const login = isEncoded ? Buffer.from(rest, "base64").toString() : rest;
   return [rest, /[ :](.*)/.exec(login)?.[1] ?? []].flat();

@@ -1,4 +1,7 @@
-/** The editors' dynamic variables, such as `{{$guid}}`, which have a new value at each use. */
+/**
+ * The dynamic variables of `.http` files in VS Code and JetBrains, such as `{{$guid}}`, which have
+ * a new value at each use. `drawerOf` returns the function that generates one variable's values.
+ */
 import { randomInt, randomUUID } from "node:crypto";
 import { type Line, mistake } from "./mistake.ts";
 

@@ -1,4 +1,7 @@
-/** The editors' environment files, which give variables their values outside the request file. */
+/**
+ * Looks up the variables of a `.http` request file in the environment files of VS Code and
+ * JetBrains, such as `http-client.env.json`.
+ */
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { MIB, readTextSync } from "../../support/input/text-file.ts";
@@ -12,7 +15,10 @@ export interface Setting {
 
 type Environment = Map<string, Setting>;
 
-/** A later file overrides an earlier one. `key` holds the environments, in a file with more. */
+/**
+ * A later file overrides an earlier one. In a file that has other settings too, the environments
+ * are under `key`.
+ */
 const FILES = [
   { name: ".vscode/settings.json", key: "rest-client.environmentVariables", isPrivate: false },
   { name: "http-client.env.json", key: null, isPrivate: false },

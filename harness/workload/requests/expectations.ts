@@ -1,6 +1,7 @@
 /**
- * Decides whether a reply means success. By default that is a 2xx without a top-level `errors`,
- * which is how GraphQL reports a failure. A request's `# @expect` lines state any other rule.
+ * Decides whether the reply to a request of a `.http` file means success. By default that is a 2xx
+ * without a top-level `errors`, which is how GraphQL reports a failure. A request's `# @expect`
+ * lines state any other rule.
  */
 import type { HttpReply } from "../clients/http.ts";
 import { type FieldReader, fieldReader } from "./fields.ts";
@@ -78,7 +79,7 @@ export function objectionTo(
 }
 
 export function hasErrors(body: string): boolean {
-  // Spares a long listing the parser.
+  // Avoids parsing a long reply that cannot have that field.
   if (!body.includes('"errors"')) return false;
   const errors = new Map(entriesOf(parseJson(body))).get("errors");
   return typeof errors === "object" ? entriesOf(errors).length > 0 : Boolean(errors);

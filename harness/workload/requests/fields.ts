@@ -1,4 +1,7 @@
-/** Reads one value out of a request or a reply: a header, the body, or a value in JSON or HTML. */
+/**
+ * Reads one value out of a request or a reply: a header, the body, or a value in JSON or HTML. The
+ * variables and `# @expect` rules of a `.http` request file use it.
+ */
 import { entriesOf, keysOf, parseJson, textAt } from "./json.ts";
 import { type Line, mistake } from "./mistake.ts";
 import type { ReplyField } from "./scripts.ts";

@@ -1,6 +1,7 @@
 /**
- * Reads a request file: its write, its read, and the setup that they need. Other requests are
- * ignored. See docs/reference/http-files.md.
+ * Reads a request file: a `.http` file with which a user tests their own application. It has a
+ * write that stores `{{id}}`, a read that finds the id again, and the setup requests that they
+ * need, such as a login. Other requests are ignored. See docs/reference/http-files.md.
  */
 import { basename, dirname } from "node:path";
 import { distance } from "fastest-levenshtein";
@@ -17,14 +18,14 @@ import { type Part, render, type Sources } from "./variables.ts";
 export interface RequestFile {
   /** The requests that are sent first, in order. */
   readonly setup: readonly Request[];
-  /** Without a read, it is only measured, and need not write anything. */
+  /** Without a read, this request only measures downtime, and need not write anything. */
   readonly write: Request;
   readonly read: Request | undefined;
-  /** The read uses nothing of a write, so it must return them all. */
+  /** The read refers to no particular write, so it must return them all. */
   readonly isListing: boolean;
   /** Where requests may go, each with its first line. That of the write comes first. */
   readonly origins: readonly Line[];
-  /** What of the file is not used, for the user. */
+  /** Notes for the user on the parts of the file that are not used. */
   readonly notes: readonly string[];
 }
 
@@ -111,7 +112,7 @@ function setupOf(users: readonly Request[], sources: Sources): readonly Request[
   return [...ordered];
 }
 
-/** If it were ignored, the run would pass without checking any data. */
+/** Refuses a likely typo of `read`. The run would otherwise pass without checking any data. */
 function refuseMisspeltRead(ignored: readonly Block[]): void {
   const misspelt = ignored.find((block) => distance(nameOf(block), "read") <= TYPO_EDITS_MAX);
   if (misspelt === undefined) return;

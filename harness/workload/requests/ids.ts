@@ -1,4 +1,8 @@
-/** The ids of writes, and how often a reply holds each of them. */
+/**
+ * Generates the `{{id}}` that each write of a `.http` request file sends, and counts those ids in
+ * replies. A listing is a reply that returns all writes. A missing id suggests a lost write, and an
+ * extra row a duplicated one.
+ */
 
 import { randomInt } from "node:crypto";
 import { countsOf } from "../../check/stats.ts";

@@ -1,6 +1,11 @@
 /**
- * A request file as the probe. The history holds key-value operations, so the built-in checkers
- * apply: a `write` and a `read` of the key `<id>`, or for a listing an `append` and one `list`.
+ * Runs a user's `.http` request file as the probe, the client that writes at a fixed rate to
+ * measure downtime. `prove` tests the file before any fault, `choose` and `endpoint` supply the
+ * writes, and `readBack` looks for them at the end.
+ *
+ * The history holds key-value operations, so the built-in checkers apply: a `write` and a `read` of
+ * the key `<id>`. If the file's read is a listing, which returns all writes, the history has an
+ * `append` for each write and one `list`.
  */
 import { NEW_WRITE_KEY, UNREADABLE } from "../../record/read-back-codes.ts";
 import type { Clock, Ending, Endpoint, SystemSession } from "../../rig/connection.ts";
@@ -17,9 +22,12 @@ import { searchFor } from "./missing-writes.ts";
 import { firstWrite, prove } from "./proof.ts";
 import { READ_TIMEOUT_MS, type Reader } from "./search.ts";
 
-/** BullMQ redelivers a job after up to 60 s, and SQS, JetStream and Kafka after 30 to 45 s. */
+/**
+ * How long to wait for missing writes after the faults. BullMQ redelivers a job after up to 60 s,
+ * and SQS, JetStream and Kafka after 30 to 45 s.
+ */
 export const DRAIN_MS = 70_000;
-/** Without a fault nothing is redelivered, and a wrong read should be refused soon. */
+/** The same wait without a fault. Nothing is redelivered, and a wrong read should fail soon. */
 const LAG_MS = 10_000;
 
 export interface RequestSetting {
@@ -35,7 +43,7 @@ export interface RequestSetting {
 /** What outlives a run, for as long as its deployment does. */
 interface Known {
   readonly application: Application;
-  /** Null before the proof. */
+  /** How many rows of a listing one write has. Null until `prove` has run. */
   rowsPerWrite: number | null;
 }
 

@@ -1,7 +1,7 @@
 /**
- * Tells the login apart from the rest of a file's setup. When a login expires, only its requests
- * are sent again and only credentials are replaced. A second bucket or project would hide the
- * writes that went to the first.
+ * Tells the login apart from the other setup requests of a `.http` file. When a login expires,
+ * application.ts sends only its requests again and replaces only credentials. Repeating the whole
+ * setup could create a second bucket or project, which would hide the writes in the first.
  */
 import type { HttpReply } from "../clients/http.ts";
 import { isSuccess } from "./expectations.ts";

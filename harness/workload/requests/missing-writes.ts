@@ -1,6 +1,7 @@
 /**
- * The read-back of a request file. It waits for missing writes, and then finds out with one new
- * write why they are missing.
+ * Reads back the acknowledged writes of a `.http` request file after the faults; load.ts calls
+ * `searchFor`. It waits for missing writes, and then finds out with one new write why they are
+ * missing. A listing is a read that returns all writes, and may have a size limit.
  */
 import type { Write } from "./application.ts";
 import { capacityOf, type Trial } from "./capacity.ts";

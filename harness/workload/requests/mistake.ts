@@ -1,4 +1,4 @@
-/** Places in a request file, and the error that points at one. */
+/** A line of a `.http` request file with its position, and the error that points at one. */
 import { HarnessError } from "../../support/errors.ts";
 
 export const SEE_REFERENCE = "See docs/reference/http-files.md.";

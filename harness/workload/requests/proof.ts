@@ -1,4 +1,8 @@
-/** Proves, before any fault, that a file's requests work and that its read can be trusted. */
+/**
+ * Tests a user's `.http` request file before any fault; load.ts calls `prove`. The write must
+ * succeed, the read must find it, and the read must not find an id that was never written. If the
+ * read is a listing, which returns all writes, it must also hold a burst of them.
+ */
 import { type Exchange, lacking } from "./application.ts";
 import { isSuccess } from "./expectations.ts";
 import { nextId } from "./ids.ts";

@@ -1,6 +1,7 @@
 /**
- * A form acknowledges a write with a redirect, and refuses one with a redirect too: to the login
- * page, or back to the form. The proof learns where the writes that were stored lead.
+ * Interprets the redirects with which an HTML form replies to a write. A form acknowledges a write
+ * with a redirect, and refuses one with a redirect too: to the login page, or back to the form.
+ * Before any fault, proof.ts learns where the stored writes lead.
  */
 import type { HttpReply } from "../clients/http.ts";
 

@@ -1,4 +1,7 @@
-/** One request of a file, compiled into templates, and the message that they give. */
+/**
+ * Compiles one request of a `.http` file into templates (`compileRequest`), and fills them with
+ * values to give the headers and body to send (`renderMessage`).
+ */
 import { resolve } from "node:path";
 import { messageOf } from "../../support/errors.ts";
 import { MIB, readTextSync } from "../../support/input/text-file.ts";
@@ -16,10 +19,10 @@ export interface Request extends Pick<RawRequest, "method" | "flags"> {
   readonly url: Template;
   readonly headers: readonly (readonly [name: string, value: Template])[];
   readonly body: Template;
-  /** Of the URL, the headers and the body. */
+  /** All template parts of the URL, the headers and the body. */
   readonly parts: Template;
   readonly expectation: Expectation;
-  /** What of its text is not sent or not run. */
+  /** Notes for the user on the parts of the request that are not sent or not run. */
   readonly notes: readonly string[];
 }
 

@@ -1,4 +1,7 @@
-/** Decides by their names which requests of a file are the write, the read and the setup. */
+/**
+ * Decides by their names which requests of a `.http` file are the write, the read that finds it,
+ * and the setup that comes first, such as a login. file.ts calls `rolesOf`.
+ */
 import { mistake } from "./mistake.ts";
 import type { Block } from "./syntax.ts";
 
@@ -7,7 +10,7 @@ export const NAMES_HINT = "Name the requests with # @name write and # @name read
 export interface Roles {
   readonly write: Block;
   readonly read: Block | undefined;
-  /** Those whose names start with `setup`. The requests that others refer to come on top. */
+  /** Requests whose names start with `setup`. file.ts adds those that other requests refer to. */
   readonly setup: readonly Block[];
 }
 

@@ -1,6 +1,7 @@
 /**
- * The scripts of a request file. None is ever run. A call of `client.global.set` that only copies a
- * value of the reply is read as text, because that is how JetBrains users pass on a token.
+ * Extracts the scripts of a `.http` request file. None is ever run. A call of `client.global.set`
+ * that only copies a value of the reply is parsed, because that is how JetBrains users pass on a
+ * token.
  */
 import type { Line } from "./mistake.ts";
 

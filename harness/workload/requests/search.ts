@@ -1,9 +1,14 @@
-/** Looks for writes with a file's read, while queues drain. */
+/**
+ * Looks for writes with the read request of a `.http` file, and keeps polling while the
+ * application's queues drain. The read either fetches one write, or is a listing that returns them
+ * all. proof.ts uses it before the faults, and missing-writes.ts after them.
+ */
 import type { HttpSender } from "../clients/http.ts";
 import { type Application, type Exchange, lacking, type Write } from "./application.ts";
 import { idsIn, type Listing, listingOf, nextId } from "./ids.ts";
 import type { Request } from "./request.ts";
 
+/** An application to read from, with the connection and clock to use. */
 export interface Reader {
   readonly application: Application;
   readonly via: HttpSender;
@@ -18,11 +23,11 @@ export interface Reader {
   hideSecrets(text: string): string;
 }
 
-/** The proof and the read-back measure nothing, and a long listing is slow. */
+/** Generous, because these reads measure no downtime, and a long listing is slow. */
 export const READ_TIMEOUT_MS = 10_000;
 /** The pause before another write, after one that failed. */
 export const RETRY_MS = 500;
-/** The longest drain while writes keep appearing, as a multiple of its patience. */
+/** While writes keep appearing, `drain` waits at most this multiple of its `patienceMs`. */
 const DRAINS_MAX = 12;
 /** Between rounds of reads. It doubles, since most queues are only a moment behind. */
 const PAUSE_MS = { first: 50, max: 1_000 } as const;

@@ -17,12 +17,16 @@ export interface GuestDefinition {
   readonly name: string;
   /** One line for `faultline list`. */
   readonly summary: string;
+  /** The test beds that it runs in: the simulator, local processes or containers. */
   readonly beds: readonly BedName[];
   /** Why it runs in no other bed. */
   readonly whyNotElsewhere?: string;
   /** Path of its WebAssembly module. A native guest has none. */
   wasm?(): string;
-  /** A native guest's program. Absent from one that only a stored plan names. */
+  /**
+   * The program of a native guest, which runs unmodified on the mirrored disk. Absent if only a
+   * stored plan names the guest.
+   */
   readonly program?: NativeProgram;
   /** Set for a disk image, which `program` boots. The size of its disk. */
   readonly imageBytes?: number;
@@ -36,7 +40,7 @@ export interface GuestDefinition {
   readonly bootMs?: number;
   /** How long clients may need to reconnect after a boot. A converged state must last so long. */
   readonly warmUpMs?: number;
-  /** Replaces the bed's time between two writes of the probe. */
+  /** Overrides the time between two writes of the probe, the client that measures downtime. */
   readonly probePeriodMs?: number;
   /** Replaces the usual time that clients wait for a reply. */
   readonly clientTimeoutMs?: number;

@@ -1,4 +1,7 @@
-/** The default guest: a key-value store in WebAssembly (node/guests/kv). */
+/**
+ * Defines the default guest, the application that a protected VM runs. It is a key-value store in
+ * WebAssembly (node/guests/kv).
+ */
 import { builtFile } from "../../../support/package-paths.ts";
 import type { GuestDefinition } from "./guest.ts";
 

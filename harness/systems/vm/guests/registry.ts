@@ -1,6 +1,7 @@
 /**
- * The guests that a VM can run: the built-in ones, and those loaded from users' files. A command
- * calls `loadGuest` once with what the user typed, and all other code then calls `guestOf`.
+ * The guests, or applications, that a VM can run: the built-in ones, and those loaded from users'
+ * files. A command calls `loadGuest` once with what the user typed, and all other code then calls
+ * `guestOf`. A guest is a WebAssembly module, a native (unmodified) program or a disk image.
  */
 
 import { parse, resolve } from "node:path";
@@ -89,7 +90,7 @@ export function bootMsOf(spec: Pick<ClusterSpec, "guest" | "bootDelayMs" | "opti
 /** @throws HarnessError BAD_SCENARIO if the guest does not run in this bed */
 export function requireGuestBed(choice: GuestChoice, bed: BedName): void {
   const { name, beds, whyNotElsewhere } = guestOf(choice);
-  // That bed runs no VM, whatever the guest.
+  // The test bed of a user's compose file runs no VM, whatever the guest.
   if (beds.includes(bed) || usesServices(bed)) return;
   const why = whyNotElsewhere === undefined ? "" : `: ${whyNotElsewhere}`;
   throw new HarnessError("BAD_SCENARIO", `the guest ${name} does not run in bed ${bed}${why}`, {

@@ -1,4 +1,7 @@
-/** The guest `sqlite`, and the smallest VM that it runs in. */
+/**
+ * Defines `--guest sqlite`, which makes SQLite the application of the protected VM. It refuses a VM
+ * with too little memory or disk.
+ */
 import { checkIntegrity } from "../../../check/integrity.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { builtFile } from "../../../support/package-paths.ts";

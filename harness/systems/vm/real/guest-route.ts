@@ -1,6 +1,13 @@
 /**
- * Plans the route from each switch to a native guest (docs/internals/protocol/switch.md): which
- * links lie on it, and the addresses of their loops and of the hosts' route leases.
+ * Plans how each switch forwards clients to a native guest, an unmodified program with its own TCP
+ * port. The result goes into the configuration files of switches and hosts.
+ *
+ * Client bytes bypass the host's process, which needs two mechanisms
+ * (docs/internals/protocol/switch.md):
+ * - A route lease is a host's time-limited permission for the switch to forward to its guest.
+ * - A link loop is a connection from the switch to itself, through a proxy that gets one link's
+ *   delays and cuts. A packet waits for the loop of each link on its path, so link faults still
+ *   affect clients.
  */
 import type { Endpoint, GuestRouteFile } from "../../../../node/ports/process-file.ts";
 import type { AddressPlan, LinkPlan, Members } from "../../../bed/local/address-plan.ts";

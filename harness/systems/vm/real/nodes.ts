@@ -1,7 +1,8 @@
 /**
- * Faultline's own node programs on a real bed. The bed calls `start` and `restart` to launch one.
- * `Nodes` then attaches to its control channel, copies its events into the run's log, and sends it
- * the harness's requests with `ask`.
+ * Launches Faultline's own hosts, quorum services and switches as real processes. The test bed,
+ * which provides their environment and network, calls `start` and `restart`. `Nodes` then attaches
+ * to the process's control channel, copies its events into the run's log, and sends it the
+ * harness's requests with `ask`.
  */
 
 import { join } from "node:path";
@@ -18,7 +19,9 @@ import { type Asked, attachControl, type ControlClient } from "./control-client.
 import { LocalHardware } from "./local-hardware.ts";
 import type { RunFiles } from "./run-files.ts";
 
-/** A process that is ending closes its channel first. */
+/**
+ * How long to wait for an exit after a lost control channel. An exiting process closes it first.
+ */
 const EXIT_AFTER_LOSS_MS = 1_000;
 /** A running switch replies within milliseconds, and a link fault must not wait for a frozen one. */
 const CLEAR_LINKS_WITHIN_MS = 200;
@@ -47,7 +50,10 @@ export interface NodesOptions {
   readonly writeFiles: () => RunFiles;
   /** Deadline from a process's spawn to its ready line. */
   readonly readyMs: number;
-  /** A live cluster may run for days and has no verdict, so it logs fewer events. */
+  /**
+   * True for a live cluster (`faultline up`). It may run for days and has no verdict, so it logs
+   * fewer events.
+   */
   readonly isKept: boolean;
   /** A periodic event. A live cluster logs only the last of consecutive ones. */
   readonly periodic: EventName | undefined;
@@ -161,7 +167,11 @@ export class Nodes implements Launcher {
     if (ownsLoops) await this.#sendClearLinks(name);
   }
 
-  /** A switch that is frozen reads the request when it continues. One that is down gets it later. */
+  /**
+   * Tells a switch which links have neither delay nor fault, so that a native guest's traffic need
+   * not pass their proxies (see guest-route.ts). A frozen switch reads the request when it resumes.
+   * One that is down gets it after its restart.
+   */
   async #sendClearLinks(name: string): Promise<void> {
     const request = { kind: "clear-links", links: this.bed.links.clearLinks() } as const;
     const control = this.#controls.get(this.bed.processes.child(name));

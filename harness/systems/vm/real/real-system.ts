@@ -1,4 +1,8 @@
-/** What every system of real Faultline nodes provides, whatever protects its VMs. */
+/**
+ * The methods that the pair and the pool share when they run as real processes: finding the active
+ * host, connecting clients, starting the workload, and quiescing for an audit. Each spreads
+ * `realSystemOf` into the object that faults and the scenario runner use.
+ */
 
 import { invariant } from "../../../../node/core/invariant.ts";
 import { concerns } from "../../../record/by-vm.ts";

@@ -104,7 +104,7 @@ export function diskFileOf(first: string, vm: string = vmName(0)): string {
   return vm === vmName(0) ? first : first.replace(/disk$/, `${vm}.disk`);
 }
 
-/** A restarted cluster keeps the name on its disks; a restarted controller keeps the secret. */
+/** A restarted cluster keeps the id on its disks, and a restarted harness keeps the secret. */
 function identityOf(
   secretFile: string,
   disks: readonly string[],

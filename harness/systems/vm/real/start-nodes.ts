@@ -1,4 +1,8 @@
-/** Starts a system of Faultline's own node programs, on this machine or in containers. */
+/**
+ * Starts Faultline's own hosts, services and switches, on this machine or in containers. The pair
+ * and the pool describe their nodes in a `Deployment` and call `startNodes`. It opens the test bed,
+ * which provides the processes' environment and a network that faults can break.
+ */
 
 import { availableParallelism } from "node:os";
 import type { Members } from "../../../bed/local/address-plan.ts";
@@ -40,7 +44,7 @@ const SMALL_HEAP = "--max-semi-space-size=2";
 const FEW_THREADS = `--v8-pool-size=${Math.min(4, Math.ceil(availableParallelism() / 4))}`;
 
 const READY_MS = 5_000;
-/** For a container, and for a live cluster, whose machine may be busy. */
+/** The start timeout for containers, and for `faultline up`, whose machine may be busy. */
 const READY_PATIENT_MS = 30_000;
 /** A host killed during a resync rewrites its whole copy at startup. Allows for a slow disk. */
 const READY_MS_A_BLOCK = 0.25;

@@ -1,6 +1,6 @@
 /**
- * Keeps one guest from overwriting another's volume. A cluster calls `claimForGuest` on its data
- * folders before it starts.
+ * Keeps one guest (the application that a VM runs) from overwriting another's volume. A cluster
+ * calls `claimForGuest` on its data folders before it starts.
  */
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -22,7 +22,10 @@ import { traitsOf } from "../../../workload/traits.ts";
 import { readyMsOf } from "../../../workload/workload.ts";
 import { parseWith } from "./control-messages.ts";
 
-/** Of the clients' own deadline for a first reply, so that they give up first, with a reason. */
+/**
+ * The start timeout, as a multiple of the clients' own deadline for a first reply. They then give
+ * up first, with a reason.
+ */
 const READY_FACTOR = 2.5;
 /** After their deadline, the clients may be silent for this long. */
 const FINISH_GRACE_MS = 5_000;

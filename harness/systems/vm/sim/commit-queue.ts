@@ -1,8 +1,9 @@
 /**
  * Group commit for a simulated host's disk, like node/io/host-disk.ts on a real one. The host
- * passes in its core's disk effects, and gets the completions through `dispatch`. Commits that
- * arrive during a flush share the next one. Only their newest metadata page is written, so the two
- * page slots are never at risk together.
+ * passes in the disk operations of its protocol code, and gets the completions through `dispatch`.
+ *
+ * Commits that arrive during a flush share the next one. The host's metadata has two slots on disk.
+ * Only a batch's newest metadata is written, so a crash never puts both slots at risk.
  */
 
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";

@@ -1,6 +1,6 @@
 /**
- * Compiles the guest of simulated hosts, once per process. A system passes the factory to each
- * `SimMachine`.
+ * Compiles the guest, the WebAssembly application that simulated VMs run, once per process. A
+ * system passes the resulting factory to each `SimMachine`.
  */
 import { readFileSync } from "node:fs";
 import { compileGuest } from "../../../../node/machine/abi.ts";
@@ -13,7 +13,7 @@ import { volumesOf } from "../vms.ts";
 /** By path. A module keeps its optimised code, so all runs of a process share it. */
 const compiled = new Map<string, WebAssembly.Module>();
 
-/** The guest of simulated hosts. */
+/** Returns a factory of VM instances that run the spec's guest. */
 export function builtFactory(spec: ClusterSpec): MachineFactory {
   const guest = wasmOf(spec);
   const module = compiled.get(guest) ?? compileGuest(readFileSync(guest));

@@ -1,7 +1,8 @@
 /**
- * A simulated host's machine: what the worker thread is to a real host. The host passes its core's
- * machine effects to `perform`. The guest really executes, in this thread, but each result is
- * delivered after a random duration of virtual time. Faults call `flip`, `crash` and `pause`.
+ * A simulated host's machine, its instance of the VM. On a real host that is a worker thread. The
+ * host passes its protocol code's requests to `perform`. The guest really executes, in this thread,
+ * but each result is delivered after a random duration of virtual time. Faults call `flip`, `crash`
+ * and `pause`.
  */
 
 import { unreachable } from "../../../../node/core/invariant.ts";

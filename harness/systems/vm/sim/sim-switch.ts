@@ -1,6 +1,8 @@
 /**
- * A simulated switch process: drives the switch core between simulated links and clients. A cluster
- * attaches its hosts' links with `attach` and `attachTrunk`, and clients call `connect`.
+ * A simulated switch, the process that owns the VM's address and forwards clients to the active
+ * host. It runs the real switch's logic between simulated links and clients. A cluster attaches its
+ * hosts' links with `attach`, and the trunk (the link to the other site's switch) with
+ * `attachTrunk`. Clients call `connect`.
  */
 
 import type { VmId } from "../../../../node/core/identity.ts";

@@ -1,4 +1,8 @@
-/** What every simulated system of Faultline VMs provides, whatever protects them. */
+/**
+ * The methods that the pair and the pool share in the simulator: finding the active host,
+ * connecting clients, starting the workload, and quiescing for an audit. Each spreads `simSystemOf`
+ * into the object that faults and the scenario runner use.
+ */
 
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { SimBed } from "../../../bed/sim/sim-bed.ts";
@@ -17,7 +21,7 @@ import { loadOf, type SimSystemOptions, simClock, simEndpoint } from "./sim-work
 export interface SimSystem extends Omit<System, "isRedundant">, Client, Pick<Bed, "start"> {
   readonly runsVms: true;
   readonly history: readonly HistoryLine[];
-  /** Of the workload; 0 before it starts. */
+  /** The workload's writes in flight; 0 before it starts. */
   readonly inFlightWrites: () => number;
 }
 

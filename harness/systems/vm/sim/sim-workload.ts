@@ -23,7 +23,7 @@ export interface SimSystemOptions {
   readonly topology: Topology;
   /** What clients connect to, by the names in `topology.switches`. */
   readonly switches: ReadonlyMap<string, SimSwitch>;
-  /** Default 10. */
+  /** Milliseconds between two writes of the client that measures downtime. Default 10. */
   readonly probePeriodMs?: number | undefined;
 }
 

@@ -12,7 +12,10 @@ interface Url {
   readonly path?: string;
 }
 
-/** The probe would open a connection for each waiting write, and those logins swamp a slow VM. */
+/**
+ * Connection pool limits. The client that measures downtime would otherwise open a connection for
+ * each waiting write, and those logins swamp a slow VM.
+ */
 const POOLS: Readonly<Record<string, object>> = { postgres: { max: 3 } };
 
 let protocol: Protocol | undefined;

@@ -1,4 +1,8 @@
-/** A user's disk image as a guest: QEMU boots it from the mirrored volume. */
+/**
+ * Turns a user's disk image (`--guest ./server.qcow2`) into a guest, the application of a protected
+ * VM. QEMU boots it from the mirrored volume. ../registry.ts calls `loadImageGuest` to run one, and
+ * `recordedImage` to check a stored run.
+ */
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
 import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
@@ -16,7 +20,7 @@ import { bootCommand, copyCommand, QEMU } from "./qemu.ts";
 
 const OPTIONS = { client: "", memoryMB: 1_024, cpus: 1, startMs: 300_000 } as const;
 const RANGES = { memoryMB: [64, 1_048_576], cpus: [1, 64] } as const;
-/** Where each host forwards from. */
+/** The port on each host that QEMU forwards to the application in the VM. */
 const HOST_PORT = 7_483;
 const EXAMPLE = "Example: --guest ./server.qcow2 --option client=redis://vm:6379";
 
@@ -24,7 +28,8 @@ type Readiness = Pick<NativeProgram, "ping" | "ready">;
 
 /** QEMU accepts every connection itself, so only a reply shows that the application serves. */
 function readinessOf({ scheme, user = "postgres" }: ClientUrl): Readiness {
-  // Both refuse clients while they recover. A refused login is the client's to report.
+  // Redis and PostgreSQL refuse clients while they recover. A refused login counts as ready, so
+  // that the client reports it.
   if (scheme === "redis") return { ping: "EXISTS ready\r\n", ready: /^(?!-LOADING)./ };
   if (scheme === "postgres") return { ping: startupMessage(user), ready: /^R|\0C(?!57P03)\w{5}\0/ };
   return { ping: "GET / HTTP/1.0\r\n\r\n", ready: /^(?!HTTP\S+ 50[234])./s };

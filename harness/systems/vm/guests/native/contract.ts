@@ -1,4 +1,7 @@
-/** The public API of a native guest: an unmodified program on the mirrored disk. */
+/**
+ * The public API of a native guest: an unmodified program, such as a database, that the active host
+ * runs on the mirrored disk. A file given with `--guest` exports a `NativeGuest`.
+ */
 import type { Address, Client } from "../../../../workload/contract.ts";
 import type { AdapterOptions, Requirements } from "../../../adapter/adapter.ts";
 

@@ -1,4 +1,7 @@
-/** Makes a guest definition of a native program, built in or from a user's file. */
+/**
+ * Builds the `GuestDefinition` of a native guest: an unmodified program that the active host runs
+ * on the mirrored disk. Built-in programs and users' files both go through `defineNative`.
+ */
 import { VOLUME_BLOCKS_MAX } from "../../../../../node/core/units.ts";
 import { checkFileSystem } from "../../../../check/native/file-system.ts";
 import type { ClusterSpec } from "../../../../rig/rig.ts";
@@ -27,7 +30,8 @@ export function recordedNative(name: string): GuestDefinition {
     bootMs: 15_000,
     // PostgreSQL starts a process for each connection, and its caches are cold.
     warmUpMs: 4_000,
-    // As for adapters: many clients need one connection for each write in flight.
+    // How often the client that measures downtime writes. The period is as long as for adapters,
+    // because many client libraries need one connection for each write in flight.
     probePeriodMs: 10,
     unsupported: {
       migrate: NOT_DETERMINISTIC,

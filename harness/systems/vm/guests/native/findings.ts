@@ -1,4 +1,7 @@
-/** The checks, figures and notes that a verdict adds for a native guest. */
+/**
+ * The checks, figures and notes that a verdict adds for a native guest: an unmodified program or VM
+ * image on the mirrored disk.
+ */
 import { commitCost } from "../../../../check/native/commit-cost.ts";
 import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
 import { allOperationsOf } from "../../../../check/operations.ts";

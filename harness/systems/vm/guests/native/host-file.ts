@@ -1,4 +1,8 @@
-/** Turns a native program into the plain data that a host runs it from. */
+/**
+ * Turns a native guest, an unmodified program on the mirrored disk, into the plain data in a host's
+ * configuration file. The host is another process, so the guest's `command` and `install` functions
+ * are evaluated here.
+ */
 import * as v from "valibot";
 import { DATA_DIR } from "../../../../../node/block/sandbox-script.ts";
 import type { NativeFile } from "../../../../../node/ports/process-file.ts";

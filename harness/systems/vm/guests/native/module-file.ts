@@ -1,5 +1,6 @@
 /**
- * Loads and validates the file in which a user describes a native guest (`--guest ./my-app.mjs`).
+ * Loads and validates the file in which a user describes a native guest (`--guest ./my-app.mjs`). A
+ * native guest is an unmodified program that the active host runs on the mirrored disk.
  */
 import * as v from "valibot";
 import { brokenModule, importUserModule, wordSchema } from "../../../../support/user-module.ts";

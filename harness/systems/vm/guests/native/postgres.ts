@@ -1,4 +1,7 @@
-/** One PostgreSQL server with its default durability settings. */
+/**
+ * Defines `--guest postgres`: one unmodified PostgreSQL server with its default durability
+ * settings, which the active host runs on the mirrored disk.
+ */
 import { postgres as protocol } from "../../../external/protocols/postgres.ts";
 import { guestClientOf } from "../../../external/protocols/registry.ts";
 import { postgres as replicated } from "../../../postgres/postgres.ts";

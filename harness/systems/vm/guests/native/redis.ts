@@ -1,4 +1,7 @@
-/** One Redis server with an append-only file. */
+/**
+ * Defines `--guest redis`: one unmodified Redis server with an append-only file, which the active
+ * host runs on the mirrored disk.
+ */
 import { redis as protocol } from "../../../external/protocols/redis.ts";
 import { guestClientOf } from "../../../external/protocols/registry.ts";
 import type { GuestDefinition } from "../guest.ts";
