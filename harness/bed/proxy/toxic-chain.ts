@@ -6,7 +6,7 @@
  * - A toxic that holds data is switched off, not removed. Its backlog then drains after the call.
  * - A bandwidth limit is switched off while the toxics that feed it change.
  * - A cut stream keeps its delays until the cut ends: an interrupted jam (a cut that queues bytes)
- * would leak them.
+ *   would leak them.
  * - If a call still hangs, the proxy is replaced.
  */
 import { setTimeout as sleep } from "node:timers/promises";
