@@ -1,4 +1,4 @@
-/** What the package gives to somebody's own suites: docs/guides/suites.md. */
+/** The package's public API, for users' own test suites and adapters (docs/guides/suites.md). */
 
 import { bedFor, loadSystem } from "../harness/systems/registry.ts";
 import { loadGuest } from "../harness/systems/vm/guests/registry.ts";

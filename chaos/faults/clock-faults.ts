@@ -1,4 +1,8 @@
-/** Faults of one host's clocks. They overlap: jumps add up, and the newest rate applies. */
+/**
+ * The faults `jump-clock` and `drift-clock`, which falsify one host's clocks through the rig, the
+ * harness's handle on the running cluster. They may overlap: jumps add up, and the newest rate
+ * applies.
+ */
 
 import * as v from "valibot";
 import { has, type Rig } from "../../harness/rig/rig.ts";
@@ -81,6 +85,7 @@ export const driftClock = defineFault({
   inject: ({ on, percent }, rig) => skew(resolveHost(on, rig), { rate: 1 + percent / 100 }, rig),
 });
 
+/** One active clock fault on a host. */
 interface Hold extends Partial<ClockFault> {
   /** Records the effect so far, before another fault hides it. */
   readonly observe: () => number;

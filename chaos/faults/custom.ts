@@ -1,4 +1,8 @@
-/** Makes definitions of the faults that an adapter or a suite adds. */
+/**
+ * Wraps the faults that a user's adapter or test suite adds, so that they meet the same contract as
+ * the built-in ones (fault.ts). The user's code is validated and given a time limit. It may be
+ * composed of built-in faults, which are called its parts.
+ */
 import * as v from "valibot";
 import {
   type CustomFault,
@@ -20,8 +24,8 @@ const HINT = "See docs/guides/extending.md.";
 const CALL_WITHIN_MS = 60_000;
 
 /**
- * The fields that every user's fault has in a plan. With `impairs` a stored run can be checked
- * without the fault's code.
+ * The fields that every user's fault has in a plan. `impairs` says what need not work during the
+ * fault. It is stored so that a run can be checked again without the fault's code.
  */
 export const customStepEntries = {
   fault: wordSchema,
@@ -139,7 +143,7 @@ function hasNoNodes(): never {
   throw new Error("node() needs the system of an adapter");
 }
 
-/** The enclosing fault's step decides how long a part lasts. */
+/** Injects a built-in fault as part of a user's fault, whose step decides how long it lasts. */
 async function injectPart(
   { fault: name, ...given }: Parameters<FaultScope["inject"]>[0],
   rig: Rig,

@@ -1,3 +1,9 @@
+/**
+ * The fault `damage-disk`: corrupts stored data while its owner is down. On Faultline's pair of
+ * hosts it damages one part of a disk, and on an external server one data file. It acts through the
+ * rig, the harness's handle on the running cluster.
+ */
+
 import * as v from "valibot";
 import { has, type Rig, type RigWith } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
@@ -25,7 +31,7 @@ const fields = {
   /** Flips one bit, zeroes or garbles one sector, or cuts the file off. */
   how: v.optional(v.picklist(DAMAGES), "flip"),
   part: v.optional(v.picklist(DISK_PARTS), "data"),
-  /** Default: 0, and for a server a random one. */
+  /** Where to damage, in thousandths of the data. Default: 0, and random for a server. */
   place: v.optional(placeEntry.wrapped),
   /** Only for a server: a glob for the files to choose from, such as `*.wal`. */
   file: v.optional(v.pipe(v.string(), v.nonEmpty("must not be empty"))),
@@ -81,7 +87,10 @@ export const damageDisk = defineFault({
   },
 });
 
-/** A replicated system can outvote only a minority of damaged copies. */
+/**
+ * Damages one file of each target server. The targets must be a minority of the nodes, because a
+ * replicated system can outvote only a minority of damaged copies.
+ */
 async function damageFiles(
   { on, how, part, place, file, first, secondAfterMs }: SpecOf<typeof fields>,
   rig: Rig,

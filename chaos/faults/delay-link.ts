@@ -1,3 +1,8 @@
+/**
+ * The fault `delay-link`. It acts through the rig, the harness's handle on the running cluster. Its
+ * proof of effect is that each link has held back a frame or a probe (a test message).
+ */
+
 import * as v from "valibot";
 import type { Direction, LinkDelay, Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";

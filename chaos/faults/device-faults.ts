@@ -1,4 +1,8 @@
-/** Faults of a host's disk that hit while the host runs. */
+/**
+ * Faults of a host's disk that hit while the host runs. They act through the rig, the harness's
+ * handle on the running cluster. `bitten` counts the disk calls that a fault has affected, and
+ * `hasBitten` means that the fault took effect.
+ */
 import * as v from "valibot";
 import { DISK_FAILED_STATUS } from "../../harness/check/invariants.ts";
 import { type DiskFault, has, type RigWith } from "../../harness/rig/rig.ts";
@@ -10,7 +14,7 @@ import { powerCycle, powerOff, RESTART_FLAG, restartEntry, returnOf } from "./pr
 import { A_HOST, HOSTS, itsTarget, resolveHost, resolveHosts, targetSchema } from "./target.ts";
 import { lookAt, PLACE_FLAG, placeEntry, writtenBlocks } from "./written-blocks.ts";
 
-/** Failure modes of the device below the disk port. */
+/** The ways in which the device can fail. */
 const HOW = ["offline", "read-error", "write-error", "full", "stall", "slow"] as const;
 
 const WHOLE: DiskFault = { kind: "none" };

@@ -1,4 +1,8 @@
-/** Faults that replace a host's disk or a quorum service's store. */
+/**
+ * Faults that replace a host's disk or a quorum service's store. An `image` is a snapshot that the
+ * run saved earlier. The rig is the harness's handle on the running cluster, and `hasBitten` means
+ * that the fault took effect.
+ */
 import * as v from "valibot";
 import type { RigWith, SavedDisk } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";

@@ -1,6 +1,7 @@
 /**
  * Damages one sector in a chosen part of a host's disk (docs/internals/protocol/disk-format.md).
- * `rot-disk` does so while the host runs, and `damage-disk` while it is stopped.
+ * `rot-disk` does so while the host runs, and `damage-disk` while it is stopped. The result is a
+ * `Proof`, whose `hasBitten` says that the bytes changed.
  */
 import { BLOCK_BYTES, readBytes } from "../../harness/check/disk/disk-image.ts";
 import type { DiskSource, RigWith } from "../../harness/rig/rig.ts";
@@ -9,8 +10,9 @@ import type { Proof } from "./fault.ts";
 import { lookAt, PLACES, SUM_BYTES, volumesOf, writtenIn } from "./written-blocks.ts";
 
 /**
- * `headers` are the metadata pages and the applied record. `bitmaps` are the intent log and the
- * dirty map together.
+ * `headers` are the host's persisted protocol state: the metadata pages and the applied record.
+ * `bitmaps` are the write-intent log (`intents`) and the map of blocks to resync (`dirty-map`)
+ * together.
  */
 export const DISK_PARTS = [
   "headers",

@@ -1,7 +1,8 @@
 /**
  * The contract of a fault: its fields and flags, its target, what it impairs, and an injection with
- * a heal and a proof of effect. Faults depend only on `harness/rig`, so each works in every bed
- * that has the component it breaks.
+ * a heal and a proof of effect. Define one with `defineFault` and list it in registry.ts.
+ * A fault acts only through the rig (`harness/rig`), the harness's handle on the running cluster.
+ * It therefore works in every test bed, simulated or real, that has the component it breaks.
  */
 import * as v from "valibot";
 import type { Disruption } from "../../harness/check/events.ts";
@@ -52,7 +53,7 @@ export interface Fault<
    * @param spec with `on` as it was resolved at the injection
    */
   impairs(spec: SpecOf<Fields>, places: Places): readonly string[];
-  /** With several VMs: the fault acts inside `one` that it must name, or only on the `first`. */
+  /** With several VMs: `one` if the step must name the VM, `first` if only the first can be hit. */
   readonly vm?: "one" | "first";
   /**
    * Damage to stored data, which lasts until the next resync. `silent` damage can be neither
@@ -143,7 +144,7 @@ export interface HealPart {
 export interface FaultContext {
   /** Disk snapshots that the plan took for this fault, if any. */
   readonly images: readonly SavedDisk[];
-  /** Follows from the run's seed and the step. */
+  /** Seeded from the run's seed and the step. */
   readonly random?: Random;
 }
 

@@ -1,4 +1,8 @@
-/** Cuts of links, which may overlap. */
+/**
+ * Cuts and restores network links for the faults, through the rig: the harness's handle on the
+ * running cluster. Cuts may overlap on a link. The newest applies, and healing it brings back the
+ * one before.
+ */
 import type { Micros } from "../../harness/record/types.ts";
 import type { CutKind, Direction, Rig } from "../../harness/rig/rig.ts";
 import type { ActiveFault, Proof } from "./fault.ts";

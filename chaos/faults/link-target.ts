@@ -1,4 +1,8 @@
-/** Resolves the links and direction that a link fault targets. */
+/**
+ * Resolves a link fault's `on`, `channels` and `way` to links and directions. A link such as
+ * `a>b/alink0` joins the process that connects (the dialler) to the one that listens. Its channel
+ * names its purpose: `alink0` and `alink1`, the A-links, carry replication.
+ */
 import * as v from "valibot";
 import type { Direction, LinkName, Topology } from "../../harness/rig/rig.ts";
 import { isBetweenSites } from "../../harness/rig/sites.ts";
@@ -53,7 +57,7 @@ export interface LinkTargetSpec {
 }
 
 export interface LinkTarget {
-  /** For the record. */
+  /** The target as the run's events name it. */
   readonly name: string;
   readonly links: readonly {
     readonly id: string;

@@ -1,4 +1,8 @@
-/** Faults of a VM on a healthy host. */
+/**
+ * Faults of a VM on a healthy host. A machine is one host's running copy of the VM: in lockstep
+ * (Level 3) each host has one. The guest is the program inside it. The faults act through the rig,
+ * the harness's handle on the running cluster, and `hasBitten` means that one took effect.
+ */
 import * as v from "valibot";
 import { eventsNamed, type StoredEvent } from "../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
@@ -105,7 +109,7 @@ export const pauseMachine = defineFault({
 
 const pausesOf = createOverlaps<{ readonly since: Micros }>();
 
-/** Whether the host has withdrawn. It then serves no clients until its process restarts. */
+/** Whether the host has reported its VM as hung. It then serves no clients until it restarts. */
 function hasGivenUp(host: string, since: Micros, rig: Pick<Rig, "events">): boolean {
   return eventsNamed(rig.events(), "alert").some((event) => {
     const isItsAlert = event.source === `host ${host}` && event.code === "machine-hangs";
@@ -113,7 +117,7 @@ function hasGivenUp(host: string, since: Micros, rig: Pick<Rig, "events">): bool
   });
 }
 
-/** Page size in bytes. */
+/** The size of a WebAssembly memory page, in bytes. */
 const PAGE = 65_536;
 /**
  * One of the reference guest's 64 pages that it does not use. A flip in a used page would

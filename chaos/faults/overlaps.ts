@@ -1,6 +1,7 @@
 /**
  * Tracks overlapping faults on a link or host. The newest applies; when it is healed, the earlier
- * ones apply again. Healing one fault therefore never undoes another.
+ * ones apply again. Healing one fault therefore never undoes another. A hold is one active fault's
+ * entry in the list. Each rig, the harness's handle on one running cluster, has its own lists.
  */
 
 import type { Rig } from "../../harness/rig/rig.ts";

@@ -1,4 +1,8 @@
-/** The fault `partition`, and which nodes can reach each other during one. */
+/**
+ * The fault `partition`, and which nodes can reach each other during one. Its shapes are Jepsen's:
+ * a majority and a minority, two sides with a bridge node that reaches both, or a ring of
+ * overlapping majorities.
+ */
 import * as v from "valibot";
 import type { Direction } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
@@ -15,7 +19,7 @@ type Shape = (typeof SHAPES)[number];
 export type Groups = readonly (readonly string[])[];
 
 export interface Reach {
-  /** For the record, such as `a | b c`. */
+  /** The partition as the run's events name it, such as `a | b c`. */
   readonly text: string;
   readonly reaches: (from: string, to: string) => boolean;
 }
@@ -112,7 +116,7 @@ export const partition = defineFault({
   },
   conflict: conflictIn,
   targets: { on: (spec, places) => pivotOf(spec, places), groups: resolvePartition },
-  // The record has the groups in place of `on` if the step lists them.
+  // If the step lists its groups, the recorded `on` holds those groups and not a node.
   impairs: (spec, places) =>
     resolvePartition(
       typeof spec.groups === "string" ? spec : { ...spec, on: "active" },

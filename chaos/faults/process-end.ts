@@ -1,4 +1,7 @@
-/** Kills and restarts processes for a fault, and proves that the fault caused their exit. */
+/**
+ * Helpers for faults that kill and restart processes through the rig, the harness's handle on the
+ * running cluster. They also prove that the fault caused each exit (`hasBitten`).
+ */
 import * as v from "valibot";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";

@@ -1,4 +1,8 @@
-/** Faults that kill or freeze processes. */
+/**
+ * Faults that kill or freeze processes. They act through the rig, the harness's handle on the
+ * running cluster. A host is a node of any system, and a server is a node of an external one, such
+ * as etcd. `hasBitten` means that a fault took effect.
+ */
 import * as v from "valibot";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
@@ -71,7 +75,10 @@ async function killAndRestart(on: string, rig: Rig, kill?: Rig["kill"]): Promise
   return { target: targets.join(", "), at, heal, proof };
 }
 
-/** Docker takes the other kills for an operator's command, and restarts nothing after them. */
+/**
+ * A kill that triggers a container's restart policy. Docker treats the other faults' kills as an
+ * operator's command, and restarts nothing after them.
+ */
 export const crashHost = defineFault({
   name: "crash-host",
   needs: ["signals"],

@@ -1,4 +1,7 @@
-/** Every built-in fault. Schemas, flags, checks and the reference are derived from this list. */
+/**
+ * Every built-in fault. Schemas, flags, checks and the reference are derived from this list. Runs
+ * call `inject` with a step and the rig, the harness's handle on the running cluster.
+ */
 import {
   CAPABILITIES,
   type Capability,
@@ -66,7 +69,7 @@ const BUILT_IN = [
 
 export type BuiltInFault = (typeof BUILT_IN)[number];
 
-/** A built-in fault's name and fields. The timeline, not the fault, acts on `forMs`. */
+/** A built-in fault's name and fields. The caller, not the fault, heals it after `forMs`. */
 export type FaultSpec<Of extends BuiltInFault = BuiltInFault> = Spreadable<SpecsOf<Of>>;
 
 /**

@@ -1,4 +1,8 @@
-/** Faults of a whole site. */
+/**
+ * Faults of a whole site: a location with its hosts and any quorum service placed there. They act
+ * through the rig, the harness's handle on the running cluster. The recovery site holds the
+ * asynchronous copy for disaster recovery.
+ */
 import * as v from "valibot";
 import { RECOVERY_HOST } from "../../harness/record/dr.ts";
 import { siteOf } from "../../harness/rig/sites.ts";
@@ -146,8 +150,7 @@ export const loseSite = defineFault({
 });
 
 /**
- * The host that receives a promotion.
- *
+ * The host to which a `dr-failover` or `dr-failback` command is sent.
  * @throws HarnessError BAD_SCENARIO
  */
 export function resolvePromoted(op: string, on: string, places: Places): string {

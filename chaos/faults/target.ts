@@ -1,9 +1,15 @@
+/**
+ * Resolves a fault's `on` field to process names. `on` is a name or a role such as `active`. Roles
+ * are looked up in the rig, the harness's handle on the running cluster, when the fault is
+ * injected. Fault definitions use the constants here as their `targets`.
+ */
+
 import * as v from "valibot";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
 
-/** A `TargetWord` or a process name. The harness resolves it at the fault instant. */
+/** A role (`TargetWord`), such as `active` or `random`, or a process name. */
 export const targetSchema = v.pipe(
   v.string(),
   v.minLength(1, "use a host name, active, standby or random"),

@@ -1,4 +1,4 @@
-/** Which VM a fault or command means. */
+/** Checks the `vm` field of a fault or operator command, for clusters with several VMs. */
 
 import type { Topology } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";

@@ -1,4 +1,8 @@
-/** Locates the written blocks on a host's disk, which the disk faults target. */
+/**
+ * Locates the written blocks on a host's disk, which the disk faults target. It reads the disk's
+ * checksum table, `sums` (docs/internals/protocol/disk-format.md). A `place` is a position among
+ * the written blocks, in thousandths.
+ */
 import * as v from "valibot";
 import { blockSum } from "../../harness/check/disk/block-sum.ts";
 import {
@@ -11,6 +15,7 @@ import type { DiskSource, RigWith } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
 
+/** The size of one block's entry in the checksum table. */
 export const SUM_BYTES = 16;
 export const PLACES = 1_000;
 
@@ -56,7 +61,7 @@ export function hasBadBlock(disk: DiskSource): boolean {
   );
 }
 
-/** Addresses of the blocks ever written, ascending. */
+/** Addresses of the blocks ever written, ascending. Byte 10 of an entry is its written flag. */
 export function writtenIn(disk: DiskSource, { blocks, sums }: VolumeImage): readonly number[] {
   const table = readBytes(disk, sums, SUM_BYTES * blocks);
   const written: number[] = [];

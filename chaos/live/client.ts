@@ -1,4 +1,7 @@
-/** Talks to a live cluster from another process. */
+/**
+ * The client through which commands such as `status` and `fault` reach a live cluster: one that
+ * `faultline up` keeps running in another process.
+ */
 import { open } from "node:fs/promises";
 import { join } from "node:path";
 import { StringDecoder } from "node:string_decoder";

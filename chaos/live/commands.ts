@@ -1,9 +1,12 @@
-/** Hints name commands as `faultline heal`. This rewrites them to work where the user is. */
+/**
+ * Rewrites the commands in hints so that the user can paste them. Hints are written as
+ * `faultline heal`, but the user may need `--out` and `--cluster`, or `docker compose exec`.
+ */
 import { serviceOf } from "../../harness/bed/compose/layout.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
 
 export interface CommandPlace {
-  /** The command runs in the controller of docker-compose.yml. */
+  /** The command runs in the `controller` container of Faultline's docker-compose.yml. */
   readonly isInCompose?: boolean;
   /** `--out` and `--cluster`, where the user needs them to reach this cluster. */
   readonly out?: string | undefined;

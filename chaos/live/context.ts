@@ -1,4 +1,7 @@
-/** What request handlers and status fields know about a live cluster. */
+/**
+ * What request handlers and the status code can use of a live cluster: one that `faultline up`
+ * keeps running. `ClusterService` implements it.
+ */
 import type { RealRig } from "../../harness/rig/rig.ts";
 import type { GuestDefinition } from "../../harness/systems/vm/guests/guest.ts";
 import type { Level } from "../plan/system.ts";
@@ -6,7 +9,9 @@ import type { HandFaults } from "../run/timeline/by-hand.ts";
 
 export interface LiveContext {
   readonly name: string;
+  /** The harness's handle on the cluster's processes and links. */
   readonly rig: RealRig;
+  /** The faults that the user has injected. */
   readonly faults: HandFaults;
   /** The level that the cluster started with. */
   readonly level: number;
@@ -24,7 +29,9 @@ export interface LiveContext {
   readonly consoleUrl: string | null;
   /** Runs `act` after all earlier ones. Calls that change the rig must not overlap. */
   exclusive<Value>(act: () => Promise<Value>): Promise<Value>;
-  /** Has the cluster start again at this level once it stops. Undefined if it cannot. */
+  /**
+   * Schedules a restart at this level for when the cluster stops. Undefined if it cannot restart.
+   */
   readonly planRestart: ((level: Level) => void) | undefined;
   /** Makes `ClusterService.run` return. */
   stop(): void;

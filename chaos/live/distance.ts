@@ -1,4 +1,7 @@
-/** Moves the sites of a running cluster. Link delays follow; the hosts keep their timeouts. */
+/**
+ * Handles the request `distance`, from the web console's slider. It changes the distance between a
+ * running cluster's two sites by changing the link delays. The hosts keep their timeouts.
+ */
 
 import * as v from "valibot";
 import { rttOfMiles } from "../../harness/record/fibre.ts";

@@ -1,4 +1,7 @@
-/** Processes that have ended without a fault: why they ended, and how they come back. */
+/**
+ * Tracks the processes of a running cluster that exited without an injected fault: why they ended,
+ * and how to restart them. The rig is the harness's handle on the cluster.
+ */
 
 import { join } from "node:path";
 import { lastLines } from "../../harness/bed/process/child.ts";
@@ -15,7 +18,7 @@ import type { LiveContext } from "./context.ts";
 export interface Exit {
   readonly process: string;
   readonly at: Micros;
-  /** How it ended, with its own last words. */
+  /** How it ended, with the reason that it reported or else the last line of its stderr. */
   readonly why: string;
   readonly wasKilled: boolean;
   /** Its disk refused a write. That may pass, so it is started again. */
@@ -67,7 +70,7 @@ export async function retryExited(context: LiveContext): Promise<void> {
     await context.exclusive(() => restart(exit, rig));
 }
 
-/** Starts them all. Each is reported like a healed fault. */
+/** Restarts every process that exited by itself. Each is reported like a healed fault. */
 export async function healExits(rig: RealRig): Promise<readonly FaultView[]> {
   const healed: FaultView[] = [];
   for (const exit of unplannedExits(rig)) {

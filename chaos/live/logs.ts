@@ -1,4 +1,4 @@
-/** Bounds the logs of a live cluster, which may run for weeks. */
+/** Writes and rotates the logs of a cluster from `faultline up`, which may run for weeks. */
 import { appendFileSync, copyFileSync, readdirSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
 import { encodeEvent } from "../../harness/record/json.ts";
@@ -11,8 +11,8 @@ const ROTATE_EVERY_MS = 5_000;
 const LOG_NAME = /\.(log|stderr|ndjson)$/;
 
 /**
- * Writes the rig's events to the run folder and rotates its logs, until the returned function is
- * called. A full disk must not stop the cluster, so events wait until there is space again.
+ * Writes the cluster's events to the run folder and rotates its logs, until the returned function
+ * is called. A full disk must not stop the cluster, so events wait until there is space again.
  */
 export function keepLogs(rig: Pick<Rig, "events">, runDir: string): () => void {
   const path = join(runDir, RUN_FILES.events);

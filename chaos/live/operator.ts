@@ -1,4 +1,8 @@
-/** Sends an operator command, such as `migrate`, to a host and waits for the outcome. */
+/**
+ * Handles the request `operator`: sends a command, such as `migrate`, to a host of a running
+ * cluster and waits for the outcome. The outcome has the same shape as that of a fault:
+ * `proof.hasBitten` means that the command took effect.
+ */
 
 import * as v from "valibot";
 import { vmName } from "../../harness/record/by-vm.ts";

@@ -1,6 +1,7 @@
 /**
- * A live cluster shares its machine with browsers and compilers. With the timeouts of a measured
- * run, their load would pass for a failure.
+ * Lengthens the default timeouts of a cluster from `faultline up`. Such a cluster shares its
+ * machine with browsers and compilers. With the short timeouts of a measured run, the hosts would
+ * mistake that load for a failure.
  */
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";

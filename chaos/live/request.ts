@@ -1,3 +1,8 @@
+/**
+ * Defines one kind of request that a running cluster serves: a schema for its arguments, and a
+ * handler. requests.ts lists all of them.
+ */
+
 import * as v from "valibot";
 import { HarnessError } from "../../harness/support/errors.ts";
 import type { LiveContext } from "./context.ts";
@@ -12,7 +17,7 @@ export const NO_ARGS = v.strictObject({});
 /** The fields of a scenario step. The handler validates them. */
 export const STEP_FIELDS = v.record(v.string(), v.unknown());
 
-/** Handlers run concurrently: wrap changes to the rig in `context.exclusive`. */
+/** Handlers run concurrently: wrap changes to the cluster in `context.exclusive`. */
 export function defineRequest<Args, Parsed, Answer>(
   args: v.GenericSchema<Args, Parsed>,
   handle: (context: LiveContext, args: Parsed) => Answer | Promise<Answer>,

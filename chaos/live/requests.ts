@@ -1,4 +1,7 @@
-/** Every request that a live cluster serves, by name. The CLI and the web console both use them. */
+/**
+ * Every request that a cluster from `faultline up` serves, by name. The CLI and the web console
+ * both send them.
+ */
 import * as v from "valibot";
 import { usesContainers } from "../../harness/record/beds.ts";
 import { HarnessError } from "../../harness/support/errors.ts";

@@ -1,5 +1,7 @@
 /**
- * Serves requests to a running cluster: one from `faultline up`, or one kept after a failed run.
+ * Serves requests to a running cluster: one from `faultline up`, or one kept after a failed run. It
+ * wraps the rig, the harness's handle on the cluster, opens a control port, and writes the file
+ * through which other commands find it.
  */
 import { randomBytes } from "node:crypto";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
@@ -156,7 +158,7 @@ export class ClusterService implements LiveContext {
   }
 }
 
-/** Serves the cluster of a failed run until `use` ends, if its bed has child processes. */
+/** Serves a failed run's cluster until `use` ends. Does nothing unless it has real processes. */
 export async function keepCluster(
   rig: Rig,
   { verdict: { level, seed }, faults: open, known }: LeftBehind,

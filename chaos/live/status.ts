@@ -1,4 +1,7 @@
-/** The status of a live cluster and of its VMs. */
+/**
+ * Computes what `faultline status` and the web console show, from the rig: the harness's handle on
+ * the running cluster. A host's `derived` is the state that it last reported.
+ */
 import { vmName } from "../../harness/record/by-vm.ts";
 import { eventFold } from "../../harness/record/event-fold.ts";
 import { type HostView, has, type RealRig, type Rig } from "../../harness/rig/rig.ts";
@@ -28,7 +31,7 @@ function withRecoverySite(status: ClusterStatus, context: LiveContext): ClusterS
   const dr = context.rig.drStatus?.();
   if (dr === undefined) return status;
   if (dr.active?.site === "primary") return { ...status, dr };
-  // The pair's machine still runs, but with its guest powered off.
+  // The VM at the primary site still runs, but with its guest powered off.
   const hosts = status.hosts.map((host) => ({ ...host, runs: false }));
   const away = { hosts, active: dr.active?.host ?? null, redundant: false };
   return { ...status, dr, hosts, vms: (status.vms ?? []).map((vm) => ({ ...vm, ...away })) };
@@ -117,6 +120,7 @@ function vmStatusOf(rig: RealRig, { vm, level, pool, dataDir }: VmContext): VmSt
   };
 }
 
+/** `duplex`: either host can take over. `pre-elected`: the survivor is agreed in advance. */
 function isInSync({ derived }: HostView): boolean {
   return derived === "duplex" || derived === "pre-elected";
 }

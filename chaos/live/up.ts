@@ -1,4 +1,8 @@
-/** Starts a live cluster and tears it down afterwards. */
+/**
+ * Starts the cluster of `faultline up` and tears it down afterwards. Level 1 starts a pool of hosts
+ * with shared storage, and Levels 2 and 3 a pair of hosts. The rig is the harness's handle on the
+ * started cluster.
+ */
 
 import { randomInt } from "node:crypto";
 import { writeFileSync } from "node:fs";
@@ -45,11 +49,12 @@ export interface UpOptions extends PoolFlags, VmFlags, SiteOptions {
   readonly preferred: "a" | "b";
   /** Without a quorum service: only the preferred host goes on alone, or both do. */
   readonly peerLoss: "preferred" | "continue";
-  /** At Level 3: what an output waits for, and what follows when the machines differ. */
+  /** At Level 3: what a reply waits for, and what happens if the two copies of the VM differ. */
   readonly release: ClusterSpec["release"];
   readonly mismatch: ClusterSpec["mismatch"];
   readonly data?: string;
   readonly port?: number;
+  /** This process is the `controller` container of Faultline's docker-compose.yml. */
   readonly controller: boolean;
   readonly out: string;
 }
@@ -201,7 +206,7 @@ async function runCluster(
   }
 }
 
-/** Serving with a container down: waiting for redundancy would be in vain. */
+/** The cluster serves but a host is down, so waiting for redundancy is pointless. */
 function isDegraded(rig: Rig): boolean {
   return isServed(rig) && rig.hosts().some(({ alive }) => !alive);
 }

@@ -1,4 +1,8 @@
-/** Applies the settings of a run to a scenario, or to a plan, whose faults stay the same. */
+/**
+ * Applies command-line settings to a scenario, or to a plan (a scenario with its seed applied),
+ * without changing its faults. The guest is the program that the VM runs, and a gate is a limit
+ * such as `--max-downtime`.
+ */
 
 import { HarnessError } from "../../harness/support/errors.ts";
 import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
@@ -54,8 +58,8 @@ function withWorkload(plan: Plan, name: string | undefined): Plan {
 }
 
 /**
- * Unless a user's file lists its checks, the scenario gets those that the system supports.
- *
+ * Moves a scenario to the system of `--system`. Unless a user's file lists its checks, the scenario
+ * gets those that the system supports.
  * @throws HarnessError BAD_SCENARIO naming what the system cannot do
  */
 export function onSystem(scenario: Scenario, choice: SystemChoice, isBuiltIn: boolean): Scenario {
@@ -97,8 +101,9 @@ export function onGuest(
 }
 
 /**
- * The built-in scenarios' downtime limits leave no time for an application's recovery. And where
- * the active host loses its disk or LAN, a native program is rebooted on the peer, not moved live.
+ * Adapts a built-in scenario's expectations to a guest that is a native program. The downtime limit
+ * is dropped, because it leaves no time for the program's own recovery. If the active host loses
+ * its disk or LAN, such a program is rebooted on the peer, not moved live.
  */
 function ofNative({ expect, steps }: Scenario): Scenario["expect"] {
   const { interruptionMaxMs: _limit, ...untimed } = expect;

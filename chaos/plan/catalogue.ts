@@ -47,7 +47,8 @@ export function loadScenario(
     throw unknownScenario(nameOrPath);
   }
   const text = readDataFile(nameOrPath, FILE_BYTES_MAX);
-  // A file that is valid as it stands is moved to the system later, so that a batch can skip it.
+  // A file that is valid by itself gets its system and guest later (apply-settings.ts), so that a
+  // batch can skip it if they do not fit.
   const isValid =
     (system ?? guest) === undefined || mistakeOf(() => parseScenario(text, nameOrPath)) === null;
   if (isValid) return parseScenario(text, nameOrPath);

@@ -1,4 +1,7 @@
-/** The scenarios of the service table: each service of a compose file against each fault. */
+/**
+ * Generates the scenarios for a user's compose file. `run` reports them as a table of services
+ * against faults, so each is called a cell: one fault on one service, named `<fault>/<service>`.
+ */
 import { CELL_FAULTS, type CellFault } from "../../harness/record/cells.ts";
 import type { ServiceFacts } from "../../harness/rig/definition.ts";
 import { systemOf } from "../../harness/systems/registry.ts";

@@ -5,14 +5,14 @@
 
 export { BEDS, type BedName } from "../../harness/record/beds.ts";
 
-/** Quorum services, and sites' switches. */
+/** How many quorum services and switches a cluster has. Each site has one switch. */
 export const QUORUMS = ["one", "two", "none"] as const;
 export const SWITCHES = ["one", "two"] as const;
 
 /** The reference volume (64 MiB), in 4 KiB blocks. */
 export const VOLUME_BLOCKS = 16_384;
 
-/** What an output waits for at Level 3, and what follows when the machines differ. */
+/** At Level 3: what a reply waits for, and what happens if the two copies of the VM differ. */
 export const RELEASES = ["received", "compared"] as const;
 export const MISMATCHES = ["keep-active", "stop"] as const;
 

@@ -1,4 +1,7 @@
-/** The `expect` section of a scenario, and the gates that flags add to a plan. */
+/**
+ * Schemas of a scenario's `expect` section, and of gates: the limits that flags such as
+ * `--max-downtime` add to a run.
+ */
 import * as v from "valibot";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { DURATION_PATTERN, readDuration } from "../../harness/support/input/duration.ts";
@@ -30,7 +33,7 @@ const share = quantity({
 
 type Limit = number | { readonly sim?: number | undefined; readonly local?: number | undefined };
 
-/** One number for every bed, or one for simulated time, for real time or for each. */
+/** A limit is one number, or separate ones for simulated (`sim`) and real (`local`) runs. */
 function perBed(limit: Quantity): v.GenericSchema<unknown, Limit> {
   const byBed = v.pipe(
     v.strictObject({ sim: v.optional(limit), local: v.optional(limit) }),
@@ -55,7 +58,7 @@ export const gatesSchema = v.strictObject({
 const ofOneVm = v.strictObject({
   /** Boots of the VM that are announced after the first fault. */
   boots: v.optional(countOrRange),
-  /** Hosts that become standalone (`sole`) after the first fault. */
+  /** Hosts that start to serve without their peer after the first fault. */
   alone: v.optional(countOrRange),
   /** Like `maxDowntimeMs`, but a miss within the machine's own noise is `unknown`. */
   interruptionMaxMs: v.optional(perBed(limitMs)),
@@ -73,7 +76,7 @@ const ofOneVm = v.strictObject({
   resets: v.optional(countOrRange),
   /** Operations in the whole run that failed (`fail`) or are indeterminate (`info`). */
   unserved: v.optional(countOrRange),
-  /** Times that the two machines of lockstep were found to differ. */
+  /** Times that the two lockstep copies of the VM were found to differ. */
   mismatches: v.optional(countOrRange),
   /** Codes of alerts that a host must raise after the first fault. */
   alerts: v.optional(

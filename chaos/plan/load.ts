@@ -1,4 +1,8 @@
-/** The `load` settings of a plan, and whether its system, guest and bed can run its workload. */
+/**
+ * Applies a scenario's `load` settings to a plan (a scenario with its seed applied), and refuses a
+ * workload that the system, the VM's guest program or the test bed cannot run. The probe is the
+ * client that writes at a fixed rate to measure downtime. An HTTP workload replaces it.
+ */
 import { getHeapStatistics } from "node:v8";
 import * as v from "valibot";
 import { type BedName, isSimulated, usesContainers } from "../../harness/record/beds.ts";
@@ -49,7 +53,7 @@ export class UnfitWorkload extends HarnessError {
   }
 }
 
-/** The default guest accepts 256, and the probes and the read-back need some. */
+/** The default guest accepts 256 connections. The probes and the final reads need some. */
 const CONNECTIONS_MAX = 240;
 
 /** `later` overrides `earlier`, field by field. */
@@ -95,7 +99,7 @@ export function withLoad<Whole extends Plan>(plan: Whole, settings: LoadSettings
   return { ...loaded, topology: withHostOf(name, plan.topology) };
 }
 
-/** The address of a file's write means to a system what that URL as `--workload` would. */
+/** Gives the first URL of a `.http` file the effect that it would have as `--workload`. */
 function withHostOf(name: string, topology: ClusterSpec): ClusterSpec {
   const workload = traitsOf(name).requests?.origins()[0]?.text;
   if (workload === undefined) return topology;

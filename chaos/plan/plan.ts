@@ -1,7 +1,9 @@
 /**
- * A plan is a scenario with every random choice made. It is stored before the run starts.
- * Each choice has its own random stream, so that adding one does not change the others. Targets
- * such as `active` are resolved during the run.
+ * A plan is a scenario with every random choice made. It is stored before the run starts. Each
+ * choice has its own random stream, so that adding one does not change the others. Targets such as
+ * `active` are resolved during the run. `planRun` makes a plan for a test bed: the simulator, local
+ * processes or containers. The probe is the client that writes at a fixed rate to measure downtime,
+ * and `calm` is the baseline phase before the first fault.
  */
 
 import * as v from "valibot";
@@ -162,7 +164,7 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   });
   // If the scenario names a workload, its options belong to that one.
   const isReplaced = ![plan.workload.name, "reference"].includes(scenario.workload);
-  // So does a random plan's size of values.
+  // A random plan's value size also belongs to the workload that it names.
   const { valueBytes: _drawn, ...unsized } = scenario.load;
   const kept = scenario.swarm ? unsized : scenario.load;
   const own = isReplaced ? { ...kept, options: {} } : scenario.load;
@@ -172,7 +174,10 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   return withLoad({ ...timed, deadlineMs }, mergeLoads(own, options.load));
 }
 
-/** A fault that ends before the system has noticed it tests no failover. */
+/**
+ * Stretches the plan's times for a system that fails over more slowly than the scenario assumes. A
+ * fault that ends before the system has noticed it would test no failover.
+ */
 function scaled(plan: Plan, { scaleFromFailoverMs }: Scenario): Plan {
   if (scaleFromFailoverMs === undefined) return plan;
   const factor = Math.max(1, failoverMsOf(plan.topology) / scaleFromFailoverMs);

@@ -1,6 +1,7 @@
 /**
- * The rate of a workload whose requests are the probe. Unless the user gives it, the run chooses
- * it (harness/workload/capacity.ts), and runs that are compared with that run reuse it.
+ * The request rate of an HTTP workload. Its requests replace the probe, the fixed-rate client that
+ * measures downtime. The rate is open if the user gives none. The run then chooses it
+ * (harness/workload/capacity.ts), and runs that are compared with that run reuse it.
  */
 import type { Workload } from "../../harness/rig/rig.ts";
 import { traitsOf } from "../../harness/workload/traits.ts";
@@ -8,7 +9,7 @@ import type { Plan } from "./plan.ts";
 
 type Load = Plan["workload"];
 
-/** A rate such as 3 has no exact period. This many digits give it back. */
+/** Plans store the period, which is inexact for a rate such as 3. Rounding recovers the rate. */
 const RATE_DIGITS = 6;
 
 const perSecond = (periodMs: number): number => Number((1_000 / periodMs).toPrecision(RATE_DIGITS));

@@ -1,4 +1,7 @@
-/** A scenario: the cluster, the faults and what must hold. See docs/reference/scenarios.md. */
+/**
+ * Parses and validates a scenario: the cluster, the faults and what must hold. plan.ts then applies
+ * a seed to it. See docs/reference/scenarios.md.
+ */
 
 import { parse } from "node:path";
 import * as v from "valibot";
@@ -52,7 +55,7 @@ export const clientsEntries = {
 };
 const clientsSchema = v.strictObject({
   ...clientsEntries,
-  /** Closed-loop clients besides the probes. The default depends on the bed. */
+  /** Closed-loop clients, besides those that measure downtime. The default depends on the bed. */
   count: v.optional(wholeNumber(1, 256)),
   /** Connections that stay open and silent until the end. */
   idle: v.optional(wholeNumber(0, 128)),
@@ -69,6 +72,7 @@ const CONVERGENCES = [
   "safety-only",
 ] as const;
 export const convergeSchema = v.picklist(CONVERGENCES);
+/** Whether the faults are within what the system is designed to tolerate. */
 export const budgetSchema = v.picklist(["inside", "outside"]);
 /** The built-in checks, and these. */
 export const checksSchemaOf = (own: readonly { readonly name: string }[] = []) =>
@@ -94,7 +98,7 @@ export const scenarioFields = v.strictObject({
   title: v.optional(v.pipe(v.string(), v.minLength(1))),
   ...systemEntries,
   level: v.optional(clusterLevelSchema, 2),
-  /** The first is used unless `--bed` selects another. */
+  /** The test beds that it can run in. The first is used unless `--bed` selects another. */
   beds: v.optional(v.pipe(v.array(v.picklist(BEDS)), v.minLength(1))),
   topology: v.nullish(topologySchema, {}),
   workload: v.optional(v.picklist(WORKLOADS.map(({ name }) => name)), "reference"),
@@ -216,7 +220,7 @@ export function refusalsOf(
 ): readonly Refusal[] {
   const noGuest = mistakeOf(() => parseGuest(given));
   if (noGuest !== null) return [{ keys: ["guest"], why: noGuest }];
-  // A `wait` has none of the fields that make a demand.
+  // A `wait` step has no field that needs support from the system.
   const demands = { ...given, steps: given.steps as readonly ScenarioStep[] };
   const unsupported = unsupportedIn(demands, systemOf(given));
   if (unsupported.length > 0) return unsupported;

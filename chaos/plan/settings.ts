@@ -1,7 +1,7 @@
 /**
- * The settings of a run. An entry gives `run` and `sim` the flag with its help and validation, puts
- * it in the replay command, and sets the plan's load field or gate. Imports stay light for
- * `--help`.
+ * The table of a run's settings. An entry gives `run` and `sim` a flag with its help and
+ * validation, and puts that flag in the replay command. It may also set a field of the load, or a
+ * gate: a limit that fails the run. The file imports little, to keep `--help` fast.
  */
 import * as v from "valibot";
 import { BEDS } from "../../harness/record/beds.ts";

@@ -1,4 +1,7 @@
-/** Distance and timeout fields, shared by scenarios, `up`, `limits` and `startCluster`. */
+/**
+ * Validates the distance and timeout fields that scenarios, `up`, `limits` and `startCluster`
+ * share. It converts them to a `Geography`: the link delays and timeouts that a cluster uses.
+ */
 import * as v from "valibot";
 import { parseMiles, ROUTE_FACTOR, rttOfMiles } from "../../harness/record/fibre.ts";
 import type { ClusterSpec, Geography } from "../../harness/rig/rig.ts";

@@ -1,4 +1,8 @@
-/** Schemas of steps. A scenario may give ranges; in a plan the seed has picked their values. */
+/**
+ * Schemas of steps: a fault, an operator command or a wait, with its timing. They have three forms.
+ * A scenario's step may give ranges. In a plan's step the seed has picked their values. A `hand`
+ * step is sent directly to a running cluster, so it has no start time.
+ */
 import * as v from "valibot";
 import { OPERATOR_COMMANDS } from "../../harness/record/events.ts";
 import {
@@ -104,7 +108,7 @@ const operatorEntries = {
   force: v.optional(v.boolean()),
 };
 
-/** `outside`: the system must stay safe, but need not recover from the round with this fault. */
+/** `outside`: the system must stay safe, but need not recover from this round of faults. */
 const budget = v.optional(v.picklist(["inside", "outside"]));
 
 const scenarioTiming = {

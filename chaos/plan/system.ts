@@ -1,4 +1,8 @@
-/** The `system`, `options` and `guest` fields, and what a scenario needs of its system. */
+/**
+ * Validates a scenario's `system`, `options` and `guest` (the program that the VM runs), and
+ * refuses the steps and checks that the system cannot support. The default system is the pair: two
+ * hosts that mirror a VM. The pool is several hosts that restart VMs from shared storage.
+ */
 
 import * as v from "valibot";
 import { CHECKERS, checkerOf } from "../../harness/check/registry.ts";
@@ -49,8 +53,8 @@ export function selectSystem<Given extends SystemChoice & { readonly level: Leve
 export type SystemChoice = Pick<ClusterSpec, "system" | "options" | "guest">;
 
 /**
- * Validates the options and fills in their defaults. The pair's plans have neither field.
- *
+ * Validates the options and fills in their defaults. For the pair, the result omits `system`, and
+ * also `options` if there are none to set.
  * @throws HarnessError BAD_SCENARIO
  */
 export function parseSystem({ system, options = {}, guest }: SystemChoice): SystemChoice {
@@ -130,7 +134,10 @@ export function defaultChecks(system: SystemDefinition): string[] {
   return [...builtIn, ...(system.checkers ?? [])].map(({ name }) => name);
 }
 
-/** The copies of servers are compared through their clients, so they need no mirrored disks. */
+/**
+ * True for an external system. Its nodes' data is compared through their clients, so the check
+ * `divergence` needs no mirrored disks there.
+ */
 function hasServers({ servers }: SystemDefinition): boolean {
   return servers !== undefined;
 }

@@ -1,4 +1,8 @@
-/** What needs an operator's attention, with its cause and the next command. Most urgent first. */
+/**
+ * Builds the alerts that `faultline status` and the web console show for a running cluster. Each
+ * gives a problem, its cause and the next command to run. The most urgent come first. The rig is
+ * the harness's handle on the cluster, and `dr` is its disaster-recovery site.
+ */
 import { serviceOf } from "../../../harness/bed/compose/layout.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
@@ -77,8 +81,7 @@ const distinct = <Value>(values: readonly Value[]): readonly Value[] => [...new 
 
 /**
  * One alert for each code, however many VMs and links report it.
- *
- * @param cure undoes the faults and exits that are known; null if there are none
+ * @param cure the hint that undoes the known faults and exits; null if there are none
  */
 export function healthAlerts(
   { vms = [] }: Pick<ClusterStatus, "vms">,

@@ -1,4 +1,8 @@
-/** Alerts about things that happened, as opposed to states that last. Each is shown for a while. */
+/**
+ * A running cluster's alerts about past events, such as a repaired block or a stall. Each is shown
+ * for 30 s. They are accumulated from the event log of the rig, the harness's handle on the
+ * cluster. alerts.ts has the alerts about states that last.
+ */
 
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import { isEvent } from "../../../harness/record/events.ts";
@@ -10,7 +14,7 @@ import type { ClusterAlert } from "../control/control.ts";
 export const MACHINE_BUSY = "machine-busy";
 
 const SHOWN_US = 30_000_000;
-/** A stall or a silence this close to a fault, an exit or a command is put down to that. */
+/** A stall or a silent peer this close to a fault, exit or command is expected: no alert. */
 const EXPLAINED_US = 5_000_000;
 /** `status` derives these from the present state. */
 const LASTING: ReadonlySet<string> = new Set([

@@ -1,4 +1,4 @@
-/** The console's buttons, as requests to the live cluster. */
+/** The web console's buttons. Each carries the request that a click sends to the cluster. */
 
 import type { Action, Request } from "../../../reports/console/view.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";

@@ -1,4 +1,8 @@
-/** What has happened lately: the marks on the chart and the event log, both bounded. */
+/**
+ * Derives the web console's event log and the fault markers on its latency chart from the events of
+ * the rig, the harness's handle on the running cluster. Both keep only recent entries. The log has
+ * two views: `story` in plain sentences, and `detail` with one line per event.
+ */
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
@@ -12,6 +16,7 @@ import { describeEvent, distanceIn, noiseOf } from "../../../reports/trace/words
 
 const LOG_LINES = 60;
 
+/** A marker on the chart: the duration of a fault, or the instant of a command or exit. */
 type Mark = FaultSpan & { readonly step?: unknown };
 
 const logsOf = eventFold(

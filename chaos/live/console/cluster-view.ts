@@ -1,4 +1,8 @@
-/** Turns a live cluster's status into what the console shows. */
+/**
+ * Turns a running cluster's status into the `ClusterView` that the web console renders: the overall
+ * state, headline figures (facts), sites, VMs, links and alerts. The rig is the harness's handle on
+ * the cluster, and `dr` is its disaster-recovery site.
+ */
 
 import { percentile } from "../../../harness/check/stats.ts";
 import { type DrStatus, isReplicating, RECOVERY_HOST } from "../../../harness/record/dr.ts";

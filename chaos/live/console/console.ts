@@ -1,4 +1,7 @@
-/** The web console of a live cluster. server.ts has its listener. */
+/**
+ * Starts the web console of `faultline up --console` and builds its URL, which carries the access
+ * token. server.ts accepts the connections, and pages.ts serves each open browser tab.
+ */
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

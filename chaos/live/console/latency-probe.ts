@@ -1,7 +1,9 @@
 /**
- * The console's client. It must not overload what it measures, so it waits for a reply before it
- * writes again. If the reply is overdue it writes anyway, slowly and to another key: one hung
- * request must not hide a recovery, and writes to one row would queue for its lock.
+ * A probe is the client that feeds the web console's latency chart, by writing at a fixed rate. It
+ * connects through the rig, the harness's handle on the running cluster.
+ * It must not overload what it measures, so it waits for a reply before it writes again. If the
+ * reply is overdue it writes anyway, slowly and to another key: one hung request must not hide a
+ * recovery, and writes to one row would queue for its lock.
  */
 
 import type { Endpoint, SystemSession } from "../../../harness/rig/connection.ts";
@@ -29,7 +31,7 @@ const REQUEST_PERIOD_MS = 100;
 
 type Timing = Pick<RealRig, "now" | "clientClock">;
 
-/** One stopped probe for each VM, or for a system without VMs, at each site. */
+/** Creates a probe for each VM at each site, or one per site without VMs. None is started yet. */
 export function probesFor(
   { vms = [], vm: system }: ClusterStatus,
   rig: RealRig,

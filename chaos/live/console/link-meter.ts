@@ -1,4 +1,7 @@
-/** The state of each link, with a round trip that is measured through its proxy. */
+/**
+ * Gives the web console each link's state and round-trip time. The rig, the harness's handle on the
+ * running cluster, pings through the link's proxy, so injected delays are included.
+ */
 import type { LinkName, RealRig } from "../../../harness/rig/rig.ts";
 import { isCut } from "../../faults/link-cuts.ts";
 
@@ -30,7 +33,7 @@ export class LinkMeter {
     const rig = this.#rig;
     const { links: between, clientLinks = [] } = rig.topology;
     const links = [...between, ...clientLinks];
-    // The dialler of a client link is a site, not a process.
+    // The connecting end (dialler) of a client link is a site, not a process.
     const ends = new Set([
       ...between.map(({ dialler }) => dialler),
       ...links.map(({ listener }) => listener),

@@ -1,4 +1,8 @@
-/** Keeps the open pages up to date and performs their requests. With no page open, nothing runs. */
+/**
+ * Serves the web console's pages: the open browser tabs, each with one WebSocket. It pushes the
+ * cluster's state and latency chart to them, and performs their requests. A probe is the client
+ * that measures that latency. With no page open, nothing runs.
+ */
 import * as v from "valibot";
 import type { WebSocket } from "ws";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -16,6 +20,7 @@ import { LinkMeter } from "./link-meter.ts";
 const REFRESH_MS = 50;
 const REFRESHES_PER_POINT = 5;
 const NO_CHART = encode({ chart: null });
+/** A WebSocket close code (RFC 6455). */
 const POLICY_VIOLATION = 1008;
 
 const messageSchema = v.pipe(
@@ -80,7 +85,7 @@ export class Pages {
   }
 
   #refresh(): void {
-    // Every message is complete, so a page that reads slowly skips some and nothing piles up.
+    // Every message holds the whole state, so a slow page can skip some and nothing piles up.
     const ready = [...this.#pages].filter(({ socket }) => socket.bufferedAmount === 0);
     const text = encode({ cluster: clusterView(this.#service, this.#links.read(), this.#place) });
     for (const page of ready) {

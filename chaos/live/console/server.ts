@@ -1,6 +1,6 @@
 /**
- * The console's listener. HTTP serves only static files. All state and every change go through a
- * WebSocket, which needs the token and the page's own origin.
+ * The web console's HTTP and WebSocket server. HTTP serves only static files. All state and every
+ * change go through a WebSocket, which needs the access token and the console's own origin.
  */
 
 import { timingSafeEqual } from "node:crypto";

@@ -1,4 +1,8 @@
-/** Sites, with the hosts, switches and services in them, or the nodes of a system without VMs. */
+/**
+ * Builds the web console's picture of each site and its nodes, with their states and buttons.
+ * `sitesOf` is for Faultline's own hosts, switches and quorum services. `systemSites` is for an
+ * external system without VMs, such as etcd.
+ */
 
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import type { HostView, RealRig } from "../../../harness/rig/rig.ts";
@@ -150,7 +154,7 @@ function serverNode({ host, alive, derived }: HostView, status: ClusterStatus): 
   };
 }
 
-/** Null while every node does its part. */
+/** The overall state of a system without VMs. Null while it serves and is redundant. */
 export function systemTrouble(rig: RealRig): State | null {
   if (!isServed(rig)) return bad("outage");
   return rig.isRedundant() ? null : degraded("degraded");

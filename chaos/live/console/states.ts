@@ -1,4 +1,4 @@
-/** Badges in the report's colours. */
+/** The web console's state badges: a label with one of the HTML report's colours. */
 
 import type { State } from "../../../reports/console/view.ts";
 import type { ClusterStatus } from "../control/control.ts";

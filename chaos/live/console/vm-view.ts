@@ -1,4 +1,7 @@
-/** A VM's row in the console. */
+/**
+ * Builds each VM's row in the web console: its state, addresses and buttons. A host's `derived` is
+ * the state that it last reported. `simplex` means that it serves without its peer.
+ */
 
 import { clientCommandOf, type GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";
 import type { Action, State, VmItem } from "../../../reports/console/view.ts";
@@ -12,7 +15,7 @@ const LEVELS: Readonly<Record<number, string>> = {
   3: "lockstep",
 };
 
-/** @param canRestart the cluster can turn from a pair into a pool and back */
+/** @param canRestart the cluster can restart to change between Level 1 and the other levels */
 export function vmItems(
   { vms = [], pool, dr }: ClusterStatus,
   canRestart: boolean,
@@ -48,7 +51,7 @@ export function vmItems(
   });
 }
 
-/** The copies or the machines differ, and an operator must choose one. */
+/** The disks or the two lockstep copies of the VM differ, and an operator must choose one. */
 export function needsResolve({ hosts }: VmStatus): boolean {
   return hosts.some(({ derived }) => derived === "split-brain" || derived === "stopped");
 }

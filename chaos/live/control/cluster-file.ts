@@ -1,8 +1,8 @@
 /**
  * The file through which other commands find a cluster that `faultline up` keeps running:
  * `<folder>/clusters/<name>.json`. Only its owner can read it, because it holds the control port's
- * secret. It is a symlink into the run's private folder, whose guard removes the secret even if the
- * harness is killed. The next command removes the dangling link.
+ * secret. It is a symlink into the run's private folder, which is removed even if the harness is
+ * killed. The next command removes the dangling link.
  */
 
 import {

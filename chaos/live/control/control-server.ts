@@ -1,3 +1,8 @@
+/**
+ * The HTTP server on which a running cluster takes requests from other `faultline` commands.
+ * control.ts defines the messages, and ../client.ts sends them.
+ */
+
 import { timingSafeEqual } from "node:crypto";
 import { once } from "node:events";
 import { createServer, type IncomingMessage, type ServerResponse } from "node:http";

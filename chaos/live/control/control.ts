@@ -1,6 +1,6 @@
 /**
- * The requests that other commands send to a live cluster's process, as JSON over HTTP on the
- * cluster's own address.
+ * The messages between commands such as `status` and the `faultline up` process that runs a
+ * cluster. They travel as JSON over HTTP, on the cluster's own address.
  */
 
 import type { DrStatus } from "../../../harness/record/dr.ts";
@@ -57,7 +57,7 @@ export interface ClusterAlert {
 export interface ClusterStatus {
   /** Present for a cluster with a recovery site. */
   readonly dr?: DrStatus;
-  /** Only at Level 1. */
+  /** Only at Level 1: the spare capacity of the pool of hosts. */
   readonly pool?: Capacity;
   readonly name: string;
   /** The protection level last requested for the VM. */
