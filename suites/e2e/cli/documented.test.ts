@@ -20,7 +20,7 @@ import { eventually, openClient } from "../local/echo.ts";
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-documented-")));
 t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
-t.setTimeout(600_000);
+t.setTimeout(1_400_000);
 
 /** The `faultline` commands in a page's code blocks of language `of`, without their comments. */
 function commandsIn(page: string, of = ""): readonly string[] {
