@@ -10,6 +10,7 @@ import { askedRtt, isUsable, measuredRtt, type Sweep, scaledRtt } from "./sweep.
 
 export const PANEL_HEIGHT = 420;
 const WIDTH = 760;
+const HOUR_MS = 3_600_000;
 const LANDMARKS = "150 miles: SplitSite tests; 10 ms: some vendors' limit";
 
 /** CSS colours; those of the levels by their number. */
@@ -75,7 +76,6 @@ export function panel(of: Panel): Plot.PlotOptions {
   const xMax = 1.05 * Math.max(10, askedRtt(sweep) ?? 0, ...data.map(({ rtt }) => rtt));
   const yMax = 1.2 * Math.max(bound, ...data.map(({ value }) => value));
   const perMs = distanceOfRtt(1, sweep);
-  const unit = metric.kind === "throughput" ? "writes/s" : "ms";
   const axis = { labelAnchor: "center", labelArrow: "none" } as const;
   return {
     height: PANEL_HEIGHT,
@@ -84,7 +84,7 @@ export function panel(of: Panel): Plot.PlotOptions {
     marginLeft: 60,
     style: { fontSize: "12px" },
     x: { domain: [0, xMax] },
-    y: { domain: [0, yMax], grid: true, label: `${nameOf(metric)} (${unit})`, ...axis },
+    y: { domain: [0, yMax], grid: true, ...unitOf(metric, yMax), ...axis },
     marks: [
       Plot.axisX({
         label: `${askedRtt(sweep) === null ? "measured " : ""}round trip (ms)`,
@@ -105,6 +105,18 @@ export function panel(of: Panel): Plot.PlotOptions {
       sweep.levels.map((level) => levelMarks(of, level)),
       legend(of, data),
     ],
+  };
+}
+
+/** A resync takes up to days, which are unreadable in milliseconds. */
+function unitOf(metric: Metric, max: number): Plot.ScaleOptions {
+  if (metric.kind !== "resync")
+    return { label: `${nameOf(metric)} (${metric.kind === "throughput" ? "writes/s" : "ms"})` };
+  const unit = max < HOUR_MS ? { name: "s", ms: 1_000 } : { name: "h", ms: HOUR_MS };
+  return {
+    label: `${nameOf(metric)} (${unit.name})`,
+    ticks: roundTicks(max / unit.ms).map((count) => count * unit.ms),
+    tickFormat: (ms: number) => String(Number((ms / unit.ms).toPrecision(3))),
   };
 }
 
