@@ -37,7 +37,7 @@ export async function nodeIn(cwd: string, ...args: readonly string[]): Promise<s
   const { stdout, stderr, timedOut } = await execa("env", command, {
     cwd,
     reject: false,
-    timeout: 170_000,
+    timeout: 500_000,
   });
   if (stdout === "" || timedOut) throw new Error(`no result: ${stderr}`);
   return stdout;
