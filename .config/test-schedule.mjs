@@ -21,6 +21,9 @@ const UNDISTURBED = [
   /^e2e\/(cli\/local|workload\/process)\./,
 ];
 
+/** These keep both cores busy, and their servers time out beside others. They hold every lane. */
+const HEAVY = /^e2e\/(systems\/gallery|native\/image)\./;
+
 /** A file's imports from suites/support show what it uses. */
 const LANE_BY_IMPORT = {
   // Chromium aborts its requests whenever Docker adds or removes a network interface.
@@ -39,7 +42,7 @@ const REAL_TIME_AT_ONCE = 2;
  */
 export function lanesOf(path) {
   if (!REAL_TIME.some((pattern) => pattern.test(path))) return [];
-  if (UNDISTURBED.some((pattern) => pattern.test(path))) return ALL_LANES;
+  if ([...UNDISTURBED, HEAVY].some((pattern) => pattern.test(path))) return ALL_LANES;
   const source = existsSync(`suites/${path}`) ? readFileSync(`suites/${path}`, "utf8") : "";
   const lanes = Object.keys(LANE_BY_IMPORT).filter((lane) => LANE_BY_IMPORT[lane].test(source));
   return lanes.length === 0 ? ["hosts"] : lanes;

@@ -1,6 +1,9 @@
 /**
  * SplitSite: the hosts are 150 miles apart, with the quorum service at a third site. The clients
  * are at site b, so that they outlive the loss of site a.
+ *
+ * At Level 2 the standby has a mirror of the disk, and reboots the VM after a failure. At Level 3
+ * it also runs the VM in lockstep, and continues from memory.
  */
 import { bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
 

@@ -1,4 +1,9 @@
-/** A cluster whose clients run in the harness process, so that one load serves every bed. */
+/**
+ * A cluster whose clients run in the harness process, so that one load serves every bed.
+ *
+ * A bed is where the cluster runs: the simulator, local processes or containers. Its rig is the
+ * object through which the harness controls the cluster.
+ */
 
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { DialOptions, SystemSession } from "../../../harness/rig/connection.ts";

@@ -1,6 +1,8 @@
 /**
  * Starts a pool (Level 1) of real processes, on this machine or in containers. `startRealPool`
  * returns a rig, the object through which faults and the scenario runner control the pool.
+ *
+ * A pool is a group of hosts that restart each other's VMs from shared storage.
  */
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import type { PoolFile, PoolLink } from "../../../node/ports/process-file.ts";

@@ -1,6 +1,9 @@
 /**
  * The operator commands `protect` (give a running VM a copy on the second host) and `unprotect`
  * (run without that copy), in the simulator, with all checkers and invariants on.
+ *
+ * Level 2 mirrors the VM's disk, and Level 3 also runs the VM in lockstep. Duplex means that both
+ * hosts have a current copy.
  */
 
 import t from "tap";
