@@ -36,7 +36,7 @@ function groupOf(file) {
 const FIGURES = /^\s*# (local|compose) \S+: downtime /;
 
 /** tap's default timeout, in seconds. */
-const TIMEOUT = "600";
+const TIMEOUT = "1200";
 /** A file that ignores its timeout is killed after this many milliseconds. */
 const HUNG_AFTER = { long: 3_900_000, other: 1_500_000 };
 

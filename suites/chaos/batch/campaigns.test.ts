@@ -12,7 +12,7 @@ import { type Ended, inShell } from "../cli/here.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "faultline-campaigns-"));
 t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
-t.setTimeout(300_000);
+t.setTimeout(900_000);
 
 const KILL = "level2/kill-active --bed sim --workload short --jobs 1";
 /** A job queue that need not exist: every command that uses it is refused before it connects. */

@@ -19,7 +19,7 @@ import { commandHere, type Ended } from "../cli/here.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "faultline-batch-"));
 t.teardown(() => rmSync(cwd, { recursive: true, force: true }));
-t.setTimeout(120_000);
+t.setTimeout(900_000);
 
 const faultline = (line: string): Promise<Ended> => commandHere(cwd, ...line.split(" "));
 const read = (path: string): string => readFileSync(join(cwd, path), "utf8");

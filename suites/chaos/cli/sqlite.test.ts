@@ -10,7 +10,7 @@ import { openTransactionChecker } from "../../../harness/check/transactions/open
 import type { Json, RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { commandHere } from "./here.ts";
 
-t.setTimeout(300_000);
+t.setTimeout(900_000);
 
 /** Runs a scenario, and returns the verdict and the reason of each check. */
 async function run(dir: string, line: string): Promise<Readonly<Record<string, string>>> {

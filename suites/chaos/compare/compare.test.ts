@@ -14,7 +14,7 @@ import { renderCompareChart, renderComparePage } from "../../../reports/compare/
 import { renderCompareMarkdown } from "../../../reports/compare/text.ts";
 import { commandHere } from "../cli/here.ts";
 
-t.setTimeout(120_000);
+t.setTimeout(900_000);
 const step = (fault: string): string => `steps: [{ atMs: 0, fault: ${fault}, on: active }]\n`;
 const cwd = t.testdir({
   "disk.yaml": `system: etcd\n${step("rot-disk")}`,

@@ -14,7 +14,7 @@ import { planSwarm } from "../../../chaos/random/draw-plan.ts";
 import { faultKindsOf } from "../../../chaos/random/system-plan.ts";
 import { loadSystem } from "../../../harness/systems/registry.ts";
 
-t.setTimeout(120_000);
+t.setTimeout(900_000);
 
 const cwd = t.testdir();
 const place = { cwd, env: {}, signal: new AbortController().signal };

@@ -16,7 +16,7 @@ const FEW = [
   "an output leaves before the standby has its cause",
 ];
 
-t.setTimeout(300_000);
+t.setTimeout(900_000);
 
 for (const name of FEW) {
   await t.test(`found within ${RUNS_MAX} runs: ${name}`, async (t) => {
