@@ -35,7 +35,7 @@ await t.test("loss costs a request a few round trips, which can decide it", asyn
   t.same([rare.status, rare.answer], [0, "365 km: yes"]);
   const { answer, point } = await ask(
     t.testdir({}),
-    `${flags} 3% --samples 100 --request`,
+    `${flags} 3% --samples 300 --request`,
     request,
   );
   t.equal(answer, "365 km: no");
