@@ -3,7 +3,9 @@
  * as a late recovery and none at all. Code that acts on a result calls `codeOf`, and never reads
  * `why`, whose wording may change. docs/reference/record.md lists the codes.
  */
-import type { CheckCode, CheckResult } from "../record/types.ts";
+
+import type { CheckCode } from "../record/check-codes.ts";
+import type { CheckResult } from "../record/types.ts";
 
 type Coded = Pick<CheckResult, "name" | "why" | "code" | "rule">;
 

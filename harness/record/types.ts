@@ -3,6 +3,8 @@
  * since the run's start, on the machine's monotonic clock or the simulator's virtual one. The probe
  * is a client that writes at a fixed rate to measure downtime. `calm` is the pre-fault baseline.
  */
+
+import type { CheckCode } from "./check-codes.ts";
 import type { DrFigures } from "./dr.ts";
 
 export const RECORD_SCHEMA = 1;
@@ -95,25 +97,6 @@ export type HistoryLine = HistoryHeader | HistoryEvent | HistoryPhase | HistoryL
 export type { EventName, RunEvent } from "./events.ts";
 
 export type Verdict = "pass" | "fail" | "unknown" | "broken";
-
-/** Tells apart results with the same name and verdict. `codeOf` reads it, also in older records. */
-export const CHECK_CODES = [
-  /** The check failed, and so passes, because the scenario expects that. */
-  "violated-as-expected",
-  /** `convergence`: the system recovered, but after the deadline. */
-  "recovered-late",
-  /** `invariants`: the invariant in `rule` did not hold. */
-  "rule-broken",
-  /** `invariants`: a process found one of its own invariants broken, and exited. */
-  "process-aborted",
-  /** `durability`: acknowledged writes are missing. */
-  "writes-lost",
-  /** `durability`: writes are missing, and one made after the faults did not appear either. */
-  "writes-stalled",
-  /** `durability`: the read could not show the missing writes, even if they are stored. */
-  "writes-unreadable",
-] as const;
-export type CheckCode = (typeof CHECK_CODES)[number];
 
 /** The outcome of one check in a run's verdict. */
 export interface CheckResult {

@@ -1,8 +1,9 @@
 /** Reads and validates a stored `verdict.json`. */
 import * as v from "valibot";
 import { HarnessError } from "../support/errors.ts";
+import { CHECK_CODES } from "./check-codes.ts";
 import { readDocument } from "./reader.ts";
-import { CHECK_CODES, GATE_NAMES, type VerdictDocument } from "./types.ts";
+import { GATE_NAMES, type VerdictDocument } from "./types.ts";
 
 const text = v.string();
 

@@ -1,0 +1,20 @@
+/** The codes of check results. Code that depends on a result reads these, never its wording. */
+
+/** Tells apart results with the same name and verdict. `codeOf` reads it, also in older records. */
+export const CHECK_CODES = [
+  /** The check failed, and so passes, because the scenario expects that. */
+  "violated-as-expected",
+  /** `convergence`: the system recovered, but after the deadline. */
+  "recovered-late",
+  /** `invariants`: the invariant in `rule` did not hold. */
+  "rule-broken",
+  /** `invariants`: a process found one of its own invariants broken, and exited. */
+  "process-aborted",
+  /** `durability`: acknowledged writes are missing. */
+  "writes-lost",
+  /** `durability`: writes are missing, and one made after the faults did not appear either. */
+  "writes-stalled",
+  /** `durability`: the read could not show the missing writes, even if they are stored. */
+  "writes-unreadable",
+] as const;
+export type CheckCode = (typeof CHECK_CODES)[number];
