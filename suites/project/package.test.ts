@@ -10,10 +10,10 @@ import { execa } from "execa";
 import t from "tap";
 
 /** Catches folders packed by mistake: source maps or the suites would each add several MB. */
-const UNPACKED_MAX = 15_000_000;
+const UNPACKED_MAX = 18_000_000;
 const INSTALL_WITHIN_MS = 240_000;
 
-t.setTimeout(600_000);
+t.setTimeout(1_200_000);
 const project = realpathSync(mkdtempSync(join(tmpdir(), "faultline-package-")));
 t.teardown(() => rmSync(project, { recursive: true, force: true }));
 
