@@ -1,4 +1,7 @@
-/** The findings of a sweep in words, for the terminal and the page. */
+/**
+ * Puts the results of a distance sweep (`faultline limits`) into sentences, for the terminal and
+ * the HTML report. A protection level's "limit" is the distance at which its first objective fails.
+ */
 import { isSimulated } from "../../harness/record/beds.ts";
 import { KM_PER_MILE, milesOfRtt } from "../../harness/record/fibre.ts";
 import type { Curve, Findings, Point } from "./curves.ts";

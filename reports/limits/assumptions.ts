@@ -1,4 +1,7 @@
-/** What an answer takes for granted, for the terminal and the page. */
+/**
+ * Lists the inputs that a `faultline limits` answer depends on, for the terminal and the HTML
+ * report. It adds the known error of the test bed to those that the sweep stored.
+ */
 import { describeError } from "./bed-error.ts";
 import type { Assumption, Sweep } from "./sweep.ts";
 

@@ -1,10 +1,11 @@
 /**
- * How far each bed's figures were from those on real packets. They are the extremes of the accuracy
- * benchmark (docs/internals/measurements/replication.md), and a test compares the two.
+ * The known measurement error of each test bed (the simulator, local processes or containers),
+ * compared with real packets. The figures are the extremes of the accuracy benchmark
+ * (docs/internals/measurements/replication.md), and a test keeps the two in step.
  */
 import { isSimulated } from "../../harness/record/beds.ts";
 
-/** Shares of the true value. */
+/** The largest underestimate and overestimate, as fractions of the true value. */
 export interface BedError {
   readonly tooLow: number;
   readonly tooHigh: number;

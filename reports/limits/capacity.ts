@@ -1,15 +1,18 @@
-/** What a point's load leaves of the link, and how long the pair is therefore without protection. */
+/**
+ * Computes how much of the link between the sites the load uses, and how long a resync takes on the
+ * remaining bandwidth. The pair of hosts has no redundancy until a resync ends.
+ */
 import { PAYLOAD_SHARE } from "../../harness/record/tcp.ts";
 import type { Measurement } from "./sweep.ts";
 
 const OUTAGE_S = 3_600;
 
 export interface ResyncTimes {
-  /** Of copied data, beside the load. 0: the load leaves no room. */
+  /** The copy rate while the load runs. 0 if the load leaves no bandwidth. */
   readonly bytesPerSecond: number;
-  /** Infinity without room. */
+  /** The time to copy all of `--data-size`. Infinity if the load leaves no bandwidth. */
   readonly firstCopyMs: number;
-  /** After an hour's outage. Null if the bed could not count the load's bytes. */
+  /** The time to catch up after an hour's outage. Null if the load's bytes were not counted. */
   readonly catchUpMs: number | null;
 }
 
@@ -28,7 +31,8 @@ export function resyncTimesOf(point: Measurement): ResyncTimes | null {
   const { resync, bandwidth } = point;
   if (resync === undefined) return null;
   const measured = resync.ms === null ? 0 : (1_000 * resync.copiedBytes) / resync.ms;
-  // A short copy can borrow from the load, whose queue then grows. A long one cannot.
+  // A short copy can take bandwidth from the load, whose queue then grows. A long copy cannot, so
+  // the rate is capped at the spare bandwidth.
   const link = point.openLoop === undefined ? null : bandwidth?.link;
   const spare = ((link ?? Infinity) - (resync.needed ?? 0)) * PAYLOAD_SHARE;
   const bytesPerSecond = Math.max(0, Math.min(measured, spare));

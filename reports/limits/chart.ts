@@ -1,4 +1,7 @@
-/** The chart of a sweep as SVG: one panel per objective, against the measured round trip. */
+/**
+ * Draws the chart of a distance sweep (`faultline limits`) as SVG. Each objective gets a panel that
+ * plots its metric against the round trip, with a line for each protection level.
+ */
 import * as Plot from "@observablehq/plot";
 import { rttOfMiles } from "../../harness/record/fibre.ts";
 import { svg } from "../html/chart.ts";
@@ -13,7 +16,7 @@ const WIDTH = 760;
 const HOUR_MS = 3_600_000;
 const LANDMARKS = "150 miles: SplitSite tests; 10 ms: some vendors' limit";
 
-/** CSS colours; those of the levels by their number. */
+/** CSS colours. The keys 2 and 3 are the protection levels. */
 export type Palette = Readonly<Record<2 | 3 | "dr" | "guide" | "objective" | "background", string>>;
 
 const ON_WHITE: Palette = {

@@ -1,4 +1,7 @@
-/** The table of a curve, shared by the terminal and the page. */
+/**
+ * The columns of the result tables of `faultline limits`, shared by the terminal and the HTML
+ * report. Each row is a point: the measurements at one distance.
+ */
 import { distanceOfRtt } from "./answer.ts";
 import type { Point } from "./curves.ts";
 import { askedRtt, type Sweep } from "./sweep.ts";
@@ -32,7 +35,7 @@ function latency(kind: "write" | "read" | "request"): ColumnGroup {
   return group(`${kind} ms`, { p50: cell("p50"), p99: cell("p99") });
 }
 
-/** Normal operation. */
+/** The columns for normal operation: latency and throughput. */
 export function columnsOf(sweep: Sweep): readonly ColumnGroup[] {
   const rates = group("writes/s", {
     "1 client": (point) => whole(point.writesPerSecond.at1),
@@ -56,7 +59,7 @@ export function columnsOf(sweep: Sweep): readonly ColumnGroup[] {
   ];
 }
 
-/** The loss of the active site. */
+/** The columns for the loss of the active site. */
 export function lossColumnsOf(sweep: Sweep): readonly ColumnGroup[] {
   return [
     placeOf(sweep),

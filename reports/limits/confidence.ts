@@ -1,5 +1,6 @@
 /**
- * Confidence bounds of a percentile, whatever the distribution, for samples that come in bursts.
+ * Computes distribution-free confidence bounds for a latency percentile. Slow samples often come in
+ * bursts, so the sample count is first reduced to an effective number of independent samples.
  */
 import { median, sampleVariance } from "simple-statistics";
 
@@ -14,12 +15,15 @@ export interface Estimate {
   readonly isQueueing?: boolean;
 }
 
-/** For each bound, each time that a point is judged. */
+/** The accepted chance that a bound is wrong, each time that the samples are checked. */
 const RISK = 0.01;
-/** For taking the slowest sample as the upper bound. With the later looks, the total is 5 %. */
+/**
+ * The same for the earliest check, whose upper bound is the slowest sample. With the later checks,
+ * the total is 5 %.
+ */
 const FIRST_RISK = 0.03;
 const BATCHES = 20;
-/** Independent samples seldom seem to come in larger bursts than this. */
+/** Independent samples seldom show a larger burst size by chance, so smaller ones are ignored. */
 const CHANCE_BURST = 2.5;
 
 /** The fewest independent samples that can bound a percentile from above. */

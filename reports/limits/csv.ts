@@ -1,4 +1,7 @@
-/** A sweep as CSV, one row per point. An empty figure was not measured. */
+/**
+ * Writes the results of `faultline limits` as CSV, one row for each distance and protection level.
+ * An empty field was not measured.
+ */
 import { KM_PER_MILE } from "../../harness/record/fibre.ts";
 import { csvField } from "../support/escape.ts";
 import type { Findings, Point } from "./curves.ts";

@@ -1,4 +1,11 @@
-/** A sweep checked against objectives: what `limits --json` prints and every other format shows. */
+/**
+ * The types of a distance sweep's results, after checking them against the objectives. `faultline
+ * limits --json` prints them, and every other format is made from them.
+ *
+ * A `Point` is one measured distance. A `Curve` has the points of one protection level, and its
+ * `Limit` is the distance at which the first objective fails. A `Judgement` is the yes, no or
+ * undecided for one objective or requirement.
+ */
 import type { ResyncTimes } from "./capacity.ts";
 import type { Line } from "./limit.ts";
 import type { Estimate, Objective } from "./objective.ts";
@@ -18,13 +25,14 @@ export interface Judgement {
   readonly why: string | null;
   /** The code of `why`, if the answer is undecided for one of the usual reasons. */
   readonly doubt?: Doubt;
-  /** When the link's worst stretch was, if this judgement is about it. */
+  /** Set if this is about the worst period of the `--ping` file: when that period was. */
   readonly during?: string;
 }
 
 /** The parts of the question that have an answer of their own. The disks are part of the latency. */
 export type Question = "latency" | "bandwidth" | "resync";
 
+/** The usual reasons for an undecided answer, by their code. */
 export const DOUBTS = {
   few: "too few independent samples",
   close: "the bound lies inside the confidence interval",
@@ -96,7 +104,7 @@ export interface Curve {
   readonly answers?: Readonly<Partial<Record<Question, Answer>>>;
   /** With `--data-size`: the resync at the distance that was asked about. */
   readonly resync?: ResyncTimes;
-  /** The round trip to plan with: the limit less its noise and the bed's error. */
+  /** The round trip to plan with: the limit less its noise and the test bed's known error. */
   readonly planRttMs?: number;
   /** Where the limit lies, relative to `range`. */
   readonly outcome: "within" | "beyond" | "below" | "unknown";

@@ -1,4 +1,7 @@
-/** The first lines of a report: "365 km: yes", with the margin and what breaks first. */
+/**
+ * Writes the first lines of a `faultline limits` report, such as "365 km: yes", with the margin and
+ * the objective that fails first.
+ */
 import { describeAsGiven, describeDistance, describeLimits } from "./answer.ts";
 import { describeError } from "./bed-error.ts";
 import type { Answer, Curve, Decision, Findings } from "./curves.ts";
@@ -69,7 +72,7 @@ export function amountOf(value: number, { metric }: Objective): string {
   return metric.kind === "throughput" ? `${digits}/s` : `${digits} ms`;
 }
 
-/** What the points around the asked distance add. */
+/** Says how much farther a yes holds, or where the limit is, from the other measured distances. */
 function describeReach(curve: Curve, { sweep, objectives }: Findings): string {
   const { decision, limit, outcome, range, breaksFirst } = curve;
   const holds = decision?.holdsUpToRttMs ?? null;

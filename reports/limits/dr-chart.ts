@@ -1,4 +1,7 @@
-/** What each kind of replication pays for distance: write latency, or lost data. */
+/**
+ * The chart that compares synchronous mirroring with asynchronous disaster recovery (DR). As the
+ * distance grows, the first costs write latency and the second loses more data with a site.
+ */
 import * as Plot from "@observablehq/plot";
 import type { Findings, Point } from "./curves.ts";
 

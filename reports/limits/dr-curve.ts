@@ -1,4 +1,7 @@
-/** The DR curve in words and as a table. */
+/**
+ * Describes the results of `faultline limits --with-dr`, as text and as table columns. Disaster
+ * recovery (DR) keeps both hosts at one site and an asynchronous copy at the swept distance.
+ */
 import { describeDistance } from "./answer.ts";
 import { type ColumnGroup, columnsOf, group, whole } from "./columns.ts";
 import type { Findings } from "./curves.ts";

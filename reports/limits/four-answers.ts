@@ -1,4 +1,7 @@
-/** The four things that a planner asks of one distance: latency, bandwidth, disks and resync. */
+/**
+ * Builds the summary of a `faultline limits` report for a single distance. It has four entries:
+ * latency, bandwidth, disks and time to resync. The terminal and the HTML report both show it.
+ */
 import type { Fact } from "../model/fact.ts";
 import { isLinkFull, resyncTimesOf, utilisationOf } from "./capacity.ts";
 import type { Answer, Curve, Findings, Question } from "./curves.ts";
@@ -11,7 +14,7 @@ export const TONES = { yes: "pass", no: "fail", undecided: "unknown" } as const;
 /** The p99 of fdatasync that etcd's hardware guide allows. */
 const ETCD_FLUSH_MS = 10;
 
-/** A level at the distance that was asked about. */
+/** The results of one protection level at the distance that the user asked about. */
 interface Asked {
   readonly curve: Curve;
   readonly point: Measurement;
@@ -46,7 +49,7 @@ function fact(label: string, question: Question, asked: readonly Asked[], text: 
   return { label: `${label}: ${verdict}`, ...text, tone: TONES[worst] };
 }
 
-/** The figure of each level. Their order is that of the levels' own answers. */
+/** Joins the distinct figures of the levels, in the same order as their answers. */
 function eachLevel(asked: readonly Asked[], figureOf: (point: Measurement) => string): string {
   return [...new Set(asked.map(({ point }) => figureOf(point)))].join(", ");
 }

@@ -1,6 +1,7 @@
 /**
- * Finds the round trip at which the first objective breaks. It interpolates between measured
- * points and never extrapolates, so the limit cannot lie beyond a point that failed.
+ * Finds the limit of a distance sweep: the round trip at which the first objective fails. It
+ * interpolates between points (the measured distances) and never extrapolates, so the limit cannot
+ * lie beyond a point that failed.
  */
 import { linearRegression, sum } from "simple-statistics";
 import { isLinkFull, resyncTimesOf } from "./capacity.ts";
@@ -9,7 +10,10 @@ import { isUsable, type Measurement, measuredRtt } from "./sweep.ts";
 
 type Interval = Pick<Estimate, "value" | "low" | "high">;
 
-/** Round trips in milliseconds. -Infinity: broken at the nearest point; Infinity: at none. */
+/**
+ * The round trip in milliseconds at which an objective starts to fail. -Infinity if it fails at the
+ * nearest point, and Infinity if it fails at none.
+ */
 export interface Crossing extends Interval {
   readonly objective: string;
 }
@@ -21,7 +25,7 @@ export interface Line {
   readonly scatterMs: number;
 }
 
-/** Farther from the limit, a curve may bend without being noisy. */
+/** Noise is estimated from this many points near the limit. Farther away, the curve may bend. */
 const SCATTER_POINTS = 5;
 
 type Pair = [rttMs: number, value: number];
@@ -52,7 +56,10 @@ export function brokenRequirement(point: Measurement): string | null {
   return resyncTimesOf(point)?.bytesPerSecond === 0 ? REQUIREMENTS.room : null;
 }
 
-/** Overload excuses a slow point, but never a safety violation. Nearest point first. */
+/**
+ * The points that count towards the limit, nearest first. One measured on an overloaded machine is
+ * left out, unless it has a safety violation.
+ */
 export function countedPoints(points: readonly Measurement[]): readonly Measurement[] {
   return points
     .filter((point) => isUsable(point) || point.violations.length > 0)
@@ -108,7 +115,8 @@ function crossingOf(points: readonly Measurement[], objective: Objective): Cross
   const curve = (of: (point: Interval) => number): Pair[] =>
     series.map((point) => [point.rtt, of(point)]);
   const measured = curve((point) => point.value);
-  // Each point is another cluster. Their scatter shows noise that one point's samples cannot.
+  // Each point ran on a fresh cluster, so their scatter shows noise that one point's samples
+  // cannot.
   const value = firstCrossing(measured, objective);
   const centre = Math.min(Math.max(value, 0), measured.at(-1)?.[0] ?? 0);
   const near = measured.toSorted(([a], [b]) => Math.abs(a - centre) - Math.abs(b - centre));

@@ -1,4 +1,7 @@
-/** The outages, stalls and worst stretch of a ping file in words, with what they would have cost. */
+/**
+ * Describes the outages and stalls that a `--ping` file shows, and what each cost when it was
+ * replayed on the test cluster.
+ */
 import type { Findings } from "./curves.ts";
 import { type Interruption, type Measurement, type Replay, subjectOf } from "./sweep.ts";
 import { describeTime } from "./units.ts";

@@ -1,4 +1,7 @@
-/** Service objectives such as `write p99 < 15ms`, and their values at a point of a sweep. */
+/**
+ * Parses service objectives such as `write p99 < 15ms`, and estimates their metrics from the
+ * samples of a point (one measured distance of a sweep).
+ */
 import { mean, median } from "simple-statistics";
 import { formatDuration, readDurationWithUnit } from "../../harness/support/input/duration.ts";
 import { resyncTimesOf } from "./capacity.ts";
@@ -112,14 +115,17 @@ export function latenciesOf(kind: Timed, point: Measurement): Latencies {
   return { ms, ownMs: 0, openLoop: requests === undefined ? openLoop : undefined };
 }
 
-/** In an open loop, a stall delays all that are in flight and all that arrive during it. */
+/**
+ * How many samples one stall can delay. In an open loop (`--rate`), it delays every request in
+ * flight and every one that arrives during it.
+ */
 function overlapOf(kind: Timed, point: Measurement): number {
   const { ms, ownMs, openLoop } = latenciesOf(kind, point);
   if (openLoop === undefined || ms.length === 0) return 1;
   return 1 + (openLoop.perSecond * (median([...ms]) - ownMs + openLoop.meanStallMs)) / 1_000;
 }
 
-/** The samples of a point that can bound every percentile objective. 0 without one. */
+/** How many samples it takes to bound every percentile objective. 0 if there is none. */
 export function samplesWanted(point: Measurement, objectives: readonly Objective[]): number {
   const counts = objectives.map(({ metric }) =>
     "percentile" in metric

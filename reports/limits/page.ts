@@ -1,4 +1,7 @@
-/** A sweep as a self-contained HTML page. It prints on one sheet, without its folded details. */
+/**
+ * Renders the results of `faultline limits` as a self-contained HTML page. It prints on one sheet,
+ * without its collapsed details.
+ */
 
 import { isSimulated } from "../../harness/record/beds.ts";
 import { chart } from "../html/chart.ts";
@@ -32,7 +35,7 @@ function questionOf({ sweep, objectives }: Findings): string {
   return `Can two sites ${describeAsGiven(asked, sweep)} apart meet ${goals}${load}?${request}`;
 }
 
-/** The application, the bed and the date. Older sweeps have no date. */
+/** Names the application, the test bed and the date. Older sweeps have no date. */
 function originOf({ system, guest, conditions, bed, startedAt }: Sweep): string {
   const inVm = guest === undefined || guest.name === "kv" ? "the built-in store (kv)" : guest.name;
   const application =

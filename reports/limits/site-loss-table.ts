@@ -1,4 +1,7 @@
-/** The table on the page that compares what each option loses with a site. */
+/**
+ * Builds the table in the HTML report of `faultline limits` that compares Level 2, Level 3 and an
+ * asynchronous copy: their typical latency, and the downtime and lost writes when a site fails.
+ */
 import { describeAsGiven } from "./answer.ts";
 import { nearestFirst } from "./columns.ts";
 import type { Findings, Point } from "./curves.ts";
@@ -12,7 +15,10 @@ interface SiteLoss {
   readonly rows: readonly (readonly string[])[];
 }
 
-/** At the asked distance. In a range, each option at its farthest point that meets the objectives. */
+/**
+ * Uses the distance that the user asked about. For a range, it uses each option's farthest distance
+ * that meets the objectives. Null if no site loss was measured.
+ */
 export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
   const isLost = ({ downtimeMs }: Point): boolean => downtimeMs !== null;
   if (!curves.some(({ points }) => points.some(isLost))) return null;

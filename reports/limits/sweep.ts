@@ -1,14 +1,16 @@
 /**
- * A distance sweep as stored in `sweep.json`: raw samples, so that any objective can be checked.
+ * The schema of `sweep.json`, which `faultline limits` writes. A sweep is a series of points. Each
+ * point is the `Measurement` of one distance at one protection level. The file keeps raw samples,
+ * so that other objectives can be checked later.
  */
 import * as v from "valibot";
 
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
 const samples = v.array(amount);
-/** 0: the system of an adapter. */
+/** The protection level: 2 is a mirrored disk, 3 is lockstep, and 0 is a system without levels. */
 const level = v.picklist([0, 2, 3]);
 
-/** The load under which the DR curve measures lag and loss. */
+/** The load under which the lag and loss of disaster recovery (DR) are measured. */
 export const DR_WRITES_PER_SECOND = 500;
 
 /** The latency that a failed request of a workload counts as. */
@@ -36,17 +38,19 @@ const resyncSchema = v.object({
 
 const interruptionSchema = v.object({
   kind: v.picklist(["outage", "stall"]),
-  /** In words. */
+  /** When it happened, as text for the reports. */
   when: v.string(),
   forMs: amount,
   /** Pings sample the link, so an outage may have been this long. */
   atMostMs: amount,
 });
 
-/** What the order of a ping file shows. */
+/**
+ * The events in a `--ping` file. `stretch` is the sustained period with the most delay and loss.
+ */
 const linkHistorySchema = v.object({
   spanMs: amount,
-  /** The failure timeout that the interruptions are held against. */
+  /** The failure timeout that the interruptions are compared with. */
   timeoutMs: amount,
   /** Longest first. */
   interruptions: v.array(interruptionSchema),
@@ -75,15 +79,17 @@ const measurementSchema = v.object({
   readsMs: samples,
   /** Whole requests, with the application's own time `ownMs`. */
   requests: v.optional(v.object({ ms: samples, ownMs: amount, failed: amount })),
-  /** Applies to the requests, or without them to the writes and reads. */
+  /** Set with `--rate`. It applies to the requests, or without them to the writes and reads. */
   openLoop: v.optional(v.object({ perSecond: amount, meanStallMs: amount })),
   /** The most bytes that one connection sent across the distance within a round trip. */
   largestBurst: v.optional(amount),
-  /** The loss was not that of the TCP model, so the answer allows for the difference. */
+  /**
+   * Packet loss came from proxy stalls or a firewall, not the TCP model. The answer allows for it.
+   */
   inexactLoss: v.optional(v.object({ by: v.picklist(["stalls", "firewall"]), percent: amount })),
   /** The share of packets that the TCP model lost, in percent. */
   modelledLoss: v.optional(amount),
-  /** The proxy could not make new connections wait. */
+  /** The proxy could not delay TCP handshakes, so new connections were too fast. */
   hasFreeHandshakes: v.optional(v.boolean()),
   /** Bytes a second on the wire between the sites. A `link` of null has no limit. */
   bandwidth: v.optional(v.object({ needed: amount, link: v.nullable(amount) })),
@@ -148,7 +154,7 @@ export const sweepSchema = v.object({
   /** `--time-limit` left out points. */
   isOutOfTime: v.optional(v.boolean()),
   assumptions: v.optional(v.array(assumptionSchema)),
-  /** Of site a and site b, if they were given. */
+  /** The flush times of site a and site b, if `--flush` gave them. */
   flushes: v.optional(v.array(v.object({ p50Ms: amount, p99Ms: amount }))),
   dataBytes: v.optional(amount),
   link: v.optional(linkHistorySchema),
@@ -166,7 +172,7 @@ export type LinkHistory = v.InferOutput<typeof linkHistorySchema>;
 export type Assumption = v.InferOutput<typeof assumptionSchema>;
 export type Sweep = v.InferOutput<typeof sweepSchema>;
 
-/** What a curve is about, as reports name it. */
+/** The name of a curve in the reports: the system's name, or the pair's protection level. */
 export function subjectOf(protection: number, { system }: Sweep): string {
   return system ?? `Level ${protection}`;
 }
@@ -181,8 +187,9 @@ export function measuredRtt({ rttBeforeMs, rttAfterMs }: Measurement): number {
 }
 
 /**
- * A measured round trip on the scale of distances. The answer for one distance holds for the round
- * trip that was set, so there the bed's own excess is taken out, by interpolation.
+ * Converts a measured round trip to the one from which a report computes the distance. The answer
+ * for a single distance refers to the configured round trip, so there the delay that the test bed
+ * adds is removed, by interpolation.
  */
 export function scaledRtt(rttMs: number, sweep: Sweep, level: number): number {
   if (askedRtt(sweep) === null) return rttMs;
@@ -199,6 +206,7 @@ export function scaledRtt(rttMs: number, sweep: Sweep, level: number): number {
   );
 }
 
+/** False if other work on the machine disturbed the measurement. */
 export function isUsable({ overload }: Measurement): boolean {
   return overload.length === 0;
 }

@@ -1,4 +1,7 @@
-/** A sweep in the terminal: the answer, then a table per level. */
+/**
+ * Renders the results of `faultline limits` for the terminal: the answer, then the tables of each
+ * protection level.
+ */
 import { plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
 import { describeFit, describeSetup } from "./answer.ts";

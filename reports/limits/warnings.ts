@@ -1,4 +1,7 @@
-/** What a reader must know before trusting the answer of a sweep. */
+/**
+ * Collects the warnings of a `faultline limits` report: failed safety checks, link outages, an
+ * overloaded machine, too few samples, and known gaps between the test link and a real one.
+ */
 import { protectionLevelOf } from "../../harness/record/level.ts";
 import { INITIAL_WINDOW, SEGMENT_BYTES } from "../../harness/record/tcp.ts";
 import { describeDistance } from "./answer.ts";
@@ -73,7 +76,7 @@ const INEXACT_LOSS = {
     "Lost packets are real, but are resent as on a LAN. A yes allows two more round trips for each; the figures and a limit do not.",
 } as const;
 
-/** What the proxy hides of a real link. */
+/** Costs of a real link that the delaying proxy does not reproduce. */
 function ofLinks({ sweep: { measurements } }: Findings): readonly string[] {
   const bytes = Math.max(0, ...measurements.map(({ largestBurst = 0 }) => largestBurst));
   // Slow start doubles the window in each round trip.

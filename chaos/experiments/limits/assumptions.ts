@@ -1,4 +1,7 @@
-/** Lists what a sweep takes for granted, and which of that the user did not choose. */
+/**
+ * Lists the inputs that a `faultline limits` answer depends on, such as the write size and the
+ * flush time. Each is marked as given by the user or as a default. The reports print the list.
+ */
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";

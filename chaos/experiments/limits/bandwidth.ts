@@ -1,4 +1,7 @@
-/** Measures the bandwidth that a load needs between the sites. */
+/**
+ * Measures the bandwidth that the clients' load needs between the two sites, from the byte counters
+ * of the test bed's links.
+ */
 import { wireBytesOf } from "../../../harness/record/tcp.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
@@ -9,8 +12,8 @@ import type { Experiment } from "./experiment.ts";
 import type { TimedRequests } from "./timed.ts";
 
 /**
- * Call it before the requests start, and its result after they end. That gives undefined if the
- * bed cannot count bytes.
+ * Starts counting bytes. Call it before the requests start, and call the function that it returns
+ * after they end. That function gives undefined if the test bed cannot count bytes.
  */
 export async function watchBandwidth(
   { bed, session, impairment, request, workload, rate, valueBytes = VALUE_BYTES }: Experiment,
@@ -29,14 +32,15 @@ export async function watchBandwidth(
     const bytes = await bytesSince();
     const served = requests.requestsServed;
     if (bytes === null || served === 0) return undefined;
-    // Counted by request, so that a load which the link holds back still shows all that it needs.
+    // Bytes per request times the requested rate. A saturated link slows the load down, so bytes
+    // per second would understate the need.
     const perSecond = rate ?? (1e6 * served) / (bed.rig.now() - began);
     const needed = Math.round(perSecond * Math.max(bytes / served, least));
     return { needed, link: link === 0 ? null : link };
   };
 }
 
-/** Counts the busier direction of each link. */
+/** Returns a function that gives the bytes sent since, in the busier direction of each link. */
 async function countBytes(rig: Rig): Promise<() => Promise<number | null>> {
   const read = () => Promise.all(linksBetweenSites(rig).map(async (link) => rig.carried?.(link)));
   const before = await read();

@@ -1,4 +1,7 @@
-/** Gives a cluster the user's link and disks. */
+/**
+ * Makes a test cluster resemble the user's sites: it applies their jitter, packet loss and
+ * bandwidth to the links between the sites, and their flush times to the disks.
+ */
 import { PAYLOAD_SHARE } from "../../../harness/record/tcp.ts";
 import { has, type Rig } from "../../../harness/rig/rig.ts";
 import { isBetweenSites, siteOf } from "../../../harness/rig/sites.ts";
@@ -27,7 +30,10 @@ export async function impaired<Result>(
   }
 }
 
-/** From now on. A pair without a distance between its hosts has both at site a. */
+/**
+ * Applies `--flush` to every later flush. With no distance between them, both hosts count as site
+ * a.
+ */
 export async function applyFlushTimes({ bed: { rig }, flush }: Experiment): Promise<void> {
   if (flush === undefined || !has(rig, "drives")) return;
   for (const host of rig.topology.hosts) {

@@ -1,4 +1,11 @@
-/** Whether one point meets the objectives: yes and no need confidence, all else is undecided. */
+/**
+ * Decides whether one point (the measurements at one distance) meets the user's objectives, such as
+ * `write p99 < 15ms`, and the fixed requirements, such as data safety.
+ *
+ * A yes or a no must hold across the confidence interval and the known error of the test bed (the
+ * simulator, local processes or containers). Any other result is "undecided", with a `Doubt` that
+ * gives the reason.
+ */
 import { median, min } from "simple-statistics";
 import { type BedError, errorOfBed } from "../../../reports/limits/bed-error.ts";
 import { resyncTimesOf, utilisationOf } from "../../../reports/limits/capacity.ts";
@@ -10,13 +17,18 @@ import { describeBitRate } from "../../../reports/limits/units.ts";
 
 /** Downtime is measured once, and mostly consists of timeouts, which every bed keeps exactly. */
 const DOWNTIME_ERROR: BedError = { tooLow: 0.1, tooHigh: 0.1 };
-/** Linux's least retransmission timeout, and the segments of a mirrored write and its reply. */
+/**
+ * Linux's minimum TCP retransmission timeout, and the segments of a mirrored write and its reply.
+ */
 const TIMER = { ms: 200, segments: 4 } as const;
-/** Across the distance, a lost packet makes one round trip up to three. Behind a proxy it does not. */
+/**
+ * On a long link, a lost packet can turn one round trip into three. A packet that a firewall drops
+ * behind the delaying proxy is resent as on a LAN, and so costs less.
+ */
 const TRIPS_OF_A_LOSS = 3;
 const WORST_FIRST: readonly Answer[] = ["no", "undecided", "yes"];
 
-/** The judgement that decides the point. */
+/** Checks every requirement and objective, and returns the worst result. */
 export function decide(
   point: Measurement,
   objectives: readonly Objective[],
@@ -36,7 +48,8 @@ export function decide(
 /** The worst answer. Among equal ones a requirement comes first, then the smallest margin. */
 export function worstOf(judgements: readonly Judgement[]): Judgement | undefined {
   const rank = ({ answer }: Judgement): number => WORST_FIRST.indexOf(answer);
-  // A requirement that holds explains nothing, and one that does not explains the rest.
+  // Requirements have no margin. One that is met sorts last. One that is not sorts first, because
+  // it is the likely cause of any missed objective.
   const marginOf = ({ answer, margin }: Judgement): number =>
     margin ?? (answer === "yes" ? Number.MAX_VALUE : -Number.MAX_VALUE);
   return judgements.toSorted(
@@ -48,7 +61,7 @@ export function ofRequirement(name: string, answer: Answer, why: string | null):
   return { objective: name, answer, estimate: null, margin: null, why };
 }
 
-/** Other work on the machine can break a requirement by itself, so that proves nothing. */
+/** A broken requirement is a no, unless the machine was busy, which can break one by itself. */
 function broken(point: Measurement, name: string, why: string): Judgement {
   if (isUsable(point)) return ofRequirement(name, "no", why);
   return { ...ofRequirement(name, "undecided", DOUBTS.busy), doubt: "busy" };
@@ -65,7 +78,7 @@ function judgeService(point: Measurement): readonly Judgement[] {
   return [broken(point, REQUIREMENTS.service, incomplete)];
 }
 
-/** Empty unless both the rate and the link's bandwidth are given. */
+/** Whether the load fits into the link. Empty unless both `--rate` and `--bandwidth` are given. */
 export function judgeBandwidth(point: Measurement, bed: string): readonly Judgement[] {
   const used = utilisationOf(point);
   if (used === null || point.bandwidth === undefined) return [];
@@ -78,7 +91,7 @@ export function judgeBandwidth(point: Measurement, bed: string): readonly Judgem
   return [{ ...close, doubt: "error" }];
 }
 
-/** Empty unless a resync was measured. */
+/** Whether the load leaves enough bandwidth for a resync. Empty unless a resync was measured. */
 export function judgeRoom(point: Measurement): readonly Judgement[] {
   const times = resyncTimesOf(point);
   if (times === null) return [];
@@ -86,6 +99,7 @@ export function judgeRoom(point: Measurement): readonly Judgement[] {
   return [broken(point, REQUIREMENTS.room, "a small resync did not end beside the load")];
 }
 
+/** Checks one objective, allowing for the sampling error and the test bed's error. */
 export function judge(point: Measurement, objective: Objective, bed: string): Judgement {
   const { metric, bound, text, isInclusive } = objective;
   const estimate = estimateOf(metric, point, bound);
@@ -127,13 +141,16 @@ export function judge(point: Measurement, objective: Objective, bed: string): Ju
   return doubt === null ? { ...judged, answer: "yes", why: null } : undecided(doubt);
 }
 
-/** Null if the miss is larger than a busy machine, or Toxiproxy's long stalls, could explain. */
+/**
+ * The reason to distrust a missed objective. Null if the miss is larger than a busy machine, or
+ * Toxiproxy's long stalls, could explain.
+ */
 function doubtOfNo(point: Measurement, { metric, bound }: Objective): Doubt | null {
   if (isUsable(point) && point.inexactLoss?.by !== "stalls") return null;
   const doubt = isUsable(point) ? "stalls" : "busy";
   if (metric.kind === "resync") return isLinkTooSlow(point, bound) ? null : doubt;
   if (!("percentile" in metric)) return doubt;
-  // Neither touches the fastest samples much.
+  // A busy machine and Toxiproxy's stalls barely affect the fastest samples.
   const { ms } = latenciesOf(metric.kind, point);
   const fastest = min([...ms]);
   const noise = isUsable(point) ? 0 : 2 * (median([...ms]) - fastest);
@@ -146,8 +163,9 @@ function isLinkTooSlow({ resync, bandwidth }: Measurement, boundMs: number): boo
 }
 
 /**
- * The accuracy benchmark does not cover these conditions, so the bed's error says nothing about
- * them. A yes must hold in the worst case of each.
+ * The reason to distrust a met objective, or null. The test bed's known error does not cover a link
+ * that was shorter than requested or the effects of packet loss. A yes must therefore hold in the
+ * worst case of each.
  */
 function doubtOfYes(
   point: Measurement,

@@ -1,4 +1,7 @@
-/** What is measured at one point of a sweep, and with what. */
+/**
+ * The inputs for measuring one point of a distance sweep. A point is one distance at one protection
+ * level. `Method` says what to measure, and `Experiment` adds the running cluster.
+ */
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import type { Objective } from "../../../reports/limits/objective.ts";
 import type { ScriptedSession } from "../../run/scripted-session.ts";
@@ -9,8 +12,8 @@ import type { Testbed } from "./testbed.ts";
 import type { WorkloadChoice } from "./workload-requests.ts";
 
 /**
- * A resync to extrapolate to this size, outages to replay, or only a count of the load's bytes.
- * Each needs a cluster of its own.
+ * A trial is an extra measurement for a point, on a cluster of its own. It times a resync to
+ * extrapolate to `dataBytes`, replays link outages, or only counts the bytes that the load sends.
  */
 export type Trial =
   | { readonly dataBytes: number }
@@ -20,32 +23,33 @@ export type Trial =
 export interface Outages {
   /** Longest first. */
   readonly lengthsMs: readonly number[];
+  /** The cluster's failure timeout. */
   readonly timeoutMs: number;
 }
 
-/** Plain data, since it may go to a container. */
+/** What to measure. It is plain data, because it may be sent to a worker in a container. */
 export interface Method {
   /** Jitter, loss and bandwidth limit between the sites. */
   readonly impairment: LinkDelay | null;
-  /** Of each timed phase. */
+  /** Latency samples to take of each kind: writes, reads and requests. */
   readonly samples: number;
   /** Takes fewer samples where the objectives do not need them. */
   readonly isAdaptive?: boolean;
-  /** The answer depends on this one point, so it takes more samples while they can decide it. */
+  /** The user asked about this one distance, so sampling goes on while it can change the answer. */
   readonly isAsked?: boolean;
   readonly objectives?: readonly Objective[];
   readonly request?: RequestShape | undefined;
   readonly workload?: WorkloadChoice | undefined;
-  /** Requests a second. Without requests, writes or reads. */
+  /** Requests a second. Without `request` or `workload`, single writes or reads a second. */
   readonly rate?: number | undefined;
-  /** Of each write. */
+  /** The size of each written value. */
   readonly valueBytes?: number | undefined;
   readonly flush?: FlushTimes | undefined;
   /** Counts the bytes between the sites, even if that takes another proxy. */
   readonly isCounted?: boolean;
   /** Takes the place of the usual experiment. */
   readonly trial?: Trial;
-  /** The time of day in milliseconds by which the point ends, with what it has by then. */
+  /** The deadline, as a `Date.now()` value. The point then ends with the samples that it has. */
   readonly endsAt?: number | undefined;
   /** Leaves out the throughput and the site loss. */
   readonly isLatencyOnly?: boolean;
@@ -57,7 +61,7 @@ export interface Experiment extends Method {
   readonly session: ScriptedSession;
   /** Earlier than `endsAt`, by the time that the site loss and the checks need. */
   readonly samplingEndsAt?: number | undefined;
-  /** See `TimedOptions`. */
+  /** Called before each request of a closed loop. The request waits for the returned promise. */
   readonly pause?: (() => Promise<void> | null) | undefined;
   readonly onStep?: ((line: string) => void) | undefined;
 }

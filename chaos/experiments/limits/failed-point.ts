@@ -1,4 +1,7 @@
-/** What a point that fails a safety check leaves for the investigation. */
+/**
+ * Helps to investigate a sweep point (one distance at one protection level) that failed a safety
+ * check. It builds the command that repeats the point, and saves the simulated disks.
+ */
 import { closeSync, ftruncateSync, openSync, writeSync } from "node:fs";
 import { join } from "node:path";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
@@ -8,7 +11,7 @@ import { systemWords } from "../../../harness/support/system-flags.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { AXES, flagOf, type SweepFlags } from "./flags.ts";
 
-/** The start of a point's replay command. Its plan cannot express the experiment. */
+/** A point is replayed with `limits`, because a stored fault plan cannot express its steps. */
 export const POINT_REPLAY = `${FAULTLINE} limits `;
 
 /** The flags that select points or outputs. All others are repeated as typed. */

@@ -1,11 +1,17 @@
-/** Counts the times that a cluster gave up its protection. */
+/**
+ * Counts failovers and other losses of redundancy in a cluster's event log. A sweep reports those
+ * that happen without an injected fault as false failovers.
+ */
 import type { Micros } from "../../../harness/record/types.ts";
 import { has, type Rig } from "../../../harness/rig/rig.ts";
 
-/** A pair that changes its mirror link or quorum service passes these with both copies in sync. */
+/** Transient states, with both copies in sync, while a pair changes its link or quorum service. */
 const PASSING_STATES = new Set<unknown>(["suspended", "blocked", "pre-elected"]);
 
-/** How often a pair has dropped a host or left lockstep, or another system promoted a node. */
+/**
+ * How often the pair has left `duplex` (fully redundant), by dropping a host or leaving lockstep.
+ * For another system, how often it has promoted a node.
+ */
 export function countFailovers(rig: Rig, since: Micros): number {
   if (!has(rig, "pair"))
     return rig.events().filter(({ what, at }) => what === "promoted" && at > since).length;

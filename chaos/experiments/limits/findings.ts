@@ -1,4 +1,9 @@
-/** Checks a sweep against objectives: the limit of each level, and the answer at one distance. */
+/**
+ * Turns the raw samples of a distance sweep into what the reports show. `findingsOf` builds one
+ * curve for each protection level, with a point for each measured distance. A curve has a limit:
+ * the round trip at which the first objective fails. If the user asked about one distance, it also
+ * has the yes, no or undecided for that distance.
+ */
 import { milesOfRtt } from "../../../harness/record/fibre.ts";
 import { errorOfBed } from "../../../reports/limits/bed-error.ts";
 import { resyncTimesOf } from "../../../reports/limits/capacity.ts";
@@ -46,7 +51,10 @@ export function findingsOf(sweep: Sweep, objectives: readonly Objective[]): Find
   return { sweep, objectives, curves, dr };
 }
 
-/** A level that reaches farther is not told to plan shorter because its samples were noisier. */
+/**
+ * Gives every level the largest relative safety margin of any. Otherwise a level with a longer
+ * limit but noisier samples could get the shorter recommended distance.
+ */
 function withCommonMargin(curves: readonly Curve[]): readonly Curve[] {
   const shares = curves.map(({ limit, planRttMs = 0 }) => (limit ? planRttMs / limit.rttMs : 1));
   const share = Math.min(1, ...shares.filter((own) => own > 0));
@@ -59,7 +67,7 @@ function withCommonMargin(curves: readonly Curve[]): readonly Curve[] {
 
 export function curveOf(sweep: Sweep, level: number, objectives: readonly Objective[]): Curve {
   const own = sweep.measurements.filter((point) => point.level === level);
-  // The point that was asked about stays first.
+  // For a single distance, the user's point stays ahead of those that the search added.
   const measured = askedRtt(sweep) === null ? own.toSorted((a, b) => a.setRttMs - b.setRttMs) : own;
   const points = measured.map((point) => pointOf(point, objectives, sweep));
   // After a false failover writes are no longer mirrored, and so look fast.
@@ -88,7 +96,10 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
   };
 }
 
-/** The low end of the limit's interval, had the bed measured as much too low as it ever did. */
+/**
+ * The round trip to plan with: the low end of the limit's interval, after tightening each objective
+ * by the most that the test bed is known to underestimate.
+ */
 function safeRtt(
   measured: readonly Measurement[],
   objectives: readonly Objective[],
@@ -104,6 +115,7 @@ function safeRtt(
   return round(Math.max(0, findLimit(countedPoints(measured), tightened)?.low ?? 0));
 }
 
+/** Separate answers for latency, bandwidth and resync at the distance that the user asked about. */
 function answersOf(
   sweep: Sweep,
   asked: Measurement,
@@ -132,6 +144,9 @@ function answersOf(
   };
 }
 
+/**
+ * One level's overall answer at that distance. A safety violation at any distance makes it a no.
+ */
 function decisionOf(
   sweep: Sweep,
   asked: Measurement,
@@ -157,7 +172,8 @@ function decisionOf(
     return { ...judgement, answer: "undecided", why };
   }
   if (countedPoints(measured).length < 2) return judgement;
-  // The last yes in an unbroken row, or the round trip to plan with.
+  // The yes holds up to the last of the consecutive passing points, or up to the round trip to plan
+  // with if that is longer.
   const answers = curve.points.filter(({ usable }) => usable).sort((a, b) => a.rttMs - b.rttMs);
   const firstOther = answers.findIndex(({ answer }) => answer !== "yes");
   const confirmed = (firstOther < 0 ? answers.at(-1) : answers[firstOther - 1])?.rttMs ?? 0;

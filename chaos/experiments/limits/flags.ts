@@ -1,4 +1,7 @@
-/** The flags of `faultline limits` as typed, and the quantities in them. */
+/**
+ * Parses the values of the flags of `faultline limits`: distances, times, rates and sizes with
+ * their units. A bad value throws a `UsageError` with a correct example.
+ */
 import {
   KM_PER_MILE,
   parseMiles,
@@ -10,6 +13,7 @@ import { readDuration } from "../../../harness/support/input/duration.ts";
 import { readPerSecond } from "../../../harness/support/input/per-second.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 
+/** The alternative flags for the distance, which is the x axis of a sweep. */
 export const AXES = ["distance", "miles", "km", "rtt"] as const;
 export const SITE_FLAGS = ["quorumRtt", "failureTimeout", "lease", "assumedRtt"] as const;
 export const LINK_FLAGS = ["jitter", "loss", "bandwidth"] as const;
@@ -57,7 +61,9 @@ const BYTES: Reader = (text) => {
   const power = prefix === "" ? 0 : 1 + "kmgtp".indexOf(prefix.toLowerCase());
   return Math.round(Number(amount) * (binary === undefined ? 1_000 : 1_024) ** power);
 };
-/** The flag names its unit, as it does for `run`. */
+/**
+ * A bare number is accepted, because `--value-bytes` names its unit. `faultline run` does the same.
+ */
 const VALUE_BYTES: Reader = (text) => (/^\d+$/.test(text) ? Number(text) : BYTES(text));
 const POINTS_MAX = 40;
 const SPIKES_MAX = 12;
@@ -69,7 +75,7 @@ interface Quantity {
   readonly max: number;
   /** The unit of `min` and `max`. */
   readonly unit?: string;
-  /** Absent: a whole number. */
+  /** The accepted units with their factors, or a parser. If absent, the value is a whole number. */
   readonly units?: Units | Reader;
 }
 
@@ -94,7 +100,7 @@ const QUANTITIES = {
 
 type Flag = keyof typeof QUANTITIES;
 
-/** As typed. */
+/** The flags as the user typed them, before parsing. */
 export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]?: string } & {
   readonly system?: string | undefined;
   readonly option?: Readonly<Record<string, string>> | undefined;
@@ -115,6 +121,7 @@ export function rangeOf(flags: SweepFlags): string | undefined {
   return AXES.map((name) => flags[name]).find((text) => text !== undefined);
 }
 
+/** The round trips to measure, in milliseconds and ascending, from a list or range of distances. */
 export function roundTripsOf(flags: SweepFlags, routeFactor: number): readonly number[] {
   const [axis = "distance", second] = AXES.filter((name) => flags[name] !== undefined);
   const example = `--${axis} ${QUANTITIES[axis].example}`;
@@ -161,6 +168,7 @@ function withTrailingUnit(text: string, separator: string): readonly string[] {
   return parts.map((part, index) => (index < parts.length - 1 ? part + unit : part));
 }
 
+/** The link's jitter, packet loss and bandwidth limit. Null if the flags ask for none of them. */
 export function impairmentOf(flags: SweepFlags): LinkDelay | null {
   const terms = (flags.jitter ?? "0")
     .split(/,\s+/)
@@ -181,7 +189,11 @@ export function impairmentOf(flags: SweepFlags): LinkDelay | null {
   return { latencyMs: 0, jitterMs, lossPercent, rateKBps: Math.round(rate), spikes };
 }
 
-/** @param name the kind of quantity, and unless `flag` is given the flag that has it */
+/**
+ * Parses one value and checks its range.
+ * @param name the entry of `QUANTITIES` that gives the units and the range
+ * @param flag the flag to name in an error
+ */
 export function read(name: Flag, text: string, flag = name): number {
   const { example } = QUANTITIES[flag];
   const { min = 0, max, unit = "", units }: Quantity = QUANTITIES[name];

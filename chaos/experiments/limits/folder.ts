@@ -1,4 +1,7 @@
-/** The folder of a sweep: its raw samples, and the reports made from them. */
+/**
+ * Reads and writes the output folder of `faultline limits`: the sweep's raw samples, and the
+ * reports made from them.
+ */
 import { statSync, writeFileSync } from "node:fs";
 import { join, relative } from "node:path";
 import * as v from "valibot";
@@ -44,7 +47,9 @@ export function loadSweep(path: string): Sweep {
   }
 }
 
-/** Earlier releases stored the guest, and a check without a verdict, only in words. */
+/**
+ * Fills in `guest` and `isUnchecked` for sweeps from earlier releases, which had them only as text.
+ */
 function upgraded(sweep: Sweep): Sweep {
   if (sweep.assumptions !== undefined) return sweep;
   const name = sweep.conditions

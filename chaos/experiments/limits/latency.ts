@@ -1,4 +1,8 @@
-/** The timed phases of a point: writes, reads and whole requests. */
+/**
+ * Takes the latency samples at one distance of a sweep, in up to three phases: single writes,
+ * single reads, and whole application requests (`--request` or `--workload`). `looks.ts` decides
+ * when a phase has enough samples.
+ */
 import { quantile } from "simple-statistics";
 import { RTO_MIN_MS } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";

@@ -1,4 +1,8 @@
-/** Judges what a ping file's order shows: its worst stretch, and its outages and stalls. */
+/**
+ * Decides whether the events in a `--ping` file change the answer. These are the link's outages
+ * (consecutive lost pings), its stalls (very late replies) and its worst stretch (the sustained
+ * period with the most delay and loss).
+ */
 import type { Judgement } from "../../../reports/limits/curves.ts";
 import { REQUIREMENTS } from "../../../reports/limits/limit.ts";
 import {
@@ -11,12 +15,15 @@ import type { LinkHistory, Measurement, Sweep } from "../../../reports/limits/sw
 import { describeTime } from "../../../reports/limits/units.ts";
 import { decide, ofRequirement } from "./decision.ts";
 
-/** A stretch lasts minutes, so it changes neither a site loss nor a resync of hours. */
+/**
+ * The objectives that apply during the worst stretch. A stretch lasts minutes, so it changes
+ * neither the downtime after a site loss nor a resync that takes hours.
+ */
 export function objectivesOfStretch(objectives: readonly Objective[]): readonly Objective[] {
   return objectives.filter(({ metric }) => metric.kind !== "downtime" && metric.kind !== "resync");
 }
 
-/** Empty if the link has no such stretch. */
+/** Checks the measurement that reproduced the worst stretch. Empty if the link has none. */
 export function judgeStretch(
   sweep: Sweep,
   level: number,
@@ -30,7 +37,10 @@ export function judgeStretch(
   return [{ ...decide(point, objectivesOfStretch(objectives), sweep.bed), during: stretch.when }];
 }
 
-/** Empty if no outage or stall comes near the failure timeout. */
+/**
+ * Whether an outage or stall would cause a false failover. Empty if none comes near the failure
+ * timeout.
+ */
 export function judgeInterruptions(
   { interruptions, timeoutMs }: LinkHistory,
   point: Measurement,
@@ -54,7 +64,10 @@ export function judgeInterruptions(
   });
 }
 
-/** Requests also wait while the link is down, which a percentile allows only so often. */
+/**
+ * Requests wait while the link is down. A latency objective fails if that affects a larger share of
+ * the pinged time than its percentile allows.
+ */
 export function judgeWaits(
   { interruptions, spanMs }: LinkHistory,
   point: Measurement,

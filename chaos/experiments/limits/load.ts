@@ -1,4 +1,9 @@
-/** The clients of a sweep point. */
+/**
+ * The clients that load the cluster at one distance of a sweep. `Load` offers several kinds of
+ * write and read, and runs them in a closed loop. It records the writes to new keys, so that they
+ * can be checked after a failover. The "guest" is the application in the protected VM, by default a
+ * small key-value store.
+ */
 import { createHash } from "node:crypto";
 import type { HistoryLine, Micros } from "../../../harness/record/types.ts";
 import type { Rig, SiteName } from "../../../harness/rig/rig.ts";
@@ -14,7 +19,7 @@ export class Incomplete extends Error {
   override readonly name = "Incomplete";
 }
 
-/** A kind of request, and whether the history has it. */
+/** A kind of request. `isRecorded` says whether it enters the history that the checker reads. */
 export interface Request {
   readonly isRecorded: boolean;
   readonly isReadBack?: boolean;
@@ -51,7 +56,7 @@ export class Load {
   readonly #bed: Testbed;
   readonly #recorded: Recorder;
   readonly #unrecorded: Recorder;
-  /** How often `write` may be used. */
+  /** The most new keys that `write` may create before the guest is full. */
   readonly newKeysMax: number;
   readonly #overwrittenKeys: number;
   readonly #padding: string;
@@ -103,6 +108,9 @@ export class Load {
     choose: (index) => readBack("read", `o${index % this.#overwrittenKeys}`),
   };
 
+  /**
+   * What a client needs to send this kind of request: a recorder and a way to connect from `site`.
+   */
   seatOf({ isRecorded, isReadBack = false }: Request, site: SiteName): Seat {
     return {
       recorder: isRecorded ? this.#recorded : this.#unrecorded,
@@ -170,7 +178,7 @@ function writeOf(key: string, padding: string): Choice {
   return { f: "write", key, value: key + padding.slice(key.length), role: "load" };
 }
 
-/** Without repeats, since a database would compress them and send less than the user's values. */
+/** Pseudo-random text, because a database would compress repeats and send fewer bytes. */
 function paddingOf(bytes: number): string {
   const noise = createHash("shake256", { outputLength: bytes }).digest("base64url");
   return `.${noise}`.slice(0, bytes);

@@ -1,4 +1,8 @@
-/** When the samples of a latency phase are judged, and when the phase ends. */
+/**
+ * Decides how many latency samples to take, by sequential testing. A "look" is a sample count at
+ * which the objectives are checked. After each look, `nextLook` either ends the sampling or names
+ * the next count.
+ */
 import { samplesToBound } from "../../../reports/limits/confidence.ts";
 import { canSamplesHelp } from "../../../reports/limits/curves.ts";
 import { samplesWanted, type Timed } from "../../../reports/limits/objective.ts";
@@ -6,19 +10,19 @@ import type { Measurement } from "../../../reports/limits/sweep.ts";
 import { judge } from "./decision.ts";
 import type { Experiment } from "./experiment.ts";
 
-/** Of a kind of request that no objective names. */
+/** The samples to take of a kind of request that no objective names. */
 const FEW_SAMPLES = 100;
 /** A point that clearly fails by now is not sampled further. */
 const FIRST_LOOK = 200;
 /** A queue needs time to build up. */
 const OPEN_LOOP_MIN_S = 3;
 /**
- * Multiples of the fewest samples that allow a yes. For p99 they are 349, 664 and 838, which allow
- * none, one and two slow samples. Every look is another chance of a false yes, so the rest are far
- * apart.
+ * The looks, as multiples of the fewest samples that can prove an objective. For p99 they start at
+ * 349, 664 and 838, which allow none, one and two slow samples. Every look is another chance of a
+ * false yes, so the later ones are far apart.
  */
 const LOOKS = [1, 1.9, 2.4, 5, 12, 30];
-/** Bounds the time that an undecided point gets without `--samples`. */
+/** Bounds the time spent on an undecided point when `--samples` is not given. */
 const OPERATIONS_MAX = 60_000;
 
 type Sampling = Pick<
@@ -29,8 +33,8 @@ type Sampling = Pick<
 };
 
 /**
- * @param taken the count of the look that was just taken, whose samples `point` has; 0 at the start
- * @returns the count of the next look, or null to end the phase
+ * @param taken the number of samples that `point` has so far; 0 at the start
+ * @returns the number of samples at the next look, or null to stop sampling
  */
 export function nextLook(
   { bed, samples, objectives = [], isAdaptive, isAsked, request }: Sampling,

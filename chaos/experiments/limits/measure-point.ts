@@ -1,4 +1,8 @@
-/** The experiment at one distance and level (docs/internals/limits-method.md). */
+/**
+ * Measures one point of a sweep (one distance at one protection level) on a running cluster. It
+ * warms up, measures the round trip, latency and throughput, cuts the power of the active site, and
+ * checks that no acknowledged write was lost. See docs/internals/limits-method.md.
+ */
 import { median } from "simple-statistics";
 import { isEmbeddedProxy } from "../../../harness/bed/proxy/toxics.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
@@ -46,8 +50,8 @@ export function emptyPoint(experiment: Experiment): Measurement {
 }
 
 /**
- * Ends the session.
- * @param point is filled in step by step, so that it outlasts an interruption
+ * Runs the experiment and ends its session.
+ * @param point is filled in step by step, so that the caller keeps the results if this throws
  */
 export async function measurePoint(
   experiment: Experiment,
@@ -82,8 +86,9 @@ export async function measurePoint(
 }
 
 /**
- * An overloaded pair can look redundant, and drop its standby a moment later. The audit would take
- * the backlog for divergence.
+ * Waits for the cluster to recover from an unfinished load. An overloaded pair can look redundant
+ * and drop its standby a moment later. The disk comparison would mistake the backlog for
+ * divergence.
  */
 async function settle({ bed: { rig }, session }: Experiment): Promise<void> {
   await rig.until(rig.now() + 1_000 * timingOf(session.plan.topology).stepTimeout);
@@ -93,7 +98,10 @@ async function settle({ bed: { rig }, session }: Experiment): Promise<void> {
   });
 }
 
-/** A trial breaks the cluster outside of a plan, so only the simulator's invariants check it. */
+/**
+ * Runs an extra measurement (see `Trial`) instead of the usual one. Its faults are in no fault
+ * plan, so the usual checkers do not run. Only the simulator's invariants apply.
+ */
 async function runTrial(
   experiment: Experiment,
   trial: Trial,
@@ -127,7 +135,7 @@ async function runTrial(
   return point;
 }
 
-/** Where this bed's links are known to differ from real ones. */
+/** Records how this test bed's packet loss and TCP handshakes differ from those of a real link. */
 function flawsOf(experiment: Experiment): Partial<Measurement> {
   const { bed, impairment } = experiment;
   const { lossPercent: percent = 0, hasHandshake = false } = impairment ?? {};
@@ -144,7 +152,8 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
   const { bed, session } = experiment;
   const { rig } = bed;
   const machine = new MachineWatch();
-  // Without the impairment: the x axis is the distance, and its drift is the machine's doing.
+  // Measured without jitter and loss. The result is the point's position on the distance axis, and
+  // any drift in it must then come from the machine.
   const roundTrip = async (): Promise<number> => {
     const rttMs = median([...(await bed.roundTrips(ROUND_TRIPS))]);
     await machine.whileIdle(() => rig.until(rig.now() + IDLE_US));

@@ -1,4 +1,8 @@
-/** Replays the outages and stalls of a ping file: the link holds its bytes while a client writes. */
+/**
+ * Replays the outages and stalls of a `--ping` file on a test cluster. For each, the link between
+ * the sites holds back all bytes while a client writes. The result is how long writes stalled, and
+ * how long the cluster was without redundancy.
+ */
 import { max } from "simple-statistics";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Replay } from "../../../reports/limits/sweep.ts";
@@ -11,9 +15,12 @@ import { untilRedundant } from "./site-loss.ts";
 import { TimedRequests } from "./timed.ts";
 import { offeredBy } from "./workload-requests.ts";
 
-/** By this long after the timeout the cluster has decided, and more time changes nothing. */
+/**
+ * By this long after the failure timeout, the cluster has reacted. The rest of a longer outage is
+ * skipped, and its length is added to the results.
+ */
 const SETTLED_MS = 3_000;
-/** Lets the backlog drain, and a late suspicion show. */
+/** The wait after an outage, in which the backlog drains and a late failover can still show. */
 const AFTER_US = 500_000;
 const PROBES_PER_SECOND = 50;
 

@@ -1,4 +1,8 @@
-/** Evidence that other work on this machine disturbed a point. */
+/**
+ * Detects that other work on this machine disturbed a measurement, from idle cores, late timers,
+ * CPU steal and drift of the round trip. `MachineWatch` takes the readings, and `overloadOf` turns
+ * them into reasons to distrust the measurement.
+ */
 import { existsSync, readFileSync } from "node:fs";
 import { cpus } from "node:os";
 import { monitorEventLoopDelay } from "node:perf_hooks";
@@ -8,7 +12,7 @@ import { ownCpuTicks } from "./own-cpu.ts";
 const TIMER_MS = 5;
 const LATE_MAX_MS = 5;
 const DRIFT_MAX_MS = 1;
-/** At a quarter, a commit took half as long again. */
+/** The tolerated share of CPU steal. At 25 %, a commit took 50 % longer. */
 const STOLEN_MAX = 0.1;
 const PAUSE = { everyMs: 2_500, forMs: 100 } as const;
 const STAT = { file: "/proc/stat", tickMs: 10 } as const;
@@ -47,7 +51,8 @@ function cpuTimes(): CpuTimes {
   const fields = readFileSync(STAT.file, "utf8").split(/\s+/, 9).slice(1);
   const [user = 0, nice = 0, system = 0, idle = 0, iowait = 0, irq = 0, softirq = 0, stolen = 0] =
     fields.map((ticks) => Number(ticks) * STAT.tickMs);
-  // A database checkpoints and a host scrubs without any load. That belongs to the system's cost.
+  // A database checkpoints and a host scrubs its disk even without load. That CPU time belongs to
+  // the system under test, so it does not count as other work.
   const own = ownCpuTicks() * STAT.tickMs;
   return { idle: idle + iowait + own, busy: user + nice + system + irq + softirq, stolen };
 }
@@ -70,8 +75,8 @@ export class MachineWatch {
   }
 
   /**
-   * A pause between two requests, if one is due, to notice work that starts during a long phase.
-   * It takes two busy pauses in a row, since the system has short background work of its own.
+   * Pauses the load if a pause is due, to notice other work that starts during a long phase. Only
+   * two busy pauses in a row count, since the system has short background work of its own.
    */
   pause(now = performance.now()): Promise<void> | null {
     if (now - this.#pausedAt < PAUSE.everyMs) return null;

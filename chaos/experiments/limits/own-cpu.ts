@@ -1,4 +1,7 @@
-/** The CPU time of this process and of all that it started, which is not other work. */
+/**
+ * Reads the CPU time of this process and its descendants from /proc. `overload.ts` uses it to tell
+ * the test's own work from other work on the machine.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 
 /** Positions in /proc/<pid>/stat after the command's name. The times include ended children. */
@@ -29,7 +32,7 @@ function readProcess(pid: string): readonly Process[] {
     const ticks = times.reduce((sum, time) => sum + Number(time), 0);
     return [{ pid: Number(pid), parent: Number(fields[FIELDS.parent]), ticks }];
   } catch {
-    // It has just ended.
+    // The process has exited since /proc was listed.
     return [];
   }
 }

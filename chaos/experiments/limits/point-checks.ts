@@ -1,4 +1,7 @@
-/** Enters the verdict of a point's run into its measurement. */
+/**
+ * Copies the checkers' results for one point of a sweep (one distance at one protection level) into
+ * its `Measurement`: downtime, lost writes, divergent blocks and safety violations.
+ */
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
@@ -12,7 +15,7 @@ import type { RunSession } from "../../run/session.ts";
 /** A failure of one of these checks loses service, not data. */
 const SERVICE_CHECKS = ["recovery", "liveness", "convergence", "processes"];
 
-/** These have nothing to judge at a point without a site loss. */
+/** These checks have nothing to verify at a point without a site loss. */
 const AFTER_FAULT = ["recovery", "convergence"];
 
 /** @throws HarnessError if the harness failed, or the system bypassed the proxies */
@@ -74,7 +77,7 @@ function addCheck(point: Measurement, { name, verdict, why }: CheckResult): void
   else point.violations.push(`${name}: ${why}`);
 }
 
-/** An earlier reason for an incomplete point stays. */
+/** Marks the point as incomplete because a check gave no verdict. An earlier reason is kept. */
 export function markUnchecked(point: Measurement, why: string): void {
   if (point.incomplete !== null) return;
   point.incomplete = why;

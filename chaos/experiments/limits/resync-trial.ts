@@ -1,4 +1,8 @@
-/** Times a small full resync beside the user's load. The report extrapolates it to their data. */
+/**
+ * Times a full resync of a small disk while the user's load runs. It writes filler data, kills the
+ * standby, replaces its disk with an empty one and restarts it. The report extrapolates the time to
+ * `--data-size`.
+ */
 import type { Micros } from "../../../harness/record/types.ts";
 import { type ClusterSpec, has, type Rig } from "../../../harness/rig/rig.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
@@ -14,20 +18,23 @@ import { prepareRequests, writesOf } from "./latency.ts";
 import { FILLER_BYTES, Incomplete } from "./load.ts";
 import { TimedRequests } from "./timed.ts";
 
-/** As much as the rest of the link carries in this time, so that the copy's first round trips hardly count. */
+/**
+ * How much filler to write: what the link's spare bandwidth carries in `seconds`, within these
+ * bounds. The first round trips of the copy then hardly affect its rate.
+ */
 const FILL = { seconds: 2, minBytes: MIB / 4, maxBytes: 20 * MIB } as const;
-/** 64 MiB of memory and a volume of 128 MiB, which a WebAssembly guest needs for that much. */
+/** 64 MiB of memory and a volume of 128 MiB, which a WebAssembly guest needs to hold the filler. */
 const ROOM = { memoryPages: 1_024, volumeBlocks: 32_768 } as const;
-/** The load runs this long alone, to count its bytes. */
+/** The load first runs alone for at least this many requests and seconds, to count its bytes. */
 const NEED = { requests: 20, seconds: 1 } as const;
-/** A copy that takes longer gets less than a fifteenth of that. */
+/** The longest wait for an event. A slower copy gets under a fifteenth of the spare bandwidth. */
 const PATIENCE_US = 30_000_000;
 /** The load starts this long before the copy. What it writes until then is copied uncounted. */
 const HEAD_START_US = 50_000;
 
 type Source = ReturnType<typeof writesOf>;
 
-/** The cluster of the trial. */
+/** The cluster for this measurement: Level 2 (mirrored disk), with room for the filler. */
 export function resyncSpecOf(spec: ClusterSpec): ClusterSpec {
   const hasRoom = guestOf(spec).wasm === undefined;
   return { ...spec, level: 2, ...(!hasRoom && ROOM) };

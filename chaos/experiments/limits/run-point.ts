@@ -1,4 +1,9 @@
-/** Starts a cluster and measures one point on it, in the time allowed. The point's folder is a run record. */
+/**
+ * Starts a cluster and measures one point of a sweep (one distance at one protection level) before
+ * its deadline. The point's folder has the same layout as that of any other run.
+ *
+ * The "probe" is a client that writes at a fixed rate during the site loss, to measure downtime.
+ */
 import { join } from "node:path";
 import { preferringEmbedded } from "../../../harness/bed/proxy/find-proxy.ts";
 import { needsEmbedded } from "../../../harness/bed/proxy/toxics.ts";
@@ -45,7 +50,10 @@ const SITE_LOSS = { probePeriodMs: 5, warmUpMs: 300, calmMs: 300 } as const;
 const SITE_LOSS_ON_THIN_LINK = { ...SITE_LOSS, probePeriodMs: 20 } as const;
 /** No downtime is measured, and a fast probe would overload a distant application. */
 const NO_SITE_LOSS = { ...SITE_LOSS, probePeriodMs: 250 } as const;
-/** The backlog of the throughput phase drains in the warm-up. The baseline samples the lag. */
+/**
+ * For a point with a disaster recovery site. The backlog of the throughput phase drains in the
+ * warm-up. The replication lag is sampled in the baseline phase (`calmMs`).
+ */
 const DISASTER = { probePeriodMs: 1_000 / DR_WRITES_PER_SECOND, warmUpMs: 1_000, calmMs: 2_000 };
 
 /** What follows the latency phases takes at most this long on an idle machine, without start-ups. */
@@ -109,7 +117,7 @@ function closingMs(allowedMs: number, startMs: number, isRealTime: boolean): num
   return Math.min(allowedMs / 2, usualMs + 2 * startMs);
 }
 
-/** The plan before its steps: the probe writes at every site. */
+/** The run's plan, with the probe as its workload. It has no faults: those are injected later. */
 export function planOfPoint(
   bed: BedName,
   topology: ClusterSpec,
@@ -140,9 +148,9 @@ export function planOfPoint(
 }
 
 /**
- * A server's client needs a connection for each write in flight, and a write takes up to three
- * round trips. Ten writes a round trip stay within its pool. A WebAssembly guest pipelines any
- * number.
+ * The probe's shortest period. A server's client needs a connection for each write in flight, and a
+ * write takes up to three round trips. Ten writes a round trip stay within its connection pool. A
+ * WebAssembly guest pipelines any number.
  */
 function shortestPeriodMs(spec: ClusterSpec): number {
   const isPipelined = hostedGuestOf(spec)?.wasm !== undefined;

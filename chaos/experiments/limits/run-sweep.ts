@@ -1,4 +1,8 @@
-/** Measures every point of a sweep on a cluster of its own, and adds points near the limit. */
+/**
+ * Runs the sweep of `faultline limits`. A sweep is a series of points, each one distance at one
+ * protection level, measured on a fresh cluster. `runSweep` measures the planned points, and then
+ * adds points near the limit, the distance at which the first objective fails.
+ */
 import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
@@ -42,11 +46,11 @@ export interface SweepRun extends Context {
   readonly onFailed: (runDir: string, replay: string) => void;
 }
 
-/** After this many repeats that were disturbed too, the machine is taken to stay busy. */
+/** A point that a busy machine disturbed is repeated, until this many repeats in a row fail too. */
 const FUTILE_REPEATS_MAX = 2;
 /** Enough for a median, which is all that a line through two points needs. */
 const BRIEF_SAMPLES = 100;
-/** Different lengths of outages and stalls. A shorter one costs no more than the last. */
+/** The most outage and stall lengths to replay, longest first. Shorter ones cost no more. */
 const REPLAYS_MAX = 8;
 
 type CurveName = "measurements" | "drMeasurements" | "stretchMeasurements";
@@ -129,6 +133,7 @@ class Sweeper {
     }
   }
 
+  /** Adds points to each level until `nextRtt` has located its limit or the time is up. */
   async search(): Promise<void> {
     const { method, sitesAt } = this.#run.settings;
     const sweep = this.#sweep;
@@ -145,12 +150,12 @@ class Sweeper {
         const rtt = nextRtt(sweep, level, method.objectives);
         const sites = rtt === null ? null : sitesAt(rtt);
         if (sites === null || !this.#clock.hasTimeForPoint()) {
-          // For one distance the limit is an aside, and the answer is whole without it.
+          // For a single distance the limit is optional, so the answer is complete without it.
           if (sites !== null && askedRtt(sweep) === null) sweep.isOutOfTime = true;
           searching.delete(level);
           continue;
         }
-        // In a range, the page gives the cost of a site loss at the farthest point that passes.
+        // For a range, the HTML report gives the cost of a site loss at the farthest passing point.
         const isCovered = sweep.measurements.some(
           (point) =>
             point.level === level &&
@@ -178,8 +183,9 @@ class Sweeper {
   }
 
   /**
-   * Measures a point, and then what else its answer needs, each on a cluster of its own.
-   * @param share of the time that is left
+   * Measures a point, and then the extras that its answer needs, each on a fresh cluster: the
+   * trials (see `Trial`) and the worst stretch of the `--ping` file.
+   * @param share the fraction of the remaining time that all of this may take
    */
   async #addLevel(spec: ClusterSpec, method: Method, label: string, share = 1): Promise<void> {
     const { stretch } = this.#run.settings;
@@ -219,7 +225,10 @@ class Sweeper {
     await this.#add("stretchMeasurements", spec, worst, "the link's worst stretch");
   }
 
-  /** The limit of a range needs undisturbed points. One distance keeps its samples instead. */
+  /**
+   * Measures a point, and once more if the machine was busy, since a range's limit needs
+   * undisturbed points. A single distance keeps its first samples.
+   */
   async #addUndisturbed(
     spec: ClusterSpec,
     method: Method,
@@ -235,7 +244,7 @@ class Sweeper {
     return second ?? first;
   }
 
-  /** Replaces an earlier measurement of the same point. */
+  /** Measures a point and saves it, replacing any earlier measurement of the same point. */
   async #add(
     curve: CurveName,
     spec: ClusterSpec,
@@ -253,8 +262,8 @@ class Sweeper {
   }
 
   /**
-   * The count on a full link includes its backlog and the writes that were sent again. The figure
-   * to size a link by comes from the same load without the limit.
+   * Counts the load's bytes again without the bandwidth limit, to give a figure to size a link by.
+   * The count on a saturated link includes its backlog and the writes that were sent again.
    */
   async #recount(point: Measurement, spec: ClusterSpec, method: Method): Promise<void> {
     const link = point.bandwidth?.link ?? null;
@@ -269,7 +278,7 @@ class Sweeper {
     saveSweep(this.#run.folder, this.#sweep);
   }
 
-  /** Enters the result of a trial into its point. */
+  /** Runs a trial and copies its results into `point`. */
   async #addTrial(
     point: Measurement,
     spec: ClusterSpec,
@@ -306,7 +315,7 @@ class Sweeper {
     const name = `${sweep.system ?? `level${spec.level}`}${suffix}-${rtt}ms`;
     const runDir = join(run.folder, "points", name);
     const job = { ...method, endsAt, bed: run.origin.bed, spec, replay: run.replayOf(spec) };
-    // Only the first start has news, such as the installation of Toxiproxy.
+    // Only the first start has progress worth printing, such as the installation of Toxiproxy.
     const onProgress = sweep.measurements.length === 0 ? run.onProgress : () => undefined;
     const context = { ...run, onProgress, onStep: run.onProgress };
     // The first start builds the images, which can take longer than the whole limit.
@@ -343,7 +352,7 @@ class Sweeper {
   }
 }
 
-/** @param excuse gets the time that the start took, and returns how much of it does not count */
+/** @param excuse takes the start-up time, and returns how much of it extends the deadline */
 async function runPointInCompose(
   job: PointJob,
   runDir: string,

@@ -1,21 +1,24 @@
-/** Chooses the distances that a sweep adds to find the limit. */
+/**
+ * Chooses the distances that a sweep adds to locate the limit: the round trip at which the first
+ * objective fails. The sweep calls `nextRtt` after each point, until it returns null.
+ */
 import { isSimulated } from "../../../harness/record/beds.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import type { Objective } from "../../../reports/limits/objective.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import { curveOf } from "./findings.ts";
 
-/** For one distance the limit is an aside, for which nobody should wait minutes. */
+/**
+ * The most points to add to a level. If the user asked about a single distance, the limit is
+ * optional and gets fewer, by whether the test bed is simulated or real.
+ */
 const ADDED_MAX = { range: 6, simulated: 2, real: 1 } as const;
-/** An interval is tight at this share of the range. */
+/** The limit's interval is narrow enough at this share of the swept range. */
 const TIGHT = 0.05;
 /** Toxiproxy delays in whole milliseconds. */
 const RESOLUTION_MS = { real: 0.75, simulated: 0.1 } as const;
 
-/**
- * Chooses the next distance of a level from the points so far.
- * The round trip to measure next. Null when the search has ended.
- */
+/** The round trip to measure next at this protection level. Null when the search has ended. */
 export function nextRtt(
   sweep: Sweep,
   level: number,
@@ -41,8 +44,10 @@ export function nextRtt(
   return candidates.map((rtt) => Number(rtt.toFixed(2))).find(isNew) ?? null;
 }
 
+/** Converts a measured round trip to the one to configure on the link. */
 type ToSet = (measuredMs: number) => number;
 
+/** Candidate round trips within the swept range, best first. Empty if no more would help. */
 function inRange(
   sweep: Sweep,
   curve: Curve,
@@ -78,7 +83,10 @@ function inRange(
     .filter((rtt) => rtt > from && rtt < to);
 }
 
-/** Finds how much farther a yes holds, or whether a shorter distance would turn a no. */
+/**
+ * Candidate round trips for a question about one distance. They show how much farther a yes holds,
+ * or whether a shorter distance would turn a no into a yes.
+ */
 function around(
   asked: number,
   { decision, answers, limit, points }: Curve,

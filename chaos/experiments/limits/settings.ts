@@ -1,4 +1,8 @@
-/** The flags of `faultline limits`, checked before anything starts. */
+/**
+ * Validates the flags of `faultline limits` and turns them into the `Settings` of a sweep, before
+ * any cluster starts. A sweep measures a series of points, each one distance at one protection
+ * level.
+ */
 
 import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
 import { ROUTE_FACTOR } from "../../../harness/record/fibre.ts";
@@ -40,19 +44,19 @@ import { offeredBy } from "./workload-requests.ts";
 
 export interface Settings {
   readonly system: SystemChoice;
-  /** One per planned point, nearest first. */
+  /** The link delay and timeouts of each planned distance, nearest first. */
   readonly sites: readonly Sites[];
   /** Whether points are added to find the limit. */
   readonly isSearch: boolean;
-  /** For an added point. Null if the timeouts do not allow that round trip. */
+  /** The same for a distance that the search adds. Null if the timeouts do not allow it. */
   readonly sitesAt: (rttMs: number) => Sites | null;
   readonly levels: (2 | 3)[];
   readonly hasDr: boolean;
   /** The failure timeout at the nearest distance. */
   readonly timeoutMs: number;
-  /** Of the whole sweep. */
+  /** The time limit of the whole sweep. */
   readonly timeLimitMs: number;
-  /** The link in its worst stretch, relative to its usual round trip. */
+  /** The link during the worst period of the `--ping` file, relative to its usual round trip. */
   readonly stretch?: LinkDelay | undefined;
   readonly method: Method & Required<Pick<Method, "objectives">>;
   /** What the stored sweep says about its settings. */
@@ -96,7 +100,7 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
   const description = descriptionOf(flags, method, routeFactor);
   const hasRequest = description.request !== undefined;
   const isRange = (rangeOf(flags) ?? "..").includes("..");
-  // The page of a planner's question compares all three options.
+  // For such a question, the HTML report compares Level 2, Level 3 and disaster recovery.
   const isQuestion = rtts.length === 1 && (hasRequest || flags.ping !== undefined);
   const canDr = hasCapability(system, "pair") && !isNative && (rtts.at(-1) ?? 0) <= DR_RTT_MAX_MS;
   const sites = rtts.map((rtt) => sitesAt(rtt, flags));
@@ -123,7 +127,7 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
   };
 }
 
-/** The default time limit. A range has none. */
+/** The default time limit for a single distance. A range has none. */
 const ONE_DISTANCE_MS = 180_000;
 
 function timeoutOf(spec: ClusterSpec): number {
@@ -148,7 +152,8 @@ function methodOf(
   const rate = flags.rate === undefined ? undefined : read("rate", flags.rate);
   const isAdaptive = flags.samples === undefined;
   const link = impairmentOf(flags);
-  // A VM's links keep their connections, and its clients are at its site.
+  // TCP handshakes are delayed only for a system without VMs. A VM's hosts keep their connections
+  // open, and its clients are at its site.
   const impairment =
     systemOf(flags).vms !== undefined ? link : { ...NO_DELAY, ...link, hasHandshake: true };
   const valueBytes =

@@ -1,4 +1,7 @@
-/** The fault of a sweep point: the active site is lost while the probe writes. */
+/**
+ * Injects the fault of each sweep point: the active site is lost while a client writes at a fixed
+ * rate to measure the downtime.
+ */
 
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";

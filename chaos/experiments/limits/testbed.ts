@@ -1,5 +1,6 @@
 /**
- * A cluster whose clients run in the harness process, so that one load serves every bed.
+ * Starts the cluster of one sweep point. Its clients run in the harness process, so that the same
+ * load code serves every bed.
  *
  * A bed is where the cluster runs: the simulator, local processes or containers. Its rig is the
  * object through which the harness controls the cluster.

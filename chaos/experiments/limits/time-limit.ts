@@ -1,8 +1,11 @@
-/** Divides `--time-limit` among the points of a sweep. Times of day are in milliseconds. */
+/**
+ * Divides `--time-limit` among the points (the measured distances) of a sweep. Deadlines are
+ * `Date.now()` values.
+ */
 
-/** For stopping the last cluster and drawing the reports, or a tenth of a short limit. */
+/** Time reserved to stop the last cluster and write the reports; at most a tenth of the limit. */
 const REPORTING_MS = 4_000;
-/** An optional point takes few samples, so it is quicker than one that took many. */
+/** The longest that a point added by the search is expected to take, since it takes few samples. */
 const OPTIONAL_POINT_MAX_MS = 45_000;
 
 export class TimeLimit {
@@ -14,7 +17,9 @@ export class TimeLimit {
     this.#endsAt = Date.now() + limitMs - Math.min(REPORTING_MS, limitMs / 10);
   }
 
-  /** When this share of the time that is left will be over. Undefined without a limit. */
+  /**
+   * The deadline for work that may use this share of the remaining time. Undefined without a limit.
+   */
   endOf(share: number): number | undefined {
     const now = Date.now();
     return Number.isFinite(this.#endsAt) ? now + share * (this.#endsAt - now) : undefined;

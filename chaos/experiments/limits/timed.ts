@@ -1,4 +1,8 @@
-/** Times whole requests, each a chain of operations, in a closed or an open loop. */
+/**
+ * Sends requests and records their latencies. A request is a chain of operations. In a closed loop
+ * one request runs at a time. In an open loop requests arrive as a Poisson process, whether or not
+ * earlier ones have ended.
+ */
 import { ABORTED, type Micros } from "../../../harness/record/types.ts";
 import type { Ending, SystemSession } from "../../../harness/rig/connection.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
@@ -17,6 +21,7 @@ export interface Chain {
 }
 
 export interface TimedOptions {
+  /** How the client connects, and where it records its operations. */
   readonly seat: Seat;
   next(): Chain;
   /** Requests a second, arriving at random. Undefined: one at a time. */
@@ -28,14 +33,17 @@ export interface TimedOptions {
   readonly isOver?: () => boolean;
 }
 
+/** One connection, and the number of requests in flight on it. */
 interface Lane {
   readonly session: SystemSession;
   inFlight: number;
 }
 
 const CONNECTIONS = 32;
+/** With more requests in flight than this, the system cannot sustain the rate. */
 const BACKLOG_MAX = 4_096;
 const RETRY_US = 1_000;
+/** The number of distinct random values behind the gaps between arrivals. */
 const DRAWS = 2 ** 30;
 
 export class TimedRequests {

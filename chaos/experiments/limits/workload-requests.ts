@@ -1,4 +1,7 @@
-/** `--workload` as a source of requests: each operation of the workload is one request. */
+/**
+ * Adapts `--workload` to the latency measurement of `faultline limits`. Each operation of the
+ * workload is timed as one request.
+ */
 import type { Endpoint } from "../../../harness/rig/connection.ts";
 import type { ClusterSpec, Rig } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -41,12 +44,13 @@ const CLIENTS = 8;
 const KEYS_MAX = 2_000;
 /** An eighth of the default guest's memory. */
 const KEPT_BYTES_MAX = 512 * 1_024;
-/** Apart from the keys of the sweep's own writes. */
+/** Keeps the workload's keys apart from those of the sweep's own writes. */
 const PREFIX = "w";
 const TIMEOUT_MS = 10_000;
 const SERVED_WITHIN_MS = 30_000;
 const PING = { f: "ping", key: "request", value: null, role: "load" } as const;
 
+/** The operations, such as "write" and "read", that the system's client supports. */
 export function offeredBy(
   spec: Pick<ClusterSpec, "system" | "guest" | "options">,
 ): readonly string[] {

@@ -5,7 +5,7 @@ import * as v from "valibot";
 /** Percentiles with their times in milliseconds, in rising order. */
 export type Percentiles = readonly { readonly percent: number; readonly ms: number }[];
 
-/** Ends the reading. The text follows the file's name. */
+/** Throws a usage error. `why` is printed after the file's name. */
 type Refuse = (why: string) => never;
 
 interface Job {
@@ -70,7 +70,7 @@ const jobSchema = v.object({
 const reportSchema = v.pipe(
   v.string(),
   v.parseJson(),
-  // The second name is that of a run with `--client`.
+  // fio writes `client_stats` instead of `jobs` when it runs with `--client`.
   v.object({ jobs: v.optional(v.array(jobSchema)), client_stats: v.optional(v.array(jobSchema)) }),
 );
 

@@ -1,4 +1,7 @@
-/** Turns `--flush` into the flush times of each site's disk. */
+/**
+ * Turns `--flush`, a fixed time or a file of fio output, into a series of fdatasync times for each
+ * site. The disks of the test cluster then take these times.
+ */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { quantile } from "simple-statistics";
@@ -9,7 +12,7 @@ import type { Sweep } from "../../../../reports/limits/sweep.ts";
 import { badFlag } from "../flags.ts";
 import { type Percentiles, parseFio } from "./fio.ts";
 
-/** Milliseconds that the flushes of each site take, in turn. */
+/** For each site, the milliseconds that successive flushes take. */
 export type FlushTimes = Readonly<Record<"a" | "b", readonly number[]>>;
 
 /** The hosts give up on a disk that takes longer. */
@@ -44,7 +47,7 @@ export function flushTimesOf(given: readonly string[], cwd: string): FlushTimes 
     return own;
   };
   const second = atSite("b");
-  // Two disks are not slow at the same moments.
+  // Site b starts halfway through its series, so that both disks are not slow at the same moments.
   const half = Math.floor(second.length / 2);
   return { a: atSite("a"), b: [...second.slice(half), ...second.slice(0, half)] };
 }

@@ -10,16 +10,20 @@ export interface Distribution {
   readonly deviationMs: number;
   /** Each is a share of the replies, and the range by which they are late. */
   readonly tail: readonly Readonly<Record<"share" | "fromMs" | "toMs", number>>[];
-  /** The slowest replies, which are too few to give a rate. */
+  /**
+   * The number of replies that are slower than the tail, and too rare to estimate their frequency.
+   */
   readonly outliers: number;
   readonly maxMs: number;
   /** The file lists no replies, so the tail is an estimate. */
   readonly isFromSummary: boolean;
 }
 
-/** Late replies give a rate from this count and share. */
+/** Late replies are modelled only if they reach both this count and this share of all replies. */
 const RATE_MIN = { count: 2, share: 0.001 } as const;
-/** Each band of the tail reaches this many times as far as the one before. */
+/**
+ * The tail is split into bands of delay. Each band ends at this multiple of the previous one's end.
+ */
 const BAND = 4;
 
 export function distributionOf({
@@ -58,7 +62,7 @@ function ofTimes(times: readonly number[]): Distribution {
   };
 }
 
-/** The range of an even spread with the same mean, and about the same deviation. */
+/** The range of a uniform distribution with the same mean, and about the same deviation. */
 function evenRangeOf(sorted: number[]): Record<"fromMs" | "toMs", number> {
   const middle = mean(sorted);
   const first = sorted[0] ?? 0;
@@ -67,6 +71,7 @@ function evenRangeOf(sorted: number[]): Record<"fromMs" | "toMs", number> {
   return { fromMs: middle - half, toMs: middle + half };
 }
 
+/** Estimates the distribution from ping's min/avg/max/mdev line alone. */
 function ofSummary({ min, mean: all, max, deviation }: Summary, count: number): Distribution {
   // The slowest reply is known exactly, so the others' mean and variance follow.
   const others = Math.max(1, count - 1);
@@ -81,7 +86,8 @@ function ofSummary({ min, mean: all, max, deviation }: Summary, count: number): 
   const variance = squares === null ? above ** 2 / 3 : Math.max(0, (count * squares) / others);
   if (Math.sqrt(variance) <= Math.max(above, LATE_MIN_MS / 2))
     return { ...known, typicalMs: rest, deviationMs: Math.sqrt(variance), outliers: 1 };
-  // Many tails fit a summary. This takes the most frequent one: all other replies are fastest.
+  // Many tails fit one summary. This picks the one with the most late replies, in which every other
+  // reply takes the minimum time.
   const meanMs = Math.min(max - min, (0.75 * (variance + above ** 2)) / above);
   const tail = [{ share: above / meanMs, fromMs: 0, toMs: 2 * meanMs }];
   const outliers = Number(max > min + 2 * meanMs);

@@ -1,4 +1,8 @@
-/** Turns the file of `--ping` into a round trip, jitter and loss, and the events that they leave out. */
+/**
+ * Turns the file of `--ping` into values for `--rtt`, `--jitter` and `--loss`. It also returns what
+ * those cannot express: outages, stalls and the worst stretch, which is the sustained period with
+ * the most delay and loss.
+ */
 import { resolve } from "node:path";
 import { NO_DELAY } from "../../../../harness/bed/proxy/link-table.ts";
 import type { LinkDelay } from "../../../../harness/rig/rig.ts";
@@ -34,7 +38,7 @@ const ADVICE = `${EXAMPLE}\nAt one site, run: ping -c ${PINGS_WANTED} <other sit
 
 const rounded = (value: number): number => Number(value.toPrecision(3));
 const exact = (value: number, unit: string): string => `${Number(value.toFixed(4))}${unit}`;
-/** Of a share of round trips. Each direction is taken to act independently of the other. */
+/** Converts a share of round trips to a percentage for each direction, taken as independent. */
 const percentEachWay = (share: number): number => 100 * (1 - Math.sqrt(1 - share));
 
 /** @throws UsageError */
@@ -73,7 +77,8 @@ export function withLink(flags: SweepFlags, cwd: string): Linked {
 
 /** The user's own jitter and loss take precedence. */
 function flagsOf(times: Distribution, lossShare: number, flags: SweepFlags): SweepFlags {
-  // A uniform draw in each direction gives the deviation.
+  // The jitter is uniform in each direction. The factor gives the round trip the measured
+  // deviation.
   const variation = [
     exact(times.deviationMs * Math.sqrt(1.5), "ms"),
     ...times.tail.map(

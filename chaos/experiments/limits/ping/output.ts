@@ -21,7 +21,7 @@ const TIME = new RegExp(
   String.raw`(?<!ttl ?|bytes ?|seq|hlim)[=<] ?${NUMBER} ?(?:ms|m\b|[^\x00-\x7f\s]+(?=\s+ttl|\s*$))`,
   "gi",
 );
-/** tcping prints how long it waited in vain. */
+/** The line of a failed ping. tcping prints a time on it, which is no round trip. */
 const FAILURE = /no (?:response|reply)|port is closed|timed? ?out/i;
 const SEQUENCE = /(?:seq[= ]|icmp_req=)(\d+)/;
 const SEQUENCE_WRAP = 65_536;
@@ -140,7 +140,10 @@ function countBySequence(lines: readonly string[]): number {
   return (numbers.at(-1) ?? 0) - (numbers[0] ?? 0) + 1;
 }
 
-/** Sequence numbers have 16 bits, and a late reply comes after its successors. */
+/**
+ * Sequence numbers relative to the first. They wrap at 16 bits, and a late reply can follow its
+ * successors.
+ */
 function unwrapped(lines: readonly string[]): number[] {
   const numbers = lines.flatMap((line) => SEQUENCE.exec(line)?.slice(1).map(Number) ?? []);
   let at = 0;

@@ -1,8 +1,8 @@
-/** Reads the reports of mtr and fping. */
+/** Parses the output of mtr and fping for `--ping`. `parsePing` tries these before plain ping. */
 import { inOrder, NUMBER, numberOf, type Refuse, type Replies } from "./run.ts";
 
 const MTR_HEAD = /\b(?:Snt|Sent)\b.*\b(?:Avg|Avrg)\b/;
-/** The head up to its last column. */
+/** The header line up to its last column. */
 const MTR_COLUMNS = /^.*\b(?:StDev|Wrst|Best|Avg|Last|Gmean|J[a-z]{3}|Drop|Rcv|Snt)\b/;
 const MTR_FIELD = /["<](Loss|Snt|Avg|Best|Wrst|StDev)%?(?:" ?:|>) ?"?([\d.]+)/g;
 /** A numbered hop, a row of WinMTR, or one of `--csv`. */

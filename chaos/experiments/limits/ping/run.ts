@@ -1,10 +1,13 @@
-/** A run of pings, and what the readers of each tool's output share. */
+/**
+ * The parsed form of a `--ping` file, and the helpers that the parsers of ping, fping and mtr
+ * share.
+ */
 
 /** What a file says about a link. Times are in milliseconds. */
 export interface PingRun extends Replies {
   /** Every ping in its order, null if it was lost. Null if the file does not list them all. */
   readonly pings: readonly (number | null)[] | null;
-  /** Between two pings. One second unless the file tells. */
+  /** The time between two pings. One second unless the file shows another. */
   readonly intervalMs: number;
   /** How much longer the tool may have waited after a lost ping. */
   readonly lossWaitMs: number;
@@ -15,7 +18,7 @@ export interface PingRun extends Replies {
 export interface Replies {
   readonly sent: number;
   readonly received: number;
-  /** Of the replies that the file lists. */
+  /** The round trips of the replies that the file lists. */
   readonly times: readonly number[];
   readonly summary: Summary | null;
   /** Lost pings that a rounded percentage may hide. */
@@ -30,16 +33,21 @@ export interface Summary {
   readonly deviation?: number | undefined;
 }
 
-/** Ends the reading. The text follows the file's name. */
+/** Throws a usage error. `why` is printed after the file's name. */
 export type Refuse = (why: string) => never;
 
 export const NUMBER = String.raw`(\d+(?:[.,]\d+)?)`;
 export const numberOf = (text = ""): number => Number.parseFloat(text.replace(",", "."));
 
-/** More pings would not fit into a file that is read, so most of them would be lost ones. */
+/**
+ * A file within the size limit cannot list more replies, so most further pings would be lost ones.
+ */
 const ORDERED_MAX = 2_000_000;
 
-/** Pings before the first number and after the last were lost too. */
+/**
+ * Orders the replies by sequence number, with null for each lost ping. That includes pings lost
+ * before the first reply and after the last.
+ */
 export function inOrder(
   replies: readonly { readonly number: number; readonly ms: number }[],
   sent: number,

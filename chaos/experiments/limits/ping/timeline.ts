@@ -1,4 +1,8 @@
-/** Finds what the order of a ping run shows: outages, stalls, and the worst sustained stretch. */
+/**
+ * Finds the events in a sequence of pings that averages hide. An outage is a run of lost pings too
+ * long to be chance. A stall is a run of very late replies. The worst stretch is the sustained
+ * period with the most delay and loss.
+ */
 import { mean, quantileSorted, sum } from "simple-statistics";
 import { RTO_MIN_MS } from "../../../../harness/rig/rig.ts";
 import type { Interruption } from "../../../../reports/limits/sweep.ts";
@@ -22,11 +26,11 @@ export interface Timeline {
   readonly stretch?: { readonly when: string; readonly pings: Pings } | undefined;
 }
 
-/** Something is a pattern if an even spread would cause it in this share of the files. */
+/** The significance level: a cluster of bad pings counts if chance would cause it less often. */
 const CHANCE = 0.01;
 /** A reply that is this late uses half of the shortest failure timeout. */
 const STALL_MS = 100;
-/** Windows prints whole milliseconds. */
+/** A late reply is late by more than this, because Windows prints whole milliseconds. */
 export const LATE_MIN_MS = 1;
 /** Pings in a window. Short windows find a severe stretch, and long ones a mild one. */
 const WINDOWS = [8, 32, 128, 512, 2_048];
@@ -78,12 +82,12 @@ export function timelineOf(run: PingRun): Timeline {
 const indicesOf = ({ from, to }: Span): number[] =>
   Array.from({ length: to - from }, (_, index) => from + index);
 
-/** Two digits, so that stalls of about the same length share a replay. */
+/** Rounds to two digits, so that stalls of about the same length are replayed only once. */
 function stallOf(ms: number, when: string): Interruption {
   return { kind: "stall", when, forMs: Number(ms.toPrecision(2)), atMostMs: Math.ceil(ms) };
 }
 
-/** It began after the last reply, and ended before the next. */
+/** An outage began after the last reply and ended before the next, which bounds its length. */
 function outageOf({ from, to }: Span, run: PingRun): Interruption {
   const lost = to - from;
   return {
