@@ -1,6 +1,7 @@
 /**
- * Every command, flag and listed choice of release f1906709 is still accepted. In its list, `--x=`
- * takes a value. Each command line ends in a usage error, so nothing runs.
+ * Every command, flag and listed choice of release f1906709 is still accepted. The fixture
+ * `commands.txt` lists them; there, `--x=` is a flag that takes a value. Each command line in this
+ * test ends in a usage error, so nothing runs.
  */
 import { readFileSync } from "node:fs";
 import t from "tap";

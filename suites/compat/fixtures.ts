@@ -1,4 +1,7 @@
-/** Reads the files that earlier releases wrote. Never regenerate them. */
+/**
+ * Unpacks the files that earlier releases wrote, for the compatibility tests. Never regenerate
+ * them: they stand for what users have stored.
+ */
 import {
   closeSync,
   mkdirSync,
@@ -41,7 +44,7 @@ function expandDisk(path: string, sparse: Buffer): void {
   closeSync(disk);
 }
 
-/** Creates `target` as a folder of `up --data`. */
+/** Creates `target` as a data folder of `faultline up --data`, with the disks expanded. */
 export function unpackData(target: string, folder: string): void {
   mkdirSync(target);
   for (const [name, bytes] of Object.entries(unpacked(folder))) {

@@ -1,7 +1,8 @@
 /**
  * Files written by version 0.1.0 still open, replay and re-check. They are the gzipped output of
- * commit c8fc6af for one restart of the active host. The record is from the `sim` bed; the disks
- * and the quorum store are from `local`. Never regenerate them.
+ * commit c8fc6af for one restart of the active host. The record (a run's output folder) is from the
+ * simulator. The disks and the quorum service's store are from real local processes. Never
+ * regenerate them.
  */
 import { join } from "node:path";
 import t from "tap";

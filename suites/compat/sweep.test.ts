@@ -1,7 +1,7 @@
 /**
- * A sweep stored by 90e8012 still opens, and its JSON keeps every field. Every figure is the same,
- * except the confidence intervals: they are now exact, and so wider. `limits.json` is that
- * release's output, without its absolute `folder`.
+ * A distance sweep that `faultline limits` stored in release 90e8012 still opens, and its JSON
+ * keeps every field. Every figure is the same, except the confidence intervals: they are now exact,
+ * and so wider. `limits.json` is that release's output, without its absolute `folder`.
  */
 import t from "tap";
 import { commandHere } from "../chaos/cli/here.ts";

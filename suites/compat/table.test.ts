@@ -1,7 +1,10 @@
 /**
- * The stored runs and the baseline of release 86958241 still work. `run` is the output of
- * `run level3/kill-active --bed sim --seed 1 --workload probe`. `shop` holds a compose project, its
- * request file and the summary of `run restart/db restart/shop`; `cell` is the second of those runs.
+ * The stored runs and the baseline of release 86958241 still work. For a user's compose file,
+ * Faultline prints a table in which each cell is one fault on one service.
+ *
+ * The fixture `run` is the output of `run level3/kill-active --bed sim --seed 1 --workload probe`.
+ * `shop` holds a compose project, its `.http` request file and the summary of `run restart/db
+ * restart/shop`. `cell` is the second of those runs.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,7 @@
 /**
- * Shared setup of the failover suites. They use only the public API, so you can copy this folder.
+ * Shared setup of the failover suites. Each case starts a pair of hosts that protect one VM,
+ * injects a fault under load and checks the result. The suites use only the public API, so you can
+ * copy this folder.
  */
 import {
   assertGates,
@@ -14,7 +16,9 @@ import t, { type Test } from "tap";
 
 t.setTimeout(900_000);
 
-/** `sim`, `local` (real processes behind Toxiproxy) or `compose`. */
+/**
+ * The test bed: `sim` (simulator), `local` (processes behind Toxiproxy) or `compose` (containers).
+ */
 const BED = (process.env["FAULTLINE_TEST_BED"] ?? "sim") as NonNullable<ClusterOptions["bed"]>;
 /** A regular expression that selects cases by name. */
 const CASES = new RegExp(process.env["FAULTLINE_TEST_CASES"] ?? "");
@@ -43,8 +47,9 @@ export async function failover(
  * Ends the run, prints its figures, and requires every check to pass: a linearizable history, no
  * lost write, equal disks, and proof that each fault took effect.
  *
- * @param gates apply only in the simulator, because one stall of a real machine would fail them.
- * Faultline's CI bounds the median of real failovers, in suites/e2e/failover/recovery-time.test.ts
+ * @param gates upper limits on figures such as downtime. They apply only in the simulator, because
+ * one stall of a real machine would fail them. Faultline's CI bounds the median of real failovers,
+ * in suites/e2e/failover/recovery-time.test.ts
  */
 export async function finish(
   t: Test,
@@ -75,13 +80,15 @@ export function serving(cluster: Cluster): readonly string[] {
   return cluster.hosts().flatMap(({ host, runs, suspended }) => (runs && !suspended ? host : []));
 }
 
-/** Waits until another host than the fault's target serves, and the fault has left its proof. */
+/**
+ * Waits until a host other than the fault's target serves, and the fault is proven to have acted.
+ */
 export function takeoverFrom(cluster: Cluster, failure: Injected): Promise<void> {
   const isServedElsewhere = () => serving(cluster).some((host) => host !== failure.target);
   return cluster.waitFor(() => isServedElsewhere() && failure.proof().hasBitten);
 }
 
-/** How often the guest has booted since this fault. */
+/** How often the VM has booted since this fault. */
 export function bootsSince(cluster: Cluster, { at }: { at: number }): number {
   const boots = cluster
     .events()

@@ -1,4 +1,7 @@
-/** Level 2: the disk is mirrored, and after a failure the standby boots the VM. */
+/**
+ * Failover at protection Level 2: the disk is mirrored, and after a failure the standby boots the
+ * VM.
+ */
 import { bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
 
 // A crash closes the links, so the standby notices at once. The others need a timeout.

@@ -1,4 +1,7 @@
-/** Level 3: both hosts execute the VM in lockstep, so it survives a failure without a reboot. */
+/**
+ * Failover at protection Level 3: both hosts execute the VM in lockstep, so it survives a failure
+ * without a reboot.
+ */
 import { bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
 
 for (const [name, fault, on, maxDowntimeMs] of [

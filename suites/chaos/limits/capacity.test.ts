@@ -1,4 +1,7 @@
-/** Bandwidth, disks and resync time in the simulator, against arithmetic. */
+/**
+ * Runs `faultline limits` in the simulator, and compares its bandwidth, disk latency and resync
+ * time with values calculated from the inputs.
+ */
 import { join } from "node:path";
 import t from "tap";
 import { decide } from "../../../chaos/experiments/limits/decision.ts";
@@ -17,11 +20,11 @@ function isNear(value: number | null | undefined, expected: number): boolean {
   return Math.abs((value ?? 0) / expected - 1) <= 0.1;
 }
 
-await t.test("bandwidth and resync times are within a tenth of arithmetic", async (t) => {
+await t.test("bandwidth and resync times are within 10 % of calculated values", async (t) => {
   const flags = `${QUICK} --bandwidth 20Mbit --rate 20 --value-bytes 32KiB --data-size 100GB`;
   const { point, curve } = await ask(t.testdir({}), flags, "--objective", "resync < 1d");
-  // A record of eight blocks and its header touches nine. Of every 16 records in the guest's log,
-  // 2 are its checkpoint of the two keys.
+  // A 32 KiB value is eight 4 KiB blocks, and touches nine with its header. Of every 16 records in
+  // the store's log, 2 are its checkpoint of the two keys.
   const needed = 20 * 9 * 4_096 * (16 / 14) * HEADERS;
   const rate = (2.5e6 - needed) / HEADERS;
   t.ok(isNear(point?.bandwidth?.needed, needed), `${point?.bandwidth?.needed} of ${needed}`);

@@ -1,4 +1,8 @@
-/** `faultline limits` from its flags to its files, in simulated time. */
+/**
+ * Tests `faultline limits` from its flags to its output files, in the simulator. The command runs a
+ * sweep: it measures a cluster at a series of distances, each called a point. The "probe" is the
+ * client that writes at a fixed rate to measure downtime.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

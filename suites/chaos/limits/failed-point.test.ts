@@ -1,4 +1,8 @@
-/** A sweep point that fails a safety check, here because of a mutant, can be examined and repeated. */
+/**
+ * When `faultline limits` fails a safety check at one distance (a "point"), the user can examine
+ * and repeat that run. The failure here comes from a mutant: a deliberate bug in a copy of the
+ * code.
+ */
 import { readFileSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";

@@ -1,4 +1,7 @@
-/** `--flush` reads times and the output of fio. The samples were written for this test. */
+/**
+ * Tests `faultline limits --flush`, which takes a disk's fdatasync time or a file of fio output.
+ * The samples were written for this test.
+ */
 import t from "tap";
 import { flushTimesOf, summaryOf } from "../../../chaos/experiments/limits/flush/flush.ts";
 
@@ -46,7 +49,7 @@ await t.test("each site may have its own disk", async (t) => {
   t.match(flushTimesOf(["a=500us", "b=fio.txt"], dir), { a: [0.5], b: { length: 500 } });
 });
 
-await t.test("what does not time a flush is refused, with the flag and the cause", async (t) => {
+await t.test("input without usable flush times is refused, with flag and cause", async (t) => {
   const dir = t.testdir({
     empty: "",
     unsynced: TEXT.split("  fsync")[0] ?? "",

@@ -1,4 +1,7 @@
-/** The order of a ping file counts: its worst stretch is judged, and its outages are replayed. */
+/**
+ * Tests that `faultline limits --ping` uses the order of the pings. It measures the link's worst
+ * stretch (the sustained period with the most delay and loss) separately, and replays its outages.
+ */
 import t from "tap";
 import { withLink } from "../../../chaos/experiments/limits/ping/link.ts";
 import { parsePing } from "../../../chaos/experiments/limits/ping/output.ts";
@@ -33,7 +36,7 @@ await t.test("the worst stretch is found, and its time is given", async (t) => {
   t.equal(timeline(stamped).stretch?.when, "from 08:20:00 UTC to 08:25:00 UTC");
 });
 
-await t.test("late and lost pings that are spread evenly seldom make a pattern", async (t) => {
+await t.test("randomly late and lost pings seldom count as a stretch or outage", async (t) => {
   const random = forkRandom(1, "pings");
   const draw = (): number | null => {
     const perMille = random.below(1_000);
@@ -43,7 +46,7 @@ await t.test("late and lost pings that are spread evenly seldom make a pattern",
   t.ok(found.filter(({ stretch, interruptions }) => stretch ?? interruptions[0]).length <= 2);
 });
 
-await t.test("outages and stalls are found in every form that has an order", async (t) => {
+await t.test("outages and stalls are found in every format that lists each ping", async (t) => {
   const outage = { kind: "outage", forMs: 3_000, when: "at 25m00s" };
   const lines = (reply: string, lost: string): string[] =>
     Array.from({ length: 3_000 }, (_, index) => (within(index, 1_500, 3) ? lost : reply));

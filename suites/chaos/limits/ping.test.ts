@@ -1,4 +1,7 @@
-/** `--ping` reads the ping of every system. The samples were written for this test. */
+/**
+ * Tests that `faultline limits --ping` reads the output of ping, tcping, mtr and fping, from
+ * several operating systems and in several languages. The samples were written for this test.
+ */
 import t from "tap";
 import { impairmentOf } from "../../../chaos/experiments/limits/flags.ts";
 import { distributionOf } from "../../../chaos/experiments/limits/ping/distribution.ts";
@@ -124,7 +127,7 @@ const parse = (text: string) =>
     throw new Error(why);
   });
 
-await t.test("every form gives the same link", async (t) => {
+await t.test("every output format gives the same round trip and loss", async (t) => {
   for (const [name, text] of Object.entries({ ...SAMPLES, ...OTHER_SAMPLES })) {
     const run = parse(text);
     const { typicalMs, maxMs, deviationMs, tail, outliers } = distributionOf(run);
@@ -161,7 +164,7 @@ const replies = (...runs: [count: number, ms: number][]): string =>
 const summary = (times: string): string =>
   `3000 packets transmitted, 3000 received, 0% packet loss\nrtt min/avg/max/mdev = ${times} ms`;
 
-await t.test("the link is split into two directions, and its blind spots are named", async (t) => {
+await t.test("jitter and loss are split by direction, and a short run is flagged", async (t) => {
   const utf16 = Buffer.from(`\ufeff${SAMPLES.Windows}`, "utf16le");
   const dir = t.testdir({ utf16, calm: replies([99, 11], [1, 80]) });
   t.has(withLink({ ping: "utf16" }, dir), {

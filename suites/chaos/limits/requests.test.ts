@@ -1,4 +1,7 @@
-/** Whole requests, load and workloads, in simulated time. */
+/**
+ * Tests `faultline limits` in the simulator with whole application requests (`--request`), a fixed
+ * arrival rate (`--rate`) and a user's workload (`--workload`).
+ */
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { read } from "../../../chaos/experiments/limits/flags.ts";

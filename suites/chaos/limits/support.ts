@@ -1,4 +1,6 @@
-/** Asks the simulator a planner's question, and writes the files that a planner would bring. */
+/**
+ * Helpers for the tests of `faultline limits`: one runs it in the simulator, one fakes ping output.
+ */
 import type { Curve } from "../../../reports/limits/curves.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
 import { commandHere } from "../cli/here.ts";
@@ -10,7 +12,11 @@ interface Answered extends Pick<Sweep, "assumptions" | "link"> {
   readonly curves: readonly Curve[];
 }
 
-/** @param more flags whose values have spaces */
+/**
+ * Runs the command at Level 2 (mirrored disk). Returns its JSON, with the first curve (the results
+ * of that level) and that curve's first point (the results at one distance).
+ * @param more further arguments, which may contain spaces
+ */
 export async function ask(dir: string, flags: string, ...more: string[]) {
   const line = `limits --bed sim --level 2 --json ${flags}`.split(" ");
   const { status, out } = await commandHere(dir, ...line, ...more);

@@ -1,3 +1,4 @@
+/** `faultline limits --failure-timeout` sets the timeout option of etcd, Redis or PostgreSQL. */
 import t from "tap";
 import { settingsOf } from "../../../chaos/experiments/limits/settings.ts";
 

@@ -1,4 +1,10 @@
-/** A yes needs confidence, and the search ends near the limit. */
+/**
+ * Tests the yes, no or undecided of `faultline limits` on synthetic samples, and its search for the
+ * limit: the distance at which an objective first fails.
+ *
+ * A point is the measurements at one distance. A bed is where the cluster ran, such as the
+ * simulator. Each bed has a known measurement error, which a yes or a no must allow for.
+ */
 import { readFileSync } from "node:fs";
 import t from "tap";
 import { decide } from "../../../chaos/experiments/limits/decision.ts";
@@ -117,7 +123,7 @@ await t.test("the load must leave room on the link, for itself and for a resync"
   t.equal(borrowed.answer, "no", "a copy gets no more than the load leaves");
 });
 
-await t.test("a level that reaches farther is not told to plan shorter", async (t) => {
+await t.test("the level with the longer limit gets the longer planning distance", async (t) => {
   const noisy = (rtt: number) => series(500).map((_, index) => rtt + (index === 0 ? 6 : 2));
   const points = [1, 20].flatMap((rtt) => [
     point(rtt, { writesMs: noisy(rtt) }),
@@ -129,7 +135,7 @@ await t.test("a level that reaches farther is not told to plan shorter", async (
   t.ok((second?.planRttMs ?? 0) > (third?.planRttMs ?? Infinity));
 });
 
-await t.test("the looks of a real bed stop early, and seldom give a false yes", async (t) => {
+await t.test("sampling on a real bed stops early, and seldom gives a false yes", async (t) => {
   const random = forkRandom(2, "looks");
   const bed = { isRealTime: true, rig: { bed: "local" } };
   const sampling = { bed, samples: 500, objectives: P99, isAdaptive: true, isAsked: true };
@@ -160,7 +166,7 @@ await t.test("the looks of a real bed stop early, and seldom give a false yes", 
   t.ok(answers.filter((answer) => answer === "yes").length <= 7, "at a true share of exactly 1 %");
 });
 
-await t.test("a busy machine answers where the margin is far larger than its noise", async (t) => {
+await t.test("a busy machine still gives an answer if the margin dwarfs its noise", async (t) => {
   const overload = ["busy"];
   const spread = (from: number, to: number): number[] =>
     Array.from({ length: 500 }, (_, index) => from + ((to - from) * ((37 * index) % 100)) / 100);

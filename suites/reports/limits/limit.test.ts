@@ -1,4 +1,8 @@
-/** The limit of sweeps whose right answer is known. */
+/**
+ * Tests how `faultline limits` finds the limit, the round trip at which an objective first fails,
+ * from synthetic points (measurements at one distance each) whose right answer is known. Also tests
+ * how it detects that other work on the machine disturbed a point.
+ */
 import fc from "fast-check";
 import t from "tap";
 import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";

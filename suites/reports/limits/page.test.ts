@@ -1,4 +1,4 @@
-/** The page of a sweep in Chromium. */
+/** Opens the HTML report of `faultline limits` in Chromium, on screen and in print. */
 import { join } from "node:path";
 import t from "tap";
 import { commandHere } from "../../chaos/cli/here.ts";

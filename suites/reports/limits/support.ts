@@ -1,4 +1,7 @@
-/** Points and sweeps whose right answer is known. */
+/**
+ * Builds synthetic input for the reports of `faultline limits`. A point is the measurements at one
+ * distance, and a sweep is a series of points.
+ */
 import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";
 
 /** Writes take the round trip plus 2 ms. The proxy adds 1 ms to what was requested. */
