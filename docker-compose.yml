@@ -2,7 +2,7 @@
 #   docker compose up -d --wait
 #   redis-cli -p 6380 set hello world
 #   docker compose exec controller faultline console   # link to the web console
-# Settings and a tour: docs/guides/docker-cluster.md
+# Settings and a tour: docs/guides/local-cluster.md
 
 x-faultline: &faultline
   image: ${FAULTLINE_IMAGE:-localhost/faultline}
@@ -114,7 +114,7 @@ services:
     volumes: [state:/state]
     ports: ["127.0.0.1:${FAULTLINE_PORT_B:-6381}:6379"]
 
-  # Simulation campaigns, independent of the cluster above: docs/guides/many-machines.md
+  # Simulation campaigns, independent of the cluster above: docs/guides/simulation.md
   queue:
     image: redis:7.2-alpine
     profiles: [campaign]

@@ -1,6 +1,6 @@
 /**
  * Builds, then runs a program from suites/tools. `bench` measures the figures in the README and docs/,
- * and `campaign` runs seeds. Both write docs/internals/measurements.
+ * and `campaign` runs seeds. Both write docs/internals/measurements.md.
  *
  * Usage: node .config/measure.mjs bench|campaign|mutants [option ...]
  *

@@ -1,4 +1,4 @@
-/** The package's public API, for users' own test suites and adapters (docs/guides/suites.md). */
+/** The package's public API, for users' own test suites and adapters (docs/guides/ci.md). */
 
 import { bedFor, loadSystem } from "../harness/systems/registry.ts";
 import { loadGuest } from "../harness/systems/vm/guests/registry.ts";

@@ -158,6 +158,6 @@ export function resolvePromoted(op: string, on: string, places: Places): string 
   if (op === "dr-failback") return resolveHost(on, places);
   if (on === RECOVERY_HOST) return on;
   throw new HarnessError("BAD_SCENARIO", `${op} goes to the recovery host: use ${RECOVERY_HOST}`, {
-    hint: "See docs/guides/disaster-recovery.md.",
+    hint: "See docs/guides/pool-and-dr.md.",
   });
 }

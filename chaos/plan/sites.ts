@@ -39,7 +39,7 @@ export const geographyEntries = {
   lease: v.optional(time(TIMEOUT_MAX_MS)),
 };
 
-/** What users may write (docs/reference/sites.md). */
+/** What users may write (docs/reference/scenarios.md). */
 export const siteEntries = {
   /** Default: `two` where a distance, round trip or quorum site is given, else `one`. */
   switches: v.optional(v.picklist(SWITCHES)),
@@ -86,7 +86,7 @@ export function parseSites(options: object): Sites {
   return parseOptions(
     v.pipe(fieldsSchema, resolveSites()),
     options,
-    "See docs/reference/sites.md.",
+    "See docs/reference/scenarios.md.",
   );
 }
 

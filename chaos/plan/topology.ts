@@ -38,7 +38,7 @@ function admitDr(spec: ClusterSpec): void {
   const need = spec.dr === undefined ? null : unmetNeed(spec);
   if (need === null) return;
   throw new HarnessError("BAD_SCENARIO", `a recovery site (dr) needs ${need}`, {
-    hint: "See the limits in docs/guides/disaster-recovery.md.",
+    hint: "See the limits in docs/guides/pool-and-dr.md.",
   });
 }
 
@@ -93,7 +93,7 @@ export const topologyEntries = {
 };
 
 export const topologySchema = v.pipe(v.strictObject(topologyEntries), resolveSites());
-/** The topology fields of docs/reference/scenarios.md and docs/reference/sites.md. */
+/** The topology fields of docs/reference/scenarios.md and docs/reference/scenarios.md. */
 export type TopologyOptions = v.InferInput<typeof topologySchema>;
 type Run = Pick<ClusterSpec, "seed" | "level" | "system" | "options" | "guest">;
 

@@ -1,7 +1,7 @@
 /**
  * The known measurement error of each test bed (the simulator, local processes or containers),
  * compared with real packets. The figures are the extremes of the accuracy benchmark
- * (docs/internals/measurements/replication.md), and a test keeps the two in step.
+ * (docs/internals/measurements.md), and a test keeps the two in step.
  */
 import { isSimulated } from "../../harness/record/beds.ts";
 

@@ -6,7 +6,7 @@ import { headOf } from "./head.ts";
 import type { Row } from "./rows.ts";
 import type { Trace } from "./trace.ts";
 
-/** One JSON document with one line per row and a final newline; see docs/reference/trace.md. */
+/** One JSON document with one line per row and a final newline; see docs/reference/record.md. */
 export function renderTraceJson(trace: Trace): string {
   const { record, options, processes, vm, rows, kept, total, leftOut, okOperations } = trace;
   const { troubles: _troubles, ...head } = headOf(record);

@@ -1,6 +1,6 @@
 /**
  * A campaign (simulated runs over many seeds) runs on workers in containers. This tests the compose
- * profile of docs/guides/many-machines.md.
+ * profile of docs/guides/simulation.md.
  */
 import t from "tap";
 import { faultline } from "../support/command.ts";

@@ -60,7 +60,7 @@ await t.test("generated pages are up to date (npm run docs)", async (t) => {
 });
 
 await t.test("the scenario reference names every field of the schema", (t) => {
-  const pages = ["scenarios", "faults", "sites", "health", "gates"];
+  const pages = ["scenarios", "faults", "health", "gates"];
   const text = pages.map((page) => read(`docs/reference/${page}.md`)).join("\n");
   const fields = new Set<string>();
   JSON.parse(scenarioJsonSchema(), (key, value: object) => {

@@ -1,6 +1,6 @@
 /**
  * The packed package works in a user's project: the CLI runs a scenario, and plain tap runs the
- * suite from docs/guides/suites.md. It is installed into an empty project, which needs the npm
+ * suite from docs/guides/ci.md. It is installed into an empty project, which needs the npm
  * registry.
  */
 import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
@@ -79,7 +79,7 @@ await t.test("a scenario runs by command, through the embedded proxy too", async
 });
 
 await t.test("the suite of the documentation passes with plain tap, and by command", async (t) => {
-  const document = readFileSync("docs/guides/suites.md", "utf8");
+  const document = readFileSync("docs/guides/ci.md", "utf8");
   mkdirSync(join(project, "suites"));
   writeFileSync(join(project, "suites/survives.test.mjs"), codeIn(document, "js"));
   const plain = await execa("npx", ["tap", "--disable-coverage", "suites/survives.test.mjs"], {
@@ -105,7 +105,7 @@ await t.test(
     const cwd = join(project, "commonjs");
     mkdirSync(cwd);
     writeFileSync(join(cwd, "package.json"), "{}");
-    const suite = codeIn(readFileSync("docs/guides/suites.md", "utf8"), "js");
+    const suite = codeIn(readFileSync("docs/guides/ci.md", "utf8"), "js");
     writeFileSync(
       join(cwd, "a.test.ts"),
       suite.replace("const cluster", "const _: 1 = 1, cluster"),

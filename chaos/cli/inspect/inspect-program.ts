@@ -26,7 +26,7 @@ Exit status (for several paths, that of the worst result):
 
 const AUDIT_HELP = `
 Finds corrupt blocks, split brain, and blocks that differ although neither host
-has marked them for resync. Never writes to a disk (docs/reference/audit.md).
+has marked them for resync. Never writes to a disk (docs/reference/figures.md).
 
 Example:
   faultline audit .faultline/runs/latest/disks/{a,b}.disk
@@ -40,7 +40,7 @@ ${TRACE_LEGEND}
 
 Filters combine. --around takes a line number, a time such as 1500ms, or a word
 such as fault, heal, violation or alert. The exit status does not depend on the
-run's verdict. See docs/reference/trace.md.
+run's verdict. See docs/reference/record.md.
 
 Examples:
   faultline trace .faultline/runs/latest

@@ -113,7 +113,7 @@ export function addSuite(program: Command, shell: Shell, end: End): void {
     .argument("[files...]", "tap files (default: what tap finds)")
     .option(...REPORTER)
     .option("--out <dir>", "output folder", OUT_FOLDER)
-    .addHelpText("after", "\nHow to write one: docs/guides/suites.md")
+    .addHelpText("after", "\nHow to write one: docs/guides/ci.md")
     .action(async (files, options) => {
       const { suiteCommand } = await import("./suite-command.ts");
       end(await suiteCommand(files, options, shell));
@@ -156,7 +156,7 @@ export function addWorker(program: Command, shell: Shell, end: End): void {
         .argParser(parseLockTimeout)
         .default(10_000, "10s"),
     )
-    .addHelpText("after", "\nGuide: docs/guides/many-machines.md")
+    .addHelpText("after", "\nGuide: docs/guides/simulation.md")
     .action(async ({ jobs = defaultJobs(), ...options }) => {
       const { runWorker } = await needingBullMq(import("../../experiments/queue/worker.ts"));
       const progress = progressTo(shell, { isQuiet: false });

@@ -141,6 +141,6 @@ function scenarioOf({ name, system, contender }: Offer, conditions: Conditions):
     const why = error.message
       .replaceAll(/^(steps\S*\.|topology\.)/gm, "--")
       .replace("--forMs", "--for");
-    throw new UsageError(`${name}: ${why}`, "See docs/reference/compare.md.");
+    throw new UsageError(`${name}: ${why}`, "See docs/reference/figures.md.");
   }
 }

@@ -1,7 +1,7 @@
 /**
  * Measures one point of a sweep (one distance at one protection level) on a running cluster. It
  * warms up, measures the round trip, latency and throughput, cuts the power of the active site, and
- * checks that no acknowledged write was lost. See docs/internals/limits-method.md.
+ * checks that no acknowledged write was lost. See docs/reference/limits.md.
  */
 import { median } from "simple-statistics";
 import { isEmbeddedProxy } from "../../../harness/bed/proxy/toxics.ts";

@@ -44,7 +44,7 @@ import { stepOf } from "../timeline/by-hand.ts";
 import { describeHosts, isServed } from "../timeline/converge.ts";
 import { type ClusterOptions, OUT_VARIABLE, planOf, workloadOfSuite } from "./options.ts";
 
-const HINT = "See docs/guides/suites.md.";
+const HINT = "See docs/guides/ci.md.";
 const SPAN = duration({ max: 365 * 86_400_000, fractions: true });
 
 /** A fault that was injected. */

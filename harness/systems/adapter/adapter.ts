@@ -64,7 +64,7 @@ export interface Adapter extends Extensions {
   /**
    * What random plans may do, by the name of a fault. By default they use every fault that leaves
    * stored data intact, and several at once. `overlap: true` requires recovery from those too, and
-   * `overlap: false` allows one at a time. See docs/guides/server-bugs.md.
+   * `overlap: false` allows one at a time. See docs/guides/finding-bugs.md.
    */
   readonly tolerates?: Readonly<Record<string, boolean>>;
   /** `programs` on PATH and an `install` hint. The first's `--version` must reach `minVersion`. */

@@ -26,7 +26,7 @@ import type { Adapter } from "./adapter.ts";
 import { treeOf } from "./process-tree.ts";
 import { resolveProgram } from "./programs.ts";
 
-const HINT = "See docs/guides/server-faults.md.";
+const HINT = "See docs/guides/finding-bugs.md.";
 const SEEN_WITHIN_MS = 100;
 
 /** The library to preload, or the reason why clocks cannot jump. */

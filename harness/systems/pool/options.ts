@@ -81,7 +81,7 @@ export function validatePool(spec: ClusterSpec): void {
   )?.[0];
   const isPerVm = spec.vms?.some((vm) => vm.level !== undefined || vm.protected === false) === true;
   if (given !== undefined || isPerVm) {
-    const hint = "Leave it out. docs/guides/pool.md lists the settings of a pool.";
+    const hint = "Leave it out. docs/guides/pool-and-dr.md lists the settings of a pool.";
     const message = `${given ?? "protection per VM"} does not apply at Level 1`;
     throw new HarnessError("BAD_SCENARIO", message, { hint });
   }

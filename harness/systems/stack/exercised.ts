@@ -2,7 +2,7 @@
  * Decides whether any request depended on what a fault hit in a stack (the services of a compose
  * file). It compares each link's traffic under load with its traffic while the stack was idle. A
  * fault on which nothing depended proves nothing, so its run is `unknown` ("not exercised").
- * findings.ts calls `exerciseOf`. See docs/internals/compose-stacks.md.
+ * findings.ts calls `exerciseOf`. See docs/reference/compose-files.md.
  */
 import { faultsOf } from "../../check/events.ts";
 import { phaseStart } from "../../check/operations.ts";

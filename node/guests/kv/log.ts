@@ -28,7 +28,7 @@ import {
 } from "./layout";
 import { fail } from "./text";
 
-/** Operations; docs/internals/guest-log.md lists their arguments. */
+/** Operations; docs/internals/guest-abi.md lists their arguments. */
 export const SET: u32 = 1;
 export const DELETE: u32 = 2;
 export const PUSH_RIGHT: u32 = 3;

@@ -1,4 +1,4 @@
-/** The tour of docs/guides/docker-cluster.md, with the shipped Dockerfile and compose file. */
+/** The tour of docs/guides/local-cluster.md, with the shipped Dockerfile and compose file. */
 import { once } from "node:events";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";

@@ -1,6 +1,6 @@
 /**
- * Each row of docs/guides/gallery.md reproduces a finding on a real server, and has a control that
- * passes. This file runs the short rows. The others are in suites/long.
+ * Each row of the gallery (docs/guides/finding-bugs.md) reproduces a finding on a real server, and
+ * has a control that passes. This file runs the short rows. The others are in suites/long.
  */
 import t from "tap";
 import { testGallery } from "../../support/gallery.ts";

@@ -72,7 +72,7 @@ await t.test("an answer inside the bed's measured error is undecided", async (t)
 });
 
 await t.test("each bed's error covers the published accuracy table", async (t) => {
-  const page = readFileSync("docs/internals/measurements/replication.md", "utf8");
+  const page = readFileSync("docs/internals/measurements.md", "utf8");
   const rows = page.split("\n").filter((line) => /^\| .*, \d+ ms, [\d.]+ % \|/.test(line));
   for (const [bed, column] of [
     ["sim", 3],

@@ -1,6 +1,6 @@
 /**
  * Runs benchmark groups and prints their results with their targets. A group in ./published.ts also
- * replaces its section in docs/internals/measurements, if the code is committed.
+ * replaces its section in docs/internals/measurements.md, if the code is committed.
  * Usage: npm run bench [-- --full] [-- --only <group> ...]. Exits 1 if a target is missed.
  */
 

@@ -1,6 +1,6 @@
 /**
- * The figures that the manual shows, by group. Each group here has markers on a page in
- * docs/internals/measurements. Any other row or group is printed only.
+ * The figures that the manual shows, by group. Each group here has markers in
+ * docs/internals/measurements.md. Any other row or group is printed only.
  */
 import { HEADLINE_COLUMNS } from "./headline.ts";
 import type { Selection } from "./report.ts";
@@ -26,7 +26,6 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "guest-latency": { rows: /^guest p99/ },
   "resync-rate": { rows: /./ },
   native: { rows: /slope|pgbench|against/ },
-  "native-kills": { rows: /kills of the active/ },
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes/ },
   simulator: { rows: /^random plans/ },
   checker: { rows: /^check / },

@@ -3,7 +3,7 @@
  * rows of each group of measurements go there, without their targets, and never from uncommitted
  * code.
  */
-import { readdirSync, readFileSync } from "node:fs";
+import { readFileSync } from "node:fs";
 import t from "tap";
 import { PUBLISHED } from "./published.ts";
 import { renderFigures, renderGroup } from "./report.ts";
@@ -43,9 +43,6 @@ await t.test("a section from uncommitted code is not written", (t) => {
 
 await t.test("every published group has figures, on a page without targets", (t) => {
   for (const name of Object.keys(PUBLISHED)) t.not(readSection(name), "", name);
-  const folder = "docs/internals/measurements";
-  for (const page of readdirSync(folder)) {
-    t.notMatch(readFileSync(`${folder}/${page}`, "utf8"), /-dirty|\| Target \|/, page);
-  }
+  t.notMatch(readFileSync("docs/internals/measurements.md", "utf8"), /-dirty|\| Target \|/);
   t.end();
 });

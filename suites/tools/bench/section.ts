@@ -1,7 +1,7 @@
-/** Named sections of the measurement pages. Text outside the sections is never changed. */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+/** Named sections of the page of measurements. Text outside the sections is never changed. */
+import { readFileSync, writeFileSync } from "node:fs";
 
-const PAGES = "docs/internals/measurements";
+const PAGE = "docs/internals/measurements.md";
 
 const begin = (name: string): string => `<!-- begin ${name} -->`;
 const end = (name: string): string => `<!-- end ${name} -->`;
@@ -12,29 +12,23 @@ export function withSection(page: string, name: string, body: string): string {
   return page.replace(pattern(name), () => `${begin(name)}\n${body}\n${end(name)}`);
 }
 
-/** @throws Error if no page has the section's markers */
-function pageOf(name: string): string {
-  const page = readdirSync(PAGES)
-    .map((file) => `${PAGES}/${file}`)
-    .find((path) => pattern(name).test(readFileSync(path, "utf8")));
-  if (page === undefined) throw new Error(`no page in ${PAGES} has ${begin(name)}`);
+/** @throws Error if the page lacks the section's markers */
+function pageWith(name: string): string {
+  const page = readFileSync(PAGE, "utf8");
+  if (!pattern(name).test(page)) throw new Error(`${PAGE} has no ${begin(name)}`);
   return page;
 }
 
 export function readSection(name: string): string {
-  return (
-    pattern(name)
-      .exec(readFileSync(pageOf(name), "utf8"))?.[1]
-      ?.trim() ?? ""
-  );
+  return pattern(name).exec(pageWith(name))?.[1]?.trim() ?? "";
 }
 
 /** Nobody can reproduce a figure from uncommitted code, so such a section is not written. */
 export function writeSection(name: string, body: string): void {
-  const page = pageOf(name);
+  const page = pageWith(name);
   if (body.includes("-dirty")) {
-    process.stderr.write(`${name}: ${page} is unchanged, because the code is not committed\n`);
+    process.stderr.write(`${name}: ${PAGE} is unchanged, because the code is not committed\n`);
     return;
   }
-  writeFileSync(page, withSection(readFileSync(page, "utf8"), name, body));
+  writeFileSync(PAGE, withSection(page, name, body));
 }

@@ -3,7 +3,7 @@
  * Usage: npm run campaign -- [--minutes 20 | --seeds 2000] [--from 1]. Exits 1 if one did not.
  *
  * `--plans [--level 2] [--minutes 20]` runs random plans instead, from the seed after the last one
- * in docs/internals/measurements, and updates that page. `--result <file>` records the output of
+ * in docs/internals/measurements.md, and updates that page. `--result <file>` records the output of
  * `faultline sim --json` there without a run, and `--note <text>` adds a remark.
  */
 import { execFileSync } from "node:child_process";

@@ -1,7 +1,7 @@
 /**
  * Applies each mutant to a copy of the program, and counts the random plans until one fails.
  * Usage: npm run mutants -- [--only <text>] [--tries 20] [--resume] [--plans 500] [--minutes 60]
- * [--jobs 2]. See docs/internals/mutation-testing.md.
+ * [--jobs 2]. See docs/CONTRIBUTING.md.
  */
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
