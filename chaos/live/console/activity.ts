@@ -3,7 +3,7 @@
  * the rig, the harness's handle on the running cluster. Both keep only recent entries. The log has
  * two views: `story` in plain sentences, and `detail` with one line per event.
  */
-import { eventFold } from "../../../harness/record/event-fold.ts";
+import { type EventSource, eventFold } from "../../../harness/record/event-fold.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
 import { CHART_SECONDS, type ClusterView, type LogLine } from "../../../reports/console/view.ts";
@@ -24,10 +24,8 @@ const logsOf = eventFold(
   (logs, event) => {
     if (noiseOf(event) !== null || event.state === "progress") return logs;
     const described = describeEvent(event, namesIn([event]));
-    const add = (lines: readonly LogLine[], text: string): LogLine[] => [
-      { at: seconds(event.at), text, isNotable: described.mark !== null },
-      ...lines.slice(0, LOG_LINES - 1),
-    ];
+    const add = (lines: readonly LogLine[], text: string): LogLine[] =>
+      newestFirst([{ at: seconds(event.at), text, isNotable: described.mark !== null }, ...lines]);
     const sentence = logs.tell(event, described);
     const vm = typeof event.vm === "string" ? `, ${event.vm}` : "";
     logs.detail = add(logs.detail, `${event.source}${vm}: ${described.text}`);
@@ -36,7 +34,12 @@ const logsOf = eventFold(
   },
 );
 
-export function logOf(rig: RealRig): ClusterView["log"] {
+/** Events of different processes can arrive out of order. */
+function newestFirst(lines: readonly LogLine[]): LogLine[] {
+  return lines.toSorted((one, other) => other.at - one.at).slice(0, LOG_LINES);
+}
+
+export function logOf(rig: EventSource): ClusterView["log"] {
   const { story, detail } = logsOf(rig);
   return { story, detail };
 }

@@ -133,12 +133,15 @@ function alertItems(
   { vms = [], faults, alerts = [] }: ClusterStatus,
   place: CommandPlace,
 ): readonly Alert[] {
+  // "Heal all" is enabled only while a fault is active. Otherwise the hint keeps its command.
+  const withButton = (hint: string): string =>
+    faults.some(isActive) ? hint.replace("Run `faultline heal`.", "Click Heal all.") : hint;
   return [
     ...vms.filter(needsResolve).map(divergenceAlert),
     ...faults.filter(isActive).map(faultAlert),
     ...alerts.map(({ code, details, hint }) => ({
       message: code,
-      hint: `${details.join("; ")}. ${withCommandsAt(hint, place)}`,
+      hint: `${details.join("; ")}. ${withCommandsAt(withButton(hint), place)}`,
       actions: [],
     })),
   ];
