@@ -15,7 +15,7 @@ import type { ContainerBed } from "./bed.ts";
 import { refusePodman } from "./deployment.ts";
 import type { Container } from "./engine/containers.ts";
 import { removeAbandoned } from "./engine/leftovers.ts";
-import { copiesOf, copyFiles, copyFolders } from "./engine/mounts.ts";
+import { copiesOf, copyFiles, copyFolders, ownerHints } from "./engine/mounts.ts";
 import type { RunProject } from "./engine/project.ts";
 import { hasFixedAddress, rewrite } from "./engine/rewrite.ts";
 import { PORTS } from "./holder/protocol.ts";
@@ -193,6 +193,7 @@ export async function notReady(
   const hint = [
     "A run starts with empty volumes and no route to the outside.",
     ...(container.health === "unhealthy" ? ["For more time, raise the check's retries."] : []),
+    ...ownerHints(node.config.volumes, log),
     ...(isTimeout ? ["For more time: --option startMs=5m"] : []),
   ].join(" ");
   return new HarnessError(isRunning ? "PROCESS_NOT_READY" : "PROCESS_EXITED", message, { hint });

@@ -74,6 +74,19 @@ export async function copyFolders(
   await Promise.all(copies.filter(({ kind }) => kind === "folder").map(copy));
 }
 
+/** Advice for a service that did not start, if it was denied access and has a bind mount. */
+export function ownerHints(
+  volumes: readonly { readonly type: string }[],
+  log: string,
+): readonly string[] {
+  const isDenied = /permission denied|EACCES|operation not permitted/i.test(log);
+  if (!isDenied || !volumes.some(({ type }) => type === "bind")) return [];
+  return [
+    "Bind mounts are copied, and on Docker Desktop the copies belong to root.",
+    "Give the service's user access with chmod, or mount a named volume in an override file.",
+  ];
+}
+
 function tooLarge(source: string, limitMB: number): HarnessError {
   const message = `${source} is mounted and must be copied, but has more than ${limitMB} MB`;
   return new HarnessError("COMPOSE_FAILED", message, {

@@ -14,7 +14,7 @@ import type { StartContext } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { installedVersion } from "../../adapter/programs.ts";
-import { accelerator } from "../../vm/guests/image/qemu.ts";
+import { accelerator, EMULATED_PROCESSOR } from "../../vm/guests/image/qemu.ts";
 import type { NativeProgram } from "../../vm/guests/native/contract.ts";
 import { requireInstalled, START_TIMEOUT_MS } from "../../vm/guests/native/host-file.ts";
 import { configuredGuestOf, wasmOf } from "../../vm/guests/registry.ts";
@@ -141,5 +141,8 @@ async function untilServing(
   const hint = why.endsWith(" is full")
     ? `Raise topology.volumeBlocks, or give ${name} less data.`
     : `Its output is in ${log}.${/ within \d/.test(why) ? SLOW_IMAGE : ""}`;
-  throw new HarnessError("GUEST_NOT_STARTED", why, { hint });
+  const isEmulated = rig.events().some((event) => event.what === "guest" && event.mount === "tcg");
+  throw new HarnessError("GUEST_NOT_STARTED", why, {
+    hint: isEmulated ? `${hint} ${EMULATED_PROCESSOR}` : hint,
+  });
 }

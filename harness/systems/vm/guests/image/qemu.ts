@@ -9,6 +9,10 @@ export const QEMU: Requirements = {
   install: "Run apt install qemu-system-x86 qemu-utils.",
 };
 
+/** For an image that does not start under emulation. */
+export const EMULATED_PROCESSOR =
+  "Without KVM the processor is x86-64-v2, so a system that needs v3, such as RHEL 10, cannot boot.";
+
 const KVM = "/dev/kvm";
 const NOBODY = 65_534;
 const VOLUME = "driver=nbd,server.type=fd,server.str=3";
@@ -51,7 +55,8 @@ export function bootCommand(
     ...["-sandbox", "on", "-display", "none", "-serial", "stdio", "-no-reboot"],
     // The firmware then writes to the serial console, and gives up at once without a boot loader.
     ...["-machine", "q35,graphics=off", "-boot", "reboot-timeout=0"],
-    // Nehalem is the oldest processor that current distributions accept, and the fastest to emulate.
+    // Nehalem (x86-64-v2) is the oldest processor that most distributions accept, and the fastest
+    // to emulate. EMULATED_PROCESSOR tells the user of the others.
     ...(isKvm
       ? ["-accel", "kvm", "-cpu", "host"]
       : ["-accel", "tcg,tb-size=128", "-cpu", "Nehalem"]),
