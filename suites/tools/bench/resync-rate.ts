@@ -64,7 +64,7 @@ async function realRow(bench: Bench): Promise<Row> {
     notes.push(`${describe(now)} against ${describe(before)}`);
   }
   return figure(
-    `\`local\`, ${RTT_MS} ms, 20 writes a second: rate ÷ ${FIXED_WINDOW_RELEASE}`,
+    `\`local\`, ${RTT_MS} ms, 20 writes a second: rate ÷ that of release 0.4.0`,
     ratios,
     {
       unit: "",
