@@ -1,7 +1,7 @@
 /**
  * The checksums that hosts compare to find differences between their copies: one for each block,
- * and a digest of those for each extent. Both are MurmurHash3 (x86, 32 bits, seed 0) over
- * little-endian words.
+ * and a digest of those for each extent (64 blocks). Both are MurmurHash3 (x86, 32 bits, seed 0)
+ * over little-endian words.
  */
 
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, ZERO_BLOCK_SUM } from "./units.ts";

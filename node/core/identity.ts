@@ -1,6 +1,7 @@
 /**
  * Names and identifiers in the protocol: hosts, VMs, volumes, generations of a VM's data, and boots
- * of a VM. Compare generations and boots with `sameGeneration` and `sameBoot`.
+ * of a VM. A generation is like a data generation UUID in DRBD, and a boot is one lifetime of the
+ * VM's memory. Compare generations and boots with `sameGeneration` and `sameBoot`.
  */
 
 /** A host's name in its cluster. Names compare as strings, which breaks ties between hosts. */

@@ -41,8 +41,8 @@ export interface Timing {
   /** How long the preferred quorum service must be reachable before the pair returns to it. */
   readonly quorumBack: Milliseconds;
   /**
-   * How long an extent's intent bit stays set after its last write. Further writes to that extent
-   * need no extra flush.
+   * How long an extent's bit in the write-intent log stays set after its last write. Further writes
+   * to that extent need no extra flush.
    */
   readonly intentWarm: Milliseconds;
 }

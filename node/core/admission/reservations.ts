@@ -52,7 +52,10 @@ export class Reservations {
     return this.#held.has(vm);
   }
 
-  /** Why the VM does not fit beside the others, to follow the host's name. Null if it fits. */
+  /**
+   * Why the VM does not fit beside the others, as the end of a sentence that starts with the host's
+   * name. Null if it fits.
+   */
   shortage(vm: VmId, needs: Resources): string | null {
     const others = [...this.#held].filter(([name]) => name !== vm);
     for (const [resource, label] of RESOURCES) {

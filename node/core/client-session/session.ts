@@ -1,9 +1,11 @@
 /**
- * The machine's side of one client session: receive and send positions, and the bytes retained for
- * retransmission. The machine's network card (node/machine/nic.ts) keeps one for each client.
+ * The VM's end of one client connection (a session), like a TCP socket: how far it has received and
+ * sent, and the bytes kept for retransmission. A position is a byte's sequence number. The VM's
+ * network card (node/machine/nic.ts) keeps one `ClientSession` for each client.
  *
- * Only entries and the guest change this state, so equal entries give equal
- * sessions. A host that takes over can retransmit from any unacknowledged position.
+ * Only the VM's logged input and the guest change this state, so two hosts that execute the same
+ * input log have equal sessions. A host that takes over can retransmit from any unacknowledged
+ * position.
  */
 import { invariant } from "../invariant.ts";
 import type { Position, Segment, SessionId } from "../machine/entry.ts";

@@ -1,8 +1,8 @@
 /**
  * A volume's table of block checksums (docs/internals/protocol/disk-format.md, "Checksum table").
- * It is stored apart from the blocks, so that lost and misdirected writes are detected. The store
- * calls `set` for each block that it writes, and then writes the sectors that `takeChanged`
- * returns. Readers verify a block against `entryOf`.
+ * It is stored apart from the blocks, so that lost and misdirected writes are detected. The disk
+ * store (store.ts) calls `set` for each block that it writes, and then writes the sectors that
+ * `takeChanged` returns. Readers verify a block against `entryOf`.
  */
 import type { VolumeId } from "../identity.ts";
 import { invariant } from "../invariant.ts";

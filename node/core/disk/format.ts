@@ -1,7 +1,7 @@
 /**
- * Recognises a formatted disk, or formats a blank one. The store calls `findLayout` when it opens a
- * disk. Formatting takes two flushes: first everything but the superblock, then the superblock. An
- * interrupted format therefore leaves a disk that still counts as blank.
+ * Recognises a formatted disk, or formats a blank one. The disk store (store.ts) calls `findLayout`
+ * when it opens a disk. Formatting takes two flushes: first everything but the superblock, then the
+ * superblock. An interrupted format therefore leaves a disk that still counts as blank.
  */
 
 import type { VolumeShape } from "../machine/entry.ts";
@@ -82,8 +82,8 @@ export function findLayout(medium: Medium, identity: DiskIdentity): FoundLayout 
 
 /**
  * Writes all of a new disk except the superblock, which goes last, so that an interrupted format
- * leaves the disk blank. Wipes leftover metadata first, since an old page would have a higher
- * sequence number.
+ * leaves the disk blank. Wipes leftover metadata first, since an old metadata page would have a
+ * higher sequence number.
  */
 function format({ raw, crc32 }: Medium, identity: DiskIdentity): VmLayout {
   const layout = layoutOf(identity);
@@ -110,9 +110,9 @@ export function encodeSuperblock(
 }
 
 /**
- * True if the disk holds only what `format` writes. A host persists its page before it sends any
- * message, so nothing depends on such a disk, and its unreadable superblock was torn by a power
- * failure.
+ * True if the disk holds only what `format` writes. A host persists its metadata page before it
+ * sends any message, so nothing depends on such a disk, and its unreadable superblock was torn by a
+ * power failure.
  */
 function isInterruptedFormat({ raw, crc32 }: Medium, identity: DiskIdentity): boolean {
   const { page, pageSize, applied, volumes } = layoutOf(identity);

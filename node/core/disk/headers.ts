@@ -1,7 +1,8 @@
 /**
- * A copy in memory of a disk's headers: the superblock, both metadata pages and both applied
- * records. The store writes headers through this class, so that the scrub can compare the disk with
- * what was written and restore a damaged sector.
+ * A copy in memory of a disk's headers: the superblock, the two slots of the metadata page (the
+ * host's protocol state), and the two slots of the applied record (the last durable guest write).
+ * The store writes headers through this class, so that the scrub can compare the disk with what was
+ * written and restore a damaged sector.
  */
 import { SECTOR_SIZE } from "../units.ts";
 import type { DiskBytes } from "./format.ts";

@@ -1,8 +1,8 @@
 /**
- * Typed readers for the JSON that a disk stores in its superblock and metadata page. A parser calls
- * `parseJson` and reads each field with the functions below, which abort the parse at the first
- * invalid one. Invalid content is an expected state of a disk, so the caller gets a result and no
- * exception.
+ * Typed readers for the JSON that a disk stores in its superblock and metadata page (the host's
+ * protocol state). A parser calls `parseJson` and reads each field with the functions below, which
+ * abort the parse at the first invalid one. Invalid content is an expected state of a disk, so the
+ * caller gets a result and no exception.
  */
 
 export type Fields = Readonly<Record<string, unknown>>;

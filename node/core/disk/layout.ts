@@ -43,7 +43,10 @@ export interface VolumeLayout {
 
 export interface VmLayout {
   readonly vm: VmId;
-  /** The metadata page, in two slots of `pageSize` bytes that are written in turn. */
+  /**
+   * The metadata page (the host's protocol state), in two slots of `pageSize` bytes that are
+   * written in turn.
+   */
   readonly page: readonly [number, number];
   readonly pageSize: number;
   /** The record of the last durable guest write, in two sectors that are written in turn. */
@@ -60,7 +63,7 @@ export interface Superblock {
 /** One slot at offset 0. */
 export const SUPERBLOCK_SIZE = BLOCK_SIZE;
 const FORMAT = 2;
-/** A page with a full history of 32 generations takes about 4 KiB. */
+/** A metadata page with a full history of 32 generations takes about 4 KiB. */
 const PAGE_SIZE = 8_192;
 
 export function layoutOf(identity: DiskIdentity): VmLayout {

@@ -12,9 +12,9 @@ import type { Page } from "./page.ts";
  * the commit's flush completes. A block's `data` must not be modified afterwards.
  */
 export type DiskOp =
-  /** Replaces the metadata page. */
+  /** Replaces the metadata page, which holds the host's protocol state. */
   | { readonly op: "page"; readonly page: Page }
-  /** Records that the guest writes of this boot are durable here up to `number`. */
+  /** Records that the guest writes of this boot of the VM are durable here up to `number`. */
   | { readonly op: "applied"; readonly boot: RandomId; readonly number: number }
   /** Changes bits of the write-intent log or the dirty map. */
   | {

@@ -11,11 +11,11 @@ import type { Generation, HostId, RandomId, ServiceId, VmBoot, VmId } from "../i
 import type { VolumeShape } from "../machine/entry.ts";
 
 /**
- * What a host may do without its peer (docs/internals/protocol/authority.md).
+ * A host's failover right: what it may do without its peer (docs/internals/protocol/authority.md).
  *
  * - `open`: it may continue if the quorum service grants it the VM.
  * - `elected`: it may continue without asking, because its peer has agreed not to.
- * - `ceded`: it has agreed not to continue.
+ * - `ceded`: it has agreed not to continue without its peer.
  * - `sole`: it is standalone, and has the only current copy.
  * - `none`: its disk is blank or quarantined.
  */
@@ -33,7 +33,10 @@ type Protection = (typeof PROTECTIONS)[number];
 /** An operator's decision that is awaited or being carried out. It survives a restart. */
 export type Hold = "force" | "split-brain" | "discard" | "keep" | "mismatch" | "down";
 
-/** The quorum service that decides for a generation, and the highest counter seen from it. */
+/**
+ * The quorum service that decides for a generation, and the highest value seen of its change
+ * counter.
+ */
 export interface Arbiter {
   readonly service: ServiceId;
   readonly instance: RandomId;
@@ -70,7 +73,7 @@ export interface Page {
   readonly history: readonly Generation[];
   /** Null if no quorum service is registered for this generation. */
   readonly arbiter: Arbiter | null;
-  /** Boot whose writes this copy holds. */
+  /** The boot of the VM whose writes this copy holds. */
   readonly vmBoot: VmBoot | null;
   /** How often the host process has started on this disk. 0 only if it never has. */
   readonly starts: number;
@@ -83,8 +86,8 @@ export interface Page {
    */
   readonly resyncFrom: Generation | null;
   /**
-   * While standalone: `UNPROTECTED`, or the level of a `protect` whose copy is unfinished. Pairing
-   * removes it.
+   * While standalone: `UNPROTECTED`, or the level of a `protect` whose copy is unfinished. It is
+   * removed once the hosts are in sync.
    */
   readonly protection?: Protection;
   /** The level that a command has set, while it differs from the configured one. */

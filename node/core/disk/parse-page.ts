@@ -1,6 +1,6 @@
 /**
- * Parses and validates the JSON of a metadata page (page.ts). The store calls `parsePage` when it
- * opens a disk, and treats a page that fails as lost.
+ * Parses and validates the JSON of a metadata page (page.ts), the protocol state that a host
+ * persists. The store calls `parsePage` when it opens a disk, and treats a page that fails as lost.
  */
 
 import type { Generation, GenerationKind, VmBoot } from "../identity.ts";

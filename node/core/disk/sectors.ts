@@ -1,6 +1,7 @@
 /**
  * Helpers for structures that are held in memory and written sector by sector: the bitmaps, the
- * checksum table and the headers.
+ * checksum table and the headers of a host's disk. They use these to find the sectors that must be
+ * written again.
  */
 import { SECTOR_SIZE } from "../units.ts";
 

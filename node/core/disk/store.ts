@@ -1,12 +1,15 @@
 /**
  * A host's access to its formatted disk (docs/internals/protocol/disk-format.md). A driver creates
- * one store for each disk and calls `open`. It then passes each commit of the host core to `apply`,
- * and flushes the disk.
+ * one store for each disk and calls `open`. It then passes each commit of the host (a list of
+ * changes) to `apply`, and flushes the disk.
  *
  * The store neither orders nor flushes writes. Until the caller's flush completes, the writes of
  * one `apply` may reach the disk in any order, in part, or torn at sector boundaries. The caller
  * must therefore finish flushing one metadata page before it applies the next: two pages in flight
  * could tear both slots. Any other op may be applied during a flush.
+ *
+ * The metadata page holds the host's protocol state, and the applied record names the last durable
+ * guest write. Each has two slots on the disk, which are written in turn.
  */
 
 import type { VolumeId } from "../identity.ts";
@@ -219,7 +222,8 @@ function verify({ raw, crc32 }: Medium, volume: OpenVolume, page: Page | null): 
 
 /**
  * Returns null for a page with a valid checksum but invalid or foreign content. The older slot is
- * not a fallback: this page was written completely, and may have given up a right to serve.
+ * not a fallback: this page was written completely, and may have recorded that this host must not
+ * serve.
  */
 function parseOwnPage(json: string, identity: DiskIdentity): Page | null {
   const parsed = parsePage(json);

@@ -1,8 +1,8 @@
 /**
  * Detects erased or truncated checksum entries at start (docs/internals/protocol/disk-format.md,
  * "Written count"). An erased entry looks like a block that was never written. The store therefore
- * stamps each metadata page and applied record with the number of entries known to be durable, and
- * compares that with the entries that it finds.
+ * stamps the two headers that it keeps rewriting, the metadata page and the applied record, with
+ * the number of entries known to be durable, and compares that with the entries that it finds.
  */
 import { type Crc32, viewOf } from "./slots.ts";
 

@@ -2,8 +2,9 @@
  * A site's copy of the guest's volume. A replica first stages incoming blocks in a journal and then
  * applies the whole batch, so a crash never leaves a state that the source did not have.
  *
- * This code runs inside the machine, so a pair mirrors its writes like the guest's own. The machine
- * calls `recoverCopy` at boot, and `serveCopy` for each request of its host.
+ * This code runs inside the machine (the sandbox that executes the guest), so a pair of hosts
+ * mirrors its writes like the guest's own. The machine calls `recoverCopy` at boot, and `serveCopy`
+ * for each request of its host.
  *
  * Volume 0 is the guest's. Volume 1 holds the site record, the journal's header, its index of
  * addresses, and one journal slot for each guest block.

@@ -1,8 +1,8 @@
 /**
  * Measures the replication lag: the age of the oldest guest write that the replica has not
- * confirmed. A disaster would lose that much. The site calls `onWrite` for each write. The shipper
- * takes a `checkpoint` when it sends a commit, and passes it to `confirm` when the replica
- * acknowledges that commit.
+ * confirmed. A disaster would lose that much. The site calls `onWrite` for each write. The sender
+ * (shipper.ts) takes a `checkpoint` when it sends a commit, and passes it to `confirm` when the
+ * replica acknowledges that commit.
  */
 import type { Instant } from "../units.ts";
 import type { LagReport } from "./contract/messages.ts";

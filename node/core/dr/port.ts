@@ -1,6 +1,7 @@
 /**
- * The interface through which a site (site.ts), its shipper and its receiver reach their host.
- * host/dr-host.ts implements it, and tests supply their own.
+ * The interface through which a site (site.ts), its sender (shipper.ts) and its receiver
+ * (receiver.ts) reach their host in disaster recovery. host/dr-host.ts implements it, and tests
+ * supply their own.
  */
 import type { Instant, Lba } from "../units.ts";
 import type { CopyReply, CopyRequest, DrCommand, DrConfig, DrNote } from "./contract/messages.ts";

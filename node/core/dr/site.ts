@@ -4,8 +4,8 @@
  * receives them until an operator promotes it. Each promotion starts a higher epoch, and a site
  * that learns of one steps down.
  *
- * host/dr-host.ts keeps one instance for as long as the site's machine runs on that host. It
- * reports events through the `on...` methods, and then calls `advance`.
+ * host/dr-host.ts keeps one instance for as long as the site's VM runs on that host. It reports
+ * events through the `on...` methods, and then calls `advance`.
  */
 import { REFUSALS } from "../pair/contract/refusals.ts";
 import type { Instant } from "../units.ts";

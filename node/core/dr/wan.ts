@@ -1,10 +1,10 @@
 /**
  * A host's connections to the other site. It numbers frames, exchanges heartbeats that carry each
- * site's record, and closes connections that are silent or out of order. host/dr-host.ts passes
- * connection events to `onEvent` and calls `advance` at every step.
+ * site's record (its role and latest promotion), and closes connections that are silent or out of
+ * order. host/dr-host.ts passes connection events to `onEvent` and calls `advance` at every step.
  *
- * A connection carries at most one session, and closing it is the only way to end that session. No
- * frame of an old session can therefore reach a new one.
+ * A connection carries at most one replication session, and closing it is the only way to end that
+ * session. No frame of an old session can therefore reach a new one.
  */
 import type { Instant, Milliseconds } from "../units.ts";
 import type { SiteRecord, WanEffect, WanEvent, WanMessage } from "./contract/messages.ts";

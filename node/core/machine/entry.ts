@@ -1,8 +1,9 @@
 /**
- * A virtual machine's inputs and outputs. A host appends each input to a log as an `Entry`, gives
- * batches of entries to `Machine.run`, and gets a `MachineResult` for each. Both are plain data, so
- * a machine is driven the same way in a worker thread, inline in the simulator, or on both hosts at
- * Level 3. Equal entries give equal results.
+ * The inputs and outputs of a machine: one host's instance of a VM, which executes the guest. A
+ * host appends each input to a log as an `Entry`, gives batches of entries to `Machine.run`, and
+ * gets a `MachineResult` for each. Both are plain data, so a machine is driven the same way in a
+ * worker thread, inline in the simulator, or on both hosts in lockstep (Level 3). Equal entries
+ * give equal results.
  */
 
 import type { CopyReply, CopyRequest } from "../dr/contract/messages.ts";
@@ -125,7 +126,7 @@ export interface MachineResult {
   readonly receives: readonly ReceiveMark[];
   /** Sessions that ended in this run for any reason and were removed from the machine. */
   readonly ended: readonly SessionId[];
-  /** Virtual time in microseconds at which the guest's timer fires, or null if none is armed. */
+  /** Virtual time in microseconds at which the guest's timer fires, or null if none is set. */
   readonly timerAt: number | null;
   /** Set when the guest trapped: the machine is dead from the entry after `exec` on. */
   readonly trap: { readonly at: number; readonly why: string } | null;

@@ -1,8 +1,8 @@
 /**
  * One boot of a VM on a pool host, from the grant of its fencing token until it stops. The instance
- * reads the VM's disk from the shared storage, starts the machine, feeds it client input, and
- * releases each output once the writes before it are durable. `PoolHost` forwards the VM's events
- * to it and calls `advance` after each step.
+ * reads the VM's disk from the shared storage, starts the VM, feeds it client input, and releases
+ * each output once the writes before it are durable. `PoolHost` forwards the VM's events to it and
+ * calls `advance` after each step.
  */
 import { type HostId, type RandomId, type SwitchId, sameBoot, type VmId } from "../identity.ts";
 import type { MachineResult } from "../machine/entry.ts";
@@ -31,7 +31,10 @@ export interface HostContext {
 }
 
 export class Instance {
-  /** It also identifies the boot to the switch, which follows the highest token. */
+  /**
+   * It also identifies the boot to the network switch, which sends clients to the host with the
+   * highest token.
+   */
   readonly token: Token;
   readonly disk: RemoteDisk;
   hasTrapped = false;

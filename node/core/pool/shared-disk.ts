@@ -32,7 +32,9 @@ interface Options {
 export class SharedDisk {
   readonly #vm: VmId;
   readonly #options: Options;
-  /** The metadata page, which stores the current token and owner in `gen`. Null after a failure. */
+  /**
+   * The disk's metadata. Its field `gen` stores the current token and owner. Null after a failure.
+   */
   #page: Page | null;
   #leasedUntil: Instant;
   /** Requests that wait for the disk, by the number of the disk operation. */

@@ -21,7 +21,9 @@ export function poolTiming(timeout: Milliseconds) {
     /** Silence after which a host counts as failed. It is also the length of the storage lease. */
     timeout,
     heartbeat,
-    /** How long storage honours a lease: until the holder has stopped its VM, at any allowed drift. */
+    /**
+     * How long storage honours a lease: until the owner has stopped its VM, at any allowed drift.
+     */
     expiry: Math.ceil((timeout * (1 + RATE_BOUND)) / (1 - RATE_BOUND)) + 2 * POOL_TICK,
     /** How long a host stays outside the largest partition before it fences itself. */
     fenceDelay: 3 * heartbeat,

@@ -34,7 +34,7 @@ export interface SeenCounter {
 export type QuorumRequest =
   /**
    * Subscribes to the record. It also confirms the record of a restarted service: the host has no
-   * claim outstanding on this connection, and states what it may do without its peer.
+   * claim outstanding on this connection, and states what it may do without its peer (`right`).
    */
   | {
       readonly kind: "watch";
@@ -44,7 +44,9 @@ export type QuorumRequest =
     }
   /** Registers an in-sync pair's generation. Compare-and-set on `counter`. */
   | { readonly kind: "register"; readonly gen: Generation; readonly counter: number }
-  /** Asks to continue standalone as `gen`. `from` must be registered, and have no holder. */
+  /**
+   * Asks to continue standalone as `gen`. `from` must be registered, and not yet granted to a host.
+   */
   | {
       readonly kind: "claim";
       readonly from: Generation;

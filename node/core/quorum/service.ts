@@ -3,8 +3,9 @@
  * loses contact (messages.ts). A driver passes each event to `step` and performs the returned
  * effects.
  *
- * The service keeps one record per VM. Only a compare-and-set or an operator's override changes it.
- * These rules prevent a double grant:
+ * The service keeps one record per VM: the pair's data generation (`gen`), and the host that was
+ * granted the VM (`holder`). Only a compare-and-set or an operator's override changes it. These
+ * rules prevent a double grant:
  *
  * - A change is durable before any reply that depends on it. One change is persisted at a time and
  *   later requests queue in order, so no reply shows a record that a crash could undo.
@@ -210,9 +211,9 @@ function handle(state: State, request: Request): readonly QuorumEffect[] {
 }
 
 /**
- * Counts a `watch` as a confirmation, unless the host has no trusted state or contradicts the
- * record. It contradicts if it has seen another store or a higher counter, or is standalone under a
- * grant that is not recorded here.
+ * Counts a `watch` as a confirmation, unless the host has no trusted state (`none`) or contradicts
+ * the record. It contradicts if it has seen another store or a higher counter, or is standalone
+ * (`sole`) under a grant that is not recorded here.
  */
 function recordConfirmation(
   state: State,

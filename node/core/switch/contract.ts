@@ -59,8 +59,8 @@ export interface SwitchConfig {
   /** When this process started, on the clock of `nowUs`. */
   readonly startedAtUs: number;
   /**
-   * Must exceed 0 and every route that this site has issued (LAN6), even before a reboot. Hosts
-   * reject input under a lower route. Default: `startedAtUs`.
+   * Must exceed 0 and every route that this site has issued, even before a reboot, because hosts
+   * reject input under a lower route (LAN6). Default: `startedAtUs`.
    */
   readonly firstRoute?: number;
 }

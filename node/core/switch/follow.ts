@@ -1,8 +1,11 @@
 /**
- * Selects the host that gets a VM's clients, called the followed host (SW1), and the path to it
- * (LAN3). switch.ts, trunk.ts and silence.ts call in when an announcement arrives or is withdrawn,
- * and when a path fails or recovers. Announcements act like gratuitous ARP, but their rank
- * (ranking.ts) decides instead of their order of arrival.
+ * Selects the host to which the switch sends a VM's clients, called the followed host, and the path
+ * to it. A path is the host's own link, or the trunk to the other site's switch.
+ *
+ * Each host that runs the VM sends an announcement, which acts like gratuitous ARP. The switch
+ * follows the one that ranks highest (ranking.ts, SW1), whatever their order of arrival. It keeps
+ * the others, in case the followed host disappears (LAN3). switch.ts, trunk.ts and silence.ts call
+ * in when an announcement arrives or is withdrawn, and when a path fails or recovers.
  */
 
 import { type HostId, sameBoot, type VmBoot } from "../identity.ts";
@@ -40,7 +43,8 @@ export function onAnnouncement(
   // A trunk may work in one direction only. Defer its announcements until it replies again (LAN4).
   if (!isUsable(path)) return;
   const isAccepted = followIfBest(state, vm, { path, announcement }, out);
-  // A replaced site learns the epoch from the next probe; a higher generation would not help it.
+  // Under disaster recovery, a replaced site learns of the promotion (`epoch`) from the next
+  // heartbeat. Telling it to raise its generation would not help.
   if (isAccepted || announcement.epoch !== vm.followed?.announcement.epoch) return;
   const { vmBoot, gen, term } = announcement;
   sendHost(path, { kind: "ignored", vm: vm.vm, vmBoot, gen, term }, out);
@@ -164,8 +168,8 @@ function bestPath(state: SwitchState, { vm, vmBoot, host }: Announcement): HostP
 }
 
 /**
- * Starts a new route and retransmits, since the host has received nothing over it. The host trims
- * data that it already received over another path.
+ * Starts a new route, a number by which the host drops late frames of the old path, and retransmits
+ * on it. The host trims data that it already received over another path.
  */
 function startRoute(
   state: SwitchState,
@@ -231,7 +235,10 @@ function announcesBoot(boot: VmBoot, announcement: Announcement | undefined): bo
   return announcement !== undefined && sameBoot(announcement.vmBoot, boot);
 }
 
-/** Only announcements from a direct link are relayed over the trunk (LAN1). */
+/**
+ * Only announcements from a direct link are relayed over the trunk, or the switches could keep a
+ * dead host's announcement alive between them (LAN1).
+ */
 function relayAnnouncement(
   state: SwitchState,
   path: HostPath,

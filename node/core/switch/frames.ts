@@ -1,13 +1,19 @@
 /**
- * Frames between a host and a site's switch: announcements, and a small reliable protocol that
- * carries clients' TCP streams. The trunk relays the same frames for hosts that only the other
- * switch can reach.
+ * Frames between a host and a site's network switch: announcements, and a small reliable protocol
+ * that carries clients' TCP streams. The trunk, the link between two sites' switches, relays the
+ * same frames for hosts that only the other switch can reach.
+ *
+ * A session is one client connection, and its home is the switch that accepted it. A position is a
+ * sequence number in it, as in TCP. contract.ts defines the other terms.
  */
 import type { Generation, HostId, RandomId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";
 import type { SiteNumber } from "./home.ts";
 
-/** The hosts' gratuitous ARP: where the VM is now. At Level 2 `term` is 1. */
+/**
+ * The hosts' gratuitous ARP: where the VM is now. `term` rises each time the running VM moves to
+ * another host.
+ */
 export interface Announcement {
   readonly vm: VmId;
   readonly vmBoot: VmBoot;
@@ -92,7 +98,7 @@ export type FromSwitch =
       readonly home: SiteNumber;
       /**
        * Increases with every `positions` that starts a new route, even across restarts of the home
-       * switch (LAN6).
+       * switch, so that a host can drop frames of an older path (LAN6).
        */
       readonly route: number;
       readonly sessions: readonly SessionPositions[];
@@ -132,8 +138,8 @@ export type FromSwitch =
 /** Sent in both directions over the trunk. */
 export type TrunkFrame =
   /**
-   * An announcement that the sender received on a direct link (LAN1). Replaces the previous one for
-   * that host and VM.
+   * An announcement that the sender received on a direct link; no other is relayed (LAN1). Replaces
+   * the previous one for that host and VM.
    */
   | { readonly kind: "heard"; readonly announcement: Announcement }
   /** The sender no longer receives that announcement. */

@@ -1,6 +1,7 @@
 /**
- * A session's home switch (LAN5) is encoded in its number. Any switch can route a session's bytes
- * without a lookup, and two switches' numbers never collide.
+ * Numbers client sessions. The switch that accepts a connection is its home, and is encoded in the
+ * session's number (LAN5). Any switch can therefore route a session's bytes without a lookup, and
+ * two switches' numbers never collide.
  */
 import type { SessionId } from "../machine/entry.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Ranks hosts' announcements of a VM (SW1). These functions are pure: follow.ts asks them whether
- * to follow an announcement, and acts on the answer.
+ * Ranks announcements, by which hosts tell a switch that they run the VM. The switch follows the
+ * highest one: it sends clients to that host (SW1). These functions are pure. follow.ts asks them
+ * whether to follow an announcement, and acts on the answer.
  */
 import { type Generation, sameBoot, sameGeneration } from "../identity.ts";
 import type { Announcement } from "./frames.ts";
@@ -12,9 +13,9 @@ export interface Decision {
 }
 
 /**
- * True if `other` is on the other side of a split brain. At Level 3 both sides continue the same
- * boot, in sibling generations. One side's machine does not know what the other sent to clients,
- * even after the hosts pair again.
+ * True if `other` is on the other side of a split brain. In lockstep (Level 3) both sides continue
+ * the same boot, in sibling generations. One side's machine does not know what the other sent to
+ * clients, even after the hosts pair again.
  */
 export function isOtherSide(other: Generation | null, { gen, past }: Announcement): boolean {
   if (other === null || sameGeneration(other, gen)) return false;
@@ -22,8 +23,9 @@ export function isOtherSide(other: Generation | null, { gen, past }: Announcemen
 }
 
 /**
- * Ranks by epoch, then generation, then (boot, term) within a generation. Between two generations
- * with the same number, the one still announced is kept, so that a split brain stays visible.
+ * Ranks by disaster recovery epoch, then data generation, then boot of the VM, then term, which
+ * counts moves of the running VM. Between two generations with the same number, the one still
+ * announced is kept, so that a split brain stays visible.
  */
 export function decide(followed: Followed | null, announcement: Announcement): Decision {
   if (followed === null) return { isAccepted: true, why: "first" };

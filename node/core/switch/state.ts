@@ -1,6 +1,7 @@
 /**
  * A switch's whole state. A driver creates one `SwitchState` and passes it to `stepSwitch`, and the
- * modules of this folder change it in place. contract.ts defines the terms.
+ * modules of this folder change it in place. A host announces that it runs the VM, and the followed
+ * host is the one that gets the clients. contract.ts defines the other terms.
  */
 import type { HostId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";
@@ -69,7 +70,10 @@ export interface HostPath {
   readonly via: PathKind;
   /** The host's direct connection, or the trunk's. */
   readonly conn: number;
-  /** The host's current announcement over this path, by VM (LAN3). */
+  /**
+   * The host's current announcement over this path, by VM. It is kept even if ignored, in case the
+   * followed host disappears (LAN3).
+   */
   readonly announcements: Map<VmId, Announcement>;
   /** All paths over a trunk share the trunk's `Silence`. */
   readonly silence: Silence;

@@ -1,6 +1,7 @@
 /**
- * The switch's state machine. A driver (node/io/switch-process.ts, or the simulator) calls
- * `stepSwitch` for every event. This file only dispatches events to the other modules.
+ * The state machine of the network switch, which carries clients' connections to the host that runs
+ * the VM (contract.ts). A driver (node/io/switch-process.ts, or the simulator) calls `stepSwitch`
+ * for every event. This file only dispatches events to the other modules.
  */
 import { unreachable } from "../invariant.ts";
 import type { SessionId } from "../machine/entry.ts";

@@ -1,7 +1,8 @@
 /**
- * Counts each host's output by boot and generation, with the time at which the host accepted its
- * input. The switch calls `countOutput` for every reply and `reportOutputs` periodically. From
- * these reports the check `one-runner` tells whether two hosts served at once.
+ * Counts each host's output to clients, by boot of the VM and data generation, with the time at
+ * which the host accepted its input. The switch calls `countOutput` for every reply and
+ * `reportOutputs` periodically. From these reports the check `one-runner` tells whether two hosts
+ * served at once.
  */
 import type { HostOutput } from "./contract.ts";
 import type { Effects, OutputCount, SwitchState } from "./state.ts";

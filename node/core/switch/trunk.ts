@@ -1,7 +1,8 @@
 /**
  * The protocol on the trunk, the link between two sites' switches. Each switch reports the hosts on
  * its direct links and relays frames to and from them, so a site still reaches a host whose link to
- * it has failed. switch.ts calls in with the trunk's events and with every session frame.
+ * it has failed. switch.ts calls in with the trunk's events and with every frame of a client
+ * session.
  */
 
 import { unreachable } from "../invariant.ts";
@@ -67,7 +68,10 @@ export function onTrunkFrame(
   }
 }
 
-/** Handles a session frame from a direct link, or relays it to the session's home (LAN5). */
+/**
+ * Handles a session frame from a direct link, or relays it to the session's home, the switch that
+ * accepted the client (LAN5).
+ */
 export function handleOrRelay(
   state: SwitchState,
   path: HostPath,

@@ -1,7 +1,8 @@
 /**
- * What a running VM needs from its host. This folder runs a machine and talks to the switches, for
- * both a pair's host and a pool's. Each passes itself as a `VmHost`, and decides when input may be
- * accepted and when writes are durable.
+ * What a running VM needs from its host. This folder runs a machine (one host's instance of the VM)
+ * and talks to the network switches. It serves both a host of a mirrored pair and a host of a pool
+ * on shared storage. Each passes itself as a `VmHost`, and decides when input may be accepted and
+ * when writes are durable.
  */
 import type { Generation, HostId, RandomId, SwitchId, VmBoot, VmId } from "../identity.ts";
 import { invariant } from "../invariant.ts";
@@ -54,7 +55,7 @@ export type VmEffect =
 export interface VmHost {
   readonly config: { readonly vm: VmId; readonly host: HostId };
   readonly now: Instant;
-  /** Switches follow the host that announces the highest generation. */
+  /** The host's data generations. Switches send clients to the host that announces the highest. */
   readonly page: { readonly gen: Generation | null; readonly history: readonly Generation[] };
   readonly lan: Readonly<Lan>;
   readonly wall: WallClock;

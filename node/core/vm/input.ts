@@ -1,7 +1,8 @@
 /**
- * Builds the VM's input log. Everything nondeterministic reaches the guest as a log entry: client
- * bytes, timer ticks, random seeds, the wall clock, and receipts. A receipt says how much of the
- * guest's output a client's socket has accepted, so that the machine can free it.
+ * Builds the VM's input log. For each batch the host calls `nextInput`, `appendEntries` and
+ * `runEntries`. Everything nondeterministic reaches the guest as a log entry: client bytes, timer
+ * ticks, random seeds, the wall clock, and receipts. A receipt says how much of the guest's output
+ * a client's socket has accepted, so that the machine can free it.
  */
 
 import type { Entry, EntryPayload, Segment } from "../machine/entry.ts";

@@ -1,7 +1,7 @@
 /**
- * A host's view of its links to the switches. The host reports connections, frames and ticks, and
- * reads `silentFor` and `hasMissedProbe` to decide whether its clients can still reach it, or
- * whether the VM should move to the peer.
+ * A host's view of its links to the network switches. The host reports connections, frames and
+ * ticks, and reads `silentFor` and `hasMissedProbe` to decide whether its clients can still reach
+ * it, or whether the VM should move to the peer.
  */
 import type { SwitchId } from "../identity.ts";
 import type { FromSwitch } from "../switch/frames.ts";

@@ -11,7 +11,8 @@ import { sendOutput, sendReceiveAck } from "./sessions.ts";
 import type { Vm } from "./state.ts";
 
 /**
- * Sends held output, in order, whose flush is at most `flushed` and whose cause at most `known`.
+ * Sends held output in order. An output needs its preceding flush (`barrier`) to be at most
+ * `flushed`, and the input log entry that caused it to be at most `known`.
  */
 export function releaseOutputs(host: VmHost, vm: Vm, flushed: number, known: number): void {
   const firstBlocked = vm.held.findIndex(
@@ -34,7 +35,7 @@ function releaseOne(host: VmHost, vm: Vm, output: MachineOutput): void {
   sendOutput(host, vm, output, intakeAt);
 }
 
-/** Intake times are kept for entries that may still be the cause of an output. */
+/** Acceptance times are kept for log entries that may still cause an output. */
 function pruneIntakeTimes(vm: Vm): void {
   const oldest = vm.held[0]?.cause ?? (vm.isBusy ? null : vm.last + 1);
   for (const entry of vm.intakeAt.keys()) {

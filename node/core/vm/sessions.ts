@@ -1,11 +1,14 @@
 /**
- * The host's side of the protocol with the switches (docs/internals/protocol/switch.md). A host
- * announces the VM with `announceIfDue`, passes each frame of a switch to `onSwitchFrame`, and
+ * The host's side of the protocol with the network switches (docs/internals/protocol/switch.md). A
+ * host announces the VM with `announceIfDue`, passes each frame of a switch to `onSwitchFrame`, and
  * sends the VM's output with `sendOutput`.
  *
  * A session is one client connection. Like TCP, this file numbers its bytes by position, drops
  * duplicates and retransmits what the client has not received, so that a session survives a change
  * of path or of host.
+ *
+ * A session's home is the switch that accepted it, and the trunk links two sites' switches. A
+ * switch starts a new route, with a higher number, whenever it changes the host or its path.
  */
 
 import { type Generation, type SwitchId, sameBoot, sameGeneration } from "../identity.ts";

@@ -1,6 +1,9 @@
 /**
  * The state of a running VM: its input log, held output and client sessions. The host creates a
  * `Vm` at each boot or takeover, and input.ts, output.ts and sessions.ts change it in place.
+ *
+ * A session is one client connection, and its home is the network switch that accepted it. A switch
+ * starts a new route, with a higher number, whenever it changes the host or its path.
  */
 import type { Generation, SwitchId, VmBoot } from "../identity.ts";
 import type { Entry, EntryPayload, MachineOutput, Position, SessionId } from "../machine/entry.ts";
@@ -14,7 +17,7 @@ export class Vm {
   readonly vmBoot: VmBoot;
   /** Seeds the guest's random generator in the boot entry. */
   readonly seed: Uint8Array;
-  /** Highest entry in the log; at most one run of the machine is behind it. */
+  /** Highest entry in the log. At most one batch of entries is still unexecuted. */
   last = 0;
   /** Highest entry executed. */
   exec = 0;
@@ -39,7 +42,7 @@ export class Vm {
   readonly taken = new Map<SessionId, number>();
   /** When the oldest receipt in `taken` arrived. */
   takenSince: Instant | null = null;
-  /** Guest time at which the guest's timer fires, or null if none is armed. */
+  /** Guest time at which the guest's timer fires, or null if none is set. */
   timerAt: number | null = null;
   /** Entries in flight or with outputs held: when they were accepted. */
   readonly intakeAt = new Map<number, Instant>();
@@ -54,7 +57,10 @@ export class Vm {
    * stale (LAN6).
    */
   readonly routes = new Map<SiteNumber, number>();
-  /** How far each client's stream has arrived without a gap on the current route (LAN6). */
+  /**
+   * How far each client's stream has arrived without a gap on the current route. A FIN after a gap
+   * is dropped (LAN6).
+   */
   readonly contiguousTo = new Map<SessionId, Position>();
   /** Acknowledged input positions, repeated if the acknowledgement was lost (LAN7). */
   readonly ackedInput = new Map<SessionId, Position>();
@@ -64,7 +70,7 @@ export class Vm {
   readonly ended = new Set<SessionId>();
   /** The generation in the last announcement. Null asks for a new announcement. */
   announcedGen: Generation | null = null;
-  /** Replaces the host's generation while the VM runs on another host's copy. */
+  /** Replaces the host's data generation while the VM uses the peer's disk. */
   overGen: Generation | null = null;
   /** Increases each time the running VM moves to another host. */
   term = 1;

@@ -88,7 +88,7 @@ export interface WanEffect {
   readonly frame: WanFrame | null;
 }
 
-/** What a host asks of the copy inside its machine (copy.ts). */
+/** What a host asks of the copy of the volume inside its VM (../copy.ts). */
 export type CopyRequest =
   | { readonly kind: "inspect" }
   | { readonly kind: "sums"; readonly first: Lba; readonly count: number }
@@ -104,7 +104,7 @@ export type CopyRequest =
   | { readonly kind: "assign"; readonly to: Assignment; readonly lineage: string };
 
 export interface CopyReply {
-  /** The log entry that carried the request. */
+  /** The number of the entry in the VM's input log that carried the request. */
   readonly entry: number;
   /** The number of the machine's last write after the request. */
   readonly lastWrite: number;

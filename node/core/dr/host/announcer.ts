@@ -1,11 +1,11 @@
 /**
- * Controls whether the switches send clients to this host. A host announces its VM to each switch
- * when the machine starts. On a replica the machine runs with its guest powered off, and must
- * attract no clients.
+ * Controls whether clients reach this host under disaster recovery. A host tells each network
+ * switch that it runs the VM with an announcement, which acts like gratuitous ARP. On a replica
+ * site the VM runs with its guest powered off, and must attract no clients.
  *
- * dr-host.ts therefore passes the core's announcements to `announce`, and the site's state to
- * `setEpoch`. Announcements go out only while the site is active. They carry its epoch, so that a
- * switch follows the latest promotion.
+ * dr-host.ts therefore passes the host's announcements to `announce`, and the site's state to
+ * `setEpoch`. Announcements go out only while the site is active. They carry its epoch, a number
+ * that grows with each promotion of a site, so that a switch follows the latest promotion.
  */
 import type { HostEffect } from "../../pair/contract/contract.ts";
 import type { Announcement } from "../../switch/frames.ts";

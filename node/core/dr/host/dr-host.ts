@@ -1,11 +1,12 @@
 /**
- * Adds disaster recovery to a host. `withDisasterRecovery` wraps the pair's host core, and the
- * driver steps the wrapper as it would step the core. The recovery site runs the same core without
- * a peer.
+ * Adds disaster recovery to a host. `withDisasterRecovery` wraps the host's state machine (its
+ * core), and the driver passes events to the wrapper as it would to the core. The recovery site
+ * runs the same core without a peer.
  *
- * While the machine runs on this host, the wrapper keeps a `Site`, which replicates to or from the
- * other site. The wrapper passes it WAN frames, promotion commands and the guest's writes. The
- * site's requests to the copy of the volume go into the machine as input.
+ * While the machine (the sandbox that executes the guest) runs on this host, the wrapper keeps a
+ * `Site`, which replicates to or from the other site. The wrapper passes it WAN frames, promotion
+ * commands and the guest's writes. The site's requests to the copy of the volume go into the
+ * machine as input.
  */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";
@@ -174,7 +175,9 @@ class DrHost implements HostCore {
     done(event.kind === "blocks-saved" ? null : event.code);
   }
 
-  /** The recovery host has no peer to pair with, so it starts a blank disk as standalone. */
+  /**
+   * The recovery host has no peer to pair with, so it starts a blank disk as standalone (`sole`).
+   */
   #withStandalonePage(event: EventOf<"start">): HostEvent {
     const { page } = event.disk;
     const [id, ...ids] = event.ids;

@@ -1,6 +1,7 @@
 /**
- * Calls from a host to the copy of the volume inside its machine (../copy.ts). A request travels as
- * machine input, so that both machines of a lockstep pair execute it:
+ * Calls from a host to the copy of the volume inside its machine, the sandbox that executes the
+ * guest (../copy.ts). A request travels as machine input, so that both machines of a lockstep pair
+ * execute it:
  *
  * - `request` puts it into `outbox`, which dr-host.ts injects into the host core.
  * - The core numbers it as an entry of the input log, which `onEntriesSubmitted` records.

@@ -1,13 +1,16 @@
 /**
- * Keeps an in-sync pair able to survive the loss of a host, with or without a quorum service.
+ * Switches an in-sync pair between its two ways of surviving the loss of a host. The host calls the
+ * `...IfDue` functions after every event, and the `on...` functions for replies.
  *
- * - Arming (T5) registers the pair with a service. Either host may then claim the right to
- *   continue.
- * - Disarming (T6) elects one host in advance, for example when the service is lost. The other
- *   cedes.
+ * - Armed: the pair is registered with a quorum service, and either host may ask that service for
+ *   permission to continue standalone. Both hosts are `open`.
+ * - Disarmed: no service is available, so the survivor is chosen in advance. One host is `elected`.
+ *   The other has `ceded`: it has agreed not to continue without its peer.
  *
- * Each transition starts a new generation. It is requested once, and ends with its reply, a timeout
- * or the session. `from` is the generation that it starts from (P7).
+ * These values are a host's failover right, and are persisted in its metadata (`host.page`). Arming
+ * (T5) and disarming (T6) each start a new generation, like a data generation UUID in DRBD. A
+ * transition is requested once, and ends with its reply, a timeout or the end of the session. Its
+ * messages name the generation that it starts from (`from`), so that a delayed one is ignored (P7).
  */
 
 import { withNextGeneration } from "../../disk/page.ts";
@@ -29,6 +32,7 @@ import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PendingStep, ServiceState } from "../state/session.ts";
 import { isDiskResponding, mayStayArmed, nextGeneration, withHigherNumber } from "./claims.ts";
 
+/** Closes the session if a transition has had no reply in time. */
 export function endStepIfLate(host: HostState): void {
   const { session } = host;
   if (session.kind !== "open" || session.step === null || host.now < session.step.deadline) return;
@@ -41,7 +45,8 @@ function mayStartStep(host: HostState, session: OpenSession): boolean {
 }
 
 /**
- * T5: the elected host registers the next generation with the first service that both hosts see.
+ * Arms the pair (T5): the elected host registers the next generation with the first quorum service
+ * that both hosts reach.
  */
 export function armIfDue(host: HostState): void {
   const session = syncedSession(host);
@@ -72,9 +77,10 @@ export function armIfDue(host: HostState): void {
 }
 
 /**
- * Without a quorum service, the election moves by arming briefly and disarming again. That is
- * needed when the peer has the better copy, runs the VM or is favoured (P32), when this host
- * leaves, and when a switch requires a higher generation.
+ * Whether the peer should become the elected host. Without a quorum service, that takes arming
+ * briefly and disarming again. It is needed when the peer has the better copy, runs the VM or alone
+ * reaches a quorum service (P32), and when this host leaves the pair. A network switch that
+ * requires a higher generation causes the same two steps.
  */
 function isMovingElection(host: HostState, session: OpenSession): boolean {
   if (resyncSourceOf(session) !== null || session.isLeaveSent) return true;
@@ -159,7 +165,9 @@ function isReplyTo({ asked }: PendingStep, { id, conn }: ServiceState, request: 
   return asked?.service === id && asked.conn === conn && asked.request === request;
 }
 
-/** Tells the peer that the pair is armed. A handshake repeats this if it was lost (D14). */
+/**
+ * Tells the peer that the pair is armed. A handshake repeats this if the message was lost (D14).
+ */
 export function sendArmed(host: HostState, session: OpenSession): void {
   const { gen, arbiter, parent } = host.page;
   if (gen === null || parent === null) return;
@@ -168,6 +176,7 @@ export function sendArmed(host: HostState, session: OpenSession): void {
   sendStream(host, session, { kind: "armed", gen, arbiter }, parent.id);
 }
 
+/** The elected peer has armed the pair, so this host may claim again. */
 export function onArmed(
   host: HostState,
   session: OpenSession,
@@ -187,13 +196,16 @@ export function onArmed(
   );
 }
 
-/** T6: elects a survivor when the quorum service is lost or its record is in doubt. */
+/**
+ * Disarms the pair (T6): asks the peer to cede, for example when the quorum service is lost or its
+ * record is in doubt.
+ */
 export function disarmIfDue(host: HostState): void {
   const session = syncedSession(host);
   if (session === null || rightOf(host) !== "open") return;
   const why = whyDisarm(host, session);
   if (why === null || !isRequester(host, session) || !mayStartStep(host, session)) return;
-  // The peer will leave this generation, so it must first be durable in both slots here.
+  // The peer will leave this generation, so it must first be durable in both metadata slots here.
   if (session.peerRight !== "open" || host.pages.length > 0) return;
   // A host that cannot persist its election would block a peer that has ceded.
   if (host.disk.silentFor > 0 || !isDiskResponding(host)) return;
@@ -231,7 +243,7 @@ function isTooFar(host: HostState, { openedAt }: OpenSession): boolean {
   return now - Math.max(acksLateSince, openedAt) >= config.timing.quorumLost;
 }
 
-/** The host that asks is elected: usually the active host, else the lower one. */
+/** The host that asks is elected: usually the active host, else the one with the lower name. */
 function isRequester(host: HostState, session: OpenSession): boolean {
   const source = resyncSourceOf(session);
   if (source !== null) return source === host.config.host;
@@ -264,6 +276,7 @@ function isServiceLost(host: HostState, session: OpenSession): boolean {
   return host.claim.serviceLost.hasHeld(!isReachable, host.now, serviceLossDelay(host));
 }
 
+/** The peer asks to be elected. This host persists that it has ceded, and then replies. */
 export function onCede(
   host: HostState,
   session: OpenSession,
@@ -277,7 +290,7 @@ export function onCede(
   const isForThisGeneration = rightOf(host) === "open" && from === host.page.gen?.id;
   const keepsElection = host.vm.kind !== "none" && !session.hasFavouredPeer;
   const isCrossing = session.step?.kind === "cede";
-  // When requests cross, the higher host's wins, so that only one host cedes.
+  // When requests cross, that of the host with the higher name wins, so that only one host cedes.
   if (!isForThisGeneration || keepsElection || (isCrossing && !hasLowerName(host))) {
     mark(host, "cede-ignored");
     if (isForThisGeneration && keepsElection) {
@@ -297,7 +310,7 @@ export function onCede(
   );
 }
 
-/** Retries a `cede` that arrived during a page write or while the VM ran here. */
+/** Retries a `cede` that arrived during a metadata write or while the VM ran here. */
 export function resumeHeldCede(host: HostState): void {
   const { session } = host;
   if (session.kind !== "open" || session.heldCede === null || isRightChanging(host)) return;
@@ -307,6 +320,7 @@ export function resumeHeldCede(host: HostState): void {
   onCede(host, session, { kind: "cede", gen }, from);
 }
 
+/** The peer has durably ceded, so this host may persist that it is elected. */
 export function onCeded(
   host: HostState,
   session: OpenSession,

@@ -1,9 +1,14 @@
 /**
- * Lets a host continue standalone once its peer is lost.
+ * Lets a host continue standalone once its peer is lost. The host calls `goStandaloneIfDue` after
+ * every event. What happens depends on its failover right, which is persisted in its metadata
+ * (`host.page`):
  *
- * It either claims that right from the quorum service, which grants each generation to one host
- * only (T1), or it was elected beforehand and needs no service (T2). `goStandaloneIfDue` runs on
- * every step. Both ways require that no session is open (P8).
+ * - `open`: it sends a claim to the quorum service. The service grants each generation (the data
+ *   state that both copies share) to one host only (T1).
+ * - `elected`: the peer agreed beforehand not to continue, so no service is needed (T2).
+ *
+ * Either way the host then persists the right `sole`, which means standalone. It closes its session
+ * first, so that it never acknowledges a peer that it is replacing (P8).
  */
 
 import type { DiskOp } from "../../disk/ops.ts";
@@ -32,8 +37,9 @@ import { markIntentsDirty } from "../storage/bitmaps.ts";
 import { isClaimDeferred } from "./pre-vote.ts";
 
 /**
- * Whether the peer's lease has surely ended. The active host need not wait for that, nor a standby
- * that takes over from memory (LS17).
+ * Whether the lease that this host last gave its peer has surely ended. The active host need not
+ * wait for that. Nor does a lockstep standby that takes over from memory, since the peer releases
+ * no output without its acknowledgement (LS17).
  */
 export function isPromiseOver(host: HostState): boolean {
   return host.now >= host.lease.promiseUntil;
@@ -47,7 +53,10 @@ export function nextGeneration(
   return { n: (host.pageNext.gen?.n ?? 0) + 1, id, kind, by: host.config.host };
 }
 
-/** Switches never follow a lower generation number, so it must exceed every known one. */
+/**
+ * Renumbers `gen` above every known generation, because the network switches send clients to the
+ * host with the highest number.
+ */
 export function withHigherNumber(
   gen: Generation,
   known: readonly (Generation | null | undefined)[],
@@ -111,7 +120,7 @@ export function isPeerForced({ services, page, config }: HostState): boolean {
 
 export function goStandaloneIfDue(host: HostState): void {
   if (!mayGoStandalone(host) || mayPeerClaimFirst(host) || isPeerForced(host)) return;
-  // This precedes the disk check, or a hello would slip out during each probe of the disk.
+  // This precedes the disk check, or a handshake would start during each probe of the disk.
   if (isClaimHeldBack(host)) withholdHello(host);
   if (!isDiskResponding(host)) return;
   const right = rightOf(host);
@@ -175,7 +184,7 @@ function claimIfDue(host: HostState): void {
   note(host, { what: "claim", state: "sent", from: gen.id, gen: next.id });
 }
 
-/** A new claim is due, but the pre-vote defers it. */
+/** A new claim is due, but pre-vote.ts defers it. */
 function isClaimHeldBack(host: HostState): boolean {
   const { page, claim, now } = host;
   if (rightOf(host) !== "open" || claim.pending !== null || now < claim.dueAt) return false;
@@ -183,7 +192,7 @@ function isClaimHeldBack(host: HostState): boolean {
   return service !== undefined && service.conn !== null && isClaimDeferred(host, service);
 }
 
-/** A hello would keep the peer from suspecting this host, and so from taking over. */
+/** Delays the handshake, which would keep the peer from suspecting this host and taking over. */
 function withholdHello({ handshake, suspicion, now, config }: HostState): void {
   if (now - suspicion.since >= config.timing.stepTimeout) return;
   handshake.schedule(Math.max(handshake.dueAt, now + config.timing.tick));
@@ -204,8 +213,8 @@ function mayPeerClaimFirst(host: HostState): boolean {
 }
 
 /**
- * While a pair is briefly armed without a quorum service, only the host that made the generation
- * may go standalone.
+ * To change the elected host without a quorum service, both hosts are briefly `open` (arming.ts).
+ * Meanwhile only the host that made the generation may go standalone.
  */
 function isElectedWhileArmed({ page, pageNext, config }: HostState): boolean {
   const isOwn = page.right === "open" && pageNext.right === "open" && page.arbiter === null;
@@ -269,8 +278,8 @@ export function onClaimReply(
 }
 
 /**
- * Persists the standalone page and the dirty bits of all intent extents in one commit. Pending
- * writes complete only after it.
+ * Persists that this host is standalone. The same commit marks every extent of the write-intent log
+ * dirty. Pending writes complete only after it.
  */
 export function becomeStandalone(host: HostState, gen: Generation, why: string): void {
   const page = host.pageNext;

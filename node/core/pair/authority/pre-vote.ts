@@ -1,7 +1,10 @@
 /**
- * Checks that a host makes before it claims the right to continue standalone, like Raft's pre-vote
- * (P28, P29). A grant cannot be revoked, so a half-connected host that won the claim would block
- * its healthy peer. claims.ts asks `isClaimDeferred` before each new claim.
+ * Checks that a host makes before it asks the quorum service for permission to continue standalone
+ * (a claim), like Raft's pre-vote. A grant cannot be revoked, so a half-connected host that won
+ * would block its healthy peer. claims.ts asks `isClaimDeferred` before each new claim.
+ *
+ * - A host claims only after a recent reply from the quorum service (P28).
+ * - A host that its clients cannot reach lets the peer claim first (P29).
  */
 
 import { HEARTBEATS_MISSED, sendRequest, serviceOf } from "../session/services.ts";

@@ -1,7 +1,11 @@
 /**
- * Handles the replies of the quorum services. Each reply carries the service's record for this VM.
- * That is first checked against this host's metadata page, to detect a service that has lost its
- * state. Replies to claims and registrations then go to claims.ts and arming.ts.
+ * Handles the replies of the quorum services, which the host passes to `onQuorumReply`.
+ *
+ * Each reply carries the service's record for this VM: the registered data generation, the host
+ * that was granted standalone operation (`holder`), and a counter of changes. The record is first
+ * checked against this host's persisted metadata (`host.page`), to detect a service that has lost
+ * its state. Replies to a claim for standalone operation then go to claims.ts, and replies to a
+ * registration of the pair go to arming.ts.
  */
 
 import { sameGeneration } from "../../identity.ts";
@@ -16,7 +20,7 @@ import type { ServiceState } from "../state/session.ts";
 import { onRegistrationReply } from "./arming.ts";
 import { cancelClaim, onClaimReply } from "./claims.ts";
 
-/** Requests end with their connection (P10). */
+/** A closed connection cancels the pending claim, so that a late grant is never used (P10). */
 export function serviceDown(host: HostState, service: ServiceState, conn: number): void {
   if (service.conn !== conn) return;
   service.conn = null;
@@ -53,8 +57,8 @@ export function onQuorumReply(
 }
 
 /**
- * Stores the service's record and checks it against this host's page. Returns false for a record
- * older than one seen before, which must not be acted on.
+ * Stores the service's record and checks it against this host's metadata. Returns false for a
+ * record older than one seen before, which must not be acted on.
  */
 function acceptRecord(
   host: HostState,
@@ -64,7 +68,7 @@ function acceptRecord(
   const { record } = body;
   const seen = seenCounter(host, service.id);
   const { right, gen } = host.page;
-  // A replaced store that already records this host's grant.
+  // The service's store may have been replaced, but it knows that this host is standalone (`sole`).
   const recordsOwnGrant =
     right === "sole" && record.holder === host.config.host && sameGeneration(record.gen, gen);
   const hasLostState =
@@ -102,7 +106,7 @@ function acceptRecord(
 
 /**
  * Persists the service's counter, so that a store restored from backup is detected later. The
- * counter of a grant is persisted with the standalone page.
+ * counter of a grant is persisted when the host goes standalone.
  */
 function rememberCounter(host: HostState): void {
   const arbiter = currentQuorumService(host);

@@ -1,7 +1,7 @@
 /**
- * P30: drops a peer that responds but acknowledges so late that clients time out. Heartbeats do not
- * show this: they are small, and any one path is enough for them. The host calls `watchReplication`
- * on each tick.
+ * Drops a peer that responds but acknowledges so late that clients time out (P30). Heartbeats do
+ * not show this: they are small, and any one network path is enough for them. The host calls
+ * `watchReplication` on each tick.
  */
 
 import type { Milliseconds } from "../../units.ts";
@@ -32,7 +32,7 @@ export function watchReplication(host: HostState, elapsed: Milliseconds): void {
     // All input waits until the standby confirms that it has left lockstep.
     entry: vm.lockstep?.phase === "leaving" ? 0 : receivedByStandby(vm),
   };
-  // P35: an equally slow disk may be a round behind, which is two flushes.
+  // If both disks are slow, the peer's may be one batch behind, which is two flushes (P35).
   const allowance = 2 * Math.min(host.disk.flushMs, peerFlushMs(host));
   const isLate = lag.tick(elapsed, sent, acked, LAG_SHARE * stepTimeout + allowance);
   if (!isLate || lag.laggingFor < stepTimeout) return;
@@ -45,6 +45,10 @@ export function watchReplication(host: HostState, elapsed: Milliseconds): void {
   else host.suspicion.exclude(why, host.now);
 }
 
+/**
+ * Whether this host could serve without its peer: it is standalone (`sole`), was chosen in advance
+ * (`elected`), or has no fixed role (`open`) and can get permission.
+ */
 function mayContinue(host: HostState): boolean {
   const right = rightOf(host);
   if (right !== "open") return right === "sole" || right === "elected";

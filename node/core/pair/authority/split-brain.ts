@@ -1,10 +1,15 @@
 /**
  * Handles a split brain: two standalone hosts reconnect. Copies are never merged, so both hosts
- * wait until an operator chooses one with `resolve`. Then (P25):
+ * wait until an operator chooses one with `resolve`. The discarded writes are saved before they are
+ * overwritten (P25):
  *
  * 1. The discarding host sends the blocks that it changed (`maps`).
  * 2. The kept host adds them to its dirty map, and replies with all blocks that differ (`mapped`).
  * 3. The discarding host saves those blocks to a file, and becomes a resync target.
+ *
+ * The decision is persisted as `hold` in the host's metadata (`host.page`), so it survives a
+ * restart: `split-brain` while it is awaited, then `keep` or `discard`. The handshake calls
+ * `handleSplitBrain`, and the `on...` functions handle the peer's frames.
  */
 
 import type { Lineage } from "../../disk/page.ts";
@@ -39,7 +44,7 @@ function isChosenCopy({ pageNext }: HostState): boolean {
   return pageNext.hold?.kind === "keep";
 }
 
-/** Ends the hold once the peer has discarded its copy. */
+/** Clears the persisted decision once the peer has discarded its copy. */
 export function endHold(host: HostState): void {
   const { hold } = host.pageNext;
   if (hold?.kind !== "split-brain" && hold?.kind !== "discard") return;
@@ -94,8 +99,8 @@ export function cancelDiscard(host: HostState): void {
 }
 
 /**
- * Renumbers the kept generation, because switches follow the highest number. A peer that was chosen
- * earlier may have renumbered its own without reporting it.
+ * Renumbers the kept generation, because the network switches send clients to the host with the
+ * highest number. A peer that was chosen earlier may have renumbered its own without reporting it.
  */
 export function genAbovePeer({ pageNext, services }: HostState): Generation | null {
   const { gen, peer, hold } = pageNext;
@@ -178,7 +183,7 @@ function countBlocks(lists: readonly BlockRuns[]): number {
   return count;
 }
 
-/** The blocks are saved, so this copy can become a resync target. */
+/** The blocks are saved, so this host stops being standalone and can become a resync target. */
 export function giveUpCopy(
   host: HostState,
   session: OpenSession,

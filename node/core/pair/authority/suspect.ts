@@ -1,7 +1,9 @@
 /**
- * Decides on every step whether the peer counts as lost (state/suspicion.ts), and closes the
- * session if so. Besides a silent peer, that is one whose links are too unstable or too slow for a
- * lease. claims.ts then tries to continue standalone.
+ * Decides whether the peer counts as lost (state/suspicion.ts), and closes the session if so. The
+ * host calls `suspectIfDue` after every event, and claims.ts then tries to continue standalone.
+ *
+ * A silent peer is lost. So is an excluded one: it responds, but its links are too unstable or too
+ * slow to renew the lease under which this host serves.
  */
 
 import { mark } from "../../vm/host.ts";
@@ -30,7 +32,10 @@ export function suspectIfDue(host: HostState): void {
     closeSession(host, host.suspicion.exclusion?.why ?? "the peer is suspected");
 }
 
-/** Excludes a peer whose links keep reconnecting but never last long enough for a lease. */
+/**
+ * Excludes a peer whose links keep reconnecting but never last long enough for a lease. Only a host
+ * whose failover right is `open` does so: it can ask a quorum service to continue.
+ */
 function excludeUnstablePeerIfDue(host: HostState): void {
   const { vm, suspicion, now, config } = host;
   if (vm.kind !== "running" || !vm.isSuspended || suspicion.exclusion !== null || !host.disk.isGood)
@@ -45,8 +50,8 @@ function excludeUnstablePeerIfDue(host: HostState): void {
 }
 
 /**
- * Excludes a peer whose confirmations are too late for the VM to boot. If this host has ceded, its
- * silence lets the peer go standalone.
+ * Excludes a peer whose confirmations are too late for the VM to boot. If this host has agreed not
+ * to continue alone, its silence lets the peer go standalone.
  */
 function excludeDistantPeerIfDue(host: HostState): void {
   const { vm, shadow, now, config } = host;

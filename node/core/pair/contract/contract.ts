@@ -1,10 +1,14 @@
 /**
- * The interface between a host's core and its driver: the configuration, the events that go in and
- * the effects that come out.
+ * The interface between a host's state machine (its core) and the driver that does its I/O: the
+ * configuration, the events that go in and the effects that come out.
  *
  * The driver passes each `HostEvent` to `step`, then starts the returned `HostEffect`s in order and
  * awaits none. Their completions return as events. node/io drives real processes, and
  * harness/systems/pair/sim drives the simulator.
+ *
+ * A machine is one host's instance of the VM, and a switch is the network switch through which
+ * clients reach it. The page is the host's persisted protocol metadata (disk/page.ts). Level 2
+ * mirrors the disk, and Level 3 also runs a second machine in lockstep.
  */
 
 import type { Reservations } from "../../admission/reservations.ts";
@@ -46,7 +50,7 @@ import type { Policy } from "./policy.ts";
 /** One path to the peer. */
 export interface PathConfig {
   readonly id: PathId;
-  /** `alink` paths may carry the ordered stream; `mgmt` carries heartbeats only. */
+  /** `alink` is a replication link, which may carry any frame. `mgmt` carries heartbeats only. */
   readonly role: "alink" | "mgmt";
   /** This host dials; else it waits for the peer's connection. */
   readonly dials: boolean;
@@ -71,11 +75,14 @@ export interface HostConfig {
   readonly startsUnprotected?: boolean | undefined;
   /** Shared by the VMs of a host. Default: unlimited. */
   readonly reservations?: Reservations | undefined;
-  /** Without a quorum service: whether only the elected host continues alone, or either one. */
+  /**
+   * Without a quorum service: whether only the host chosen in advance continues alone, or either
+   * one.
+   */
   readonly peerLoss: "preferred" | "continue";
   /**
-   * Level 3 releases output once the standby has received its cause, or once both machines' results
-   * have been compared.
+   * Level 3 releases output once the standby has received the input that caused it, or once both
+   * machines' results have been compared.
    */
   readonly release: "received" | "compared";
   /** On a mismatch, keep the active machine or halt both until an operator chooses. */
@@ -125,8 +132,8 @@ export type HostEvent = {
   | ({ readonly kind: "path-up" } & OnPath)
   | ({ readonly kind: "path-down" } & OnPath)
   /**
-   * A dial of this path was refused, or accepted and closed before its hello. The driver redials by
-   * itself every `redial` ms.
+   * A dial of this path was refused, or accepted and closed before its handshake. The driver
+   * redials by itself every `redial` ms.
    */
   | { readonly kind: "path-refused"; readonly path: PathId }
   | ({ readonly kind: "peer-frame"; readonly frame: PeerFrame } & OnPath)
@@ -320,7 +327,7 @@ export type DerivedState =
   | "joining"
   /** Redundant at the requested level. */
   | "duplex"
-  /** In sync without a quorum service, so only the elected host can continue alone. */
+  /** In sync without a quorum service, so only one host, chosen in advance, can continue alone. */
   | "pre-elected"
   /** Serving standalone, without redundancy. */
   | "simplex"

@@ -3,8 +3,12 @@
  * dispatches them.
  *
  * A session starts with an exchange of `hello` frames. Its ordered stream then uses one replication
- * link (A-link), where a gap or a repeated frame closes the session. Heartbeats travel outside the
- * stream, on every path. Field names are part of the wire format.
+ * link, where a gap or a repeated frame closes the session. Heartbeats travel outside the stream,
+ * on every path. Field names are part of the wire format.
+ *
+ * - A generation identifies a data state, like a data generation UUID in DRBD.
+ * - A boot is one lifetime of the VM's memory, and a machine is one host's instance of the VM.
+ * - A host's failover right says what it may do without its peer (`Right` in disk/page.ts).
  */
 
 import type { Arbiter, Lineage, Page, Right } from "../../disk/page.ts";
@@ -28,7 +32,7 @@ import type {
 } from "../../machine/entry.ts";
 import type { Lba } from "../../units.ts";
 
-/** A path between the hosts: `alink0`, `alink1` or `mgmt`. */
+/** A path between the hosts: the replication links `alink0` and `alink1`, or `mgmt`. */
 export type PathId = string;
 
 export interface ExtentList {
@@ -57,7 +61,7 @@ export interface EndedSession {
 /** Protection level: 2 is a mirrored disk, 3 adds lockstep. */
 export type Level = 2 | 3;
 
-/** The state that a host reports in a handshake. It is the input of the reconnect table. */
+/** The state that a host reports in a handshake. It is the input of reconnect/reconnect.ts. */
 export interface HelloView {
   readonly host: HostId;
   /** The host's durable metadata page. */
@@ -98,7 +102,7 @@ export interface HelloView {
   readonly protect: boolean;
   /** The quorum services that this host reaches. */
   readonly seen: readonly ServiceId[];
-  /** The quorum service may hold a grant that no host is using. */
+  /** The quorum service may hold a grant that no host is using, so the pair must register again. */
   readonly mustRearm: boolean;
   /** Settings that should be the same on both hosts. */
   readonly settings?: readonly (readonly [name: string, value: string])[] | undefined;
@@ -158,9 +162,15 @@ export type PeerBody =
       readonly seq: number;
       readonly vmBoot: VmBoot | null;
       readonly seen: readonly ServiceId[];
-      /** The sender wants the receiver to be the elected host (P32). */
+      /**
+       * The sender wants the receiver to be the host that may continue without a quorum service,
+       * because only the receiver reaches one (P32).
+       */
       readonly favoursPeer: boolean;
-      /** How long the sender's flushes take. Absent unless its disk is slow or stalled (P35). */
+      /**
+       * How long the sender's flushes take. Absent unless its disk is slow or stalled, when the
+       * hosts compare their disks before giving one up (P35).
+       */
       readonly flushMs?: number | undefined;
     }
   /** Acknowledges a heartbeat. It grants a lease only if `promised` is true. */
@@ -191,7 +201,10 @@ export type PeerBody =
     }
   /** Writes up to `number` are durable on both hosts, so their intent bits may be cleared. */
   | { readonly kind: "clean-to"; readonly number: number }
-  /** Asks the receiver to give up its right to claim, which elects the sender (T6). */
+  /**
+   * Asks the receiver to agree not to continue alone. The sender is then `elected`: it may continue
+   * without a quorum service (T6).
+   */
   | { readonly kind: "cede"; readonly gen: Generation }
   | { readonly kind: "ceded"; readonly gen: Generation }
   /**
@@ -206,11 +219,14 @@ export type PeerBody =
       readonly vmBoot: VmBoot | null;
     }
   | { readonly kind: "paired"; readonly gen: Generation }
-  /** The pair is registered with the quorum service `arbiter`, so either host may claim (T5). */
+  /**
+   * The pair is registered with the quorum service `arbiter`, so either host may ask it for
+   * permission to continue standalone (T5).
+   */
   | { readonly kind: "armed"; readonly gen: Generation; readonly arbiter: Arbiter | null }
   /**
-   * The resync target has given up its right, and its disk is idle. `intents` lists the extents in
-   * which it may hold writes that the source never saw.
+   * The resync target has stepped down, and its disk is idle. `intents` lists the extents in which
+   * it may hold writes that the source never saw.
    */
   | { readonly kind: "ready"; readonly intents: readonly ExtentList[] }
   /**
@@ -302,7 +318,7 @@ export type PeerBody =
   | { readonly kind: "took"; readonly term: number }
   /** The sender's disk fails: the receiver is to go standalone. */
   | { readonly kind: "disk-dead" }
-  /** The sender leaves for good: the receiver, elected, is to go standalone. */
+  /** The sender leaves for good: the receiver is to go standalone. */
   | { readonly kind: "leave" }
   /** Asks the receiver to set aside memory and disk space for an unprotected VM. */
   | { readonly kind: "reserve" }

@@ -36,7 +36,7 @@ export const HINTS = {
 } as const;
 
 export type DiskUpkeepEffect =
-  /** Reads back the last page written and scrubs a slice. `disk-checked` follows. */
+  /** Reads back the last metadata written and scrubs a slice. `disk-checked` follows. */
   | { readonly kind: "check-disk"; readonly slice: ScrubSlice }
   /** Reopens a failed disk, then reads, rewrites and flushes a sector. `disk-probed` follows. */
   | { readonly kind: "probe-disk" }
@@ -45,7 +45,7 @@ export type DiskUpkeepEffect =
 
 export type DiskUpkeepEvent =
   | { readonly kind: "disk-checked"; readonly result: DiskCheck | { readonly error: string } }
-  /** A machine that runs from the disk has read these blocks, and waits for their repair. */
+  /** A VM that reads from the disk as it runs has hit these blocks, and waits for their repair. */
   | {
       readonly kind: "disk-corrupt";
       readonly volume: VolumeId;

@@ -1,9 +1,11 @@
 /**
- * Boots the VM from this host's disk (P2).
+ * Boots the VM from this host's disk.
  *
- * `bootIfDue` runs on every step, and starts a boot once the peer cannot be running the VM. The
- * host persists the new boot and verifies its disk. It fetches any corrupt blocks from the peer,
- * then starts the machine.
+ * The host calls `bootIfDue` after every event. A boot starts only once the peer cannot be running
+ * the VM: this host is standalone (`sole`), or it is in sync and holds a lease from the peer (P2).
+ * The host persists the new boot in its metadata (`host.page`) and verifies its disk. It fetches
+ * any corrupt blocks from the peer, then starts the machine, which is this host's instance of the
+ * VM.
  */
 
 import type { ReadBlock } from "../../disk/ops.ts";
@@ -82,7 +84,7 @@ export function bootIfDue(host: HostState): void {
   });
 }
 
-/** Warns that the VM boots from a copy which a diverged machine has written to. */
+/** Warns that the VM boots from a copy which a machine that diverged in lockstep has written to. */
 function alertEarlierMismatch(host: HostState): void {
   const { divergedAt } = host.mismatch;
   if (divergedAt === null || rightOf(host) !== "sole") return;
@@ -109,7 +111,8 @@ function isBootTurn(host: HostState): boolean {
   if (synced.verdict.kind === "in-sync" && synced.verdict.resyncSource !== null) return false;
   if (synced.bootHost !== host.config.host || isPeerRunning(synced, host)) return false;
   if (host.intents.count > 0 || !synced.peerIntentsEmpty) return false;
-  // Even an elected host needs a lease, since its peer may have begun a boot in an earlier session.
+  // Even a host that may continue without a quorum service needs a lease, since its peer may have
+  // begun a boot in an earlier session.
   return host.lease.isHeld(host.now);
 }
 

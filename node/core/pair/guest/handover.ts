@@ -4,7 +4,8 @@
  *
  * Without lockstep, input pauses until every write is complete, the VM stops, and a `handover`
  * frame tells the peer to boot it. A live move goes through lockstep/takeover.ts. A move does not
- * change the hosts' rights.
+ * change which host may continue if the other is lost. The host calls the `...IfDue` functions
+ * after every event.
  */
 
 import type { RandomId, VmBoot } from "../../identity.ts";
@@ -116,7 +117,10 @@ export function leaveIfDue(host: HostState): void {
 /** Why a host that left the pair has no session. */
 export const DRAINED = "drained";
 
-/** A `bye` completes a drain if `from` is the generation in which this host ceded. */
+/**
+ * The peer closes the session. That completes a drain if this host has agreed not to continue alone
+ * (`ceded`) and the peer sent it in that same generation (`from`).
+ */
 export function onBye(
   host: HostState,
   session: OpenSession,

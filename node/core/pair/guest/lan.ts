@@ -1,6 +1,7 @@
 /**
- * Handles this host's connections to the switches, through which clients reach the VM. An active
- * host that loses them all moves the VM to its peer, if the peer still reaches one.
+ * Handles this host's connections to the network switches, through which clients reach the VM. An
+ * active host that loses them all moves the VM to its peer, if the peer still reaches one. The host
+ * calls `leaveSilentLanIfDue` after every event, and `onSwitchEvent` for those of a switch.
  */
 
 import { announceTo, onSwitchFrame, withdraw } from "../../vm/sessions.ts";
@@ -37,7 +38,10 @@ export function leaveSilentLanIfDue(host: HostState): void {
   host.move.begin({ op: null, isLive: session.incompatibility === null, since: host.now });
 }
 
-/** A redirected VM cannot migrate while its disk is dead, so the peer reboots it. */
+/**
+ * The VM uses the peer's disk because this host's is dead. It cannot migrate in that state, so the
+ * peer reboots it.
+ */
 function giveUpRedirectIfDue(host: HostState): void {
   if (host.session.kind !== "open" || !hasPeerClients(host.session)) return;
   const why = "no switch is reachable";
@@ -71,12 +75,15 @@ export function onSwitchEvent(
     return;
   }
   const isRejected = onSwitchFrame(host, vm, event.switch, event.frame);
-  // The peer is not running the VM, so the switch remembers a generation of earlier disks.
+  // The peer is not running the VM, so the switch remembers a data generation of earlier disks.
   // Registering again raises this pair's generation above it.
   if (isRejected && syncedSession(host) !== null && isArming(host)) host.claim.requireRearm();
 }
 
-/** Without a service an elected host arms the pair itself. */
+/**
+ * Whether this pair can start a new generation: it is registered with a quorum service (`open`), or
+ * has none configured and this host is the designated survivor (`elected`).
+ */
 function isArming(host: HostState): boolean {
   const right = rightOf(host);
   return right === "open" || (right === "elected" && host.config.services.length === 0);

@@ -1,7 +1,10 @@
 /**
- * Runs the VM on the active host. On every step, `feedInput` gives the machine its next batch if
- * this host may serve. `releaseOutput` sends the replies whose writes are durable on both hosts.
- * `machineResult` handles each finished batch.
+ * Runs the VM on the active host. After every event, `feedInput` gives the machine (this host's
+ * instance of the VM) its next batch of input if this host may serve. `releaseOutput` sends the
+ * replies whose writes are durable on both hosts. `machineResult` handles each finished batch.
+ *
+ * Input is a log of numbered entries. After a takeover in lockstep, the entries that the former
+ * active host logged are inherited, and run first.
  */
 
 import type { VmBoot } from "../../identity.ts";
@@ -96,8 +99,8 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
 }
 
 /**
- * Releases output whose earlier flushes are complete and, in lockstep, whose cause the standby has
- * (P3, LS6). The lease is not checked again.
+ * Releases output once the flushes before it are complete (P3). In lockstep the standby must also
+ * have the input that caused it (LS6). The lease is not checked again.
  */
 export function releaseOutput(host: HostState): void {
   const { vm, mirror } = host;

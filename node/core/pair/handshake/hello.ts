@@ -6,7 +6,11 @@
  * 3. The first confirms with `opened`.
  *
  * Each host then computes the same verdict (reconnect/reconnect.ts) and carries it out
- * (verdicts.ts). `acceptFrame` checks every later frame against the open session.
+ * (verdicts.ts), such as a resync. `acceptFrame` checks every later frame against the open session.
+ *
+ * The state includes the host's page, its persisted protocol metadata (disk/page.ts). There,
+ * `right` says what the host may do without its peer: it is standalone (`sole`), may continue
+ * unasked (`elected`), or must ask a quorum service (`open`). That request is a claim.
  */
 
 import type { RandomId } from "../../identity.ts";
@@ -32,13 +36,14 @@ import { hasPendingWrites } from "../storage/complete.ts";
 import { enterVerdict } from "./verdicts.ts";
 
 /**
- * A hello describes a settled disk: no page change or write of an old session is in flight (P17). A
- * host with a failed disk connects only to keep its VM running on the peer's copy.
+ * A hello must describe a settled disk, because the peer resends writes from the position that it
+ * reports (P17). So no metadata change or write of an old session may be in flight. A host with a
+ * failed disk connects only to keep its VM running on the peer's copy.
  */
 function isReadyForHello(host: HostState): boolean {
   if (!host.isStarted || host.suspicion.exclusion !== null || hasWithdrawn(host)) return false;
   if (!host.disk.isGood) return host.vm.kind === "running";
-  // A page that only probes the disk changes nothing.
+  // A metadata write that only probes the disk changes nothing.
   const isPageChanging = host.pages.some(
     ({ page, after }) => page !== host.page || after.kind !== "nothing",
   );
@@ -47,8 +52,8 @@ function isReadyForHello(host: HostState): boolean {
 }
 
 /**
- * A host that barred itself sends nothing, so that its peer takes over. A standalone one keeps
- * connecting, since a peer that was elected earlier would take over with a stale copy.
+ * A host that took itself out of service sends nothing, so that its peer takes over. A standalone
+ * one keeps connecting, since a peer that was elected earlier would take over with a stale copy.
  */
 function hasWithdrawn(host: HostState): boolean {
   return host.eligibility.barred?.by === "own" && rightOf(host) !== "sole";
@@ -83,8 +88,8 @@ function viewOf(host: HostState): HelloView {
 }
 
 /**
- * Reconnects to compare the copies once the peer has every write. A remaining difference comes from
- * its machine.
+ * Reconnects to compare the copies once the peer has every write. A remaining difference was
+ * written by the peer's own VM in lockstep.
  */
 export function compareAgainIfDue(host: HostState): void {
   const session = syncedSession(host);
@@ -98,8 +103,8 @@ export function compareAgainIfDue(host: HostState): void {
 }
 
 /**
- * The lower host opens the session. Retries rotate over the A-links, since a black-holed link looks
- * connected.
+ * The host with the lower name opens the session. Retries rotate over the A-links, since a
+ * black-holed link looks connected.
  */
 export function openIfDue(host: HostState): void {
   if (host.session.kind !== "none" || !hasLowerName(host) || host.claim.pending !== null) return;
@@ -204,7 +209,7 @@ function isLinkOneWay(host: HostState): boolean {
   return host.handshake.replying(host.now, host.config.timing.stepTimeout);
 }
 
-/** The higher host replies but does not act yet, because the hello may be stale. */
+/** The host with the higher name replies but does not act yet, because the hello may be stale. */
 export function answerHelloIfDue(host: HostState): void {
   const hello = host.handshake.pending;
   if (hello === null) return;
@@ -255,8 +260,9 @@ function describeVerdict(verdict: Verdict): string {
 }
 
 /**
- * A refused peer's view is not stored, because the stored view exposes stale snapshots (D4). Nor is
- * one whose copy differs: if the session ends early, the next must see the restart again.
+ * Whether to persist the state that the peer reported. The stored state exposes a peer that
+ * restarts from a stale snapshot (D4), so that of a refused peer is not stored. Nor is that of a
+ * peer whose copy differs: if the session ends early, the next must see the restart again.
  */
 function shouldStorePeerView(verdict: Verdict): boolean {
   if (verdict.kind === "refuse") return false;

@@ -1,7 +1,8 @@
 /**
- * Handles the connections to the peer as they open, close, are refused or fall silent. The driver
- * redials by itself. A session ends with the connection that carries its stream, and a new
- * connection starts a handshake.
+ * Handles the connections to the peer as they open, close, are refused or fall silent. The host
+ * calls one function for each of those events. A path is a replication link (`alink`) or the
+ * management link. The driver redials by itself. A session ends with the connection that carries
+ * its stream, and a new connection starts a handshake.
  */
 
 import { mark } from "../../vm/host.ts";

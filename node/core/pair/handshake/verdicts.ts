@@ -2,6 +2,17 @@
  * Carries out the verdict of a handshake (reconnect/verdict.ts). Both hosts call `enterVerdict`
  * when their session opens, and each does its own part: it starts a resync, resends writes,
  * quarantines its copy or waits for an operator.
+ *
+ * A host's failover right (`right` in its persisted metadata, `page`) says what it may do without
+ * its peer. `sole` is standalone. An `open` host must ask a quorum service. An `elected` host need
+ * not, because its peer has `ceded`: agreed not to continue.
+ *
+ * Four rows of the reconnect table need special steps here:
+ *
+ * - D1: the hosts belong to different pairs, so neither affects the other.
+ * - D13: one host ceded, and the other missed the reply that elects it.
+ * - D14: one host registered the pair with a quorum service, and the other missed the message.
+ * - D17: a state that the protocol never produces.
  */
 
 import { UNPROTECTED, withNextGeneration } from "../../disk/page.ts";
@@ -100,7 +111,7 @@ function repairChecksumEntries(host: HostState, mine: HelloView, peer: HelloView
 
 /**
  * Both hosts keep their data. A survivor treats its peer as lost, a standalone host continues, and
- * any other is barred until the next session.
+ * any other may not boot until the next session.
  */
 function refuse(host: HostState, verdict: Refusal): void {
   const { host: self } = host.config;
@@ -135,7 +146,10 @@ function refuse(host: HostState, verdict: Refusal): void {
   if (mustWait) host.eligibility.bar("verdict", verdict.row);
 }
 
-/** P24: continues the VM on the peer's disk, which holds the writes of this same boot. */
+/**
+ * This host's disk has failed. The VM continues on the peer's disk, which must hold the writes of
+ * this same boot (P24).
+ */
 function redirectToPeer(host: HostState, session: OpenSession, peer: HelloView): void {
   if (host.vm.kind !== "running") return;
   mark(host, "redirected");

@@ -3,6 +3,10 @@
  * redundancy. `assess` sends nothing itself. It reads what heartbeats, probes and commits have
  * already shown. validation.ts calls it in each round of health checks, and `faultline status`
  * shows the texts.
+ *
+ * The texts depend on the host's failover right (`page.right`). `sole` is standalone. An `open`
+ * host needs a quorum service's grant to continue alone, and a `ceded` host has left that to its
+ * peer.
  */
 
 import type { Milliseconds } from "../../units.ts";

@@ -47,7 +47,8 @@ function isMigrationPossible(host: HostState, waited: Milliseconds): boolean {
 export function diskProbed(host: HostState, error: string | null): void {
   const { probation } = host.disk;
   const isFast = host.now - (probation.busySince ?? host.now) < host.policy.slowDiskMs;
-  // A slow disk is better than none when no other copy can serve.
+  // A slow disk is better than none when no other copy can serve: this host is standalone (`sole`),
+  // or is the only one that may continue alone (`elected`).
   const isNeeded = host.page.right === "sole" || host.page.right === "elected";
   probation.probed(error === null && (isFast || isNeeded), host.now);
 }

@@ -17,15 +17,16 @@ import { alert, peerFlushMs, rightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 /**
- * Takes the disk out of service, and tells the peer. The rights in its metadata page no longer
- * count. A running VM stays in memory, and may continue on the peer's copy.
+ * Takes the disk out of service, and tells the peer. The metadata on it (`host.page`) no longer
+ * gives this host permission to serve. A running VM stays in memory, and may continue on the peer's
+ * copy.
  */
 export function diskFailed(host: HostState, code: string): void {
   if (!host.disk.isGood) return;
   host.disk.fail(code, host.now);
   host.handshake.dropPending();
   abandonPages(host);
-  // A pending claim would block the handshake that reports the failure.
+  // A pending request to the quorum service would block the handshake that reports the failure.
   cancelClaim(host, "the disk failed");
   alert(host, "disk-dead", code);
   if (host.vm.kind === "booting") host.vm = { kind: "none" };
@@ -82,9 +83,10 @@ export function watchDisk(host: HostState, elapsed: Milliseconds): void {
 }
 
 /**
- * The peer cannot take over if this host is standalone or elected, or if it reaches no quorum
- * service. Both the durable page and the one being written count, as either may be on the disk.
- * Without a session there is no peer to hand over to: it takes over by timeout, if it can.
+ * The peer cannot take over if this host is standalone (`sole`) or was chosen in advance to survive
+ * (`elected`). Nor can it if it needs a quorum service (`open`) and reaches none. Both the durable
+ * metadata and that being written count, as either may be on the disk. Without a session there is
+ * no peer to hand over to: it takes over by timeout, if it can.
  */
 function isPeerUnableToTakeOver({ page, pageNext, pages, session, config }: HostState): boolean {
   if (session.kind !== "open") return true;
@@ -96,7 +98,10 @@ function isPeerUnableToTakeOver({ page, pageNext, pages, session, config }: Host
   return right === "open" && !session.peerServices.includes(arbiter.service);
 }
 
-/** The host with the working disk tries to become standalone at once (rule P23). */
+/**
+ * The host with the working disk tries to become standalone at once (rule P23), if its peer's
+ * consent or a quorum service allows that.
+ */
 export function onPeerDiskDead(host: HostState): void {
   mark(host, "peer-disk-dead");
   alert(host, "peer-disk-dead", "this host will try to continue standalone");

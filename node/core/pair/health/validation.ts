@@ -43,7 +43,8 @@ function debounce(host: HostState, [name, problem]: Finding): ComponentHealth {
   const count = problem === null ? 0 : (failing.get(name) ?? 0) + 1;
   failing.set(name, count);
   if (problem === null) return { name, state: "ok" };
-  // A new pair starts with one host standalone for a moment, which is no loss of redundancy.
+  // A new pair starts with one host standalone (`sole`) for a moment, which is no loss of
+  // redundancy.
   const isLost = name === "redundancy" && host.page.right === "sole" && host.page.parent !== null;
   const isCertain = isLost || problem.code === "disk-dead";
   // A problem in every round so far has been there since the start.

@@ -2,6 +2,15 @@
  * Continues the protocol when a disk call completes. Each commit, read or save was submitted with a
  * continuation (state/disk-health.ts), which runs here. A host acts on a decision, or reports it to
  * its peer, only once it is durable.
+ *
+ * Most decisions are a change to the page, the host's protocol metadata (disk/page.ts), which has
+ * two slots on the disk. `continueAfterPage` acts on each, such as:
+ *
+ * - `sole`: this host is now standalone.
+ * - `say-paired`: a resync has ended, and this copy is in sync.
+ * - `say-ceded`: this host has agreed not to continue without its peer.
+ * - `elected`: the peer has agreed to that, so this host may continue without a quorum service.
+ * - `say-armed`: the pair is registered with a quorum service, so either host may ask to continue.
  */
 
 import type { Page } from "../../disk/page.ts";
@@ -207,7 +216,7 @@ function becomeResyncTarget(host: HostState): void {
   endChoice(host, "peer", "the peer continues");
 }
 
-/** Tells the peer that a step is durable here. */
+/** Tells the peer that a transition is durable here. */
 function reportStep(
   host: HostState,
   next: AfterPage & { kind: "say-paired" | "say-ceded" | "say-armed" },
@@ -238,7 +247,7 @@ function currentGeneration(host: HostState): NonNullable<Page["gen"]> {
   return host.page.gen;
 }
 
-/** A pairing ended: from here the session is in sync, and heartbeats give a lease. */
+/** A resync has ended: from here the session is in sync, and heartbeats give a lease. */
 function becomeSynced(host: HostState, session: OpenSession | null): void {
   if (session === null || session.verdict.kind === "in-sync") return;
   session.verdict = withUniformShape({
@@ -253,7 +262,7 @@ function becomeSynced(host: HostState, session: OpenSession | null): void {
     session.peerRight = "elected";
     session.peerGen = host.page.gen;
   }
-  // No VM is running to clear the intents, and they would block a boot.
+  // No VM is running to clear the write-intent bits, and they would block a boot.
   if (host.vm.kind === "none" && session.peerBoot === null) clearAllIntents(host);
   if (host.vm.kind !== "none" || session.bootHost === host.config.host)
     sendHeartbeat(host, session);

@@ -1,6 +1,9 @@
 /**
  * Dispatches the frames that arrive from the peer. `onPeerFrame` drops frames of a closed
  * connection or of another session, and passes the rest to the handler of their kind.
+ *
+ * `FRAME_HANDLERS` is the index of the protocol between the hosts. contract/frames.ts says what
+ * each frame means.
  */
 
 import type { RandomId } from "../../identity.ts";
@@ -57,7 +60,7 @@ export function onPeerFrame(host: HostState, id: PathId, conn: number, frame: Pe
 interface Arrival {
   readonly session: OpenSession;
   readonly path: PathState;
-  /** The sender's generation when it sent. */
+  /** The sender's data generation when it sent. Handlers use it to ignore a delayed frame. */
   readonly from: RandomId | null;
 }
 
@@ -104,7 +107,7 @@ const FRAME_HANDLERS: FrameHandlers = {
   logged: (host, body) => onLogged(host, body),
   trapped: (host, body) => onTrapped(host, body),
   mismatch: (host, body) => onMismatch(host, body),
-  // `keep` ends either a split brain or a mismatch.
+  // `keep` ends either a split brain or a mismatch of the two VMs in lockstep.
   keep: (host) => (host.pageNext.right === "sole" ? cancelDiscard(host) : onKeep(host)),
   lockstep: (host, _, { session }) => {
     beginOwnWrites(host);
@@ -121,7 +124,7 @@ const FRAME_HANDLERS: FrameHandlers = {
     session.isLeaving = true;
   },
   bye: (host, { reason }, { session, path, from }) => {
-    // The peer leaves a slow A-link by saying so on the faster one (P33).
+    // The peer leaves a slow replication link by sending `bye` on the faster one (P33).
     if (path.config.id !== session.path) host.handshake.prefer(path.config.id);
     onBye(host, session, reason, from);
   },

@@ -2,6 +2,10 @@
  * Handles an operator's commands, such as `resolve`, `force-boot` and `drain`. `onCommand` accepts
  * or refuses each at once, in an `operator` event. A command that takes time reports its result in
  * a later event.
+ *
+ * Most checks read the page, the host's persisted metadata (disk/page.ts). There, the right `sole`
+ * means standalone, `none` a copy that cannot be trusted, and `ceded` that only the peer may
+ * continue alone. `hold` is a stored decision, and `gen` is like a data generation UUID in DRBD.
  */
 
 import type { DiskOp } from "../../disk/ops.ts";
@@ -52,7 +56,7 @@ export function onCommand(host: HostState, command: OperatorCommand): void {
 function refusalOf(host: HostState, command: PairCommand): string | null {
   if (!host.isStarted) return "the host is starting";
   if (!host.disk.isGood) return "the disk is dead";
-  // `undrain` writes no page, and must be able to cancel a drain that waits for a slow disk.
+  // `undrain` writes no metadata, and must be able to cancel a drain that waits for a slow disk.
   if (isRightChanging(host) && command.op !== "undrain")
     return "a state change is being persisted: try again";
   if (isHalted(host) && command.op !== "resolve" && command.op !== "force-boot")
@@ -188,7 +192,7 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
   const { page, pageNext, session, config } = host;
   if (isHalted(host)) return choose(host, keep, damaged);
   if (page.right === "none" && page.copy === "behind" && keep === config.peer) {
-    // D9: the operator lets the copy of a stale snapshot become a target.
+    // This copy was found to be a stale snapshot (D9). The operator lets a resync overwrite it.
     persistPage(host, { ...host.pageNext, copy: "inconsistent" }, { kind: "chosen" });
     return null;
   }
@@ -235,7 +239,10 @@ function areBothStandalone({ kind }: Verdict): boolean {
   return kind === "split-brain" || kind === "discard";
 }
 
-/** A host that barred itself must reconnect before a forced boot, since its peer may be serving. */
+/**
+ * A host that took itself out of service must reconnect before a forced boot, since its peer may be
+ * serving.
+ */
 function reconnectFirst(host: HostState): string | null {
   const { handshake } = host;
   const { barred } = host.eligibility;
@@ -247,14 +254,17 @@ function reconnectFirst(host: HostState): string | null {
 }
 
 /**
- * Added to a forced generation's number. If this disk is a stale snapshot, the switches have
- * followed generations that it does not know.
+ * Added to a forced generation's number. If this disk is a stale snapshot, the network switches
+ * have seen generations that it does not know.
  */
 const FORCED_GENERATION_GAP = 1_000;
 
-/** Forces a boot. Once the page is durable, each reachable service is told to refuse the peer. */
+/**
+ * Forces a boot. Once that is durable, each reachable quorum service is told to refuse the peer.
+ */
 function force(host: HostState, command: OperatorCommand & { op: "force-boot" }): void {
-  // A pending claim or handshake describes the state before the force (P8).
+  // A pending quorum request or handshake describes the state before the force. A host closes its
+  // session before it goes standalone (P8).
   cancelClaim(host, "an operator forces this copy");
   host.protection.onPeerConnected(false);
   stopVm(host, "an operator forces this copy");
@@ -303,8 +313,9 @@ function sealBadBlocks(host: HostState): readonly DiskOp[] {
 }
 
 /**
- * Drops a pairing that perhaps only this target persisted (T4). D9 would otherwise take the source,
- * which may have kept serving, for a stale snapshot.
+ * Drops the generation that ended a resync (T4), if perhaps only this target persisted it. The
+ * source may have kept serving in the older one, and the next handshake would take it for a stale
+ * snapshot (D9).
  */
 function withoutUnconfirmedPairing(page: Page): Page {
   const { right, parent, history } = page;

@@ -1,6 +1,9 @@
 /**
  * A read-only view of a host's state, which `HostCore.peek` returns. Drivers, the simulator's
  * invariants and tests use it. It always shows the current state, and reading it changes nothing.
+ *
+ * `page` is the host's durable protocol metadata (disk/page.ts), and `pageNext` the version last
+ * submitted to the disk.
  */
 
 import type { CopyState, Page, Right } from "../../disk/page.ts";
@@ -61,7 +64,9 @@ export class Peek {
     return this.#host.pageNext;
   }
 
-  /** Right and copy that this host acts on now. */
+  /**
+   * What this host may do without its peer now: the weaker of the durable right and the next one.
+   */
   get right(): Right {
     return rightOf(this.#host);
   }
@@ -79,7 +84,7 @@ export class Peek {
     return vm.kind === "none" ? null : vm.vmBoot;
   }
 
-  /** The generation under which the VM runs here, as the switches are told. */
+  /** The data generation under which the VM runs here, as the network switches are told. */
   get servingGen(): Generation | null {
     const { vm, page } = this.#host;
     return vm.kind === "running" ? (vm.overGen ?? page.gen) : null;
@@ -134,7 +139,7 @@ export class Peek {
     return this.#host.eligibility.barred?.why ?? null;
   }
 
-  /** A claim is pending. */
+  /** A request to the quorum service to continue standalone is pending. */
   get isClaiming(): boolean {
     return this.#host.claim.pending !== null;
   }

@@ -4,7 +4,7 @@
  *
  * An unprotected VM is standalone on its host, which holds back the resync. Protecting it releases
  * that resync, so the usual crash rules cover the copy. operator.ts begins a command, and
- * `changeProtectionIfDue` advances it on every step.
+ * `changeProtectionIfDue` advances it after every event.
  */
 
 import { UNPROTECTED } from "../../disk/page.ts";
@@ -28,7 +28,10 @@ import type { HostState } from "../state/host-state.ts";
 import type { ProtectionChange } from "../state/protection.ts";
 import type { OpenSession } from "../state/session.ts";
 
-/** Leaving the pair can take three transitions: arm, disarm and go standalone. */
+/**
+ * Leaving the pair can take three transitions. Two make this host the one that may continue without
+ * a quorum service (authority/arming.ts), and the third makes it standalone.
+ */
 const LEAVE_STEPS = 3;
 const NEED_PROTECTION: readonly OperatorCommand["op"][] = [
   "switch-over",
@@ -141,7 +144,10 @@ function giveUpIfUnanswered(
   finish(host, "refused", `host ${host.config.peer} did not answer: try again`);
 }
 
-/** As in a drain, the peer cedes first. It can then never boot the copy that it is left with. */
+/**
+ * As in a drain, the peer first agrees not to continue alone. It can then never boot the copy that
+ * it is left with. The right `sole` means that this host has become standalone.
+ */
 function leavePair(host: HostState, deadline: number): void {
   if (rightOf(host) === "sole" && !isRightChanging(host)) {
     closeSession(host, "the VM is being unprotected");
@@ -172,7 +178,9 @@ function persisted(host: HostState, op: ProtectionChange["op"]): void {
   noteOperator(host, op, "accepted", `copying to host ${host.config.peer}`);
 }
 
-/** A pair stays pre-elected if it reaches no quorum service. */
+/**
+ * A pair that reaches no quorum service stays `pre-elected`: one host is the designated survivor.
+ */
 function isRedundant(host: HostState): boolean {
   const session = syncedSession(host);
   if (session === null || !isAtLevel(host)) return false;

@@ -1,10 +1,10 @@
 /**
- * Derives the next transitions from the state, after every event. A lost message therefore costs a
- * timeout and cannot wedge the pair.
+ * The host's control loop. host.ts calls `reconcile` after every event, and it starts whatever the
+ * state now allows. A lost message therefore costs a timeout and cannot wedge the pair.
  *
  * Each stage sees what the earlier ones decided:
  * 1. Failure detection closes dead sessions before anything is sent on them.
- * 2. The session and the right to serve are settled before the VM moves, boots or takes input.
+ * 2. The session and the permission to serve are settled before the VM moves, boots or takes input.
  * 3. The guest comes last, so that it batches everything this step has unblocked.
  */
 
@@ -61,7 +61,10 @@ export function reconcile(host: HostState): void {
   noteDerived(host);
 }
 
-/** Exclusions precede suspicion, and suspicion of the peer precedes giving up single paths. */
+/**
+ * A peer may be declared lost although it responds, so that check comes first. Suspicion of the
+ * peer precedes giving up single network paths.
+ */
 function detectFailures(host: HostState): void {
   endBackOffIfDue(host);
   if (host.isStarted) leavePairIfDue(host);
@@ -71,8 +74,9 @@ function detectFailures(host: HostState): void {
 }
 
 /**
- * Answering a hello precedes a claim, because it proves that the peer is alive. A claim precedes
- * sending a hello, because a pending hello blocks claims (P8).
+ * A hello starts a handshake, and a claim asks the quorum service for permission to continue
+ * standalone. Answering a hello comes first, because it proves that the peer is alive. A claim
+ * precedes sending a hello, because a host may not go standalone with a session under way (P8).
  */
 function connectOrClaim(host: HostState): void {
   endStepIfLate(host);
@@ -147,7 +151,8 @@ function derive(host: HostState): DerivedState {
     const { verdict, peerRight } = session;
     if (verdict.kind === "split-brain") return "split-brain";
     if (verdict.kind === "in-sync" && verdict.resyncSource === null) {
-      // Armed without a quorum service, only one host could go standalone.
+      // Unless the pair is armed (registered with a quorum service, or allowed by policy to do
+      // without), only one host could go standalone.
       const isArmed = pageNext.arbiter !== null || mayStayArmed(host.config);
       if (isPreElected(right) || isPreElected(peerRight) || !isArmed) return "pre-elected";
       if (right === "open" && peerRight === "open") return isAtLevel(host) ? "duplex" : "joining";
@@ -161,6 +166,7 @@ function derive(host: HostState): DerivedState {
   return vm.kind === "running" ? "suspended" : "blocked";
 }
 
+/** The survivor was chosen in advance: one host is `elected`, and its peer has `ceded`. */
 function isPreElected(right: string): boolean {
   return right === "elected" || right === "ceded";
 }

@@ -1,7 +1,7 @@
 /**
- * Handles the `start` event, which carries what the driver found on the disk. It loads the metadata
- * page, checksums and bitmaps, reports damage, and persists the new start. A disk that returns
- * after a failure is loaded the same way.
+ * Handles the `start` event, which carries what the driver found on the disk. It loads the page
+ * (the host's protocol metadata, see disk/page.ts), the checksums and bitmaps, reports damage, and
+ * persists the new start. A disk that returns after a failure is loaded the same way.
  */
 
 import type { DiskContents } from "../../disk/ops.ts";
@@ -18,8 +18,8 @@ import { CopyParts, HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 
 /**
- * The new start is durable before anything else happens (P1). The host may have made a promise just
- * before it stopped, so it renews that (P5).
+ * The new start is durable before the host acts (P1). It may have given its peer a lease just
+ * before it stopped, so it waits as if it had just given one (P5).
  */
 export function start(host: HostState, event: EventOf<"start">): void {
   const { config } = host;
@@ -59,6 +59,7 @@ export function start(host: HostState, event: EventOf<"start">): void {
 
 /**
  * A copy that lost checksum entries cannot tell which blocks it lacks, so it needs a full resync.
+ * The right `none` keeps it from serving. `sole` means that it was standalone.
  */
 function quarantine(host: HostState, page: Page): Page {
   const { peer } = host.config;
@@ -109,7 +110,7 @@ function loadCopy(host: HostState, disk: DiskContents): void {
  * operator's requests stay. Returns the contents to start from.
  */
 function forgetFailedDisk(host: HostState, found: DiskContents): DiskContents {
-  // The disk may have failed before it recorded a mismatch.
+  // The disk may have failed before it recorded that the two VMs in lockstep diverged.
   const isHeld = isHalted(host) && found.page?.copy === "in-sync";
   const page = isHeld ? { ...found.page, hold: host.pageNext.hold } : found.page;
   const { handshake, claim, suspicion } = new HostState(host.config);

@@ -1,7 +1,10 @@
 /**
- * The active host's side of lockstep. guest/run.ts calls it around each batch of input. The log
- * goes to the standby before the machine executes it, and replies wait until the standby has their
- * input. So a takeover never contradicts what a client has seen.
+ * The active host's side of lockstep, in which both hosts execute the same log of input entries on
+ * their own machine (instance of the VM). guest/run.ts calls these functions around each batch of
+ * input.
+ *
+ * The log goes to the standby before the machine executes it, and replies wait until the standby
+ * has their input. So a takeover never contradicts what a client has seen.
  */
 
 import type { Entry, EntryPayload, MachineResult } from "../../machine/entry.ts";
@@ -18,7 +21,10 @@ import type { OpenSession } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
 import { checkTrap, machinesDiffer } from "./mismatch.ts";
 
-/** Most entries that the standby may have acknowledged and not executed (LS4). */
+/**
+ * Most entries that the standby may have acknowledged and not executed. This bounds its memory and
+ * the time of a takeover (LS4).
+ */
 const BEHIND_MAX = 4_096;
 /** Milliseconds that input may wait for the standby's machine before lockstep is dropped. */
 const SLOW_MAX = 500;
@@ -56,7 +62,10 @@ export function digestIfDue(
   return lockstep?.takeDigest(host.config.machine.memoryPages, last, host.now) ?? [];
 }
 
-/** Logs the entries and sends them to the standby. Call it before they are executed (LS2). */
+/**
+ * Logs the entries and sends them to the standby. Call it before they are executed, so that
+ * replication does not wait for execution (LS2).
+ */
 export function logEntries(host: HostState, vm: RunningVm, entries: readonly Entry[]): void {
   const { lockstep } = vm;
   if (lockstep === null) return;

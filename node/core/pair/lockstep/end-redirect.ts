@@ -1,7 +1,8 @@
 /**
  * Ends a redirect, in which the VM runs on one host and uses the other's disk because its own has
  * failed. Once that disk is repaired, the VM migrates to the host that has the data. That host
- * joins as for lockstep (join.ts), and takes over from memory the moment it has caught up.
+ * joins as for lockstep (join.ts), and takes over from memory the moment it has caught up. Lockstep
+ * means that both hosts execute the same input, and the shadow is the peer's instance of the VM.
  */
 
 import { closeSession } from "../session/close.ts";

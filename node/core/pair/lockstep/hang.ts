@@ -1,7 +1,10 @@
 /**
- * Watchdogs for the machines (LS22), which the active host runs on each tick. `watchMachine` stops
- * its own machine if that hangs, so that the peer can take over. `watchStandby` ends lockstep if
- * the standby's machine is too slow.
+ * Watchdogs for a hung or slow machine, which is one host's instance of the VM. The active host
+ * runs them on each tick. `watchMachine` stops its own machine if that hangs, so that the peer can
+ * take over. `watchStandby` ends lockstep if the standby's machine is too slow, and keeps mirroring
+ * the disk (LS22).
+ *
+ * Progress is the number of the last input log entry that a machine has executed (`exec`).
  */
 
 import { mark } from "../../vm/host.ts";

@@ -1,9 +1,11 @@
 /**
- * Starts and stops lockstep on the active host, while the VM runs.
+ * Starts and stops lockstep on the active host, while the VM runs. In lockstep (Level 3) the
+ * standby executes the same log of input entries on its own machine (instance of the VM). Bringing
+ * it there is called a join. Without lockstep (Level 2) only the disk is mirrored.
  *
- * `joinIfDue` runs on every step. When Level 3 or a live migration needs it, it sends the standby a
- * snapshot of the machine and waits for it to catch up. state/active-lockstep.ts describes the
- * phases. A join that fails is retried with back-off.
+ * `joinIfDue` runs after every event. When Level 3 or a live migration needs it, it sends the
+ * standby a snapshot of the machine and waits for it to catch up. state/active-lockstep.ts
+ * describes the phases. A join that fails is retried with back-off.
  */
 
 import type { VmBoot } from "../../identity.ts";

@@ -1,9 +1,14 @@
 /**
- * Handles a mismatch: the two machines in lockstep have diverged, and neither host can tell which
- * is wrong. By policy the active machine is kept, or both halt until an operator chooses one.
+ * Handles a mismatch: the two machines (each host's instance of the VM) in lockstep have diverged,
+ * and neither host can tell which is wrong. By policy the active machine is kept, or both halt
+ * until an operator chooses one.
  *
  * A diverged standby may have written anywhere on its disk, so the copies are compared before it is
  * trusted again.
+ *
+ * A halt is persisted as `hold` in the host's metadata (`host.page`), and the `resolve` command
+ * calls `choose`. The chosen host must be able to go standalone: either it can ask a quorum service
+ * (`open`), or it was `elected` in advance and its peer has `ceded`.
  */
 
 import type { HostId } from "../../identity.ts";
@@ -114,7 +119,10 @@ export function connectHalted(
   return true;
 }
 
-/** Persists which host restarted first, which cannot be worked out after both have. */
+/**
+ * Persists which host restarted first, which cannot be worked out after both have. The stored field
+ * is named `worn`.
+ */
 function persistFirstRestart(host: HostState): void {
   const { pageNext } = host;
   const { firstRestarted } = host.mismatch;
@@ -140,7 +148,7 @@ function firstRestartedOf(host: HostState, mine: HelloView, peer: HelloView): Ho
 export function choose(host: HostState, keep: string, damaged: boolean): string | null {
   const session = syncedSession(host);
   const isOwn = keep === host.config.host;
-  // In a pre-elected pair there is no other choice to offer.
+  // If one host was elected in advance, there is no other choice to offer.
   const hasAlternative = (isOwn ? rightOf(host) : session?.peerRight) === "open";
   if (hasAlternative && host.mismatch.firstRestarted === keep && !damaged) {
     return `${keep} ${REFUSALS.restartedCopy}`;

@@ -1,7 +1,9 @@
 /**
- * The standby's side of lockstep. It restores a snapshot of the active host's machine, acknowledges
- * the input log as it arrives, and executes it on that shadow VM (state/shadow.ts). It reports
- * checksums for comparison, and keeps the output in case it must take over.
+ * The standby's side of lockstep. It restores a snapshot of the active host's machine (its instance
+ * of the VM), acknowledges the input log as it arrives, and executes it on that shadow VM
+ * (state/shadow.ts). It reports checksums for comparison, and keeps the output in case it must take
+ * over. The `on...` functions handle the active host's frames, and `executeIfDue` runs after every
+ * event.
  */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";
@@ -121,8 +123,8 @@ export function resendExecuted(
 }
 
 /**
- * Lockstep begins: from the next entry this host writes its own copy and can take over from memory
- * (LS27, LS28).
+ * Lockstep begins, with no mirrored write in flight (LS27). From the next entry this host writes
+ * its own disk, and only from now on may it take over from memory (LS28).
  */
 export function beginOwnWrites(host: HostState): void {
   const { shadow } = host;
@@ -212,7 +214,10 @@ export function onLeave(
   else reopenSession(host, why);
 }
 
-/** Falls back to Level 2. The new handshake waits for an idle disk (P17). */
+/**
+ * Falls back to mirroring the disk only (Level 2). The new handshake waits for an idle disk,
+ * because the peer resends writes from the position that it reports (P17).
+ */
 export function fallBackToMirror(host: HostState, why: string): void {
   dropShadow(host, why);
   reopenSession(host, why);

@@ -5,6 +5,11 @@
  * - In a live migration, the active host passes the VM to the standby (`passIfDue`, `onPass`).
  * - After a lost session, `connectInLockstep` resumes the log. If a `pass` was lost with the
  *   session, its sender takes the VM back.
+ *
+ * A machine is one host's instance of the VM, and the standby's is the shadow. The term rises with
+ * each move, so that the network switches follow the new host. A host may go standalone (`sole`) if
+ * a quorum service agrees (`open`) or it was `elected` in advance, but not if it has `ceded` to its
+ * peer.
  */
 
 import type { MachineOutput } from "../../machine/entry.ts";
@@ -29,7 +34,10 @@ import { sendLog } from "./active.ts";
 import { connectHalted, markUncompared } from "./mismatch.ts";
 import { fallBackToMirror, resendExecuted } from "./standby.ts";
 
-/** Runs once this host is durably standalone. Inherited entries precede new input (LS18). */
+/**
+ * Runs once this host is durably standalone. The rest of the former active host's input log runs
+ * before new input (LS18).
+ */
 export function takeOverFromMemory(host: HostState): void {
   const { shadow } = host;
   if (shadow === null) return;
@@ -85,7 +93,8 @@ export function passIfDue(host: HostState, session: OpenSession): void {
   const { vm } = host;
   const { handover } = host.move;
   if (handover === null || vm.kind !== "running" || vm.lockstep?.phase !== "on") return;
-  // During a change of rights the peer could run the VM under a generation unknown here.
+  // While the hosts change who may continue alone, the peer could run the VM under a data
+  // generation unknown here.
   if (session.step !== null || isRightChanging(host)) return;
   if (!isQuiescent(host, vm) || releasableTo(vm, host.config.release) < vm.last) return;
   // A lagging machine would delay clients after the pass and look hung.
@@ -160,7 +169,10 @@ export function lockstepView({ vm, shadow }: HostState): LockstepView | null {
   return { role: "standby", boot: vmBoot.id, last, isAwaitingTakeover: shadow.isAwaitingTakeover };
 }
 
-/** Both hosts kept the same boot's log and agree which is active (LS26). Symmetric. */
+/**
+ * Lockstep resumes if both hosts kept the same boot's log and agree which is active (LS26). Both
+ * hosts get the same result.
+ */
 function isResumable(verdict: Verdict, mine: HelloView, peer: HelloView): boolean {
   const own = mine.lockstep;
   const other = peer.lockstep;
@@ -174,7 +186,7 @@ function isResumable(verdict: Verdict, mine: HelloView, peer: HelloView): boolea
 
 /**
  * Whether this host resumes after a lost pass. If both hosts passed, no entry was made in between
- * and the lower host resumes.
+ * and the host with the lower name resumes.
  */
 function isTakenBack(
   host: HostState,
@@ -221,8 +233,8 @@ function hasActiveLockstep({ vm }: HostState): boolean {
 }
 
 /**
- * If only one host still has the VM's memory and it may not go standalone, elects it (T6) so that
- * it can take over. Both hosts decide the same.
+ * If only one host still has the VM's memory and it may not go standalone, has its peer cede (T6),
+ * so that it can take over. Both hosts decide the same.
  */
 function electMemoryHolder(
   host: HostState,

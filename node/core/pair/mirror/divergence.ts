@@ -1,7 +1,8 @@
 /**
- * The first response when the two machines of a lockstep pair (Level 3) differ in their state or
- * their writes. The active host calls `sendMismatch`. The `mismatch` policy then decides: either
- * the active machine continues, or both hosts `halt` until an operator chooses one.
+ * The first response when the two machines (each host's instance of the VM) of a lockstep pair
+ * differ in their state or their writes. The active host calls `sendMismatch`. The `mismatch`
+ * policy then decides: either the active machine continues, or both hosts `halt` until an operator
+ * chooses one.
  */
 
 import { endMove } from "../session/end-lockstep.ts";
@@ -28,7 +29,9 @@ export function sendMismatch(host: HostState, vm: RunningVm, where: string): boo
   return isStop;
 }
 
-/** Persists the halt in both slots of the metadata page, so that a restarted host does not boot. */
+/**
+ * Persists the halt in both slots of the host's metadata, so that a restarted host does not boot.
+ */
 export function halt(host: HostState): void {
   if (isHalted(host)) return;
   endMove(host, "the machines differ: choose one first");

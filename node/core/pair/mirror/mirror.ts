@@ -1,15 +1,15 @@
 /**
  * Synchronous replication of guest writes, like DRBD's protocol C
- * (docs/internals/protocol/storage.md, "Mirroring"). The host calls these functions for its
- * machine's results and for the peer's messages:
+ * (docs/internals/protocol/storage.md, "Mirroring"). The host calls these functions for its VM's
+ * results and for the peer's messages:
  *
  * - The active host queues each write for its own disk and sends it to the standby (`onWrites`).
  * - The standby persists it (`onMirrored`) and replies `wrote` with its checksum
  *   (`onRoundDurable`).
  * - The active host verifies that checksum and completes the write (`onWrote`).
  *
- * In lockstep (Level 3) the standby's machine produces the same writes itself, so only the replies
- * are sent. An epoch is the writes between two guest flushes.
+ * In lockstep (Level 3) the standby's own instance of the VM (its machine) produces the same writes
+ * itself, so only the replies are sent. An epoch is the writes between two guest flushes.
  */
 
 import { sameBoot } from "../../identity.ts";
@@ -61,9 +61,9 @@ function isStoredByStandby(host: HostState, write: GuestWrite): boolean {
 }
 
 /**
- * A paired host mirrors every write. A standalone host mirrors only to blocks that its resync
- * target already has. Once the metadata page that ends the resync is being written, it mirrors all
- * writes, since they may complete after that page.
+ * A host in sync mirrors every write. A standalone host (`sole`) mirrors only to blocks that its
+ * resync target already has. Once the metadata that ends the resync is being written (`pageNext`),
+ * it mirrors all writes, since they may complete after that.
  */
 function shouldMirror(host: HostState, session: OpenSession | null, write: GuestWrite): boolean {
   if (host.page.right !== "sole") return true;

@@ -1,10 +1,11 @@
 /**
  * Chooses which copy to keep when both hosts believe that they are in sync, their disks differ, and
- * no VM is running (P19). That happens after both hosts have lost power, for example.
+ * no VM is running. One copy must overwrite the other before the VM boots (P19). That happens after
+ * both hosts have lost power, for example.
  *
  * If neither disk is damaged, both hold every acknowledged write and either would do. The choice
- * only has to avoid a damaged disk. The reconnect table calls `chooseSource` with the state that
- * each host reported in the handshake, and the chosen host resyncs the other.
+ * only has to avoid a damaged disk. reconnect.ts calls `chooseSource` with the state that each host
+ * reported in the handshake, and the chosen host resyncs the other.
  */
 
 import type { HelloView } from "../contract/frames.ts";

@@ -1,7 +1,8 @@
 /**
- * Finds the extents in which two copies differ. Each host sends one digest per extent in its
- * handshake, so the comparison reads no disk. A difference is expected where a write-intent log
- * marks the extent, because a write was in flight. Anywhere else it means damage.
+ * Finds the extents (runs of 64 blocks) in which the hosts' copies differ, for reconnect.ts and the
+ * resync. Each host sends one digest per extent in its handshake, so the comparison reads no disk.
+ * A difference is expected where a write-intent log marks the extent, because a write was in
+ * flight. Anywhere else it means damage.
  */
 
 import { EMPTY_DIGEST } from "../../block-sum.ts";

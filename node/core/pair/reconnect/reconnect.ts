@@ -1,11 +1,18 @@
 /**
- * The reconnect table: decides how two hosts continue when a session opens, such as which one
- * resyncs the other.
+ * The reconnect table: decides how two hosts continue when a session opens, like DRBD's comparison
+ * of generation UUIDs. For example, it decides which host resyncs the other.
  *
  * Each host calls `reconnect` with its own state and the state that its peer reported. The function
  * is pure and symmetric, so both reach the same verdict without another message. The first row that
  * applies wins. The rows (D1 to D17) are listed in docs/internals/protocol/sessions.md. `low` and
  * `high` are the hosts, ordered by name.
+ *
+ * `page` is a host's persisted metadata. Its `right` says what the host may do without its peer:
+ *
+ * - `sole`: it is standalone.
+ * - `open`: it may continue if a quorum service agrees.
+ * - `elected`: it may continue unasked, because its peer has `ceded` (agreed not to).
+ * - `none`: its copy is blank or quarantined.
  */
 
 import { isSameShape } from "../../disk/format.ts";
@@ -121,7 +128,7 @@ function checkRememberedStarts(low: HelloView, high: HelloView): Verdict | null 
   return refusal("D4", "old-image", why, { quarantine, survivor });
 }
 
-/** D9: a standalone page from a generation that the pair has since left. */
+/** D9: a host is standalone in a generation that the pair has since left, so its disk is stale. */
 function staleStandalone(low: HelloView, high: HelloView): Verdict | null {
   for (const [past, other] of inBothOrders(low, high)) {
     if (past.page.right !== "sole" || !hasSuperseded(other.page, past.page)) continue;
@@ -137,7 +144,7 @@ function staleStandalone(low: HelloView, high: HelloView): Verdict | null {
 function splitBrain(low: HelloView, high: HelloView): Verdict | null {
   if (isDiscardDone(low, high) || isDiscardDone(high, low)) return null;
   const views = [low, high];
-  // P23: a failed disk's page does not count.
+  // The metadata of a failed disk is not trusted (P23).
   if (views.some(({ diskGood }) => !diskGood)) return null;
   const losers = views.filter((view) => view.page.hold?.kind === "discard");
   const [loser] = losers;
@@ -159,7 +166,7 @@ function splitBrain(low: HelloView, high: HelloView): Verdict | null {
   );
 }
 
-/** The discard has been carried out, so any remaining hold is void. */
+/** The discard has been carried out, so any decision still stored in `hold` is void. */
 function isDiscardDone(standalone: HelloView, other: HelloView): boolean {
   const { right, copy, resyncFrom } = other.page;
   const isGivenUp = right === "ceded" && copy !== "in-sync";
@@ -168,7 +175,7 @@ function isDiscardDone(standalone: HelloView, other: HelloView): boolean {
   );
 }
 
-/** A running VM whose disk has failed. That disk's page does not count (P23). */
+/** A running VM whose disk has failed. That disk's metadata is not trusted (P23). */
 function deadDisk(low: HelloView, high: HelloView): Verdict | null {
   const dead = [low, high].filter((view) => !view.diskGood);
   const [broken] = dead;
@@ -230,7 +237,10 @@ export function isForced(gen: Generation | null): boolean {
   return gen?.kind === "forced" || gen?.kind === "damaged";
 }
 
-/** P18: whether the standalone host's dirty map and both intent logs cover every difference. */
+/**
+ * Whether a partial resync is enough: the standalone host's dirty map and both intent logs cover
+ * every difference (P18).
+ */
 function isDeltaValid(standalone: HelloView, other: HelloView): boolean {
   const { copy, gen, parent, resyncFrom } = other.page;
   if (sameGeneration(resyncFrom, standalone.page.gen)) return true;
@@ -283,8 +293,9 @@ function inSync(low: HelloView, high: HelloView): Verdict {
 }
 
 /**
- * Both hosts persisted a later joint generation, so a copy from before it is a stale snapshot. This
- * also finds snapshots taken since the last start, which D4 misses.
+ * Both hosts persisted a later generation together (`joint`), so a copy from before it is a stale
+ * snapshot. This also finds snapshots taken since the last start, which the count of starts misses
+ * (D4).
  */
 function withStaleCopy(low: HelloView, high: HelloView): Verdict {
   for (const [stale, other] of inBothOrders(low, high)) {
@@ -297,7 +308,10 @@ function withStaleCopy(low: HelloView, high: HelloView): Verdict {
   return impossible(low, high);
 }
 
-/** Compares two copies that claim to be in sync (P18). */
+/**
+ * Compares the digests of two copies that are recorded as in sync, since the bitmaps may not cover
+ * every difference (P18).
+ */
 function compareCopies(
   low: HelloView,
   high: HelloView,

@@ -2,19 +2,20 @@
  * Detects a disk that was restored from a snapshot or cloned. Such a disk looks consistent but
  * lacks acknowledged writes.
  *
- * Each host counts its starts in its metadata page, and remembers its peer's count. Each page also
- * lists its past generations. The reconnect table compares those records.
+ * Each host counts its starts in its persisted metadata (its page), and remembers its peer's count.
+ * Each page also lists its past generations, like DRBD's history UUIDs. reconnect.ts compares those
+ * records.
  */
 
 import { HISTORY_MAX, type Page } from "../../disk/page.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
 
 /**
- * D4: whether `peer` has fewer or different starts than `observer` remembers.
+ * Whether `peer` has fewer or different starts than `observer` remembers (D4).
  *
- * If the peer has moved past the remembered generation, it is the observer that is stale. The
- * observer's own generation decides that in two cases: the peer was blank then, or the observer is
- * current and may remember a pairing that only one host persisted.
+ * If the peer has moved past the generation that the observer remembers, it is the observer that is
+ * stale. In two cases the observer's own generation decides that instead: the peer was blank then,
+ * or the observer is current and may remember a generation that only one host persisted.
  */
 export function isStaleSnapshot(observer: Page, peer: Page): boolean {
   const remembered = observer.peer;
@@ -39,8 +40,8 @@ export function hasSuperseded(other: Page, past: Page): boolean {
 }
 
 /**
- * Position of the other copy's generation in this page's history. A ceded copy may hold a pairing
- * that its source never persisted; then its parent counts.
+ * Position of the other copy's generation in this page's history. A former resync target (`ceded`)
+ * may hold a generation that its source never persisted; then its parent counts.
  */
 export function historyIndexOfCopy(page: Page, { gen, parent, right }: Page): number | null {
   return historyIndexOf(page, gen) ?? (right === "ceded" ? historyIndexOf(page, parent) : null);

@@ -17,7 +17,7 @@ export interface Refusal {
   /** The alert's code. */
   readonly code: string;
   readonly why: string;
-  /** Hosts whose copy cannot be trusted. They give up their right to serve. */
+  /** Hosts whose copy cannot be trusted. They may no longer serve. */
   readonly quarantine: readonly HostId[];
   /** The state of those copies: `behind` waits for an operator, `inconsistent` is resynced. */
   readonly keep: "behind" | "inconsistent";
@@ -41,7 +41,7 @@ export interface InSyncVerdict {
 
 export type Verdict =
   | Refusal
-  /** First protection: `source` makes generation 1. */
+  /** Both disks are blank: `source` creates the first data generation. */
   | { readonly kind: "protect"; readonly row: "D3"; readonly source: HostId }
   /** The host that is not `source` stops its VM and becomes the target. */
   | {

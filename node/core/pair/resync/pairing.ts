@@ -1,9 +1,15 @@
 /**
- * Pairing (T4): two hosts with equal copies start a shared generation. It ends the first protection
- * of a VM and every resync.
+ * Pairing: two hosts with equal copies start a shared generation, like a new data generation UUID
+ * in DRBD (T4). It ends the first protection of a VM and every resync. The source calls `pairIfDue`
+ * after every event.
  *
- * The source sends `pair`. The target persists that it is in sync and has ceded, and replies
- * `paired`. The source then persists that it is elected. authority/arming.ts continues from there.
+ * 1. The standalone source (`sole`) sends `pair`.
+ * 2. The target persists that it is in sync and will not continue alone (`ceded`), and replies
+ *    `paired`.
+ * 3. The source persists that it may continue alone (`elected`).
+ *
+ * Those values are the `right` in a host's metadata (`page`). authority/arming.ts then registers
+ * the pair with a quorum service.
  */
 
 import {
@@ -32,7 +38,7 @@ import type { OpenSession } from "../state/session.ts";
 import { resetWriteNumbers } from "../storage/writer.ts";
 import { isCopied } from "./source.ts";
 
-/** D3: the host that was told to protect makes generation 1. */
+/** Both disks are blank, so the host that was told to protect the VM makes generation 1 (D3). */
 export function protect(host: HostState, source: HostId): void {
   if (source !== host.config.host) return;
   const gen = nextGeneration(host, "alone", drawId(host));
@@ -76,7 +82,7 @@ function isPairDue(host: HostState, session: OpenSession): boolean {
 
 /**
  * The last copied block can be newer than mirrored writes still in flight. The target is not
- * bootable until it has those (P15).
+ * bootable until it has those, because a disk must keep the order of the guest's flushes (P15).
  */
 function isCaughtUp({ mirror }: HostState, { resync }: OpenSession): boolean {
   if (resync?.side !== "source") return false;
@@ -133,7 +139,7 @@ function newerOf(fromHeartbeat: VmBoot | null, fromPairFrame: VmBoot | null): Vm
     : fromPairFrame;
 }
 
-/** With nothing to copy, `pair` can arrive before the target's page is durable. */
+/** With nothing to copy, `pair` can arrive before the target's metadata is durable. */
 export function resumeHeldPair(host: HostState): void {
   const { session } = host;
   if (session.kind !== "open" || session.heldPair === null) return;

@@ -48,8 +48,8 @@ export function beginSource(
 }
 
 /**
- * P18: adds unmarked differences to the dirty map. This host's intents are ignored, because they
- * may be cleared before the maps are merged.
+ * Adds differences that no bitmap marks to the dirty map, which must cover them all (P18). This
+ * host's write-intent bits are ignored, because they may be cleared before the maps are merged.
  */
 function findUnmarkedExtents(host: HostState, mine: HelloView, peer: HelloView): void {
   const marked = new Map(
@@ -181,7 +181,10 @@ function isWriteInFlight(host: HostState, key: BlockKey): boolean {
   return host.mirror.unacked.some(({ volume, lba }) => blockKey(volume, lba) === key);
 }
 
-/** P18: extent digests hide an unmarked difference next to a dirty block. */
+/**
+ * Copies blocks that differ although no bitmap marks them, which a partial resync must not miss
+ * (P18). The handshake's digests hide such a block if its extent also has a dirty one.
+ */
 function copyUnmarkedBlocks(
   host: HostState,
   resync: Readonly<ResyncSource>,
@@ -282,7 +285,7 @@ function reportProgress(host: HostState, resync: Readonly<ResyncSource>): void {
   note(host, { what: "resync", state: "progress", isFull: resync.isFull, percent });
 }
 
-/** Whether the target has every block, so that the hosts may pair (T4). */
+/** Whether the target has every block, so that the hosts may record that they are in sync (T4). */
 export function isCopied(host: HostState, { resync }: OpenSession): boolean {
   return resync?.side === "source" && resync.isDrained && host.dirty.isEmpty;
 }

@@ -1,8 +1,10 @@
 /**
- * The target of a resync (T3): the host whose copy is brought up to date.
+ * The target of a resync: the host whose copy is brought up to date. The host calls the `...IfDue`
+ * functions after every event, and the `on...` functions for the source's frames.
  *
- * It gives up its right to serve, marks its copy inconsistent, sends its checksums, and stores the
- * blocks that arrive. The copy cannot boot until the hosts have paired again (pairing.ts).
+ * The target steps down (T3): it persists in its metadata (`page`) that it will not serve without
+ * the source (`ceded`). It then marks its copy inconsistent, sends its checksums, and stores the
+ * blocks that arrive. The copy cannot boot until the resync has ended (pairing.ts).
  */
 
 import type { DiskOp } from "../../disk/ops.ts";
@@ -28,7 +30,7 @@ function targetOf(
     : null;
 }
 
-/** T3: gives up this host's right to serve, once nothing of an older session is in flight. */
+/** Steps down, once no write of an older session is in flight. */
 export function stepDownIfDue(host: HostState): void {
   const target = targetOf(host);
   if (target === null || target.resync.phase !== "stopping") return;
@@ -41,7 +43,8 @@ export function stepDownIfDue(host: HostState): void {
   resetWriteNumbers(host);
   const vmBoot = boot ?? page.vmBoot;
   const ops: DiskOp[] = vmBoot === null ? [] : [{ op: "applied", boot: vmBoot.id, number: 0 }];
-  // Write both slots, since the old `applied` record would claim writes that this copy lacks.
+  // Write both metadata slots, since the old record of the last durable write (`applied`) would
+  // name writes that this copy lacks.
   persistPage(host, { ...page, vmBoot }, { kind: "again", why: "stepped-down" }, ops);
   persistPage(host, { ...page, vmBoot }, { kind: "stepped-down", session: session.id }, ops);
 }
@@ -59,7 +62,10 @@ export function sendReady(host: HostState, session: OpenSession): void {
   sendStream(host, session, { kind: "ready", intents: host.intents.list() });
 }
 
-/** The source has merged this host's intents. Clear them and mark the copy inconsistent. */
+/**
+ * The source has merged this host's write-intent log into its dirty map. Clear the log and mark the
+ * copy inconsistent.
+ */
 export function onMerged(host: HostState, session: OpenSession, body: BodyOf<"merged">): void {
   const { resync } = session;
   if (resync?.side !== "target" || resync.phase !== "unmerged") {

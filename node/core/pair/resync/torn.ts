@@ -2,9 +2,9 @@
  * Resolves blocks that failed their checksum at start, and that a power failure may have torn
  * (docs/internals/protocol/storage.md, "Damage found at start").
  *
- * Each is first requested from the peer. Sealing accepts a block as it is, by rewriting its
- * checksum. That is the last resort, because a sealed corrupt block would be booted and copied over
- * the peer's good one.
+ * The host calls `resolveTornIfDue` after every event. Each block is first requested from the peer.
+ * The last resort is to accept a block as it is, by rewriting its checksum. An accepted corrupt
+ * block would be booted and copied over the peer's good one.
  */
 
 import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
@@ -37,7 +37,7 @@ function endRepairIfDue(host: HostState): void {
   reopenSession(host, "the copies are compared again");
 }
 
-/** Asks the resync target for each block, and seals those that it cannot supply. */
+/** Asks the resync target for each block, and accepts those that it cannot supply. */
 function resolveStandaloneIfDue(host: HostState): void {
   const { session } = host;
   const { torn } = host.corrupt;
@@ -80,7 +80,7 @@ export function repairTorn(
   note(host, { what: "repaired", volume, lba });
 }
 
-/** Returns the ops that seal every remaining block. */
+/** Returns the disk ops that accept every remaining block as it is. */
 export function sealTorn(host: HostState): readonly DiskOp[] {
   const blocks = host.corrupt.torn.list();
   if (blocks.length > 0) mark(host, "torn-blocks-sealed");

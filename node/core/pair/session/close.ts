@@ -12,11 +12,14 @@ import { dropShadow, suspendLockstep } from "./end-lockstep.ts";
 import { pathOf } from "./paths.ts";
 import { sendUnordered } from "./send.ts";
 
-/** Stops booting, claiming and sending, so that the peer takes over. */
+/**
+ * Takes this host out of service: it stops booting the VM, asking a quorum service and sending, so
+ * that the peer takes over.
+ */
 export function barSelf(host: HostState, why: string): void {
   host.eligibility.bar("own", why);
   host.handshake.dropPending();
-  // The peer's silence means nothing until the next hello.
+  // The peer's silence means nothing until the next handshake.
   host.handshake.require();
   dropShadow(host, why);
   closeSession(host, why);

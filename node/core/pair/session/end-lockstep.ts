@@ -2,6 +2,9 @@
  * Ends lockstep and migrations, on request or because their session has closed. The active host
  * calls `leaveLockstep`, then `endLockstep` once the standby can no longer take over from memory.
  * The standby calls `dropShadow`.
+ *
+ * In lockstep the standby runs its own instance of the VM, called its machine or the shadow. A join
+ * is the phase in which that instance is copied and catches up.
  */
 
 import { acknowledge } from "../../vm/output.ts";

@@ -1,7 +1,10 @@
 /**
- * Heartbeats between the hosts (P4 to P6). The active host sends one on every path. An
- * acknowledgement renews its lease, and is the peer's promise not to boot the VM meanwhile
- * (state/lease.ts). `mayIntake` decides from that whether this host may accept input.
+ * Heartbeats between the hosts, and the lease that they carry. The active host sends one on every
+ * network path. An acknowledgement renews its lease, and is the peer's promise not to boot the VM
+ * meanwhile (state/lease.ts, P4 to P6).
+ *
+ * The host calls `heartbeatIfDue` after every event, and asks `mayIntake` before it gives the VM
+ * any input.
  */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";
@@ -97,11 +100,15 @@ function isFollowing({ verdict, resync }: OpenSession): boolean {
   return resync?.side === "target" && resync.phase !== "stopping";
 }
 
-/** P6: a host that sends heartbeats makes no promise, or each would wait for the other. */
+/**
+ * Whether to give the peer a lease. Only a standby with a healthy, in-sync disk and no pending
+ * quorum request does (P6). A host that sends heartbeats itself does not, or each would wait for
+ * the other.
+ */
 function mayPromise(host: HostState, session: OpenSession, vmBoot: VmBoot | null): boolean {
   const { verdict } = session;
   if (host.vm.kind !== "none" || host.claim.pending !== null || !host.disk.isGood) return false;
-  // If both hosts are configured as preferred, the lower one boots.
+  // If both hosts are configured as preferred, the one with the lower name boots.
   if (vmBoot === null && session.bootHost === host.config.host && hasLowerName(host)) return false;
   if (verdict.kind === "redirect") return isStandalone(host) && sameBoot(host.page.vmBoot, vmBoot);
   return (
@@ -113,8 +120,8 @@ function mayPromise(host: HostState, session: OpenSession, vmBoot: VmBoot | null
 }
 
 /**
- * Switches the copy to a new boot. This precedes the boot's first write, because write numbers
- * restart with each boot.
+ * Switches the copy to a new boot of the VM. This precedes the boot's first write, because write
+ * numbers restart with each boot.
  */
 export function followBoot(host: HostState, vmBoot: VmBoot): void {
   if (sameBoot(host.pageNext.vmBoot, vmBoot) || host.vm.kind !== "none") return;
@@ -160,7 +167,11 @@ function isAckValid(
   return verdict.kind === "in-sync" && !isHandedOver && copyOf(host) === "in-sync";
 }
 
-/** P2: this host may accept input of its VM now. */
+/**
+ * Whether this host may accept input for its VM now. That depends on its failover right (P2). A
+ * standalone host (`sole`) needs no lease, nor does one whose peer has agreed not to take over
+ * (`elected`). A host that the peer could replace (`open`, `ceded`) does.
+ */
 export function mayIntake(host: HostState, now: number): boolean {
   if (host.vm.kind !== "running" || isHalted(host)) return false;
   if (!host.disk.isGood) return isRedirected(host) && host.lease.isHeld(now);

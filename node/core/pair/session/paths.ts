@@ -1,7 +1,9 @@
 /**
- * Failure detection (P27): how long each path to the peer has been silent, and whether all are. The
- * host calls `countSilence` on each tick. Only ticks that come on time count, so a host that was
- * paused does not suspect its peer.
+ * Failure detection: a host suspects its peer once every path to it is silent (P27). A path is a
+ * replication link (`alink`) or the management link.
+ *
+ * The host calls `countSilence` on each tick, and `isPeerSilent` after every event. Only ticks that
+ * come on time count, so a host that was paused does not suspect its peer.
  */
 
 import { mark } from "../../vm/host.ts";
@@ -60,7 +62,10 @@ export function resetSilence(path: PathState): void {
 export const isUpAlink = ({ config, conn }: PathState): boolean =>
   config.role === "alink" && conn !== null;
 
-/** The higher host only replies, so the lower one must send a hello before suspecting it. */
+/**
+ * The host with the lower name starts each handshake with a hello. Its peer only replies, so the
+ * peer's silence means nothing before that hello.
+ */
 export function mustSendHello(host: HostState): boolean {
   return (
     host.handshake.isRequired &&
@@ -70,11 +75,14 @@ export function mustSendHello(host: HostState): boolean {
   );
 }
 
-/** The higher host waits for a hello, which comes late from a peer that starts on a slow disk. */
+/**
+ * The host with the higher name waits for a hello, which comes late from a peer that starts on a
+ * slow disk.
+ */
 export function isAwaitingHello(host: HostState): boolean {
   if (!host.handshake.isRequired || hasLowerName(host) || host.suspicion.exclusion !== null)
     return false;
-  // A quorum service knows whether the peer is standalone.
+  // The pair is registered with a quorum service, which knows whether the peer is standalone.
   if (host.page.right === "open" && host.page.arbiter !== null) return false;
   return (
     host.paths.some(isUpAlink) && host.now - host.handshake.since < host.config.timing.stepTimeout
@@ -101,7 +109,7 @@ function isSilent(host: HostState, path: PathState, isAllRefused: boolean): bool
 /** A cap in milliseconds, since a long failure timeout is no reason to leave clients waiting. */
 const LAN_LOST_MAX = 350;
 
-/** No switch is reachable. On a LAN that is two missed probes. */
+/** No network switch is reachable. On a LAN that is two missed probes. */
 export function isLanLost({ lan, config }: HostState): boolean {
   const { silence, lateTick } = config.timing;
   return lan.silentFor >= Math.min(silence - lateTick, LAN_LOST_MAX);

@@ -1,6 +1,10 @@
 /**
  * This host's connections to the quorum services: sends requests and heartbeats, and tracks which
  * services are reachable. authority/quorum-replies.ts handles the replies.
+ *
+ * A service keeps one record per VM: the pair's data generation, and the host that it has allowed
+ * to continue standalone. Requests report this host's persisted metadata (`host.page`), in which
+ * the right `sole` means standalone.
  */
 
 import type { Arbiter } from "../../disk/page.ts";
@@ -34,8 +38,9 @@ export function reachableServices(host: HostState): readonly ServiceId[] {
 }
 
 /**
- * P32: whether the active host wants the standby elected, because only the standby reaches a quorum
- * service. A host that has ceded depends on its peer, so the peer must be keeping up.
+ * Whether the active host wants the standby to be the designated survivor, because only the standby
+ * reaches a quorum service (P32). The active host then depends on its peer, so the peer must be
+ * keeping up.
  */
 export function favoursPeer(host: HostState, session: OpenSession): boolean {
   const isCutOff =
@@ -101,7 +106,7 @@ export function serviceUp(host: HostState, service: ServiceState, conn: number):
   if (host.isStarted) watchService(host, service);
 }
 
-/** Subscribes to the service's record. Call it on each connection, once the page is loaded. */
+/** Subscribes to the service's record. Call it on each connection, once the metadata is loaded. */
 export function watchService(host: HostState, service: ServiceState): void {
   sendRequest(host, service, watchBody(host, service));
   reportForcedBoot(host, service);
@@ -133,7 +138,9 @@ export function heartbeatServices(host: HostState): void {
   }
 }
 
-/** Reports the newest page, so that a service which lost a grant still learns of its holder. */
+/**
+ * Reports the newest metadata, so that a service which lost a grant still learns which host has it.
+ */
 function watchBody(host: HostState, service: ServiceState): QuorumRequest {
   return {
     kind: "watch",

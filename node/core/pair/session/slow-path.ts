@@ -1,7 +1,7 @@
 /**
- * P33: moves replication to the other A-link when the session's link has become much slower. The
- * active host compares the round trips of its heartbeats on every step. It closes the session on
- * the faster link, where the next one then opens.
+ * Moves replication to the other replication link when the session's link has become much slower
+ * (P33). After every event, the active host compares the round trips of its heartbeats. It sends
+ * the `bye` that closes the session on the faster link, where the next session then opens.
  */
 
 import { mark } from "../../vm/host.ts";
@@ -38,7 +38,10 @@ export function leaveSlowPathIfDue(host: HostState): void {
   handshake.schedule(now);
 }
 
-/** A copy queues on its link by design (P31), and a new session would restart it. */
+/**
+ * A resync or memory copy keeps a queue on its link by design (P31), and a new session would
+ * restart it.
+ */
 function mayLeave({ vm, move }: HostState, session: OpenSession): boolean {
   if (vm.kind !== "running" || (vm.lockstep !== null && vm.lockstep.phase !== "on")) return false;
   return session.resync === null && session.step === null && move.handover === null;

@@ -1,6 +1,6 @@
 /**
- * Stops the VM on this host, and withdraws it from the switches. Any module may call `stopVm` when
- * this host has lost the right to serve or its machine has failed.
+ * Stops the VM on this host, and tells the network switches to send it no more clients. Any module
+ * may call `stopVm` when this host may no longer serve or its instance of the VM has failed.
  */
 
 import { withdraw } from "../../vm/sessions.ts";

@@ -1,6 +1,6 @@
 /**
- * The active host's state in lockstep (Level 3), where the standby runs its own copy of the VM from
- * the same input log.
+ * The active host's state in lockstep (Level 3), where the standby runs its own instance of the VM
+ * (its machine) from the same input log.
  *
  * A standby joins while the VM keeps running:
  *
@@ -203,14 +203,19 @@ export function isLockstepOn({ lockstep }: LockstepVm): boolean {
   return lockstep !== null && (lockstep.phase === "on" || lockstep.phase === "leaving");
 }
 
-/** Output caused by entries up to this one may be released (LS6). */
+/**
+ * Output caused by log entries up to this one may be released, because the standby has them (LS6).
+ */
 export function releasableTo(vm: LockstepVm, release: "received" | "compared"): number {
   const known = receivedByStandby(vm);
   if (vm.lockstep === null || !isLockstepOn(vm) || release === "received") return known;
   return Math.min(known, vm.lockstep.comparison.compared);
 }
 
-/** The last entry that the standby has received. Without lockstep there is no limit (LS6). */
+/**
+ * The last entry that the standby has received, which limits output (LS6). Without lockstep there
+ * is no limit.
+ */
 export function receivedByStandby(vm: LockstepVm): number {
   return vm.lockstep !== null && isLockstepOn(vm)
     ? vm.lockstep.log.received

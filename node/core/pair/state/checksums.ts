@@ -1,7 +1,7 @@
 /**
  * The checksum of every block, kept in memory so that comparing copies needs no disk reads. Callers
- * `set` a checksum whenever they submit a block. A handshake compares the `digests` of extents, and
- * a resync the checksums within those that differ.
+ * `set` a checksum whenever they submit a block. A handshake compares the `digests` of extents (64
+ * blocks each), and a resync the checksums within those that differ.
  */
 
 import { EMPTY_DIGEST, sumOfWords } from "../../block-sum.ts";

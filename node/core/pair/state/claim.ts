@@ -1,7 +1,8 @@
 /**
  * This host's claim: its request to a quorum service for permission to continue standalone
- * (authority/claims.ts). A claim is valid only while the pair is registered with that service, or
- * armed. This also tracks when it must register again (authority/arming.ts).
+ * (authority/claims.ts). A claim is valid only while the pair is registered with that service.
+ * Registering is called arming, and this class also tracks when the pair must rearm
+ * (authority/arming.ts).
  */
 
 import type { Generation, ServiceId } from "../../identity.ts";
@@ -42,7 +43,9 @@ export class Claim {
     this.pending = null;
   }
 
-  /** The service may still have granted it (P10). */
+  /**
+   * The service may still have granted the claim. Registering again makes that grant void (P10).
+   */
   cancel(): void {
     this.pending = null;
     this.mustRearm = true;

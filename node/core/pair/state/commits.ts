@@ -50,8 +50,8 @@ export function persistPage(
 }
 
 /**
- * Writes both slots before `after`. Use it to give up a right or go standalone, so that one corrupt
- * slot cannot restore the old right.
+ * Writes both slots before `after`. Use it to change what this host may do without its peer, so
+ * that one corrupt slot cannot bring back the old permission.
  */
 export function persistTwice(
   host: HostState,
@@ -89,14 +89,15 @@ export function persistStart(
 export function pageStored(host: HostState, page: Page, continuation: AfterPage): boolean {
   host.pages.shift();
   writeNextPage(host);
-  // Standalone needs both slots: if this one were corrupted, the dirty map would be ignored.
+  // Going standalone (`sole`) needs both slots: if this one were corrupted, the dirty map would be
+  // ignored.
   if (continuation.kind === "again" && continuation.why === "sole" && host.page.right !== "sole")
     return false;
   host.page = page;
   return true;
 }
 
-/** The disk failed. A hold stays in force without it. */
+/** The disk failed. A pending or stored operator decision (`hold`) stays in force without it. */
 export function abandonPages(host: HostState): void {
   host.pages.length = 0;
   host.pageNext = reshaped({ ...host.page, hold: host.pageNext.hold });

@@ -1,5 +1,5 @@
 /**
- * Detects that the two machines in lockstep have diverged.
+ * Detects that the two machines (each host's instance of the VM) in lockstep have diverged.
  *
  * Each machine reports a running checksum of its execution (a chain) and checksums of memory pages,
  * by log entry. The active host passes its own and the standby's to `add`, in any order. A checksum

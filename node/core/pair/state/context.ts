@@ -2,11 +2,12 @@
  * Helpers that all of the pair's modules use: functions that emit effects, and questions about the
  * host's state.
  *
- * A host's right says what it may do without its peer, and is stored in its metadata page:
+ * A host's failover right says what it may do without its peer, and is stored in its metadata.
+ * `host.page` is the durable metadata, and `host.pageNext` the version last submitted to the disk.
  *
  * - `open`: it may ask a quorum service for permission to continue standalone.
  * - `elected`: it may continue without asking, because its peer has ceded.
- * - `ceded`: it may not continue.
+ * - `ceded`: it has agreed not to continue without its peer.
  * - `sole`: it is standalone.
  * - `none`: its copy is blank or cannot be trusted.
  */
@@ -39,7 +40,10 @@ export function noteOperator(
   note(host, { what: "operator", op, state, why });
 }
 
-/** After a mismatch nothing runs, boots or claims until an operator's choice is durable. */
+/**
+ * After the two VMs in lockstep have diverged, nothing runs, boots or claims until an operator's
+ * choice is durable.
+ */
 export function isHalted({ page, pageNext }: HostState): boolean {
   return page.hold?.kind === "mismatch" || pageNext.hold?.kind === "mismatch";
 }
@@ -80,7 +84,8 @@ export function isRightChanging(host: HostState): boolean {
 }
 
 /**
- * The session, if it carries the VM's writes: in sync, redirected, or resyncing after the merge.
+ * The session, if it carries the VM's writes: the hosts are in sync, the VM uses the peer's disk,
+ * or a resync has begun to copy.
  */
 export function replicationSession(host: HostState): OpenSession | null {
   const { session } = host;

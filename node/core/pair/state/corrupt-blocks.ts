@@ -121,7 +121,9 @@ class TornBlocks {
   isBestCopy = false;
   /** An in-sync peer was asked for every block. */
   wasFetched = false;
-  /** The last stop was clean or other blocks were erased, so these are never sealed. */
+  /**
+   * The last stop was clean or other blocks were erased, so these are never accepted as they are.
+   */
   isCorrupt = false;
   /** A standalone host waits for its peer until then. */
   waitUntil: Instant = Number.NEGATIVE_INFINITY;

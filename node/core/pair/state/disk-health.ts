@@ -35,7 +35,10 @@ export type Continuation =
     }
   | { readonly kind: "mapped"; readonly session: RandomId };
 
-/** The action to run once a metadata page is durable. The `say-` kinds send that frame. */
+/**
+ * The action to run once the host's metadata (its page) is durable. host/durable.ts explains the
+ * kinds. `say-paired` sends the frame `paired`, and so on.
+ */
 export type AfterPage =
   | { readonly kind: "nothing" }
   /** The same page goes to the other slot, and then this follows. */
@@ -140,7 +143,7 @@ export class DiskHealth {
     this.outpacedFor = this.flushMs < SPEED_UP_MIN * peerFlushMs ? 0 : this.outpacedFor + elapsed;
   }
 
-  /** The disk is working, or the peer could not take over. */
+  /** Restarts the grace period: the disk is working, or the peer could not take over. */
   keep(): void {
     this.#spareFor = 0;
   }

@@ -1,9 +1,9 @@
 /**
- * Whether this host may boot the VM or claim the right to continue standalone.
+ * Whether this host may boot the VM, or ask the quorum service to continue standalone (a claim).
  *
- * A host is barred when a handshake finds its copy unusable, or when the VM has failed on it. After
- * a VM failure it tries again with exponential back-off. guest/boot.ts and authority/claims.ts
- * check `barred` before they act.
+ * A host is barred from both when a handshake finds its copy unusable, or when the VM has failed on
+ * it. After a VM failure it tries again with exponential back-off. guest/boot.ts and
+ * authority/claims.ts check `barred` before they act.
  */
 
 import type { ReadBlock } from "../../disk/ops.ts";
@@ -18,8 +18,8 @@ const NO_BACK_OFF = { wait: 0, until: Number.NEGATIVE_INFINITY };
 
 export class Eligibility {
   /**
-   * A barred host neither boots nor claims. A bar by `verdict` lasts until the next session. Under
-   * its `own` bar the host also stops sending, so that the peer takes over.
+   * A barred host neither boots nor claims. A bar by a handshake's `verdict` lasts until the next
+   * session. Under its `own` bar the host also stops sending, so that the peer takes over.
    */
   barred: { readonly by: "verdict" | "own"; readonly why: string } | null = null;
   /** Corrupt blocks that bar a standalone host, as they were read. */

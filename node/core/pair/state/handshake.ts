@@ -33,7 +33,10 @@ export class Handshake {
   isRequired = false;
   /** Hellos that timed out. Each retry takes the next A-link. */
   timeouts = 0;
-  /** The A-link that was found to be faster (P33). It is used until a hello times out. */
+  /**
+   * The replication link that the session moved to because it is faster (P33). It is used until a
+   * hello times out.
+   */
   preferredPath: PathId | null = null;
   /** Runs while the session's A-link is slower than another. */
   readonly slowPath = new Stopwatch();

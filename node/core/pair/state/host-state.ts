@@ -70,7 +70,7 @@ export class HostState extends CopyParts {
   /** Random identifiers from the driver, since the core has no randomness of its own. */
   readonly ids: RandomId[] = [];
 
-  /** The durable metadata page (state/commits.ts). */
+  /** The durable protocol metadata, called the page (disk/page.ts, state/commits.ts). */
   page: Page;
   /** The page last submitted; the same as `page` when none is in flight. */
   pageNext: Page;
@@ -111,7 +111,9 @@ export class HostState extends CopyParts {
   vm: VmState = { kind: "none" };
   /** The standby's copy of the peer's running VM (lockstep/). `vm` is `none` meanwhile. */
   shadow: Readonly<Shadow> | null = null;
-  /** How long the machine has been at entry `exec`, and how many boots hung (lockstep/hang.ts). */
+  /**
+   * How long the VM has been at input log entry `exec`, and how many boots hung (lockstep/hang.ts).
+   */
   machineStall = { exec: 0, duration: 0, hungBoots: 0 };
 
   constructor(given: HostConfig) {

@@ -1,6 +1,7 @@
 /**
- * The write-intent log, as in DRBD's activity log: one bit for each extent in which the two copies
- * may differ because a write is in flight. After a crash only those extents need a resync.
+ * The write-intent log, as in DRBD's activity log: one bit for each extent (64 blocks) in which the
+ * two copies may differ because a write is in flight. After a crash only those extents need a
+ * resync.
  *
  * A bit is durable before a block of its extent is written (P1). Methods that change bits return
  * the disk ops that persist the change, and the caller commits them.
@@ -93,7 +94,10 @@ export class IntentLog {
     }
   }
 
-  /** Intents with unknown write numbers may expire once `lastWrite` is complete (P17). */
+  /**
+   * On reconnecting, the standby adopts the active host's write numbers (P17). Bits whose write
+   * numbers were unknown may then expire once `lastWrite` is complete.
+   */
   assignUnknown(lastWrite: number): void {
     for (const extents of this.#extents.values()) {
       for (const intent of extents.values()) {

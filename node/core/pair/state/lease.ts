@@ -1,5 +1,5 @@
 /**
- * The lease that keeps two hosts from serving at once (P4 to P6).
+ * The lease that keeps two hosts from serving at once. Rules P4 to P6 specify it.
  *
  * The active host may accept input until `lease` ms after it sent a heartbeat that the peer
  * acknowledged. With each acknowledgement, the peer promises not to boot the VM for slightly

@@ -1,7 +1,7 @@
 /**
  * Sends a snapshot of the VM's memory to the standby when it joins in lockstep. lockstep/join.ts
- * reads the snapshot from the machine piece by piece, and `take` cuts those into frames at a pace
- * that leaves room for other traffic.
+ * reads the snapshot from the machine (this host's instance of the VM) piece by piece, and `take`
+ * cuts those into frames at a pace that leaves room for other traffic.
  */
 
 import type { Instant, Milliseconds } from "../../units.ts";

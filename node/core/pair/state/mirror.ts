@@ -3,8 +3,10 @@
  * are numbered from 1 in each boot.
  *
  * mirror/mirror.ts reports each write and each acknowledgement of the peer. A write is complete
- * when it is durable on every copy that counts (P2). guest/run.ts releases a reply to a client once
- * `completedFlush` covers it.
+ * when it is durable on every copy that counts: both disks, or this one while the host is
+ * standalone (P2). guest/run.ts releases a reply to a client once `completedFlush` covers it.
+ *
+ * In lockstep each host makes the writes itself, on its own instance of the VM (its machine).
  */
 
 import type { GuestWrite, MachineResult, RestoredMachine } from "../../machine/entry.ts";
@@ -149,7 +151,7 @@ export class Mirror {
     if (isInLockstep) this.#dropUnacked(this.cleanTo);
   }
 
-  /** True once per interval at which idle intents are cleared. */
+  /** True once per interval at which idle write-intent bits are cleared. */
   takeTidyTurn(now: Instant): boolean {
     if (now - this.#tidiedAt < TIDY_EVERY) return false;
     this.#tidiedAt = now;

@@ -1,7 +1,7 @@
 /**
- * What a host knows after the two machines in lockstep have diverged: where it happened, whether
- * the standby's disk can be trusted, and which machine an operator chose. lockstep/mismatch.ts acts
- * on it.
+ * What a host knows after the two machines (each host's instance of the VM) in lockstep have
+ * diverged: where it happened, whether the standby's disk can be trusted, and which machine an
+ * operator chose. lockstep/mismatch.ts acts on it.
  */
 
 import type { HostId } from "../../identity.ts";

@@ -1,6 +1,7 @@
 /**
- * The state of a planned move of the VM to the peer, and of the drain that may follow it. An
- * operator's command begins a move, and guest/handover.ts carries it out.
+ * The state of a planned move of the VM to the peer, and of the drain that may follow it, in which
+ * this host leaves the pair. An operator's command begins a move, and guest/handover.ts carries it
+ * out.
  */
 
 import type { VmBoot } from "../../identity.ts";

@@ -2,6 +2,9 @@
  * The protection level that an operator has requested for the VM, and the progress towards it: a
  * `protect` or `unprotect` command (host/protect.ts), and the back-off between attempts to start
  * lockstep (lockstep/join.ts).
+ *
+ * Level 2 mirrors the disk. Level 3 also runs the VM in lockstep on the standby, which a join
+ * starts.
  */
 
 import { needsOf } from "../../admission/reservations.ts";
@@ -51,14 +54,18 @@ export class Protection {
     this.onPeerConnected(false);
   }
 
-  /** Continues a `protect` that a restart interrupted. */
+  /**
+   * Continues a `protect` that a restart interrupted. `sole` means that this host is standalone.
+   */
   resume({ right, protection = UNPROTECTED }: Page): void {
     if (right !== "sole" || protection === UNPROTECTED) return;
     this.level = protection;
     this.change = { op: "protect", phase: "copying" };
   }
 
-  /** A page holds the requested level only while that differs from the configured one. */
+  /**
+   * The host's metadata holds the requested level only while that differs from the configured one.
+   */
   isStoredIn({ commandedLevel }: Page): boolean {
     return commandedLevel === (this.level === this.#config.level ? undefined : this.level);
   }

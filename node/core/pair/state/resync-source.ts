@@ -35,7 +35,7 @@ export class ResyncSource {
   readonly pacer = new Pacer();
   readonly window = new ResyncWindow();
   /**
-   * - `unready`: the target is giving up its right to serve.
+   * - `unready`: the target is persisting that it will not serve.
    * - `merging`: its intent log is being added to this host's dirty map.
    * - `copying`: dirty blocks are copied, and writes to clean blocks are mirrored.
    */

@@ -31,7 +31,7 @@ export class ResyncTarget {
   readonly side = "target";
   /**
    * - `stopping`: writes of an older session are still in flight.
-   * - `stepping-down`: this host is persisting that it gives up its right to serve.
+   * - `stepping-down`: this host is persisting that it will not serve.
    * - `unmerged`: the source is adding this host's intent log to its dirty map.
    * - `merging`: this host is persisting that its copy is inconsistent.
    * - `receiving`: it sends checksums and stores blocks.

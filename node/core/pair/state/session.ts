@@ -3,6 +3,9 @@
  *
  * A session starts with a handshake (handshake/hello.ts), carries one ordered stream of frames, and
  * ends in session/close.ts. These classes are plain data, which those modules change directly.
+ *
+ * A generation is like a data generation UUID in DRBD. Without a quorum service, one host is
+ * elected in advance to survive, by sending `cede` to the other.
  */
 
 import type { Right } from "../../disk/page.ts";
@@ -15,7 +18,7 @@ import type { Verdict } from "../reconnect/verdict.ts";
 import type { ResyncSource } from "./resync-source.ts";
 import type { ResyncTarget } from "./resync-target.ts";
 
-/** One network path to the peer: a replication link (A-link) or the management link. */
+/** One network path to the peer: a replication link or the management link. */
 export class PathState {
   readonly config: PathConfig;
   /** Connection in use; null while down. */
@@ -51,7 +54,10 @@ export class ServiceState {
   }
 }
 
-/** A change of generation that awaits the reply of the peer or of a quorum service. */
+/**
+ * A change of generation that awaits the reply of the peer or of a quorum service. `pair` ends a
+ * resync, `register` registers the pair with a service, and `cede` elects this host.
+ */
 export interface PendingStep {
   readonly kind: "pair" | "register" | "cede";
   readonly gen: Generation;
@@ -108,14 +114,17 @@ export class OpenSession {
   peerGen: Generation | null;
   /** The boot that runs on the peer, or null. */
   peerBoot: VmBoot | null;
-  /** Highest boot number in the peer's page; 0: none. */
+  /** Highest boot number in the peer's metadata; 0: none. */
   readonly peerBootNumber: number;
   peerIntentsEmpty: boolean;
   /** The highest sequence number of the peer's heartbeats; 0 before the first. */
   peerHeartbeatSeq = 0;
   /** The quorum services that the peer reaches. */
   peerServices: readonly ServiceId[];
-  /** The peer's newest heartbeat asks this host to be the elected one (P32). */
+  /**
+   * The peer's newest heartbeat asks this host to be the elected one, because only this host
+   * reaches a quorum service (P32).
+   */
   isFavoured = false;
   /** This host has asked that of the peer in this session, and so must accept its `cede`. */
   hasFavouredPeer = false;
@@ -128,9 +137,12 @@ export class OpenSession {
   /** The alert about that incompatibility has been raised. */
   isIncompatibilityReported = false;
   step: PendingStep | null = null;
-  /** A `cede` request that waits for a page write, or for the VM to leave this host. */
+  /** A `cede` request that waits for a metadata write, or for the VM to leave this host. */
   heldCede: { readonly gen: Generation; readonly from: RandomId | null } | null = null;
-  /** A `pair` that arrived before the page `inconsistent` was durable, as no block differed. */
+  /**
+   * A `pair` frame that arrived before this copy was durably marked inconsistent, as no block
+   * differed.
+   */
   heldPair: { readonly body: BodyOf<"pair">; readonly from: RandomId | null } | null = null;
   /** The host that boots the VM: the preferred one, or the receiver of a handover. */
   bootHost: HostId;
@@ -140,7 +152,7 @@ export class OpenSession {
   /** The peer is draining, so this host gets elected and goes standalone. */
   isLeaving = false;
   isLeaveSent = false;
-  /** The discarding host has sent its maps. */
+  /** After a split brain, this host has sent the list of blocks that it is to discard. */
   areMapsSent = false;
   /** The protection level last sent to the peer, or null. */
   levelSent: Level | null;

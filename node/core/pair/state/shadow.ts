@@ -1,6 +1,6 @@
 /**
  * The shadow VM: the standby's copy of the running VM in lockstep. It executes the active host's
- * input log, and its output goes to no client.
+ * input log, and its output goes to no client. "Machine" means one host's instance of the VM.
  *
  * lockstep/standby.ts appends the entries that arrive, and runs them between `beginBatch` and
  * `endBatch`. On a failover, lockstep/takeover.ts makes the shadow this host's VM.
@@ -67,7 +67,9 @@ export class Shadow {
     return this.phase === "on" && !this.#hasDiverged;
   }
 
-  /** It may take over from memory (LS16). */
+  /**
+   * It may take over from memory: it is in lockstep, and has neither crashed nor diverged (LS16).
+   */
   get isReady(): boolean {
     return this.isKept && this.trappedAt === null;
   }

@@ -13,7 +13,10 @@ export class Suspicion {
   since: Instant = 0;
   /** An excluded peer counts as lost even while it responds. */
   exclusion: { readonly why: string; readonly since: Instant } | null = null;
-  /** The peer cannot serve, so this host may claim before its promise ends. A boot still waits. */
+  /**
+   * The peer cannot serve, so this host may ask the quorum service before the peer's lease ends. A
+   * boot still waits.
+   */
   isGone = false;
   /** The peer reported a failed disk or a drain, so its silence does not implicate the links. */
   hasWithdrawn = false;

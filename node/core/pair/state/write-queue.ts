@@ -16,7 +16,7 @@ import { type BlockKey, blockKey } from "./keys.ts";
 /** Most writes in a round: 1 MiB, so that a round takes a few milliseconds. */
 const ROUND_MAX = 256;
 
-/** A round first persists its intent bits, then its data (P1). */
+/** A round first persists its write-intent bits, and only then its data (P1). */
 export interface Round {
   readonly phase: "intents" | "data";
   readonly token: number;

@@ -4,8 +4,8 @@
  * log, then the blocks. Only one round is in flight, which keeps the order that the guest's flushes
  * require.
  *
- * The mirror calls `enqueue` on both hosts. The host calls `onRoundCommitted` after each commit of
- * a round, which starts the next.
+ * mirror/mirror.ts calls `enqueue` on both hosts. The host calls `onRoundCommitted` after each
+ * commit of a round, which starts the next.
  */
 
 import type { DiskOp } from "../../disk/ops.ts";
@@ -76,8 +76,8 @@ function commitBlocks(host: HostState, writes: readonly GuestWrite[]): void {
 }
 
 /**
- * While this host is standalone, or becoming so, the dirty bit of a write that the peer does not
- * get goes into the same flush as its data.
+ * While this host is standalone (`sole`), or becoming so, the dirty bit of a write that the peer
+ * does not get goes into the same flush as its data.
  */
 function dirtyOps(host: HostState, writes: readonly GuestWrite[]): readonly DiskOp[] {
   if (host.page.right !== "sole" && host.pageNext.right !== "sole") return [];
