@@ -60,7 +60,7 @@ export interface SwitchConfig {
   readonly startedAtUs: number;
   /**
    * Must exceed 0 and every route that this site has issued, even before a reboot, because hosts
-   * reject input under a lower route (LAN6). Default: `startedAtUs`.
+   * reject input under a lower route (rule LAN6). Default: `startedAtUs`.
    */
   readonly firstRoute?: number;
 }

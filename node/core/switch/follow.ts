@@ -3,9 +3,10 @@
  * to it. A path is the host's own link, or the trunk to the other site's switch.
  *
  * Each host that runs the VM sends an announcement, which acts like gratuitous ARP. The switch
- * follows the one that ranks highest (ranking.ts, SW1), whatever their order of arrival. It keeps
- * the others, in case the followed host disappears (LAN3). switch.ts, trunk.ts and silence.ts call
- * in when an announcement arrives or is withdrawn, and when a path fails or recovers.
+ * follows the one that ranks highest (ranking.ts, rule SW1), whatever their order of arrival. It
+ * keeps the others, in case the followed host disappears (rule LAN3). switch.ts, trunk.ts and
+ * silence.ts call in when an announcement arrives or is withdrawn, and when a path fails or
+ * recovers.
  */
 
 import { type HostId, sameBoot, type VmBoot } from "../identity.ts";
@@ -40,7 +41,8 @@ export function onAnnouncement(
   }
   path.announcements.set(vm.vm, announcement);
   relayAnnouncement(state, path, announcement, out);
-  // A trunk may work in one direction only. Defer its announcements until it replies again (LAN4).
+  // A trunk may work in one direction only. Defer its announcements until it replies again (rule
+  // LAN4).
   if (!isUsable(path)) return;
   const isAccepted = followIfBest(state, vm, { path, announcement }, out);
   // Under disaster recovery, a replaced site learns of the promotion (`epoch`) from the next
@@ -213,7 +215,7 @@ function abandonPath(
   followNextBest(state, vm, out);
 }
 
-/** Reconsiders announcements that were ignored in favour of the lost host (LAN3). */
+/** Reconsiders announcements that were ignored in favour of the lost host (rule LAN3). */
 function followNextBest(state: SwitchState, vm: VmState, out: Effects): void {
   const candidates = [...state.lan.values(), ...(state.trunk?.paths.values() ?? [])]
     .filter(isUsable)
@@ -237,7 +239,7 @@ function announcesBoot(boot: VmBoot, announcement: Announcement | undefined): bo
 
 /**
  * Only announcements from a direct link are relayed over the trunk, or the switches could keep a
- * dead host's announcement alive between them (LAN1).
+ * dead host's announcement alive between them (rule LAN1).
  */
 function relayAnnouncement(
   state: SwitchState,

@@ -98,7 +98,7 @@ export type FromSwitch =
       readonly home: SiteNumber;
       /**
        * Increases with every `positions` that starts a new route, even across restarts of the home
-       * switch, so that a host can drop frames of an older path (LAN6).
+       * switch, so that a host can drop frames of an older path (rule LAN6).
        */
       readonly route: number;
       readonly sessions: readonly SessionPositions[];
@@ -138,8 +138,8 @@ export type FromSwitch =
 /** Sent in both directions over the trunk. */
 export type TrunkFrame =
   /**
-   * An announcement that the sender received on a direct link; no other is relayed (LAN1). Replaces
-   * the previous one for that host and VM.
+   * An announcement that the sender received on a direct link; no other is relayed (rule LAN1).
+   * Replaces the previous one for that host and VM.
    */
   | { readonly kind: "heard"; readonly announcement: Announcement }
   /** The sender no longer receives that announcement. */

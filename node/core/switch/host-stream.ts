@@ -2,11 +2,11 @@
  * The VM → client half of a session (one client connection through the switch), which works like a
  * TCP receiver. `onHostOutput` takes each frame of output, and writes its bytes to the client only
  * at the stream's current position. Retransmitted bytes are compared and dropped. A frame after a
- * gap is dropped, and the host is asked to retransmit (SW3).
+ * gap is dropped, and the host is asked to retransmit (rule SW3).
  *
  * The followed host is the one that the switch believes to run the VM. Any host that runs the same
  * boot of the VM may supply bytes: a dead host's late packet is either a duplicate or what the
- * survivor would send (SW4).
+ * survivor would send (rule SW4).
  */
 import { sameBoot } from "../identity.ts";
 import { LAST_POSITION, type Position } from "../machine/entry.ts";

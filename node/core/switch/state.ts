@@ -72,7 +72,7 @@ export interface HostPath {
   readonly conn: number;
   /**
    * The host's current announcement over this path, by VM. It is kept even if ignored, in case the
-   * followed host disappears (LAN3).
+   * followed host disappears (rule LAN3).
    */
   readonly announcements: Map<VmId, Announcement>;
   /** All paths over a trunk share the trunk's `Silence`. */

@@ -70,7 +70,7 @@ export function onTrunkFrame(
 
 /**
  * Handles a session frame from a direct link, or relays it to the session's home, the switch that
- * accepted the client (LAN5).
+ * accepted the client (rule LAN5).
  */
 export function handleOrRelay(
   state: SwitchState,

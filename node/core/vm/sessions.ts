@@ -170,7 +170,7 @@ type PositionsFrame = Extract<FromSwitch, { readonly kind: "positions" }>;
 
 /**
  * Routes a home switch's sessions through this switch, resends missing output and ends sessions
- * that it does not list (LAN7).
+ * that it does not list (rule LAN7).
  */
 function onPositions(
   host: VmHost,

@@ -54,15 +54,15 @@ export class Vm {
   readonly switchOf = new Map<SessionId, SwitchId>();
   /**
    * For each home switch, the route of its last `positions`. Client bytes on any other route are
-   * stale (LAN6).
+   * stale (rule LAN6).
    */
   readonly routes = new Map<SiteNumber, number>();
   /**
    * How far each client's stream has arrived without a gap on the current route. A FIN after a gap
-   * is dropped (LAN6).
+   * is dropped (rule LAN6).
    */
   readonly contiguousTo = new Map<SessionId, Position>();
-  /** Acknowledged input positions, repeated if the acknowledgement was lost (LAN7). */
+  /** Acknowledged input positions, repeated if the acknowledgement was lost (rule LAN7). */
   readonly ackedInput = new Map<SessionId, Position>();
   /** Input positions that the machine has received, to drop retransmissions. */
   readonly received = new Map<SessionId, Position>();

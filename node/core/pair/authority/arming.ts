@@ -8,9 +8,10 @@
  *   The other has `ceded`: it has agreed not to continue without its peer.
  *
  * These values are a host's failover right, and are persisted in its metadata (`host.page`). Arming
- * (T5) and disarming (T6) each start a new generation, like a data generation UUID in DRBD. A
- * transition is requested once, and ends with its reply, a timeout or the end of the session. Its
- * messages name the generation that it starts from (`from`), so that a delayed one is ignored (P7).
+ * (rule T5) and disarming (rule T6) each start a new generation, like a data generation UUID in
+ * DRBD. A transition is requested once, and ends with its reply, a timeout or the end of the
+ * session. Its messages name the generation that it starts from (`from`), so that a delayed one is
+ * ignored (rule P7).
  */
 
 import { withNextGeneration } from "../../disk/page.ts";
@@ -45,8 +46,8 @@ function mayStartStep(host: HostState, session: OpenSession): boolean {
 }
 
 /**
- * Arms the pair (T5): the elected host registers the next generation with the first quorum service
- * that both hosts reach.
+ * Arms the pair (rule T5): the elected host registers the next generation with the first quorum
+ * service that both hosts reach.
  */
 export function armIfDue(host: HostState): void {
   const session = syncedSession(host);
@@ -79,7 +80,7 @@ export function armIfDue(host: HostState): void {
 /**
  * Whether the peer should become the elected host. Without a quorum service, that takes arming
  * briefly and disarming again. It is needed when the peer has the better copy, runs the VM or alone
- * reaches a quorum service (P32), and when this host leaves the pair. A network switch that
+ * reaches a quorum service (rule P32), and when this host leaves the pair. A network switch that
  * requires a higher generation causes the same two steps.
  */
 function isMovingElection(host: HostState, session: OpenSession): boolean {
@@ -166,7 +167,8 @@ function isReplyTo({ asked }: PendingStep, { id, conn }: ServiceState, request: 
 }
 
 /**
- * Tells the peer that the pair is armed. A handshake repeats this if the message was lost (D14).
+ * Tells the peer that the pair is armed. A handshake repeats this if the message was lost
+ * (reconnect case D14).
  */
 export function sendArmed(host: HostState, session: OpenSession): void {
   const { gen, arbiter, parent } = host.page;
@@ -197,8 +199,8 @@ export function onArmed(
 }
 
 /**
- * Disarms the pair (T6): asks the peer to cede, for example when the quorum service is lost or its
- * record is in doubt.
+ * Disarms the pair (rule T6): asks the peer to cede, for example when the quorum service is lost or
+ * its record is in doubt.
  */
 export function disarmIfDue(host: HostState): void {
   const session = syncedSession(host);
@@ -224,7 +226,7 @@ export function disarmIfDue(host: HostState): void {
 type DisarmReason = "equalise" | "leave" | "arbiter-lost" | "too-far" | "rearm" | "preferred-back";
 
 function whyDisarm(host: HostState, session: OpenSession): DisarmReason | null {
-  // Both run on every step, because they measure durations.
+  // Both run after every event, because they measure durations.
   const isLost = isServiceLost(host, session);
   const isBack = isPreferredBack(host, session);
   if (resyncSourceOf(session) !== null) return "equalise";

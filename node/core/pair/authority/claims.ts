@@ -4,11 +4,11 @@
  * (`host.page`):
  *
  * - `open`: it sends a claim to the quorum service. The service grants each generation (the data
- *   state that both copies share) to one host only (T1).
- * - `elected`: the peer agreed beforehand not to continue, so no service is needed (T2).
+ *   state that both copies share) to one host only (rule T1).
+ * - `elected`: the peer agreed beforehand not to continue, so no service is needed (rule T2).
  *
  * Either way the host then persists the right `sole`, which means standalone. It closes its session
- * first, so that it never acknowledges a peer that it is replacing (P8).
+ * first, so that it never acknowledges a peer that it is replacing (rule P8).
  */
 
 import type { DiskOp } from "../../disk/ops.ts";
@@ -39,7 +39,7 @@ import { isClaimDeferred } from "./pre-vote.ts";
 /**
  * Whether the lease that this host last gave its peer has surely ended. The active host need not
  * wait for that. Nor does a lockstep standby that takes over from memory, since the peer releases
- * no output without its acknowledgement (LS17).
+ * no output without its acknowledgement (rule LS17).
  */
 export function isPromiseOver(host: HostState): boolean {
   return host.now >= host.lease.promiseUntil;
@@ -144,7 +144,7 @@ export function goStandaloneIfDue(host: HostState): void {
 
 /**
  * An unanswered claim is cancelled for a while so that a handshake can run: the peer may be back
- * while the service is not (P11).
+ * while the service is not (rule P11).
  */
 function claimIfDue(host: HostState): void {
   const { arbiter, gen } = host.page;

@@ -3,8 +3,8 @@
  * (a claim), like Raft's pre-vote. A grant cannot be revoked, so a half-connected host that won
  * would block its healthy peer. claims.ts asks `isClaimDeferred` before each new claim.
  *
- * - A host claims only after a recent reply from the quorum service (P28).
- * - A host that its clients cannot reach lets the peer claim first (P29).
+ * - A host claims only after a recent reply from the quorum service (rule P28).
+ * - A host that its clients cannot reach lets the peer claim first (rule P29).
  */
 
 import { HEARTBEATS_MISSED, sendRequest, serviceOf } from "../session/services.ts";

@@ -20,7 +20,7 @@ import type { ServiceState } from "../state/session.ts";
 import { onRegistrationReply } from "./arming.ts";
 import { cancelClaim, onClaimReply } from "./claims.ts";
 
-/** A closed connection cancels the pending claim, so that a late grant is never used (P10). */
+/** A closed connection cancels the pending claim, so that a late grant is never used (rule P10). */
 export function serviceDown(host: HostState, service: ServiceState, conn: number): void {
   if (service.conn !== conn) return;
   service.conn = null;

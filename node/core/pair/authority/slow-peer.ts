@@ -1,6 +1,6 @@
 /**
- * Drops a peer that responds but acknowledges so late that clients time out (P30). Heartbeats do
- * not show this: they are small, and any one network path is enough for them. The host calls
+ * Drops a peer that responds but acknowledges so late that clients time out (rule P30). Heartbeats
+ * do not show this: they are small, and any one network path is enough for them. The host calls
  * `watchReplication` on each tick.
  */
 
@@ -32,7 +32,7 @@ export function watchReplication(host: HostState, elapsed: Milliseconds): void {
     // All input waits until the standby confirms that it has left lockstep.
     entry: vm.lockstep?.phase === "leaving" ? 0 : receivedByStandby(vm),
   };
-  // If both disks are slow, the peer's may be one batch behind, which is two flushes (P35).
+  // If both disks are slow, the peer's may be one batch behind, which is two flushes (rule P35).
   const allowance = 2 * Math.min(host.disk.flushMs, peerFlushMs(host));
   const isLate = lag.tick(elapsed, sent, acked, LAG_SHARE * stepTimeout + allowance);
   if (!isLate || lag.laggingFor < stepTimeout) return;

@@ -1,7 +1,7 @@
 /**
  * Handles a split brain: two standalone hosts reconnect. Copies are never merged, so both hosts
  * wait until an operator chooses one with `resolve`. The discarded writes are saved before they are
- * overwritten (P25):
+ * overwritten (rule P25):
  *
  * 1. The discarding host sends the blocks that it changed (`maps`).
  * 2. The kept host adds them to its dirty map, and replies with all blocks that differ (`mapped`).

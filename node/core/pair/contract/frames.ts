@@ -164,12 +164,12 @@ export type PeerBody =
       readonly seen: readonly ServiceId[];
       /**
        * The sender wants the receiver to be the host that may continue without a quorum service,
-       * because only the receiver reaches one (P32).
+       * because only the receiver reaches one (rule P32).
        */
       readonly favoursPeer: boolean;
       /**
        * How long the sender's flushes take. Absent unless its disk is slow or stalled, when the
-       * hosts compare their disks before giving one up (P35).
+       * hosts compare their disks before giving one up (rule P35).
        */
       readonly flushMs?: number | undefined;
     }
@@ -203,13 +203,13 @@ export type PeerBody =
   | { readonly kind: "clean-to"; readonly number: number }
   /**
    * Asks the receiver to agree not to continue alone. The sender is then `elected`: it may continue
-   * without a quorum service (T6).
+   * without a quorum service (rule T6).
    */
   | { readonly kind: "cede"; readonly gen: Generation }
   | { readonly kind: "ceded"; readonly gen: Generation }
   /**
-   * Ends a resync with the shared generation `gen` (T4). `parent` is the standalone generation that
-   * ends, and the first in `history`. Both copies hold the writes of `vmBoot`.
+   * Ends a resync with the shared generation `gen` (rule T4). `parent` is the standalone generation
+   * that ends, and the first in `history`. Both copies hold the writes of `vmBoot`.
    */
   | {
       readonly kind: "pair";
@@ -221,7 +221,7 @@ export type PeerBody =
   | { readonly kind: "paired"; readonly gen: Generation }
   /**
    * The pair is registered with the quorum service `arbiter`, so either host may ask it for
-   * permission to continue standalone (T5).
+   * permission to continue standalone (rule T5).
    */
   | { readonly kind: "armed"; readonly gen: Generation; readonly arbiter: Arbiter | null }
   /**

@@ -99,8 +99,8 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
 }
 
 /**
- * Releases output once the flushes before it are complete (P3). In lockstep the standby must also
- * have the input that caused it (LS6). The lease is not checked again.
+ * Releases output once the flushes before it are complete (rule P3). In lockstep the standby must
+ * also have the input that caused it (rule LS6). The lease is not checked again.
  */
 export function releaseOutput(host: HostState): void {
   const { vm, mirror } = host;

@@ -37,8 +37,8 @@ import { enterVerdict } from "./verdicts.ts";
 
 /**
  * A hello must describe a settled disk, because the peer resends writes from the position that it
- * reports (P17). So no metadata change or write of an old session may be in flight. A host with a
- * failed disk connects only to keep its VM running on the peer's copy.
+ * reports (rule P17). So no metadata change or write of an old session may be in flight. A host
+ * with a failed disk connects only to keep its VM running on the peer's copy.
  */
 function isReadyForHello(host: HostState): boolean {
   if (!host.isStarted || host.suspicion.exclusion !== null || hasWithdrawn(host)) return false;
@@ -103,8 +103,8 @@ export function compareAgainIfDue(host: HostState): void {
 }
 
 /**
- * The host with the lower name opens the session. Retries rotate over the A-links, since a
- * black-holed link looks connected.
+ * The host with the lower name opens the session. Retries rotate over the replication links, since
+ * a black-holed link looks connected.
  */
 export function openIfDue(host: HostState): void {
   if (host.session.kind !== "none" || !hasLowerName(host) || host.claim.pending !== null) return;
@@ -163,7 +163,8 @@ export function onHello(host: HostState, path: PathState, body: BodyOf<"hello">)
   if (path.conn === null || path.config.role !== "alink") return;
   if (body.answers === null) {
     if (hasLowerName(host)) return;
-    // On the other A-link a hello can overtake `disk-dead`. Answering it would stop the peer's VM.
+    // On the other replication link a hello can overtake `disk-dead`. Answering it would stop the
+    // peer's VM.
     if (!body.view.diskGood && syncedSession(host)?.verdict.kind === "in-sync")
       onPeerDiskDead(host);
     if (host.suspicion.exclusion !== null) {
@@ -261,8 +262,9 @@ function describeVerdict(verdict: Verdict): string {
 
 /**
  * Whether to persist the state that the peer reported. The stored state exposes a peer that
- * restarts from a stale snapshot (D4), so that of a refused peer is not stored. Nor is that of a
- * peer whose copy differs: if the session ends early, the next must see the restart again.
+ * restarts from a stale snapshot (reconnect case D4), so that of a refused peer is not stored. Nor
+ * is that of a peer whose copy differs: if the session ends early, the next must see the restart
+ * again.
  */
 function shouldStorePeerView(verdict: Verdict): boolean {
   if (verdict.kind === "refuse") return false;

@@ -148,7 +148,7 @@ function refuse(host: HostState, verdict: Refusal): void {
 
 /**
  * This host's disk has failed. The VM continues on the peer's disk, which must hold the writes of
- * this same boot (P24).
+ * this same boot (rule P24).
  */
 function redirectToPeer(host: HostState, session: OpenSession, peer: HelloView): void {
   if (host.vm.kind !== "running") return;

@@ -124,7 +124,7 @@ const FRAME_HANDLERS: FrameHandlers = {
     session.isLeaving = true;
   },
   bye: (host, { reason }, { session, path, from }) => {
-    // The peer leaves a slow replication link by sending `bye` on the faster one (P33).
+    // The peer leaves a slow replication link by sending `bye` on the faster one (rule P33).
     if (path.config.id !== session.path) host.handshake.prefer(path.config.id);
     onBye(host, session, reason, from);
   },

@@ -192,7 +192,8 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
   const { page, pageNext, session, config } = host;
   if (isHalted(host)) return choose(host, keep, damaged);
   if (page.right === "none" && page.copy === "behind" && keep === config.peer) {
-    // This copy was found to be a stale snapshot (D9). The operator lets a resync overwrite it.
+    // This copy was found to be a stale snapshot (reconnect case D9). The operator lets a resync
+    // overwrite it.
     persistPage(host, { ...host.pageNext, copy: "inconsistent" }, { kind: "chosen" });
     return null;
   }
@@ -264,7 +265,7 @@ const FORCED_GENERATION_GAP = 1_000;
  */
 function force(host: HostState, command: OperatorCommand & { op: "force-boot" }): void {
   // A pending quorum request or handshake describes the state before the force. A host closes its
-  // session before it goes standalone (P8).
+  // session before it goes standalone (rule P8).
   cancelClaim(host, "an operator forces this copy");
   host.protection.onPeerConnected(false);
   stopVm(host, "an operator forces this copy");
@@ -313,9 +314,9 @@ function sealBadBlocks(host: HostState): readonly DiskOp[] {
 }
 
 /**
- * Drops the generation that ended a resync (T4), if perhaps only this target persisted it. The
+ * Drops the generation that ended a resync (rule T4), if perhaps only this target persisted it. The
  * source may have kept serving in the older one, and the next handshake would take it for a stale
- * snapshot (D9).
+ * snapshot (reconnect case D9).
  */
 function withoutUnconfirmedPairing(page: Page): Page {
   const { right, parent, history } = page;

@@ -76,7 +76,8 @@ function detectFailures(host: HostState): void {
 /**
  * A hello starts a handshake, and a claim asks the quorum service for permission to continue
  * standalone. Answering a hello comes first, because it proves that the peer is alive. A claim
- * precedes sending a hello, because a host may not go standalone with a session under way (P8).
+ * precedes sending a hello, because a host may not go standalone with a session under way (rule
+ * P8).
  */
 function connectOrClaim(host: HostState): void {
   endStepIfLate(host);

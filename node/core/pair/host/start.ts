@@ -18,8 +18,8 @@ import { CopyParts, HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 
 /**
- * The new start is durable before the host acts (P1). It may have given its peer a lease just
- * before it stopped, so it waits as if it had just given one (P5).
+ * The new start is durable before the host acts (rule P1). It may have given its peer a lease just
+ * before it stopped, so it waits as if it had just given one (rule P5).
  */
 export function start(host: HostState, event: EventOf<"start">): void {
   const { config } = host;

@@ -23,7 +23,7 @@ import { checkTrap, machinesDiffer } from "./mismatch.ts";
 
 /**
  * Most entries that the standby may have acknowledged and not executed. This bounds its memory and
- * the time of a takeover (LS4).
+ * the time of a takeover (rule LS4).
  */
 const BEHIND_MAX = 4_096;
 /** Milliseconds that input may wait for the standby's machine before lockstep is dropped. */
@@ -64,7 +64,7 @@ export function digestIfDue(
 
 /**
  * Logs the entries and sends them to the standby. Call it before they are executed, so that
- * replication does not wait for execution (LS2).
+ * replication does not wait for execution (rule LS2).
  */
 export function logEntries(host: HostState, vm: RunningVm, entries: readonly Entry[]): void {
   const { lockstep } = vm;

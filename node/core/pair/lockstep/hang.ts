@@ -2,7 +2,7 @@
  * Watchdogs for a hung or slow machine, which is one host's instance of the VM. The active host
  * runs them on each tick. `watchMachine` stops its own machine if that hangs, so that the peer can
  * take over. `watchStandby` ends lockstep if the standby's machine is too slow, and keeps mirroring
- * the disk (LS22).
+ * the disk (rule LS22).
  *
  * Progress is the number of the last input log entry that a machine has executed (`exec`).
  */

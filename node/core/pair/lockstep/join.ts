@@ -100,7 +100,7 @@ interface Joining {
 function continueJoin(host: HostState, joining: Joining): void {
   const { vm, lockstep } = joining;
   if (lockstep.phase === "leaving") return;
-  // Checked on every step, since input and output may be waiting.
+  // Checked after every event, since input and output may be waiting.
   if (lockstep.stalledFor(vm.exec, host.now) >= STALL_MAX) {
     leaveLockstep(host, "the standby's machine hangs");
     return;

@@ -123,8 +123,8 @@ export function resendExecuted(
 }
 
 /**
- * Lockstep begins, with no mirrored write in flight (LS27). From the next entry this host writes
- * its own disk, and only from now on may it take over from memory (LS28).
+ * Lockstep begins, with no mirrored write in flight (rule LS27). From the next entry this host
+ * writes its own disk, and only from now on may it take over from memory (rule LS28).
  */
 export function beginOwnWrites(host: HostState): void {
   const { shadow } = host;
@@ -216,7 +216,7 @@ export function onLeave(
 
 /**
  * Falls back to mirroring the disk only (Level 2). The new handshake waits for an idle disk,
- * because the peer resends writes from the position that it reports (P17).
+ * because the peer resends writes from the position that it reports (rule P17).
  */
 export function fallBackToMirror(host: HostState, why: string): void {
   dropShadow(host, why);

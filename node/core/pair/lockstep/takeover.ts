@@ -36,7 +36,7 @@ import { fallBackToMirror, resendExecuted } from "./standby.ts";
 
 /**
  * Runs once this host is durably standalone. The rest of the former active host's input log runs
- * before new input (LS18).
+ * before new input (rule LS18).
  */
 export function takeOverFromMemory(host: HostState): void {
   const { shadow } = host;
@@ -66,7 +66,7 @@ function promoteShadow(host: HostState, shadow: Readonly<Shadow>, why: string): 
   // It may have been passed on from here while it was suspended.
   vm.isSuspended = false;
   vm.suspendedAt = host.now;
-  // Guest time continues from the last entry, by this host's clock since it came (LS25).
+  // Guest time continues from the last entry, by this host's clock since it came (rule LS25).
   vm.bootedAt = lastEntryAt - vm.lastT / 1_000;
   completeWrites(host);
   holdUnflushed(host, vm);
@@ -170,8 +170,8 @@ export function lockstepView({ vm, shadow }: HostState): LockstepView | null {
 }
 
 /**
- * Lockstep resumes if both hosts kept the same boot's log and agree which is active (LS26). Both
- * hosts get the same result.
+ * Lockstep resumes if both hosts kept the same boot's log and agree which is active (rule LS26).
+ * Both hosts get the same result.
  */
 function isResumable(verdict: Verdict, mine: HelloView, peer: HelloView): boolean {
   const own = mine.lockstep;
@@ -233,8 +233,8 @@ function hasActiveLockstep({ vm }: HostState): boolean {
 }
 
 /**
- * If only one host still has the VM's memory and it may not go standalone, has its peer cede (T6),
- * so that it can take over. Both hosts decide the same.
+ * If only one host still has the VM's memory and it may not go standalone, has its peer cede (rule
+ * T6), so that it can take over. Both hosts decide the same.
  */
 function electMemoryHolder(
   host: HostState,

@@ -1,7 +1,7 @@
 /**
  * Chooses which copy to keep when both hosts believe that they are in sync, their disks differ, and
- * no VM is running. One copy must overwrite the other before the VM boots (P19). That happens after
- * both hosts have lost power, for example.
+ * no VM is running. One copy must overwrite the other before the VM boots (rule P19). That happens
+ * after both hosts have lost power, for example.
  *
  * If neither disk is damaged, both hold every acknowledged write and either would do. The choice
  * only has to avoid a damaged disk. reconnect.ts calls `chooseSource` with the state that each host

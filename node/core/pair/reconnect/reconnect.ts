@@ -33,23 +33,25 @@ export function reconnect(one: HelloView, two: HelloView): Verdict {
   const low = one.host < two.host ? one : two;
   const high = one.host < two.host ? two : one;
   return (
-    /** D1: the hosts do not belong to the same pair. */
+    /** Case D1: the hosts do not belong to the same pair. */
     differentVms(low, high) ??
     otherGuest(low, high) ??
-    /** D2, D3: one disk is blank, or both are. */
+    /** Cases D2, D3: one disk is blank, or both are. */
     blankDisks(low, high) ??
     checkRememberedStarts(low, high) ??
     staleStandalone(low, high) ??
-    /** D5, D6: both hosts ran standalone, or an operator's decision about that is pending. */
+    /** Cases D5, D6: both hosts ran standalone, or an operator's decision about that is pending. */
     splitBrain(low, high) ??
     deadDisk(low, high) ??
     /**
-     * D7 to D10, D15, D16: one host ran standalone, and resyncs the other if they share a history.
+     * Cases D7 to D10, D15, D16: one host ran standalone, and resyncs the other if they share a
+     * history.
      */
     withOneStandalone(low, high) ??
     withQuarantined(low, high) ??
     /**
-     * D11 to D14: neither host ran standalone. One may have missed the last change of generation.
+     * Cases D11 to D14: neither host ran standalone. One may have missed the last change of
+     * generation.
      */
     inSync(low, high)
   );
@@ -115,7 +117,7 @@ function withBlankDisk(other: HelloView, empty: HelloView): Verdict {
   return refusal("D2", "blank-peer", why, { survivor });
 }
 
-/** D4: a disk with fewer starts than the peer remembers is a stale snapshot or a clone. */
+/** Case D4: a disk with fewer starts than the peer remembers is a stale snapshot or a clone. */
 function checkRememberedStarts(low: HelloView, high: HelloView): Verdict | null {
   const stale = inBothOrders(low, high).flatMap(([observer, peer]) =>
     isStaleSnapshot(observer.page, peer.page) ? [{ observer, peer }] : [],
@@ -128,7 +130,9 @@ function checkRememberedStarts(low: HelloView, high: HelloView): Verdict | null 
   return refusal("D4", "old-image", why, { quarantine, survivor });
 }
 
-/** D9: a host is standalone in a generation that the pair has since left, so its disk is stale. */
+/**
+ * Case D9: a host is standalone in a generation that the pair has since left, so its disk is stale.
+ */
 function staleStandalone(low: HelloView, high: HelloView): Verdict | null {
   for (const [past, other] of inBothOrders(low, high)) {
     if (past.page.right !== "sole" || !hasSuperseded(other.page, past.page)) continue;
@@ -144,7 +148,7 @@ function staleStandalone(low: HelloView, high: HelloView): Verdict | null {
 function splitBrain(low: HelloView, high: HelloView): Verdict | null {
   if (isDiscardDone(low, high) || isDiscardDone(high, low)) return null;
   const views = [low, high];
-  // The metadata of a failed disk is not trusted (P23).
+  // The metadata of a failed disk is not trusted (rule P23).
   if (views.some(({ diskGood }) => !diskGood)) return null;
   const losers = views.filter((view) => view.page.hold?.kind === "discard");
   const [loser] = losers;
@@ -175,7 +179,7 @@ function isDiscardDone(standalone: HelloView, other: HelloView): boolean {
   );
 }
 
-/** A running VM whose disk has failed. That disk's metadata is not trusted (P23). */
+/** A running VM whose disk has failed. That disk's metadata is not trusted (rule P23). */
 function deadDisk(low: HelloView, high: HelloView): Verdict | null {
   const dead = [low, high].filter((view) => !view.diskGood);
   const [broken] = dead;
@@ -239,7 +243,7 @@ export function isForced(gen: Generation | null): boolean {
 
 /**
  * Whether a partial resync is enough: the standalone host's dirty map and both intent logs cover
- * every difference (P18).
+ * every difference (rule P18).
  */
 function isDeltaValid(standalone: HelloView, other: HelloView): boolean {
   const { copy, gen, parent, resyncFrom } = other.page;
@@ -295,7 +299,7 @@ function inSync(low: HelloView, high: HelloView): Verdict {
 /**
  * Both hosts persisted a later generation together (`joint`), so a copy from before it is a stale
  * snapshot. This also finds snapshots taken since the last start, which the count of starts misses
- * (D4).
+ * (reconnect case D4).
  */
 function withStaleCopy(low: HelloView, high: HelloView): Verdict {
   for (const [stale, other] of inBothOrders(low, high)) {
@@ -310,7 +314,7 @@ function withStaleCopy(low: HelloView, high: HelloView): Verdict {
 
 /**
  * Compares the digests of two copies that are recorded as in sync, since the bitmaps may not cover
- * every difference (P18).
+ * every difference (rule P18).
  */
 function compareCopies(
   low: HelloView,
@@ -374,7 +378,7 @@ function isOnlyCorruption(
   });
 }
 
-/** D17: a combination that the protocol never produces. */
+/** Case D17: a combination that the protocol never produces. */
 function impossible(low: HelloView, high: HelloView): Verdict {
   const describe = (view: HelloView): string =>
     `${view.host} ${view.page.right}, ${view.page.copy}, ${view.page.gen?.id.slice(0, 8) ?? "no generation"}`;

@@ -11,7 +11,7 @@ import { HISTORY_MAX, type Page } from "../../disk/page.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
 
 /**
- * Whether `peer` has fewer or different starts than `observer` remembers (D4).
+ * Whether `peer` has fewer or different starts than `observer` remembers (reconnect case D4).
  *
  * If the peer has moved past the generation that the observer remembers, it is the observer that is
  * stale. In two cases the observer's own generation decides that instead: the peer was blank then,

@@ -1,7 +1,7 @@
 /**
  * Pairing: two hosts with equal copies start a shared generation, like a new data generation UUID
- * in DRBD (T4). It ends the first protection of a VM and every resync. The source calls `pairIfDue`
- * after every event.
+ * in DRBD (rule T4). It ends the first protection of a VM and every resync. The source calls
+ * `pairIfDue` after every event.
  *
  * 1. The standalone source (`sole`) sends `pair`.
  * 2. The target persists that it is in sync and will not continue alone (`ceded`), and replies
@@ -38,7 +38,10 @@ import type { OpenSession } from "../state/session.ts";
 import { resetWriteNumbers } from "../storage/writer.ts";
 import { isCopied } from "./source.ts";
 
-/** Both disks are blank, so the host that was told to protect the VM makes generation 1 (D3). */
+/**
+ * Both disks are blank, so the host that was told to protect the VM makes generation 1 (reconnect
+ * case D3).
+ */
 export function protect(host: HostState, source: HostId): void {
   if (source !== host.config.host) return;
   const gen = nextGeneration(host, "alone", drawId(host));
@@ -47,7 +50,7 @@ export function protect(host: HostState, source: HostId): void {
     persistPage(host, page, { kind: "nothing" });
     return;
   }
-  // The next session finds a blank peer (D2), whose resync waits for `protect`.
+  // The next session finds a blank peer (reconnect case D2), whose resync waits for `protect`.
   persistPage(host, { ...page, protection: UNPROTECTED }, { kind: "nothing" });
   closeSession(host, "the VM starts unprotected");
 }
@@ -82,7 +85,8 @@ function isPairDue(host: HostState, session: OpenSession): boolean {
 
 /**
  * The last copied block can be newer than mirrored writes still in flight. The target is not
- * bootable until it has those, because a disk must keep the order of the guest's flushes (P15).
+ * bootable until it has those, because a disk must keep the order of the guest's flushes (rule
+ * P15).
  */
 function isCaughtUp({ mirror }: HostState, { resync }: OpenSession): boolean {
   if (resync?.side !== "source") return false;

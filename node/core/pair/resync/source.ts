@@ -48,8 +48,9 @@ export function beginSource(
 }
 
 /**
- * Adds differences that no bitmap marks to the dirty map, which must cover them all (P18). This
- * host's write-intent bits are ignored, because they may be cleared before the maps are merged.
+ * Adds differences that no bitmap marks to the dirty map, which must cover them all (rule P18).
+ * This host's write-intent bits are ignored, because they may be cleared before the maps are
+ * merged.
  */
 function findUnmarkedExtents(host: HostState, mine: HelloView, peer: HelloView): void {
   const marked = new Map(
@@ -92,7 +93,8 @@ export function isResyncBackingOff(host: HostState, { resync }: OpenSession): bo
 }
 
 /**
- * P20: persists the merged map before the target clears its intents. Waits out the back-off first.
+ * Persists the merged map before the target clears its intents (rule P20). Waits out the back-off
+ * first.
  */
 export function mergeIfDue(host: HostState): void {
   const { session } = host;
@@ -183,7 +185,7 @@ function isWriteInFlight(host: HostState, key: BlockKey): boolean {
 
 /**
  * Copies blocks that differ although no bitmap marks them, which a partial resync must not miss
- * (P18). The handshake's digests hide such a block if its extent also has a dirty one.
+ * (rule P18). The handshake's digests hide such a block if its extent also has a dirty one.
  */
 function copyUnmarkedBlocks(
   host: HostState,
@@ -258,7 +260,7 @@ export function sendCopies(
   if (blocks.length > 0) sendStream(host, session, { kind: "copy", volume, blocks });
 }
 
-/** P22: clears a block's dirty bit if the guest has not written to it since it was read. */
+/** Clears a block's dirty bit if the guest has not written to it since it was read (rule P22). */
 export function onCopied(host: HostState, session: OpenSession, body: BodyOf<"copied">): void {
   const { resync } = session;
   if (resync?.side !== "source") return;
@@ -285,7 +287,9 @@ function reportProgress(host: HostState, resync: Readonly<ResyncSource>): void {
   note(host, { what: "resync", state: "progress", isFull: resync.isFull, percent });
 }
 
-/** Whether the target has every block, so that the hosts may record that they are in sync (T4). */
+/**
+ * Whether the target has every block, so that the hosts may record that they are in sync (rule T4).
+ */
 export function isCopied(host: HostState, { resync }: OpenSession): boolean {
   return resync?.side === "source" && resync.isDrained && host.dirty.isEmpty;
 }

@@ -2,9 +2,9 @@
  * The target of a resync: the host whose copy is brought up to date. The host calls the `...IfDue`
  * functions after every event, and the `on...` functions for the source's frames.
  *
- * The target steps down (T3): it persists in its metadata (`page`) that it will not serve without
- * the source (`ceded`). It then marks its copy inconsistent, sends its checksums, and stores the
- * blocks that arrive. The copy cannot boot until the resync has ended (pairing.ts).
+ * The target steps down (rule T3): it persists in its metadata (`page`) that it will not serve
+ * without the source (`ceded`). It then marks its copy inconsistent, sends its checksums, and
+ * stores the blocks that arrive. The copy cannot boot until the resync has ended (pairing.ts).
  */
 
 import type { DiskOp } from "../../disk/ops.ts";

@@ -1,7 +1,7 @@
 /**
  * Heartbeats between the hosts, and the lease that they carry. The active host sends one on every
  * network path. An acknowledgement renews its lease, and is the peer's promise not to boot the VM
- * meanwhile (state/lease.ts, P4 to P6).
+ * meanwhile (state/lease.ts, rules P4 to P6).
  *
  * The host calls `heartbeatIfDue` after every event, and asks `mayIntake` before it gives the VM
  * any input.
@@ -102,8 +102,8 @@ function isFollowing({ verdict, resync }: OpenSession): boolean {
 
 /**
  * Whether to give the peer a lease. Only a standby with a healthy, in-sync disk and no pending
- * quorum request does (P6). A host that sends heartbeats itself does not, or each would wait for
- * the other.
+ * quorum request does (rule P6). A host that sends heartbeats itself does not, or each would wait
+ * for the other.
  */
 function mayPromise(host: HostState, session: OpenSession, vmBoot: VmBoot | null): boolean {
   const { verdict } = session;
@@ -168,8 +168,8 @@ function isAckValid(
 }
 
 /**
- * Whether this host may accept input for its VM now. That depends on its failover right (P2). A
- * standalone host (`sole`) needs no lease, nor does one whose peer has agreed not to take over
+ * Whether this host may accept input for its VM now. That depends on its failover right (rule P2).
+ * A standalone host (`sole`) needs no lease, nor does one whose peer has agreed not to take over
  * (`elected`). A host that the peer could replace (`open`, `ceded`) does.
  */
 export function mayIntake(host: HostState, now: number): boolean {

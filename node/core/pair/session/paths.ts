@@ -1,6 +1,6 @@
 /**
- * Failure detection: a host suspects its peer once every path to it is silent (P27). A path is a
- * replication link (`alink`) or the management link.
+ * Failure detection: a host suspects its peer once every path to it is silent (rule P27). A path is
+ * a replication link (`alink`) or the management link.
  *
  * The host calls `countSilence` on each tick, and `isPeerSilent` after every event. Only ticks that
  * come on time count, so a host that was paused does not suspect its peer.

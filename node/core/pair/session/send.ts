@@ -17,7 +17,7 @@ export function hasLowerName(host: HostState): boolean {
 
 /**
  * Sends on the ordered stream of the open session. `from` names the sender's data generation, so
- * that the receiver can ignore a delayed change of state (P7). It defaults to the durable one.
+ * that the receiver can ignore a delayed change of state (rule P7). It defaults to the durable one.
  */
 export function sendStream(
   host: HostState,

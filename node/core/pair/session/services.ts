@@ -39,8 +39,8 @@ export function reachableServices(host: HostState): readonly ServiceId[] {
 
 /**
  * Whether the active host wants the standby to be the designated survivor, because only the standby
- * reaches a quorum service (P32). The active host then depends on its peer, so the peer must be
- * keeping up.
+ * reaches a quorum service (rule P32). The active host then depends on its peer, so the peer must
+ * be keeping up.
  */
 export function favoursPeer(host: HostState, session: OpenSession): boolean {
   const isCutOff =

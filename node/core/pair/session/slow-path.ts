@@ -1,7 +1,7 @@
 /**
  * Moves replication to the other replication link when the session's link has become much slower
- * (P33). After every event, the active host compares the round trips of its heartbeats. It sends
- * the `bye` that closes the session on the faster link, where the next session then opens.
+ * (rule P33). After every event, the active host compares the round trips of its heartbeats. It
+ * sends the `bye` that closes the session on the faster link, where the next session then opens.
  */
 
 import { mark } from "../../vm/host.ts";
@@ -39,7 +39,7 @@ export function leaveSlowPathIfDue(host: HostState): void {
 }
 
 /**
- * A resync or memory copy keeps a queue on its link by design (P31), and a new session would
+ * A resync or memory copy keeps a queue on its link by design (rule P31), and a new session would
  * restart it.
  */
 function mayLeave({ vm, move }: HostState, session: OpenSession): boolean {

@@ -204,7 +204,8 @@ export function isLockstepOn({ lockstep }: LockstepVm): boolean {
 }
 
 /**
- * Output caused by log entries up to this one may be released, because the standby has them (LS6).
+ * Output caused by log entries up to this one may be released, because the standby has them (rule
+ * LS6).
  */
 export function releasableTo(vm: LockstepVm, release: "received" | "compared"): number {
   const known = receivedByStandby(vm);
@@ -213,8 +214,8 @@ export function releasableTo(vm: LockstepVm, release: "received" | "compared"): 
 }
 
 /**
- * The last entry that the standby has received, which limits output (LS6). Without lockstep there
- * is no limit.
+ * The last entry that the standby has received, which limits output (rule LS6). Without lockstep
+ * there is no limit.
  */
 export function receivedByStandby(vm: LockstepVm): number {
   return vm.lockstep !== null && isLockstepOn(vm)

@@ -44,7 +44,8 @@ export class Claim {
   }
 
   /**
-   * The service may still have granted the claim. Registering again makes that grant void (P10).
+   * The service may still have granted the claim. Registering again makes that grant void (rule
+   * P10).
    */
   cancel(): void {
     this.pending = null;

@@ -31,14 +31,14 @@ export class Handshake {
   pending: PendingHello | null = null;
   /** No hello has been exchanged on the current links, so the peer's silence proves nothing. */
   isRequired = false;
-  /** Hellos that timed out. Each retry takes the next A-link. */
+  /** Hellos that timed out. Each retry takes the next replication link. */
   timeouts = 0;
   /**
-   * The replication link that the session moved to because it is faster (P33). It is used until a
-   * hello times out.
+   * The replication link that the session moved to because it is faster (rule P33). It is used
+   * until a hello times out.
    */
   preferredPath: PathId | null = null;
-  /** Runs while the session's A-link is slower than another. */
+  /** Runs while the session's replication link is slower than another. */
   readonly slowPath = new Stopwatch();
   /** The round trip of the last completed exchange, even one that had timed out. */
   roundTrip: Milliseconds = 0;

@@ -7,7 +7,7 @@
 import type { Entry } from "../../machine/entry.ts";
 import { BLOCK_SIZE } from "../../units.ts";
 
-/** Bounds of the unacknowledged log that limit its memory and the time to resend it (LS4). */
+/** Bounds of the unacknowledged log that limit its memory and the time to resend it (rule LS4). */
 const ENTRIES_MAX = 1_024;
 const BYTES_MAX = 4 * 1024 * 1024;
 /** Bytes of overhead per segment, which dominate when many clients send little. */

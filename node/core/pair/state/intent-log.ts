@@ -3,8 +3,8 @@
  * two copies may differ because a write is in flight. After a crash only those extents need a
  * resync.
  *
- * A bit is durable before a block of its extent is written (P1). Methods that change bits return
- * the disk ops that persist the change, and the caller commits them.
+ * A bit is durable before a block of its extent is written (rule P1). Methods that change bits
+ * return the disk ops that persist the change, and the caller commits them.
  */
 
 import type { DiskContents, DiskOp } from "../../disk/ops.ts";
@@ -86,7 +86,9 @@ export class IntentLog {
     return [...newlySet].map(([volume, set]) => ({ op: "intents", volume, set, clear: [] }));
   }
 
-  /** A queued write keeps the bit of its extent, because the peer may have it already (P16). */
+  /**
+   * A queued write keeps the bit of its extent, because the peer may have it already (rule P16).
+   */
   keep(writes: readonly Pick<GuestWrite, "volume" | "lba" | "number">[], now: Instant): void {
     for (const write of writes) {
       const known = this.#extents.get(write.volume)?.get(extentOf(write.lba));
@@ -95,8 +97,8 @@ export class IntentLog {
   }
 
   /**
-   * On reconnecting, the standby adopts the active host's write numbers (P17). Bits whose write
-   * numbers were unknown may then expire once `lastWrite` is complete.
+   * On reconnecting, the standby adopts the active host's write numbers (rule P17). Bits whose
+   * write numbers were unknown may then expire once `lastWrite` is complete.
    */
   assignUnknown(lastWrite: number): void {
     for (const extents of this.#extents.values()) {

@@ -4,7 +4,7 @@
  *
  * mirror/mirror.ts reports each write and each acknowledgement of the peer. A write is complete
  * when it is durable on every copy that counts: both disks, or this one while the host is
- * standalone (P2). guest/run.ts releases a reply to a client once `completedFlush` covers it.
+ * standalone (rule P2). guest/run.ts releases a reply to a client once `completedFlush` covers it.
  *
  * In lockstep each host makes the writes itself, on its own instance of the VM (its machine).
  */

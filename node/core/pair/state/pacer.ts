@@ -1,7 +1,7 @@
 /**
  * Paces a bulk copy that shares its connection with heartbeats and the guest's writes, so that it
- * does not delay them (P31). As in LEDBAT, the window grows while acknowledgements are prompt and
- * shrinks when a queue builds up.
+ * does not delay them (rule P31). As in LEDBAT, the window grows while acknowledgements are prompt
+ * and shrinks when a queue builds up.
  *
  * The sender asks for an `allowance` before each frame, and reports what it `sent` and what was
  * `acknowledged`.

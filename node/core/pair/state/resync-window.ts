@@ -1,5 +1,5 @@
 /**
- * Limits the bytes of a resync in flight, so that it does not delay the guest's writes (P31).
+ * Limits the bytes of a resync in flight, so that it does not delay the guest's writes (rule P31).
  *
  * A resync shares its connection and the target's disk with the guest's mirrored writes, so a queue
  * that delays the resync delays the guest by as much. As in FAST TCP, the window is the achieved

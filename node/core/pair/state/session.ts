@@ -123,7 +123,7 @@ export class OpenSession {
   peerServices: readonly ServiceId[];
   /**
    * The peer's newest heartbeat asks this host to be the elected one, because only this host
-   * reaches a quorum service (P32).
+   * reaches a quorum service (rule P32).
    */
   isFavoured = false;
   /** This host has asked that of the peer in this session, and so must accept its `cede`. */

@@ -68,7 +68,8 @@ export class Shadow {
   }
 
   /**
-   * It may take over from memory: it is in lockstep, and has neither crashed nor diverged (LS16).
+   * It may take over from memory: it is in lockstep, and has neither crashed nor diverged (rule
+   * LS16).
    */
   get isReady(): boolean {
     return this.isKept && this.trappedAt === null;

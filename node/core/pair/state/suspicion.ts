@@ -3,7 +3,7 @@
  *
  * A peer is suspected while all its paths are silent, or while it is excluded. Any module may call
  * `exclude` for a peer that responds but is of no use, such as one whose disk has failed.
- * authority/suspect.ts calls `update` on every step.
+ * authority/suspect.ts calls `update` after every event.
  */
 
 import type { Instant } from "../../units.ts";

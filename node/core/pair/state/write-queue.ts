@@ -4,7 +4,7 @@
  *
  * An epoch is the writes between two flushes of the guest. A round is the longest run of queued
  * writes of one epoch that has no block twice. So an epoch reaches the disk only after the previous
- * one is durable (P15), and writes to one block keep their order (P14).
+ * one is durable (rule P15), and writes to one block keep their order (rule P14).
  */
 
 import type { RandomId } from "../../identity.ts";
@@ -16,7 +16,7 @@ import { type BlockKey, blockKey } from "./keys.ts";
 /** Most writes in a round: 1 MiB, so that a round takes a few milliseconds. */
 const ROUND_MAX = 256;
 
-/** A round first persists its write-intent bits, and only then its data (P1). */
+/** A round first persists its write-intent bits, and only then its data (rule P1). */
 export interface Round {
   readonly phase: "intents" | "data";
   readonly token: number;

@@ -1,4 +1,7 @@
-/** A bitmap sector that fails its CRC has unknown bits. It must count as all set, which is safe. */
+/**
+ * Tests the on-disk bitmap that holds the write-intent log and the dirty map. A sector that fails
+ * its CRC has unknown bits. It must count as all set, which only makes a resync copy more.
+ */
 import { crc32 } from "node:zlib";
 import t from "tap";
 import { openBitmap } from "../../../../node/core/disk/bitmap.ts";

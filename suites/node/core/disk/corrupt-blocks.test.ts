@@ -163,7 +163,7 @@ await t.test("a block that the peer has is repaired, even if another needs a for
 await t.test(
   "without a quorum service, the peer takes over from an elected host with a corrupt block",
   (t) => {
-    // The intact copy is on the host that ceded, so the election must move to that host.
+    // The intact copy is on the host that ceded, so that host must become the elected one.
     const world = pairWithWrites();
     at(world, 1_500, () => cutService(world));
     runTo(world, 9_990);

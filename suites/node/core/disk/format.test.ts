@@ -1,7 +1,8 @@
 /**
- * A blank disk is formatted once, for any VM that a process file can describe, wherever the power
- * fails. A disk that belongs to another host or cluster is left unchanged. The in-memory disk
- * (memory-disk.ts) has its writes interrupted sector by sector.
+ * A host formats a blank disk once, for any supported VM, and a power failure at any point does no
+ * harm. A disk that belongs to another host or cluster is left unchanged. The in-memory disk
+ * (memory-disk.ts) has its writes interrupted sector by sector. The page is the host's protocol
+ * metadata.
  */
 
 import { crc32 } from "node:zlib";

@@ -1,7 +1,10 @@
 /**
  * Flushed data is read back, whatever a power failure tore or the disk corrupted. The tests damage
- * sectors of an in-memory disk (memory-disk.ts), and cross-check the store with the audit's own
- * reader.
+ * sectors of an in-memory disk (memory-disk.ts), and cross-check the store with the independent
+ * reader of `faultline audit`.
+ *
+ * The page is the host's protocol metadata, and the applied record names the last durable guest
+ * write. Each has two slots that are written in turn. An entry is a block's stored checksum.
  */
 import t from "tap";
 import { readDisk } from "../../../../harness/check/disk/disk-image.ts";

@@ -1,7 +1,8 @@
 /**
- * A real disk keeps two versions of its metadata page and of its record of the last applied write,
- * and overwrites the older one. The scripted disks keep only the newest. This adds the second slot,
- * so that a test can corrupt the newest version and expose the one before it.
+ * A real disk keeps two versions of a host's protocol metadata (`page`) and of its record of the
+ * last durable write (`applied`), and overwrites the older one. The scripted disks keep only the
+ * newest. This adds the second slot, so that a test can corrupt the newest version and expose the
+ * one before it.
  */
 import type { Disk } from "../support/world-state.ts";
 

@@ -1,6 +1,17 @@
 /**
- * The pair serves, with every acknowledged write, whenever one of its hosts could. Scripted on two
- * host cores (support/world.ts); times are virtual milliseconds.
+ * The pair serves, with every acknowledged write, whenever one of its hosts could.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. An `elected` host may continue unasked, because its peer has `ceded`
+ *   (agreed not to). `sole` is standalone.
+ * - The page is a host's persisted metadata. A generation is like a data generation UUID in DRBD.
+ *   Intents are the bits of the write-intent log.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - A forced host was booted by an operator, without its peer or a quorum service. A barred host
+ *   may not boot the VM. `derived` is the state that operators see. Duplex means redundant.
  */
 import t from "tap";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
@@ -29,9 +40,10 @@ import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 
 for (const fate of ["is cut off from its peer", "has died since"] as const) {
   await t.test(`a forced host restarts, and ${fate} when its peer returns`, (t) => {
-    // 1. The quorum service and `a` fail together. `b` is forced, and cannot report that.
+    // 1. The quorum service and `a` fail together. `b` is forced, and cannot report that to the
+    //    service.
     // 2. `b` restarts and the service returns. `b` connects before its startup page is durable, so
-    //    it sends only `watch`.
+    //    it only subscribes to the service's record.
     // 3. `a` returns.
     // Regression: `a` was granted the generation from before the force, and served a stale copy
     // alongside `b`.
@@ -64,14 +76,15 @@ for (const fate of ["is cut off from its peer", "has died since"] as const) {
 }
 
 for (const newer of ["neither", "the corrupt one"] as const) {
-  await t.test(`a cold block is corrupted and both hosts lose power; ${newer} is newer`, (t) => {
-    // 1. The guest is idle, so every intent is cleared.
+  await t.test(`an idle block is corrupted and both hosts lose power; ${newer} is newer`, (t) => {
+    // 1. The guest is idle, so every write-intent bit is cleared.
     // 2. Block 3 of `a` is corrupted and fails its checksum.
     // 3. Both hosts lose power.
-    // 4. They reconnect: both have restarted, and an extent differs that no intent covers.
+    // 4. They reconnect: both have restarted, and an extent differs that no write-intent bit
+    //    covers.
     // Regression: with neither copy newer, the handshake was refused for ever. With `a` newer, it
-    // went standalone, found the block at boot and withdrew for ever, although `b` had ceded and
-    // held everything.
+    // went standalone, found the block at boot and took itself out of service for ever, although
+    // `b` had ceded and held everything.
     const world = pairWithWrites();
     runTo(world, 9_990);
     const required = completedWritesOf(world, "a");
@@ -99,8 +112,9 @@ for (const newer of ["neither", "the corrupt one"] as const) {
 await t.test("a VM that becomes ready during the handshake keeps serving", (t) => {
   // 1. There is no quorum service, and `a` is elected. The VM moves to `b`, which has ceded.
   // 2. alink0 closes during the boot. `b` replies to the next hello that no VM runs.
-  // 3. The VM becomes ready, accepts input under its lease, and writes to cold extents.
-  // 4. The session opens with the outdated views.
+  // 3. The VM becomes ready, accepts input under its lease, and writes to extents without a
+  //    write-intent bit.
+  // 4. The session opens with the outdated state of both hellos.
   // Regression: `b` cleared the intents of writes in flight, and sent the writes before the
   // heartbeat that names their boot. `a` attributed the first to an older boot and closed the
   // session. At the next handshake, extents differed that no intent covered. `b` could not go
@@ -124,7 +138,8 @@ await t.test("a VM that becomes ready during the handshake keeps serving", (t) =
     at(world, time + 40, () => {
       world.delay = () => 5;
     });
-    // Ready at 51; the hello arrives at 49, the first frame of the session at 59.
+    // In ms after the boot begins: the hello arrives at 49, the VM is ready at 51, and the
+    // session's first frame arrives at 59.
     at(world, time + 44, () => closeLink(world, "alink0"));
     inputEvery(world, time + 52, time + 59, 1);
     at(world, time + 300, () => {
@@ -159,7 +174,7 @@ await t.test("a corrupt block found between sessions does not bar the elected ho
     );
     if (boots === undefined) return;
     isDue = false;
-    // The volumes are read at 1.
+    // The volumes are read 1 ms after the boot begins.
     at(world, boots.time + 0.6, () => {
       world.delay = () => 5;
       closeLink(world, "alink0");

@@ -1,6 +1,11 @@
 /**
  * A black-holed link drops every frame but closes no connection. It costs one failure timeout, and
- * never the service. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * never the service.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
  */
 
 import t from "tap";
@@ -16,11 +21,11 @@ import { at, createWorld, runTo } from "../support/world-state.ts";
 /** A delay that never ends in a test, in milliseconds. */
 const NEVER_ARRIVES = 1e9;
 
-await t.test("a black-holed A-link costs one failure timeout, not the service", (t) => {
+await t.test("a black-holed replication link costs one failure timeout, not the service", (t) => {
   // alink0 carries the stream, and drops everything without closing. Heartbeats continue over
-  // alink1 and mgmt, so neither host is suspected.
-  // Regression: P26 let a session change its A-link only when that link closed, so the mirrored
-  // write and the guest waited indefinitely.
+  // alink1 and mgmt, so neither host is suspected. Regression: a session keeps to one link (rule
+  // P26), and changed it only when that link closed, so the mirrored write and the guest waited
+  // indefinitely.
   const world = pairWithWrites();
   at(world, 2_000, () => {
     world.delay = (link) => (link === "alink0" ? NEVER_ARRIVES : 0.3);
@@ -43,8 +48,8 @@ await t.test("a black-holed A-link costs one failure timeout, not the service", 
 });
 
 await t.test("a hello lost on a black-holed link is resent over the other one", (t) => {
-  // alink0 is up at both ends but drops everything.
-  // Regression: the lower host sent every hello over the first A-link that was up.
+  // alink0 is up at both ends but drops everything. Regression: `a`, which starts each handshake,
+  // sent every hello over the first replication link that was up.
   const world = createWorld();
   world.delay = (link) => (link === "alink0" ? NEVER_ARRIVES : 0.3);
   startedPair(world);
@@ -54,7 +59,7 @@ await t.test("a hello lost on a black-holed link is resent over the other one", 
 });
 
 await t.test(
-  "the active host goes standalone if both A-links are black-holed but mgmt works",
+  "the active host goes standalone if both replication links are black-holed but mgmt works",
   (t) => {
     const world = pairWithWrites();
     at(world, 2_000, () => {

@@ -1,6 +1,8 @@
 /**
  * Hosts that disagree about which of them is preferred do not wait for each other for ever.
- * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
  */
 import t from "tap";
 import { crash, NO_SERVICE, pairWithWrites } from "../support/schedules.ts";
@@ -10,9 +12,8 @@ import { at, createWorld, HOSTS, runTo } from "../support/world-state.ts";
 for (const hasService of [true, false]) {
   const where = hasService ? "with" : "without";
   await t.test(`each host's configuration prefers itself, ${where} a quorum service`, (t) => {
-    // Both hosts lose power.
-    // Regression: each claimed the turn to boot and acknowledged the other's heartbeats, so both
-    // promises were renewed for ever.
+    // Both hosts lose power. Regression: each wanted to boot the VM and kept giving the other a
+    // lease, which forbids its own boot.
     const world = pairWithWrites(createWorld(undefined, hasService ? undefined : NO_SERVICE));
     at(world, 2_000, () => {
       for (const host of HOSTS) crash(world, host);

@@ -1,6 +1,14 @@
 /**
  * Cutting the links between two healthy hosts costs redundancy but not the VM, however the links
- * close and reopen. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * close and reopen.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. `sole` is standalone.
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
+ * - A forced host was booted by an operator, without its peer or a quorum service.
  */
 
 import t from "tap";

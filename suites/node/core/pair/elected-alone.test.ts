@@ -1,6 +1,14 @@
 /**
  * Once the elected host has gone standalone without asking a quorum service, no service may grant
- * its peer. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * its peer.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - An `open` host that loses its peer claims the VM from the quorum service, which grants it to
+ *   one host. An `elected` host may continue unasked, because its peer has `ceded` (agreed not to).
+ *   `sole` is standalone.
+ * - A generation is like a data generation UUID in DRBD.
  */
 import t from "tap";
 import { crash, pairWithWrites } from "../support/schedules.ts";

@@ -1,6 +1,18 @@
 /**
- * Regression tests for races during failover. Scripted on two host cores (support/world.ts); times
- * are virtual milliseconds.
+ * Regression tests for races during failover.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to).
+ * - The pair arms by registering with a quorum service, and disarms by electing one host.
+ * - A machine is one host's instance of the VM.
+ * - The page is a host's persisted metadata. A generation is like a data generation UUID in DRBD.
+ *   Intents are the bits of the write-intent log.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - A barred host may not boot the VM.
  */
 import t from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
@@ -39,7 +51,7 @@ function watchCompletion(world: World): ReadonlySet<string> {
   return missing;
 }
 
-/** Notes since a time, as one line each. */
+/** The hosts' events since a time, as one line each. */
 function notesSince(world: World, since: number): readonly string[] {
   return world.notes
     .filter(({ time }) => time >= since)
@@ -90,12 +102,12 @@ await t.test("a standby that follows an older boot cannot acknowledge a new boot
 
 await t.test("a hello that arrives after its sender closed the connection bars no host", (t) => {
   // 1. The quorum service fails, and the pair disarms.
-  // 2. The A-links flap, and alink0 delays `a`'s hello by 300 ms.
+  // 2. The replication links flap, and alink0 delays `a`'s hello by 300 ms.
   // 3. The service returns. `a` sees alink0 close, and opens a session over alink1 in which the
   //    pair arms again.
   // 4. The outdated hello arrives over alink0, which is still open at `b`.
-  // Regression: `b` acted on it at once. It was incompatible with the new generation (D17), so `b`
-  // stayed barred.
+  // Regression: `b` acted on it at once. Its state was impossible beside the new generation
+  // (reconnect case D17), so `b` stayed barred.
   const world = pairWithWrites();
   at(world, 1_500, () => cutService(world));
   at(world, 4_000, () => {
@@ -128,7 +140,7 @@ await t.test("a hello that arrives after its sender closed the connection bars n
 });
 
 await t.test("a late hello from a dead process bars no host", (t) => {
-  // 1. The A-links flap, and alink0 delays `a`'s hello by 250 ms.
+  // 1. The replication links flap, and alink0 delays `a`'s hello by 250 ms.
   // 2. `a` restarts. `b` does not see alink0 close.
   // 3. A session opens over alink1.
   // 4. The dead process's hello arrives, with a lower start count than `b` has recorded.
@@ -191,7 +203,7 @@ await t.test("a host whose claims are refused still reconnects to its peer", (t)
 });
 
 await t.test("intents are cleared even if the last `clean-to` frame was lost", (t) => {
-  // 1. The last `clean-to` is lost with alink0.
+  // 1. The last `clean-to`, which lets the standby clear write-intent bits, is lost with alink0.
   // 2. The next session opens over alink1, and no write follows.
   // Regression: the active host never resent the frame. The standby kept its intent bits, so after
   // a restart of both hosts the copies counted as possibly different.
@@ -228,8 +240,8 @@ await t.test(
     // 1. `a` has registered and is `open`, but its `armed` frame is lost with all links.
     // 2. `a` suspects `b` and claims. The quorum service is slow to reply.
     // 3. The links return, and `a` cancels the claim.
-    // 4. They reconnect (D14). `a` resends `armed`, directly followed by `cede` because the claim
-    //    may have been granted.
+    // 4. They reconnect, with the arming half done (reconnect case D14). `a` resends `armed`,
+    //    directly followed by `cede` because the claim may have been granted.
     // Regression: `b` was still writing its page and dropped the `cede`, so the step timed out and
     // ended the session.
     const world = startedPair();
@@ -243,7 +255,7 @@ await t.test(
     at(world, 100, () => {
       world.serviceDelay = 100;
     });
-    // The claim waits for a reply of the slow service (P28).
+    // A host claims only after a recent reply of the quorum service (rule P28), which is slow here.
     at(world, 500, () => openLinks(world));
     at(world, 600, () => {
       world.serviceDelay = 0.3;
@@ -288,9 +300,9 @@ function movedAndKilled(): World {
 await t.test("a moved VM resumes when the elected host dies during a write and returns", (t) => {
   // 1. The quorum service is lost: `a` is elected and `b` has ceded.
   // 2. An operator moves the VM to `b`.
-  // 3. `a` dies with a write in flight, and returns. A warm extent differs, so the active host
-  //    should go standalone.
-  // Regression: `b` had no right to, and `a` was not running the VM, so it hung until a service
+  // 3. `a` dies with a write in flight, and returns. A recently written extent differs, so the
+  //    active host should go standalone.
+  // Regression: `b` was not allowed to, and `a` was not running the VM, so it hung until a service
   // returned.
   const world = movedAndKilled();
   const missing = watchCompletion(world);

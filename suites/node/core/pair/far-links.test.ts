@@ -1,7 +1,15 @@
 /**
  * Links so slow that every lease expires in transit cost redundancy but not the service, even if no
- * host runs the VM at that moment. Scripted on two host cores (support/world.ts); times are virtual
- * milliseconds.
+ * host runs the VM at that moment. A host needs a lease from its peer to serve, unless it is
+ * elected.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `elected` host may continue unasked, because
+ *   its peer has `ceded` (agreed not to).
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
+ * - A drained host leaves the pair on request. Duplex means redundant.
  */
 import t from "tap";
 import {

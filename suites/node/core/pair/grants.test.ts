@@ -1,6 +1,14 @@
 /**
- * The grant to go standalone goes to a host that can serve, with every acknowledged write. Scripted
- * on two host cores (support/world.ts); times are virtual milliseconds.
+ * When a pair loses contact, the quorum service lets one host continue standalone. That grant must
+ * go to a host that can serve, with every acknowledged write.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - An `open` host that loses its peer claims the VM from the quorum service, which grants it to
+ *   one host. An `elected` host may continue unasked, because its peer has `ceded` (agreed not to).
+ * - The page is a host's persisted metadata.
+ * - Duplex means redundant.
  */
 
 import t, { type Test } from "tap";
@@ -78,10 +86,10 @@ for (const silent of [1_500, Number.MAX_SAFE_INTEGER]) {
 }
 
 await t.test("the links fail before the host with the older copy has ceded", (t) => {
-  // 1. `b` restarts quickly, and has lost block 3, as after restoring a snapshot of the same
-  //    incarnation.
+  // 1. `b` restarts quickly, and has lost block 3, as after restoring a snapshot taken since its
+  //    last start.
   // 2. They reconnect. The copies differ, so the active host `a` should go standalone, and asks `b`
-  //    to cede (T6).
+  //    to cede first (rule T6).
   // 3. All links are cut before `b` has ceded.
   // 4. Both time out together, but `b` is a few milliseconds faster, or nearer to the quorum
   //    service.
@@ -241,14 +249,14 @@ await t.test(
 
 await t.test("the VM moves away and back while a heartbeat's reply is in flight", (t) => {
   const world = pairWithWrites();
-  // 1. mgmt is slower than the A-links. The VM writes nothing.
+  // 1. mgmt is slower than the replication links. The VM writes nothing.
   // 2. `b` acknowledges a heartbeat of `a`, and the reply over mgmt is in flight.
-  // 3. The VM moves to `b`, which ends its promise to `a`.
+  // 3. The VM moves to `b`, which ends the lease that it gave `a`.
   // 4. It moves back at once.
   // 5. `b` loses its connections and its dials are refused. `a` has not noticed yet.
   // 6. The reply of step 2 arrives.
-  // Regression: it gave `a` a lease, and `a` booted. `b` had made no promise since, so it was
-  // granted and booted too.
+  // Regression: it gave `a` a lease, and `a` booted. `b` knew of no lease since, so it was granted
+  // and booted too.
   world.delay = (link) => (link === "mgmt" ? 20 : 0.3);
   for (let time = 1_000; time < 4_000; time += 5) at(world, time, () => input(world, READ));
   runTo(world, 3_000);

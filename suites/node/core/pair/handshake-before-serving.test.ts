@@ -1,7 +1,19 @@
 /**
- * A host that withdrew, or that started during its peer's handshake, learns the VM's state before
- * it serves. Hosts that cannot help each other raise one alert, not a stream. Scripted on two host
- * cores (support/world.ts); times are virtual milliseconds.
+ * A host that took itself out of service (withdrew), or that started during its peer's handshake,
+ * learns the VM's state before it serves. Hosts that cannot help each other raise one alert, not a
+ * stream.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - A trap is a crash of the guest.
+ * - The page is a host's persisted metadata.
+ * - A hello starts or answers a handshake.
+ * - A forced host was booted by an operator, without its peer or a quorum service. A drained host
+ *   leaves the pair on request. Duplex means redundant.
  */
 import t from "tap";
 import {
@@ -58,7 +70,7 @@ for (const elected of HOSTS) {
   await t.test(`the guest of elected ${elected} traps, and its peer is forced`, (t) => {
     // 1. The guest traps. Its host withdraws for 2 s: it sends nothing and boots nothing.
     // 2. An operator forces the peer, which serves.
-    // 3. The host rejoins. It has received no hello, because the lower host starts the handshake.
+    // 3. The host rejoins. It has received no hello, because only `a` starts a handshake.
     // Regression: `a` concluded that its peer was dead, and served its stale copy alongside `b`.
     const world = preElected(elected);
     const bothServing = watchBothServing(world);

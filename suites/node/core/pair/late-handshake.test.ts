@@ -1,6 +1,18 @@
 /**
  * A peer that may be up but is slow to handshake delays a healthy host only while its state is
- * really unknown. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * really unknown.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to).
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep. A trap is a
+ *   crash of the guest.
+ * - The page is a host's persisted metadata.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - Duplex means redundant.
  */
 import t from "tap";
 import {
@@ -25,8 +37,8 @@ import {
 import { at, createWorld, HOSTS, LAN_MS, runTo, type World } from "../support/world-state.ts";
 
 /**
- * `b` is down from 3,000 to 3,500, and its disk takes 5 ms per commit at startup. Each A-link is
- * redialled separately, and the second comes up `later` than the first.
+ * `b` is down from 3,000 to 3,500, and its disk takes 5 ms per commit at startup. Each replication
+ * link is redialled separately, and the second comes up `later` than the first.
  */
 function returned(later: number, level: 2 | 3): World {
   const world = pairWithWrites();

@@ -1,7 +1,19 @@
 /**
  * One-way links, stalled disks and corruption on both hosts cost neither an acknowledged write nor
- * the service for good. Scripted on two host cores (support/world.ts); times are virtual
- * milliseconds.
+ * the service for good.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - The pair arms by registering with a quorum service.
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
+ * - The page is a host's persisted metadata, stored in two slots.
+ * - A hello starts or answers a handshake.
+ * - A forced host was booted by an operator, without its peer or a quorum service. A barred host
+ *   may not boot the VM. Duplex means redundant.
  */
 import t from "tap";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
@@ -123,7 +135,7 @@ for (const [dead, left] of [
   });
 }
 
-await t.test("the active host's disk stalls for 1.3 s while the pair arms (T5)", (t) => {
+await t.test("the active host's disk stalls for 1.3 s while the pair arms", (t) => {
   // One page slot says `open`, the second write is stalled, and `b`, which has ceded, knows nothing
   // yet.
   // Regression: `a` failed its disk, and `b` could not continue.

@@ -1,6 +1,13 @@
 /**
- * The outcome of a handshake matches the reconnect table. Each case is a pair of host views with
- * the expected verdict, evaluated on both hosts.
+ * When two hosts reconnect, each computes a verdict from both hosts' reported state: who resyncs
+ * whom, or why they cannot. Each case gives the two states (views) and the expected details, and is
+ * evaluated on both hosts. `row` is the case of the reconnect table in
+ * docs/internals/protocol/sessions.md, which the title puts in words.
+ *
+ * A generation (`g1`, `g2`, ...) is like a data generation UUID in DRBD, and a pairing is the new
+ * one that ends a resync. Each host records its peer's starts, to detect a restored snapshot.
+ * `right` is what a host may do without its peer: `open` (armed) needs a quorum service's grant,
+ * `elected` needs none because its peer has `ceded`, and `none` is quarantined.
  */
 
 import t from "tap";
@@ -102,7 +109,7 @@ const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: 
     view("b", { ...standalone("b", s3, g2).page, vmBoot: boot(4) }),
   ],
   [
-    "a VM is not redirected to a copy that has booted since (P24)",
+    "a VM is not redirected to a copy that has booted since",
     { kind: "refuse", code: "disk-dead", survivor: null },
     open("a", { running: true, diskGood: false, vmBoot: boot(4) }),
     view("b", { ...standalone("b", s3, g2).page, vmBoot: boot(5) }),

@@ -1,4 +1,11 @@
-/** Builds the state that hosts report in a handshake, for the tests of the reconnect table. */
+/**
+ * Builds the state that a host reports in a handshake (its view), for the tests of what two hosts
+ * decide when they reconnect.
+ *
+ * `page` is the host's persisted metadata, and a generation is like a data generation UUID in DRBD.
+ * The `right` says what the host may do without its peer: `sole` is standalone, and `open` needs a
+ * quorum service's grant.
+ */
 
 import { blankPage, type Page, type Right } from "../../../../node/core/disk/page.ts";
 import type { Generation } from "../../../../node/core/identity.ts";

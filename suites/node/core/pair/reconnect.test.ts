@@ -1,6 +1,13 @@
 /**
- * Two hosts that reconnect reach the same verdict, from the matching row of the reconnect table.
- * Each row is evaluated on both hosts, and then all pairs of small views are tested for symmetry.
+ * Two hosts that reconnect reach the same verdict, such as which one resyncs the other. Each case
+ * gives both hosts' reported state (their views), and the row of the reconnect table that must
+ * match (D1 to D17 in docs/internals/protocol/sessions.md). Then all pairs of small views are
+ * tested for symmetry.
+ *
+ * A generation (`g1`, `g2`, ...) is like a data generation UUID in DRBD. `right` is what a host may
+ * do without its peer: `sole` is standalone, `open` needs a quorum service's grant, `elected` needs
+ * none because its peer has `ceded`, and `none` is quarantined. Arming makes both hosts `open`,
+ * disarming elects one, and pairing ends a resync.
  */
 import t from "tap";
 import type { CopyState, Right } from "../../../../node/core/disk/page.ts";
@@ -53,7 +60,7 @@ const ROWS: readonly [title: string, row: string, one: HelloView, two: HelloView
     }),
   ],
   [
-    "a held split brain",
+    "a split brain that awaits an operator",
     "D5",
     view("a", {
       right: "sole",
@@ -63,7 +70,7 @@ const ROWS: readonly [title: string, row: string, one: HelloView, two: HelloView
     }),
     synced("b", "open", g2),
   ],
-  ["both alone", "D6", standalone("a", s3, g2), standalone("b", g3, g2)],
+  ["both standalone", "D6", standalone("a", s3, g2), standalone("b", g3, g2)],
   ["sole with the open peer that it left", "D7", standalone("a", s3, g2), synced("b", "open", g2)],
   [
     "sole with the ceded peer that it left",
@@ -160,7 +167,7 @@ await t.test("no verdict lets the hosts continue from an outdated copy", async (
 await t.test("the timeouts stay consistent from a LAN to 48 ms", async (t) => {
   for (const peer of [0, 1, 5, 10, 20, 48]) {
     const timing = timingFor({ peer, quorum: peer });
-    t.ok(timing.claimWait >= timing.lease, `a promise outlives its lease at ${peer} ms`);
+    t.ok(timing.claimWait >= timing.lease, `the peer waits out the lease at ${peer} ms`);
   }
   const lan = timingFor({ peer: 0, quorum: 0 });
   t.same([lan.claimWait, lan.silence], [184, 200], "the LAN's derived values");

@@ -1,7 +1,18 @@
 /**
  * Links that are slower than the timeouts allow for cost at most redundancy, not the service. The
- * timeouts here are a LAN's. Scripted on two host cores (support/world.ts); times are virtual
- * milliseconds.
+ * timeouts here are a LAN's.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `elected` host may continue unasked, because
+ *   its peer has `ceded` (agreed not to).
+ * - The pair arms by registering with a quorum service, and disarms by electing one host.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep.
+ * - A generation is like a data generation UUID in DRBD.
+ * - A hello starts or answers a handshake.
+ * - Duplex means redundant.
  */
 import t, { type Test } from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
@@ -48,9 +59,9 @@ for (const trip of [120, 150, 170, 190]) {
 }
 
 await t.test("a round trip of 160 ms, no service configured, policy continue", (t) => {
-  // Disarming (T6) elects the active host, which then needs no lease.
-  // Regression: without a quorum service, it rearmed at once without checking the links, needed a
-  // lease again and disarmed again. It never served, and each round made two generations.
+  // The pair disarms (rule T6). That elects the active host, which then needs no lease. Regression:
+  // without a quorum service, it rearmed at once without checking the links, needed a lease again
+  // and disarmed again. It never served, and each round made two generations.
   const world = pairWithWrites(createWorld(undefined, CONTINUE));
   at(world, 1_000, () => {
     world.delay = () => 80;

@@ -1,7 +1,18 @@
 /**
  * With a quorum service that lost state, is new, holds an old record or is absent, no host serves a
- * stale copy and no VM hangs. A restarted service keeps what it persisted. Scripted on two host
- * cores (support/world.ts); times are virtual milliseconds.
+ * stale copy and no VM hangs. A restarted service keeps what it persisted.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - The pair arms by registering with a quorum service, and disarms by electing one host.
+ * - The page is a host's persisted metadata. Its hold is a pending operator decision. A generation
+ *   is like a data generation UUID in DRBD.
+ * - A forced host was booted by an operator, without its peer or a quorum service. `resolve --keep`
+ *   chooses one host's copy. `derived` is the state that operators see. Duplex means redundant.
  */
 
 import t, { type Test } from "tap";
@@ -218,8 +229,8 @@ await t.test("the peer dies while the pair is armed only to raise its generation
 });
 
 await t.test("a switch that ignored an earlier announcement does not make the pair rearm", (t) => {
-  // There are two sites, and `a`'s link to the remote switch is slower than the path over the
-  // trunk.
+  // There are two sites, and `a`'s link to the remote switch is slower than the path through the
+  // other switch.
   // 1. `b` returns, and the pair announces two generations in quick succession.
   // 2. The switch gets the newer one first, and ignores the older.
   // Regression: the pair rearmed for a higher number, which announced two generations again, for

@@ -1,4 +1,12 @@
-/** P11: a quorum service that never answers a claim must not keep the hosts from reconnecting. */
+/**
+ * A quorum service that never answers a claim must not keep the hosts from reconnecting (rule P11).
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - An `open` host that loses its peer claims the VM from the quorum service, which grants it to
+ *   one host.
+ */
 import t from "tap";
 import { pairWithWrites } from "../support/schedules.ts";
 import { statusOf } from "../support/world.ts";

@@ -1,6 +1,19 @@
 /**
- * Unexpected or missing frames, which random plans do not produce, do no harm. The host must report
- * the coverage point, and the pair must keep serving with equal copies.
+ * Unexpected or missing frames between the hosts do no harm. Random fault plans do not produce
+ * them, so each test forges one (node/core/pair/contract/frames.ts defines them). The host must
+ * report the expected coverage point (`mark`), which names the branch that it took, and the pair
+ * must keep serving with equal copies.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - An `elected` host may continue unasked, because its peer has `ceded` (agreed not to).
+ * - The pair arms by registering with a quorum service, and disarms by electing one host.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. A join starts lockstep from a snapshot.
+ * - The page is a host's persisted metadata. Intents are the bits of the write-intent log.
+ * - `alink0` and `alink1` are the replication links.
+ * - Duplex means redundant.
  */
 import t from "tap";
 import type { HostMark } from "../../../../node/core/marks.ts";

@@ -1,6 +1,7 @@
 /**
  * The scripted world (support/world.ts) checks the simulator's invariants on every step. These
- * tests break one on purpose, to show that the check is active.
+ * tests break one on purpose, to show that the check is active. `peer-current` requires the peer's
+ * disk to hold every completed write, and `one-runner` that only one host serves.
  */
 
 import t from "tap";

@@ -1,7 +1,12 @@
 /**
  * A quorum service that restarts cannot tell whether its store was restored from a backup. With
  * `confirmAfterRestart` it grants nothing until both hosts have confirmed its record, or the pair
- * has registered again. service.test.ts explains the notation of the replies.
+ * has registered again.
+ *
+ * A host that loses its peer claims the pair's data generation, and the holder is the host that was
+ * granted it. "1 a#2 behind g1/-/1" is a reply on connection 1 to request 2 of host a. It withholds
+ * the grant, and carries the record: generation g1, no holder, counter 1. A host confirms as `open`
+ * (in sync), `sole` (standalone) or `none` (quarantined).
  */
 import t from "tap";
 import type { QuorumRequest } from "../../../../node/core/quorum/messages.ts";

@@ -6,7 +6,8 @@
  *
  * The tests drive the service step by step, and compare its effects as text (test-service.ts). "1
  * a#2 grant g2/a/3" is a reply on connection 1 to request 2 of host a. It is a grant, and carries
- * the record with generation g2, holder a and counter 3. Request 0 marks an unrequested update.
+ * the record with generation g2, holder a (the host that was granted the VM) and counter 3. Request
+ * 0 marks an unrequested update.
  */
 import t from "tap";
 import type { QuorumRecord, QuorumRequest } from "../../../../node/core/quorum/messages.ts";

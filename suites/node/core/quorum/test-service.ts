@@ -1,7 +1,8 @@
 /**
  * A quorum service for tests, with builders for its requests. Its store is the last list of records
  * that the test has declared durable by calling `persisted`. Effects are returned as lines of text,
- * with each record as `generation/holder/counter`.
+ * with each record as `generation/holder/counter`. The holder is the host that was granted the VM,
+ * and the counter grows with each change.
  */
 import type { Generation, HostId } from "../../../../node/core/identity.ts";
 import type {

@@ -1,6 +1,10 @@
 /**
- * Adds a real switch to the scripted world (world.ts), and a real machine's virtual NIC to each
- * host. Times are virtual milliseconds.
+ * Adds a real network switch to the scripted world (world.ts), and a real virtual NIC to each
+ * host's machine (its instance of the VM). A test starts with `served`, and uses the returned `Lan`
+ * to act as clients and to break the hosts' links to the switch.
+ *
+ * A session is one client connection, and a route is a number by which a host drops a switch's
+ * outdated frames. Times are virtual milliseconds.
  */
 
 import type { Entry, SessionId } from "../../../../node/core/machine/entry.ts";
@@ -68,7 +72,7 @@ export interface Lan {
   readonly got: Map<SessionId, string>;
 }
 
-/** `a` runs the VM; `dialled` are connected at 400. */
+/** Starts a pair in which `a` runs the VM. The hosts in `dialled` connect to the switch at 400. */
 export function served(
   dialled: readonly Host[] = ["a"],
   world: World = createWorld(),

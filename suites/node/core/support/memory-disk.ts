@@ -1,4 +1,7 @@
-/** An in-memory disk whose sectors a test may damage, and sample contents for it. */
+/**
+ * An in-memory disk whose sectors a test may damage, and sample contents for it. The page is the
+ * host's protocol metadata.
+ */
 import { crc32 } from "node:zlib";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import { type DiskIdentity, layoutOf } from "../../../../node/core/disk/layout.ts";

@@ -1,4 +1,8 @@
-/** The metadata pages that a host of the scripted world writes. Its disk keeps only the last. */
+/**
+ * Lets a test corrupt a host's protocol metadata (its page) in the scripted world (world.ts). A
+ * real disk writes the page to two slots in turn, and falls back to the older one. The scripted
+ * disk keeps only the last, so `pagesOf` records them and `corruptNewest` goes back by one.
+ */
 import type { Page } from "../../../../node/core/disk/page.ts";
 import type { Host, World } from "./world-state.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Adds a real switch to the scripted world (world.ts). Both hosts announce to it, and its only
- * clients are those that a schedule adds.
+ * Adds a real network switch to the scripted world (world.ts). A host announces to it that it runs
+ * the VM, and the switch follows one host: it sends clients there. Its only clients are those that
+ * a test adds.
  */
 
 import type { SessionId } from "../../../../node/core/machine/entry.ts";

@@ -2,6 +2,10 @@
  * Common starting points, actions and assertions for tests in the scripted world (world.ts). A
  * starting point such as `pairWithWrites` only schedules events, and the test then calls `runTo`.
  * Times are virtual milliseconds.
+ *
+ * A host's `right` is what it may do without its peer. An `open` host needs a grant from the quorum
+ * service, an `elected` one needs none because its peer has `ceded`, and `sole` is standalone.
+ * `duplex` means redundant.
  */
 
 import type { Test } from "tap";
@@ -32,8 +36,8 @@ import {
 } from "./world-state.ts";
 
 /**
- * No quorum service, so one host is elected and the other has ceded. Policies are spread last into
- * the world's configuration, so this replaces its services.
+ * No quorum service, so one host is elected and the other has ceded. The empty list replaces the
+ * world's default services.
  */
 export const NO_SERVICE = {
   release: "received",
@@ -45,7 +49,8 @@ export const NO_SERVICE = {
 export const CONTINUE = { ...NO_SERVICE, peerLoss: "continue" } as const satisfies Policies;
 
 /**
- * Both hosts start on blank disks and connect at 5. The pair is armed at 11, and `a` runs from 194.
+ * Both hosts start on blank disks and connect at 5. The pair registers with the quorum service at
+ * 11, and `a` runs from 194.
  */
 export function startedPair(world = createWorld()): World {
   for (const host of HOSTS) startHost(world, host);
@@ -68,8 +73,8 @@ export function pairInLockstep(): World {
 }
 
 /**
- * The guest is idle until every extent is cold. `b` dies at 10,000 and returns at 11,000, and the
- * resync begins at 12,000.
+ * The guest is idle until every write-intent bit is cleared. `b` dies at 10,000 and returns at
+ * 11,000, and the resync begins at 12,000.
  */
 export function resyncingPair(): World {
   const world = pairWithWrites();
@@ -102,7 +107,7 @@ export function cutLinks(world: World): void {
   for (const link of LINKS) closeLink(world, link);
 }
 
-/** Sends `resolve --keep whose` to the host `recipient`. */
+/** Sends `resolve --keep kept` to the host `recipient`. */
 export function sendResolve(world: World, recipient: Host, kept: Host): void {
   sendCommand(world, recipient, { op: "resolve", keep: kept, damaged: false });
 }

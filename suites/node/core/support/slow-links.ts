@@ -1,4 +1,6 @@
-/** Rate-limited links for the scripted world (world.ts). */
+/**
+ * Rate-limited links between the hosts of the scripted world (world.ts). A test calls `limitRate`.
+ */
 import type { PeerFrame } from "../../../../node/core/pair/contract/frames.ts";
 import { BLOCK_SIZE, type Instant } from "../../../../node/core/units.ts";
 import { closeLink, openLink } from "./world.ts";

@@ -1,6 +1,7 @@
 /**
- * Runs a script against one switch core, or two with a trunk. Each line is an event, and the lines
- * with `-` after it are the effects that it must have.
+ * Runs a script against one network switch, or two with a link between them (the trunk). Each line
+ * is an event, and the lines with `-` after it are the effects that it must have. A host announces
+ * that it runs the VM, and a position is a sequence number in a client's stream, as in TCP.
  *
  * Hosts are `a` and `b`, and clients are numbers. A generation or a boot is its number and a letter
  * for its id, as in `2a`. Frames on the trunk wait until a line delivers them.

@@ -1,7 +1,7 @@
 /**
- * Adds two real switches and a rate-limited trunk to the scripted world (world.ts). Site 1 has no
- * link to the hosts, so its clients go through s1, the trunk and s2 to `a`. Times are virtual
- * milliseconds.
+ * Adds two real network switches to the scripted world (world.ts), with a rate-limited link between
+ * them (the trunk). A test starts with `twoSites`. Site 1 has no link to the hosts, so its clients
+ * go through s1, the trunk and s2 to `a`. Times are virtual milliseconds.
  */
 
 import type { Entry, SessionId } from "../../../../node/core/machine/entry.ts";

@@ -1,4 +1,8 @@
-/** The contents of a disk in the scripted world (world.ts). */
+/**
+ * The contents of a disk in the scripted world (world.ts). The driver calls `apply` for each change
+ * that a host commits. A block holds the numbers of the VM boot and of the write that made it, so
+ * that tests can tell which write a disk has.
+ */
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import { unreachable } from "../../../../node/core/invariant.ts";

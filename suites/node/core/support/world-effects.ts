@@ -1,7 +1,7 @@
 /**
  * The driver of the scripted world (world.ts). `deliver` passes an event to a host's core, and
  * performs the effects on the world's links, disks, guests and quorum services. Each completion is
- * scheduled on the virtual clock.
+ * scheduled on the virtual clock. A machine is one host's instance of the VM.
  */
 
 import type { HostInput } from "../../../../harness/systems/pair/sim/core.ts";

@@ -1,6 +1,7 @@
 /**
- * Runs the simulator's invariants on the scripted world. They read formatted disks, so each host
- * has a shadow disk to which the real store writes every commit. A violation throws.
+ * Runs the simulator's invariants on the scripted world. They read formatted disks, but the world's
+ * disks are plain objects. So each host has a shadow disk, to which the real store writes every
+ * commit. A violation throws.
  */
 
 import { crc32 } from "node:zlib";
@@ -23,7 +24,10 @@ import { type Disk, HOSTS, type Host, SERVICES, VOLUMES, type World } from "./wo
 /** The longest protocol step, as in the simulator. */
 const STEP_US = 2_500_000;
 
-/** An operator who forces a boot overrides the rights, and may give up acknowledged writes. */
+/**
+ * An operator who forces a boot overrides which host may serve, and may give up acknowledged
+ * writes.
+ */
 const VOID_AFTER_FORCE = ["one-right", "one-grant", "no-lost-ack", "peer-current"] as const;
 /** The shadow disk has valid checksums, so the invariants cannot tell that a block is corrupt. */
 const VOID_AFTER_CORRUPTION = [

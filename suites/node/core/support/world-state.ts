@@ -2,7 +2,9 @@
  * The state and the virtual clock of the scripted world (world.ts).
  *
  * A test calls `createWorld`, schedules actions with `at` and `after`, and advances the clock with
- * `runTo`. It injects delays and faults by replacing the functions on `World`.
+ * `runTo`. It injects delays and faults by replacing the functions on `World`. A machine is one
+ * host's instance of the VM, and a disk's page is the host's protocol metadata. `alink0` and
+ * `alink1` are the replication links.
  */
 
 import { createHash } from "node:crypto";

@@ -1,6 +1,7 @@
 /**
- * The scripted world: two host cores, `a` and `b`, and two quorum services on one virtual clock. A
- * test schedules every event itself. Nothing is random, so equal calls give equal runs. It models:
+ * The scripted world: the state machines (cores) of two hosts, `a` and `b`, and two quorum services
+ * on one virtual clock. A test schedules every event itself. Nothing is random, so equal calls give
+ * equal runs. It models:
  *
  * - Links between the hosts, whose two ends open and close separately. A frame that was sent before
  *   the sender's end closed still arrives while the receiver's end is open. A connection keeps its
@@ -98,7 +99,7 @@ export function startHost(world: World, name: Host): void {
   deliver(world, world.hosts[name], { kind: "switch-up", switch: "s1", conn: host.switchConn });
 }
 
-/** Kills a host's process. Its peer sees no link close until `close` is called. */
+/** Kills a host's process. Its peer sees no link close until `closeLink` is called. */
 export function kill(world: World, name: Host): void {
   const host = world.hosts[name];
   host.isAlive = false;
@@ -223,7 +224,14 @@ export function inputEvery(world: World, from: Instant, to: Instant, every: Mill
   for (let time = from; time < to; time += every) at(world, time, () => input(world));
 }
 
-/** A summary of a host's state, for assertions. */
+/**
+ * A summary of a host's state, for assertions.
+ *
+ * - `right`: what it may do without its peer (`Right` in node/core/disk/page.ts).
+ * - `derived`: the state that operators see, such as `duplex` (redundant).
+ * - `barred`: why it may not boot the VM, or null.
+ * - `completed`: the last guest write that is durable on every copy in use.
+ */
 export function statusOf(world: World, name: Host): HostStatus {
   const { core, isAlive, disk } = world.hosts[name];
   const peek = core.peek();
@@ -253,7 +261,7 @@ export interface HostStatus {
   readonly derived: string;
   readonly barred: string | null;
   readonly completed: number;
-  /** Durable bits. */
+  /** The durable write-intent bits. */
   readonly intents: readonly number[];
 }
 

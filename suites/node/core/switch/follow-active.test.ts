@@ -1,8 +1,21 @@
 /**
- * The switch routes clients to the only host that runs the VM, whichever it followed before. No
- * session continues on the other side of a split brain. The switch is real
- * (support/real-switch.ts). Scripted on two host cores (support/world.ts); times are virtual
- * milliseconds.
+ * The switch routes clients to the only host that runs the VM, whichever it followed (sent clients
+ * to) before. No session continues on the other side of a split brain. The switch is real
+ * (support/real-switch.ts).
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. An `elected` host may continue unasked, because its peer has `ceded`
+ *   (agreed not to). `sole` is standalone.
+ * - The pair arms by registering with a quorum service.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep.
+ * - A generation is like a data generation UUID in DRBD.
+ * - A hello starts or answers a handshake.
+ * - A forced host was booted by an operator, without its peer or a quorum service. `resolve --keep`
+ *   chooses one host's copy. `derived` is the state that operators see. Duplex means redundant.
  */
 
 import t, { type Test } from "tap";

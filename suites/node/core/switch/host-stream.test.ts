@@ -1,7 +1,11 @@
 /**
  * A host accepts each client byte once, over whichever path it arrives, and retransmits what was
- * lost (LAN5, LAN6, LAN7). An active host in the scripted world gets frames from two switches. Its
- * log entries and its frames are compared as lines of text. Client 7 of site 1 has session 113.
+ * lost (rules LAN5 to LAN7). An active host in the scripted world gets frames from two switches.
+ * Its log entries and its frames are compared as lines of text. Client 7 of site 1 has session 113.
+ *
+ * A session is one client connection, and its home is the switch that accepted it. A switch starts
+ * each new path with `positions`, which lists its sessions under a higher route number. `s1 < rack
+ * 113 6` tells switch s1 that the VM has the session's bytes below position 6.
  */
 import t from "tap";
 import type { VmBoot } from "../../../../node/core/identity.ts";
@@ -65,7 +69,10 @@ function activeHost(): Lan {
   };
 }
 
-/** The scripted guest acknowledges nothing, so this adds a real machine's receive marks. */
+/**
+ * The scripted guest acknowledges nothing, so this adds the receive positions that a real VM
+ * reports.
+ */
 function withRecording(core: HostCore, lines: string[]): HostCore {
   let run: readonly Entry[] = [];
   return {

@@ -2,6 +2,10 @@
  * After a split brain, a switch frees and delivers a client's bytes only on frames from the host
  * that serves that client. The tests use scripts (support/switch-script.ts), and host cores with a
  * real switch (support/lan-bed.ts). Times are virtual milliseconds.
+ *
+ * In a script, `a announces 2a 1c` is host a telling the switch that it runs boot 1c of the VM in
+ * data generation 2a. Lines that start with `-` are the expected effects. The switch follows one
+ * host: it sends clients there. Level 3 is lockstep, in which both hosts run the VM.
  */
 import t from "tap";
 import { SEVEN, SIX, served } from "../support/lan-bed.ts";

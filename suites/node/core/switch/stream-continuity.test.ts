@@ -1,8 +1,9 @@
 /**
  * All of a client's bytes reach the VM, whatever happens to the links and switches in between. The
- * tests use two switches with a trunk, an active host in the scripted world, and a real virtual
- * NIC. Frames wait until the schedule delivers them. The host is connected only to s2, and the
- * client to s1.
+ * tests use two network switches with a link between them (the trunk), an active host in the
+ * scripted world, and a real virtual NIC. Frames wait until the schedule delivers them. The host is
+ * connected only to s2, and the client to s1. The last two tests are scripts, whose notation is in
+ * support/switch-script.ts.
  */
 
 import t from "tap";

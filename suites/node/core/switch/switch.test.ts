@@ -1,9 +1,10 @@
 /**
- * A switch follows the right host over the right path, delivers every byte once and in order, and
- * frees nothing that a machine has not received. Each script lists events and their expected
- * effects, which start with `-`. For example, `a announces 2a 1c` is host a announcing generation 2a
- * and boot 1c, and `- a < open 7 0` is a frame to host a that opens client 7's stream at position 0.
- * support/switch-script.ts has the whole notation.
+ * A network switch sends clients to the correct host (it follows that host), delivers every byte
+ * once and in order, and frees nothing that the VM has not received. A host announces that it runs
+ * the VM, and the highest data generation wins, then the latest boot of the VM. Each script lists
+ * events and their expected effects, which start with `-`. For example, `a announces 2a 1c` is host
+ * a announcing generation 2a and boot 1c, and `- a < open 7 0` is a frame to host a that opens
+ * client 7's stream at position 0. support/switch-script.ts has the whole notation.
  */
 import t from "tap";
 import { play } from "../support/switch-script.ts";

@@ -1,7 +1,7 @@
 /**
- * Clients that are routed over a trunk are served while it is busy, and get each byte once even if
- * it flaps. The tests use two real switches, a host core and links of 100 Mbit/s
- * (support/trunk-bed.ts). Times are virtual milliseconds.
+ * Clients that are routed over the link between two sites' switches (the trunk) are served while it
+ * is busy, and get each byte once even if it flaps. The tests use two real switches, a host core
+ * and links of 100 Mbit/s (support/trunk-bed.ts). Times are virtual milliseconds.
  */
 import t from "tap";
 import { sessionOf } from "../../../../node/core/switch/home.ts";

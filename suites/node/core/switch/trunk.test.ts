@@ -1,8 +1,10 @@
 /**
- * Two switches with a trunk serve both sites' clients like one switch, whichever links and sites
- * are lost. Each script lists events and their expected effects (support/switch-script.ts
- * has the notation). `s1 > ...` is a frame that switch s1 sends on the trunk, and `s1 delivers`
- * hands those frames to s2.
+ * Two network switches with a link between them (the trunk) serve both sites' clients like one
+ * switch, whichever links and sites are lost. Each script lists events and their expected effects
+ * (support/switch-script.ts has the notation). `s1 > ...` is a frame that switch s1 sends on the
+ * trunk, and `s1 delivers` hands those frames to s2. `s1 a announces 2a 1c` is host a telling s1
+ * that it runs boot 1c of the VM in data generation 2a. A switch follows one host: it sends clients
+ * there.
  */
 import t from "tap";
 import { playTwo } from "../support/switch-script.ts";

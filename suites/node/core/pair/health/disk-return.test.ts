@@ -1,7 +1,8 @@
 /**
  * A host probes its failed disk, and reloads it after enough good probes. These tests drive that
- * logic directly, for each `right` of the host. With `sole` (standalone) or `elected`, the peer
- * could not serve in its place. With `open` or `ceded`, it could.
+ * logic directly, for each failover right of the host. If it is standalone (`sole`) or the
+ * designated survivor (`elected`), the peer could not serve in its place. If either host may
+ * continue (`open`) or only the peer (`ceded`), it could.
  */
 import t from "tap";
 import type { Right } from "../../../../../node/core/disk/page.ts";

@@ -1,7 +1,8 @@
 /**
  * A disk fails under a running host and is then repaired or replaced. The host must take it back
  * without a restart, and clients must not notice. The tests simulate a pair with host a active. A
- * `delta` resync copies only the blocks that changed meanwhile.
+ * `delta` resync copies only the blocks that changed meanwhile. Level 2 mirrors the disk, and Level
+ * 3 also runs the VM in lockstep.
  */
 import t from "tap";
 import { run } from "./run.ts";

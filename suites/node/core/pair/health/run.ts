@@ -1,6 +1,7 @@
 /**
  * Runs a scenario in the simulator for the tests of this folder. `run` returns the checks that did
- * not pass, and a way to look up the recorded events by name.
+ * not pass, and a way to look up the recorded events by name. Level 2 mirrors the disk, and
+ * `duplex` requires the pair to end up redundant.
  */
 import { planRun } from "../../../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../../../chaos/plan/scenario.ts";

@@ -1,6 +1,7 @@
 /**
  * Damage to any part of a running host's disk is reported and repaired, and costs no acknowledged
  * write even if the peer's disk is lost afterwards. The tests simulate a pair with host a active.
+ * The fault `rot-disk` damages one part of a disk, and the background scrub must find it.
  */
 import t from "tap";
 import type { MetadataName } from "../../../../../node/core/disk/scrub.ts";

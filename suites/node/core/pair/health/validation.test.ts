@@ -1,6 +1,8 @@
 /**
  * The periodic health checks find a failed component even while the VM is idle, and `faultline
- * status` explains it. The tests simulate a pair without clients.
+ * status` explains it. The tests simulate a pair without clients. `rig` controls the simulated
+ * cluster. `alink1` is a replication link, `s1` the network switch and `q1` the quorum service.
+ * Level 2 mirrors the disk, and Level 3 adds lockstep.
  */
 import t from "tap";
 import { healthLines } from "../../../../../chaos/cli/cluster/vm-text.ts";

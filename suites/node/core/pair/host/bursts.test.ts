@@ -1,6 +1,7 @@
 /**
- * A host batches client requests that arrive together. The driver marks each event but the last
- * with `isMoreDue`.
+ * A host passes client requests that arrive together to its VM as one batch. The driver marks each
+ * event but the last with `isMoreDue`. The test steps the active host of a scripted pair directly
+ * (support/world.ts), and looks at the input that it gives the VM (`machine-run`).
  */
 
 import t from "tap";

@@ -1,7 +1,14 @@
 /**
  * A client's request executes exactly once, whatever happens to its switch, its link or the active
- * host. A host keeps no state for clients that are gone. Scripted on two host cores with a real
- * switch and virtual NICs (support/lan-bed.ts); times are virtual milliseconds.
+ * host. A host keeps no state for clients that are gone.
+ *
+ * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
+ * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ *
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep.
+ * - A generation is like a data generation UUID in DRBD.
+ * - `alink0` and `alink1` are the replication links. A receipt reports what a client has read.
  */
 import t from "tap";
 import { comeAndGo, FIRST_ROUTE, SEVEN, SIX, served, TOO_MUCH } from "../../support/lan-bed.ts";
@@ -13,7 +20,8 @@ import { HOSTS, runTo } from "../../support/world-state.ts";
 await t.test("clients are served by a switch whose wall clock was set back", (t) => {
   // 1. The switch starts with a wall clock that is ahead.
   // 2. The clock is corrected.
-  // 3. The switch restarts, so its route numbers are lower than those that the host has seen.
+  // 3. The switch restarts, so its route numbers, which start from that clock and mark its frames
+  //    as current, are lower than those that the host has seen.
   // Regression: the host discarded all its frames as late, for ever.
   const { world, lan } = served();
   lan.breakLink("a");
@@ -160,9 +168,9 @@ for (const how of ["ends", "is gone"]) {
 }
 
 await t.test("after a handover the switch follows the new host's first announcement", (t) => {
-  // `a` never withdraws its announcement.
-  // Regression: both hosts announced the same term, so the switch stayed with `a`, and the pair
-  // needed a new generation before `b` was followed.
+  // `a` never withdraws its announcement. Regression: both hosts announced the same term (the count
+  // of the VM's moves), so the switch stayed with `a`, and the pair needed a new generation before
+  // `b` was followed.
   const { world, lan } = served(HOSTS);
   sendCommand(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
@@ -263,7 +271,7 @@ for (const isReceiptLost of [false, true]) {
 
 await t.test("a late receipt over the trunk does not undo a newer one", (t) => {
   // 1. The direct link from client 7's switch to `a` is down, so 7's receipt goes over the slow
-  //    trunk.
+  //    link between the switches (the trunk).
   // 2. The link returns.
   // 3. 7 reads its last reply and the close. Its switch sends that receipt over the link, and
   //    forgets it.

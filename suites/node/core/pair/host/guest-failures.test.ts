@@ -1,7 +1,19 @@
 /**
  * A failing machine, or a quorum service that loses state, costs neither an acknowledged write nor
- * the service for good. Scripted on two host cores (support/world.ts); times are virtual
- * milliseconds.
+ * the service for good.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - The pair arms by registering with a quorum service.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. A trap is a crash of the guest.
+ * - The page is a host's persisted metadata. A generation is like a data generation UUID in DRBD.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - Duplex means redundant.
  */
 import t from "tap";
 import { createQuorumService } from "../../../../../node/core/quorum/service.ts";
@@ -146,7 +158,7 @@ await t.test("a new session during a boot does not start the VM on a second host
   // 1. There is no quorum service, and `a` is elected.
   // 2. The VM moves to `b`, which needs 3 s to boot it.
   // 3. All links are slow for a while, and the session's link is redialled. Hellos arrive but their
-  //    replies are late, so no host is suspected, and `a`'s promise expires.
+  //    replies are late, so no host is suspected, and the lease that `a` gave `b` expires.
   // 4. The session opens.
   // Regression: `a` took the turn to boot again, so both ran the VM, and every session ended at its
   // first write.

@@ -1,6 +1,17 @@
 /**
  * A VM that fails on only one host is served by the other, as soon as that host has all its data.
- * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to).
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. A join starts lockstep from a snapshot. A trap is a crash of the
+ *   guest.
+ * - The page is a host's persisted metadata. A generation is like a data generation UUID in DRBD.
+ * - Duplex means redundant.
  */
 
 import t, { type Test } from "tap";
@@ -51,8 +62,8 @@ for (const [what, until] of [
     // 1. `b` dies.
     // 2. The guest traps at every boot on `a`, and is left down.
     // 3. `b` returns and is resynced.
-    // Regression: pairing (T4) waited for the VM to boot on `a`, which never happened. No host
-    // served, and `b` could not be forced while its peer was up.
+    // Regression: the last step of the resync (rule T4) waited for the VM to boot on `a`, which
+    // never happened. No host served, and `b` could not be forced while its peer was up.
     const world = pairWithVmLeftDown(t, until);
     runTo(world, 210_000);
     assertDuplex(t, world, "b");

@@ -1,8 +1,13 @@
 /**
  * Each request is executed once and answered once, whatever breaks during a change of role or
  * level. There is a request every 0.6 ms, one client closes right after its request, and one fault
- * is tried at each of several moments. Scripted on two host cores with a real switch and virtual
- * NICs (support/lan-bed.ts); times are virtual milliseconds.
+ * is tried at each of several moments.
+ *
+ * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
+ * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ *
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
+ * - `alink0` and `alink1` are the replication links.
  */
 import t from "tap";
 import { type Lan, SEVEN, SIX, served } from "../../support/lan-bed.ts";

@@ -1,7 +1,13 @@
 /**
  * When a session ends during another fault, its client still gets the right bytes and no state is
- * leaked. Scripted on two host cores with a real switch and virtual NICs (support/lan-bed.ts);
- * times are virtual milliseconds.
+ * leaked.
+ *
+ * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
+ * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ *
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep.
+ * - A receipt reports what a client has read.
  */
 import t from "tap";
 import { comeAndGo, SEVEN, SIX, STREAM, served, TOO_MUCH } from "../../support/lan-bed.ts";

@@ -1,7 +1,18 @@
 /**
  * A host that was itself stalled does not conclude that its peer is dead. A host whose disk or
- * machine stalls for ever lets the VM run elsewhere. Scripted on two host cores (support/world.ts);
- * times are virtual milliseconds.
+ * machine stalls for ever lets the VM run elsewhere.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. An `elected` host may continue unasked, because its peer has `ceded`
+ *   (agreed not to). `sole` is standalone.
+ * - A machine is one host's instance of the VM.
+ * - The page is a host's persisted metadata.
+ * - A hello starts or answers a handshake.
+ * - A forced host was booted by an operator, without its peer or a quorum service. `derived` is the
+ *   state that operators see. Duplex means redundant.
  */
 import t from "tap";
 import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
@@ -48,7 +59,7 @@ for (const [back, took] of [
     // 1. The quorum service is down, and `a` is elected. It dies, and an operator forces `b`, which
     //    serves.
     // 2. `a` and all links return. Its disk is busy, and needs 300 ms for the startup page.
-    // 3. Until then `a` cannot send a hello, and the higher host sends nothing before it gets one.
+    // 3. Until then `a` cannot send a hello, and `b` sends nothing before it gets one.
     // Regression: `a` concluded that its peer was dead, went standalone, and served its stale copy
     // alongside `b`.
     const other = otherOf(back);

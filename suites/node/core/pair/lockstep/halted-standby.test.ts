@@ -1,4 +1,15 @@
-/** A standby that is halted by a mismatch is not slow. Times are virtual milliseconds. */
+/**
+ * When the two instances of a VM in lockstep diverge, both hosts may halt until an operator chooses
+ * one. The halted standby falls behind, but must not be dropped as slow.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep. An entry is
+ *   one logged input.
+ * - `resolve --keep` chooses one host's copy. `derived` is the state that operators see. Duplex
+ *   means redundant.
+ */
 import t from "tap";
 import { pairWithWrites, sendCommand } from "../../support/schedules.ts";
 import { input, statusOf } from "../../support/world.ts";

@@ -1,6 +1,15 @@
 /**
  * A machine that hangs, or diverges before it hangs, costs neither the service nor an acknowledged
- * write. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * write.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. An entry is one logged input. A trap is a crash of the guest.
+ * - `derived` is the state that operators see. Duplex means redundant.
  */
 
 import t from "tap";

@@ -1,4 +1,13 @@
-/** The standby learns of a connection that is idle since the join only from the copied machine. */
+/**
+ * A client connection that has been idle since before lockstep began must survive a change of host.
+ * The standby learns of it only from the snapshot of the machine.
+ *
+ * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
+ * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ *
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. A join starts lockstep from a snapshot.
+ */
 import t from "tap";
 import { SEVEN, served } from "../../support/lan-bed.ts";
 import { crash, sendCommand } from "../../support/schedules.ts";

@@ -1,7 +1,17 @@
 /**
  * A machine is copied only to a host that would execute it identically. Everything that needs no
  * second machine works between different builds. Here each host's hello names a different engine.
- * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. `sole` is standalone.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep.
+ * - A hello starts or answers a handshake.
+ * - A drained host leaves the pair on request. `derived` is the state that operators see. Duplex
+ *   means redundant.
  */
 import t from "tap";
 import { describeIncompatibility } from "../../../../../node/core/pair/lockstep/compatibility.ts";

@@ -1,7 +1,14 @@
 /**
  * A VM reaches lockstep and migrates although a machine lags behind the log. Here a batch takes
- * longer the more inputs it has. Scripted on two host cores (support/world.ts); times are virtual
- * milliseconds.
+ * longer the more inputs it has.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `elected` host may continue unasked, because
+ *   its peer has `ceded` (agreed not to).
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. An entry is one logged input.
  */
 import t from "tap";
 import { alertCodesOf, NO_SERVICE, pairWithWrites, sendCommand } from "../../support/schedules.ts";

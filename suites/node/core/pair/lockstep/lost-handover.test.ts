@@ -1,7 +1,11 @@
 /**
- * A host that resumes the VM after a lost handover keeps no state for closed clients. Scripted on
- * two host cores with a real switch and virtual NICs (support/lan-bed.ts); times are virtual
- * milliseconds.
+ * A host that resumes the VM after a lost handover keeps no state for closed clients.
+ *
+ * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
+ * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ *
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep.
  */
 import t from "tap";
 import { SEVEN, SIX, served } from "../../support/lan-bed.ts";

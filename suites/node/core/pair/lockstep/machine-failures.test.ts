@@ -1,6 +1,19 @@
 /**
  * A VM in lockstep loses no write, guest time or service when one of its machines diverges, hangs
- * or dies. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * or dies.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. An `elected` host may continue unasked, because its peer has `ceded`
+ *   (agreed not to). `sole` is standalone.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. A join starts lockstep from a snapshot. An entry is one logged
+ *   input. A trap is a crash of the guest.
+ * - The page is a host's persisted metadata.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - `derived` is the state that operators see. Duplex means redundant.
  */
 
 import t from "tap";
@@ -176,8 +189,8 @@ await t.test("a hung machine is replaced although the former active host has rej
 
 for (const how of ["is moved", "loses its active host"] as const) {
   await t.test(`guest time keeps running in an idle VM that ${how}`, (t) => {
-    // The last entry is from 850, and the machine is copied at 10,000.
-    // Regression: `b` took that entry's time for the time of the copy.
+    // The last entry of the input log is from 850, and the machine is copied at 10,000. Regression:
+    // `b` took that entry's time for the time of the copy.
     const world = pairWithWrites();
     if (how === "is moved") at(world, 10_000, () => sendCommand(world, "a", { op: "migrate" }));
     else {

@@ -1,7 +1,17 @@
 /**
  * A VM keeps running, with its client sessions, while one host has its memory, even if that host
- * may not go standalone by itself. It keeps the level that was requested last. Scripted on two host
- * cores (support/world.ts); times are virtual milliseconds.
+ * may not go standalone by itself. It keeps the level that was requested last.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - An `open` host needs a grant from the quorum service to continue. An `elected` host may
+ *   continue unasked, because its peer has `ceded` (agreed not to).
+ * - The pair arms by registering with a quorum service.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. A join starts lockstep from a snapshot. An entry is one logged
+ *   input. A trap is a crash of the guest.
+ * - Duplex means redundant.
  */
 import t, { type Test } from "tap";
 import {

@@ -1,7 +1,17 @@
 /**
- * Migrating a VM over slow links, or while the rights change, resets no client and excludes no
- * healthy peer. Scripted on two host cores with a real switch and virtual NICs
- * (support/lan-bed.ts); times are virtual milliseconds.
+ * Migrating a VM over slow links, or while the hosts change who may continue alone, resets no
+ * client and excludes no healthy peer.
+ *
+ * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
+ * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - The pair arms by registering with a quorum service, and disarms by electing one host.
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
+ * - The page is a host's persisted metadata. A generation is like a data generation UUID in DRBD.
+ * - Duplex means redundant.
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";

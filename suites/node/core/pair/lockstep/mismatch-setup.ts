@@ -1,4 +1,9 @@
-/** Pairs in lockstep whose machines differ. Times are virtual milliseconds. */
+/**
+ * Starting points and assertions for tests of a mismatch: the two machines (each host's instance of
+ * the VM) in lockstep have diverged. With the policy `stop`, both hosts then halt until an operator
+ * chooses one. `duplex` means redundant. The pair is scripted (support/world.ts), and times are
+ * virtual milliseconds.
+ */
 import type { Test } from "tap";
 import { pairWithWrites, sendCommand, watchReplies } from "../../support/schedules.ts";
 import { input, statusOf } from "../../support/world.ts";

@@ -1,7 +1,18 @@
 /**
- * Level 3's stricter policies: no output is released that only one machine produced, and when the
- * machines differ, only an operator chooses which one continues. Scripted on two host cores
- * (support/world.ts); times are virtual milliseconds.
+ * The stricter policies of lockstep. With `compared`, no output is released that only one machine
+ * produced. With `stop`, only an operator chooses which machine continues after a mismatch.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. An `elected` host may continue unasked, because its peer has `ceded`
+ *   (agreed not to). `sole` is standalone.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. An entry is one logged input. A trap is a crash of the guest.
+ * - `alink0` and `alink1` are the replication links.
+ * - `resolve --keep` chooses one host's copy. `derived` is the state that operators see. Duplex
+ *   means redundant.
  */
 
 import t from "tap";

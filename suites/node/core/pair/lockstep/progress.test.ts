@@ -1,6 +1,17 @@
 /**
- * In lockstep, no schedule hangs the VM or leaves a client without a reply. Scripted on two host
- * cores (support/world.ts); times are virtual milliseconds.
+ * In lockstep, no schedule hangs the VM or leaves a client without a reply.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. An `elected` host may continue unasked, because its peer has `ceded`
+ *   (agreed not to). `sole` is standalone.
+ * - The pair arms by registering with a quorum service, and disarms by electing one host.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. An entry is one logged input.
+ * - `alink0` and `alink1` are the replication links. A receipt reports what a client has read.
+ * - A barred host may not boot the VM. Duplex means redundant.
  */
 import t from "tap";
 import type { Entry } from "../../../../../node/core/machine/entry.ts";

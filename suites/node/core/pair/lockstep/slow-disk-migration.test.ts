@@ -1,5 +1,11 @@
 /**
- * A migration waits for the writes in flight, even if both machines have executed the whole log.
+ * A live migration waits for the writes in flight, even if both hosts have executed all input.
+ *
+ * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
+ * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ *
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
+ * - Duplex means redundant.
  */
 import t from "tap";
 import { SEVEN, served } from "../../support/lan-bed.ts";

@@ -1,7 +1,16 @@
 /**
  * A VM reaches Level 3 at every distance that the timeouts allow for. Thin links or a slow standby
- * cost at most lockstep, and no client's reply. Scripted on two host cores (support/world.ts);
- * times are virtual milliseconds.
+ * cost at most lockstep, and no client's reply.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `elected` host may continue unasked, because
+ *   its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep. A join starts lockstep from a snapshot. An entry is one logged
+ *   input.
+ * - The page is a host's persisted metadata, stored in two slots.
  */
 import t from "tap";
 import type { Page } from "../../../../../node/core/disk/page.ts";
@@ -95,7 +104,7 @@ await t.test("a busy VM reaches lockstep at a round trip of 120 ms", (t) => {
 await t.test(
   "a batch whose transfer outlasts the failure timeout blocks no client for good",
   (t) => {
-    // 1. In lockstep, the A-links carry 8 Mbit/s.
+    // 1. In lockstep, the replication links carry 8 Mbit/s.
     // 2. Input that queued while the machine was busy becomes one entry of 300 kB, a single frame
     //    that takes 300 ms.
     // 3. The link times out, and the next session resends the log over the next link.
@@ -121,7 +130,7 @@ await t.test(
 );
 
 await t.test("a machine copy that breaks its session is retried with back-off", (t) => {
-  // 1. The A-links carry 8 Mbit/s.
+  // 1. The replication links carry 8 Mbit/s.
   // 2. The first part of the copy, 256 KiB in one frame, takes 262 ms. The link times out, which
   //    ends the session.
   // Regression: only an abandoned join backed off, not an interrupted one. Each session started a

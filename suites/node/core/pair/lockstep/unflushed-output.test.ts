@@ -1,7 +1,13 @@
 /**
  * In lockstep the standby's machine can run ahead of its disk. After a takeover, each reply must
- * still wait until its write is durable. Scripted on two host cores (support/world.ts); times are
- * virtual milliseconds.
+ * still wait until its write is durable.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. `sole` is standalone.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep.
  */
 
 import t from "tap";

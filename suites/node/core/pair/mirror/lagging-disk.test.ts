@@ -5,7 +5,7 @@
  *
  * The tests script two host cores, `a` and `b`, on a virtual clock in milliseconds
  * (support/world.ts). Each starts from an in-sync pair in which `a` runs the VM. A block's contents
- * are shown as `boot.write`, so "1.12" is write 12 of the first boot.
+ * are shown as `boot.write`, so "1.12" is write 12 of the first boot. `duplex` means redundant.
  */
 import t, { type Test } from "tap";
 import { crash, pairWithWrites, resyncingPair } from "../../support/schedules.ts";

@@ -5,7 +5,8 @@
  *
  * The tests script two host cores, `a` and `b`, on a virtual clock in milliseconds
  * (support/world.ts). Each starts from an in-sync pair in which `a` runs the VM. An epoch is the
- * writes between two guest flushes.
+ * writes between two guest flushes. An intent bit marks a region with recent writes, and `sole`
+ * means standalone.
  */
 import t from "tap";
 import { sumOfBlock } from "../../../../../node/core/block-sum.ts";

@@ -1,7 +1,20 @@
 /**
  * Regression tests for operator commands that race with faults. Each schedule once violated an
- * invariant or left the pair stuck. Scripted on two host cores (support/world.ts); times are
- * virtual milliseconds.
+ * invariant or left the pair stuck.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
+ * - The page is a host's persisted metadata. Its hold is a pending operator decision. Intents are
+ *   the bits of the write-intent log.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - A forced host was booted by an operator, without its peer or a quorum service. A barred host
+ *   may not boot the VM. A drained host leaves the pair on request. `resolve --keep` chooses one
+ *   host's copy. `derived` is the state that operators see. Duplex means redundant.
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
@@ -83,8 +96,9 @@ for (const [how, disrupt] of [
   });
 }
 
-await t.test("a VM is handed over to a standby that restarted while its extents were warm", (t) => {
-  // 1. `b` restarts within 2 ms of the last write, so its applied record is one commit old.
+await t.test("a VM is handed over to a standby that restarted right after a write", (t) => {
+  // 1. `b` restarts within 2 ms of the last write, so its record of the last durable write is one
+  //    commit old.
   // 2. No write follows.
   // 3. The VM is handed over.
   // Regression: `b` cleared its intents only up to that record, so some remained and it never
@@ -135,7 +149,8 @@ await t.test("no session opens on a host's state from before it was forced", (t)
   // 2. The link returns but loses `b`'s replies, so no session opens.
   // 3. It recovers, and `b` replies to a hello as `open`.
   // 4. An operator forces `b`.
-  // Regression: `a`'s first frame opened an in-sync session with a standalone host (P8).
+  // Regression: `a`'s first frame opened an in-sync session with a standalone host, which must
+  // close its session first (rule P8).
   const world = pairWithWrites();
   const forced: number[] = [];
   world.onSend = (frame, from) => {
@@ -181,7 +196,7 @@ await t.test("an elected host resyncs from a peer that was forced in its absence
   t.end();
 });
 
-await t.test("a host barred by a verdict boots when it is forced", (t) => {
+await t.test("a hostbarred by a handshake boots when it is forced", (t) => {
   // 1. The quorum service is lost, and `a` is elected.
   // 2. Its disk is replaced. `b` has ceded, finds a blank peer, and is barred until a later
   //    session.

@@ -1,6 +1,19 @@
 /**
  * An operator's command is carried out safely or refused with a reason, and the hosts recover when
- * they reconnect. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * they reconnect.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. An `elected` host may continue unasked, because its peer has `ceded`
+ *   (agreed not to). `sole` is standalone.
+ * - The pair arms by registering with a quorum service.
+ * - The page is a host's persisted metadata. Its hold is a pending operator decision. A generation
+ *   is like a data generation UUID in DRBD. Pairing is the last step of a resync.
+ * - A forced host was booted by an operator, without its peer or a quorum service. A barred host
+ *   may not boot the VM. A drained host leaves the pair on request. `resolve --keep` chooses one
+ *   host's copy. `derived` is the state that operators see. Duplex means redundant.
  */
 import t, { type Test } from "tap";
 import type { OperatorCommand } from "../../../../../node/core/pair/contract/contract.ts";
@@ -151,7 +164,7 @@ await t.test("an undrain during a drain cancels it", (t) => {
       inputEvery(world, 1_000, 5_000, 100);
       at(world, 2_000, () => sendCommand(world, told, { op: "drain" }));
       at(world, 2_000 + after, () => sendCommand(world, told, { op: "undrain" }));
-      // While the new right is being persisted, the operator is told to retry.
+      // While the change is being persisted, the operator is told to retry.
       at(world, 2_100, () => sendCommand(world, told, { op: "undrain" }));
       runTo(world, 8_000);
       const isWhole = HOSTS.every((host) => statusOf(world, host).derived === "duplex");

@@ -1,6 +1,14 @@
 /**
- * Regression tests for a drain that races with faults and other commands. Scripted on two host
- * cores (support/world.ts); times are virtual milliseconds.
+ * Regression tests for a drain that races with faults and other commands.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
+ * - A barred host may not boot the VM. A drained host leaves the pair on request.
  */
 import t from "tap";
 import { commandResultsOf, pairWithWrites, sendCommand } from "../../support/schedules.ts";
@@ -66,8 +74,8 @@ await t.test("a drained host withdraws only once its peer can continue without i
 });
 
 await t.test("the elected host is drained while no quorum service is reachable", (t) => {
-  // The peer has ceded, and can be elected (T6) only from `open`.
-  // Regression: the drain was refused, or moved the VM and never ended.
+  // The peer has ceded, and must become `open` before it can be elected (rule T6). Regression: the
+  // drain was refused, or moved the VM and never ended.
   const world = pairWithWrites();
   at(world, 2_000, () => cutService(world));
   at(world, 4_000, () => sendCommand(world, "a", { op: "drain" }));

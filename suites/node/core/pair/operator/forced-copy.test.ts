@@ -1,6 +1,17 @@
 /**
- * A forced copy serves clients, and destroys nothing on a host that kept serving. Scripted on two
- * host cores (support/world.ts); times are virtual milliseconds.
+ * A forced copy serves clients, and destroys nothing on a host that kept serving.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. An `elected` host may continue unasked, because its peer has `ceded`
+ *   (agreed not to). `sole` is standalone.
+ * - The page is a host's persisted metadata. A generation is like a data generation UUID in DRBD.
+ *   Pairing is the last step of a resync.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - A forced host was booted by an operator, without its peer or a quorum service. `resolve --keep`
+ *   chooses one host's copy. `derived` is the state that operators see. Duplex means redundant.
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
@@ -30,7 +41,8 @@ import {
 import { at, createWorld, type Disk, runTo } from "../../support/world-state.ts";
 
 await t.test("a half-paired resync source is not a stale snapshot of a forced copy", (t) => {
-  // 1. `b` has persisted the pairing generation (T4), but `paired` is lost with all links.
+  // 1. `b` has persisted the generation that ends its resync (rule T4), but its reply `paired` is
+  //    lost with all links.
   // 2. `a` is still standalone, and keeps serving.
   // 3. `b` is forced.
   // 4. They reconnect.
@@ -165,7 +177,7 @@ await t.test("the link closes during a resync, and the force arrives during the 
 });
 
 for (const [kind, title, damaged] of [
-  ["paired", "its peer holds every write (T4)", false],
+  ["paired", "its peer holds every write", false],
   ["ready", "its peer is behind", false],
   ["copied", "its peer is inconsistent", true],
 ] as const)

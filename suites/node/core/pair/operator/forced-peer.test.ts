@@ -1,6 +1,15 @@
 /**
  * A host whose peer was forced while it was dead does not serve, if a quorum service knows of the
- * force. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * force.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. An `elected` host may continue unasked, because its peer has `ceded`
+ *   (agreed not to). `sole` is standalone.
+ * - A forced host was booted by an operator, without its peer or a quorum service. `resolve --keep`
+ *   chooses one host's copy. Duplex means redundant.
  */
 import t from "tap";
 import {

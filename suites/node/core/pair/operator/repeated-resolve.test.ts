@@ -1,6 +1,11 @@
 /**
  * A `resolve` command gets a reply, even if the hosts have not reconnected yet or it is repeated.
- * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - An `open` host needs a grant from the quorum service to continue.
+ * - `resolve --keep` chooses one host's copy. Duplex means redundant.
  */
 import t from "tap";
 import {

@@ -1,7 +1,18 @@
 /**
  * A `resolve` command is obeyed or refused, whenever it arrives. It discards only the copy that the
- * operator rejected, and leaves no host waiting. Scripted on two host cores (support/world.ts);
- * times are virtual milliseconds.
+ * operator rejected, and leaves no host waiting.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - An `open` host needs a grant from the quorum service to continue. An `elected` host may
+ *   continue unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
+ *   both instances in lockstep.
+ * - The page is a host's persisted metadata. Its hold is a pending operator decision.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - A forced host was booted by an operator, without its peer or a quorum service. A drained host
+ *   leaves the pair on request. `resolve --keep` chooses one host's copy. Duplex means redundant.
  */
 import t from "tap";
 import {
@@ -38,7 +49,7 @@ await t.test(
     // 1. `b` dies, and `a` goes standalone.
     // 2. `a` accepts `--keep b`, and stops the VM.
     // 3. `b` returns, `open`.
-    // Regression: the verdict was D5 `held`, for ever.
+    // Regression: every handshake was refused because a decision was pending (reconnect case D5).
     const world = pairWithWrites();
     at(world, 2_000, () => crash(world, "b"));
     at(world, 3_000, () => sendResolve(world, "a", "b"));
@@ -97,8 +108,8 @@ await t.test("a completed command survives a restart, with a conflicting one", (
 
 await t.test("a completed command survives a restart, without a conflict", (t) => {
   // Both hosts restarted during the split brain, so neither runs the VM. `--keep a` completes on
-  // `a` while the link is down. `a` restarts, and they reconnect.
-  // Regression: both were held again.
+  // `a` while the link is down. `a` restarts, and they reconnect. Regression: both waited for an
+  // operator again.
   const world = splitBrainPair(pairWithWrites());
   at(world, 14_000, () => {
     for (const host of HOSTS) restart(world, host);
@@ -155,8 +166,8 @@ await t.test("a command can be reversed within a millisecond, or while blocks ar
 });
 
 await t.test("the peer's maps do not erase a later command", (t) => {
-  // `b` gets `--keep a`, and 1.7 ms later `a` accepts `--keep b`.
-  // Regression: `b`'s maps arrived and overwrote that command, which was never refused.
+  // `b` gets `--keep a`, and 1.7 ms later `a` accepts `--keep b`. Regression: `b`'s list of changed
+  // blocks (its maps) arrived and overwrote that command, which was never refused.
   const world = splitBrainPair(pairWithWrites());
   at(world, 13_500, () => sendResolve(world, "b", "a"));
   at(world, 13_501.7, () => sendResolve(world, "a", "b"));

@@ -1,6 +1,13 @@
 /**
  * A resync finishes, however slow the target's disk is, while the guest rewrites one block with
- * every commit. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * every commit.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue.
+ * - Duplex means redundant.
  */
 import t from "tap";
 import { assertDuplex, resyncingPair } from "../../support/schedules.ts";
@@ -18,8 +25,9 @@ for (const [own, flush] of [
     // 2. `b` returns, and only block 0 differs. It is copied when no write to it is queued on `a`,
     //    and rewritten before `b` has it.
     // 3. After a second, input pauses for 100 ms.
-    // Regression: that was too short for `a`'s eight queued epochs, a flush each, plus two flushes
-    // on `b`. The cycle repeated while the load lasted, and if `a` died no host could serve.
+    // Regression: that was too short for `a`'s eight queued batches of writes, a flush each, plus
+    // two flushes on `b`. The cycle repeated while the load lasted, and if `a` died no host could
+    // serve.
     const world = resyncingPair();
     world.lbaOf = () => 0;
     inputEvery(world, 10_500, 20_000, 4);

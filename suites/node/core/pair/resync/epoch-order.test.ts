@@ -1,6 +1,13 @@
 /**
- * A bootable copy holds a write only with all earlier epochs (P15), even right after a resync.
- * Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * A bootable copy holds a write only with all writes from before the guest's previous flush (rule
+ * P15), even right after a resync.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
+ *   service to continue. `sole` is standalone.
+ * - The page is a host's persisted metadata. Pairing is the last step of a resync.
  */
 import t from "tap";
 import { crash, resyncingPair } from "../../support/schedules.ts";
@@ -16,8 +23,8 @@ for (const flush of [5, 20]) {
     // 2. The guest writes six records to clean blocks, each with a flush, and then the header that
     //    refers to them.
     // 3. The records wait in `b`'s queue, and the copy of the header overtakes them.
-    // Regression: nothing was dirty, so the hosts paired and armed (T4, T5). When `a` died, `b`
-    // booted a header without its records.
+    // Regression: nothing was dirty, so the hosts ended the resync (rule T4) and registered with
+    // the quorum service (rule T5). When `a` died, `b` booted a header without its records.
     const world = resyncingPair();
     inputEvery(world, 10_500, 11_500, 100);
     let first = Number.POSITIVE_INFINITY;

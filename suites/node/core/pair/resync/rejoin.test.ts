@@ -1,6 +1,18 @@
 /**
  * Regression tests for a peer's rejoin. Each schedule once violated an invariant or left the pair
- * stuck. Scripted on two host cores (support/world.ts); times are virtual milliseconds.
+ * stuck.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. An `elected` host may continue
+ *   unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
+ * - The pair arms by registering with a quorum service.
+ * - The page is a host's persisted metadata. A generation is like a data generation UUID in DRBD.
+ *   Intents are the bits of the write-intent log. Pairing is the last step of a resync.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - `derived` is the state that operators see. Duplex means redundant.
  */
 import t from "tap";
 import {
@@ -30,8 +42,9 @@ await t.test("a peer that was down while nothing was written is paired again", (
   // 1. The guest is idle, so every intent is cleared.
   // 2. `b` dies, and `a` goes standalone with an empty dirty map.
   // 3. `b` returns.
-  // Regression: `pair` directly followed `merged`, while the target was still persisting
-  // `inconsistent`. It was ignored and timed out, in every session.
+  // Regression: the frame that ends the resync (`pair`) directly followed the one that starts it
+  // (`merged`), while the target was still persisting `inconsistent`. It was ignored and timed out,
+  // in every session.
   const world = resyncingPair();
   runTo(world, 12_100);
   assertDuplex(t, world, "a");
@@ -40,7 +53,8 @@ await t.test("a peer that was down while nothing was written is paired again", (
 
 await t.test("writes that are queued when the dirty maps merge do not block the pairing", (t) => {
   // 1. `a` is standalone, with a slow disk.
-  // 2. The guest writes to cold extents. The writes are not mirrored, and wait in the queue.
+  // 2. The guest writes to extents without a write-intent bit. The writes are not mirrored, and
+  //    wait in the queue.
   // 3. The merged map is durable.
   // 4. The writes start, and only then set their dirty bits.
   // Regression: those blocks were never queued for copying, so the map never emptied.
@@ -59,7 +73,8 @@ await t.test("a block with a queued write is not both mirrored and copied", (t) 
   // 3. Write w2 to X follows.
   // 4. The target's checksums arrive. X is now dirty, and is copied with w3 in it.
   // Regression: w2 found X clean, because the bit is set with w1's data, and was mirrored. On the
-  // slow target it landed after the copy (P21), and the disks counted as equal.
+  // slow target it landed after the copy, and the disks counted as equal. Only writes to clean
+  // blocks may be mirrored (rule P21).
   const world = resyncingPair();
   const missing = watchPeerCurrent(world);
   world.commitTime = (host) => {
@@ -113,7 +128,7 @@ await t.test(
 );
 
 await t.test("a block that the target lost is found in an extent that has a dirty one", (t) => {
-  // 1. `b` dies and loses a block, as after restoring a snapshot of the same incarnation.
+  // 1. `b` dies and loses a block, as after restoring a snapshot taken since its last start.
   // 2. `a` writes to another block of that extent.
   // 3. `b` returns.
   // Regression: the dirty block explained the different digest, so only dirty blocks were compared.
@@ -149,7 +164,8 @@ await t.test("a snapshot taken during a resync gets a full resync", (t) => {
   // 2. The link fails, `b` restarts, and `a` records that start.
   // 3. The snapshot is restored. Its page names `a`'s generation as its source, but it lacks half
   //    of the copied blocks.
-  // Regression: D4 made it a target, but the named generation allowed a delta resync.
+  // Regression: the handshake recognised the snapshot (reconnect case D4) and made it a target, but
+  // the named generation allowed a delta resync.
   const world = resyncingPair();
   world.lbaOf = (number) => (number <= 12 ? number % 7 : 64 * (number % 15));
   inputEvery(world, 10_500, 10_800, 10);
@@ -181,8 +197,8 @@ await t.test("a snapshot taken during a resync gets a full resync", (t) => {
 });
 
 await t.test("a standby that lost blocks stays suspect although its first session was cut", (t) => {
-  // 1. `b`'s disk is restored to a snapshot from 100 ms earlier in the same incarnation. Its
-  //    extents are warm.
+  // 1. `b`'s disk is restored to a snapshot from 100 ms earlier in the same process. Its
+  //    write-intent bits are set.
   // 2. It reconnects. It has restarted and differs, so `a` should go standalone.
   // 3. The session dies at once.
   // Regression: `a` had recorded the new process, and at the next hello took it for the one that

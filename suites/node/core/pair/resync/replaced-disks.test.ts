@@ -1,6 +1,16 @@
 /**
- * Regression tests for lost, replaced and corrupt disks. Scripted on two host cores
- * (support/world.ts); times are virtual milliseconds.
+ * Regression tests for lost, replaced and corrupt disks.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
+ *   VM from the quorum service, which grants it to one host. `sole` is standalone. `none` is
+ *   quarantined.
+ * - The pair arms by registering with a quorum service.
+ * - The page is a host's persisted metadata, stored in two slots.
+ * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - A barred host may not boot the VM.
  */
 import t from "tap";
 import { assertInSync, pairWithWrites, RUNS_STANDALONE } from "../../support/schedules.ts";
@@ -24,10 +34,11 @@ await t.test(
   (t) => {
     // 1. A snapshot of `b`'s disk is taken before the first inputs.
     // 2. `b` restarts, and `a` records the new start.
-    // 3. `b` is restored to the snapshot, which its hello reveals (D4).
+    // 3. `b` is restored to the snapshot, which its hello reveals (reconnect case D4).
     // 4. `b` restarts again.
     // Regression: `a` had stored the snapshot's hello as `b`'s latest state, so the next hello
-    // looked consistent.
+    // looked consistent. In the verdicts below, D4 is a stale snapshot and D16 the resync of a
+    // quarantined copy.
     const world = pairWithWrites();
     let snapshot = blankDisk();
     at(world, 350, () => {
@@ -95,7 +106,7 @@ for (const [victim, other] of [
     t.ok(statusOf(world, "a").completed > before, "inputs complete");
     if (victim === "b") return t.end();
     const required = completedWritesOf(world, "a");
-    // The host with the good disk boots only after the session and its promise have ended.
+    // The host with the good disk boots only after the session and the peer's lease have ended.
     at(world, 5_600, () => {
       kill(world, "a");
       for (const link of LINKS) closeLink(world, link, "b");
@@ -141,7 +152,7 @@ await t.test("when the preferred host cannot boot, the peer takes over", (t) => 
   // 1. `a` dies, and a block of its disk is corrupted.
   // 2. `a` restarts, reconnects in sync, and should boot.
   // 3. It finds the block and bars itself.
-  // Regression: it kept sending heartbeats as the preferred host. `b` renewed its promise with each
+  // Regression: it kept sending heartbeats as the preferred host. `b` renewed `a`'s lease with each
   // one, and waited for ever.
   const world = pairWithWrites();
   at(world, 3_000, () => {

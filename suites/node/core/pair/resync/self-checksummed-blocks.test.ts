@@ -1,7 +1,13 @@
 /**
  * A resync copies every changed block, whatever it contains. Here the guest ends each block with
- * the CRC-32 of its contents, as many page formats do. Scripted on two host cores
- * (support/world.ts); times are virtual milliseconds.
+ * the CRC-32 of its contents, as many page formats do.
+ *
+ * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
+ * `a` normally runs the VM first.
+ *
+ * - A machine is one host's instance of the VM.
+ * - The page is a host's persisted metadata.
+ * - Duplex means redundant.
  */
 import { crc32 } from "node:zlib";
 import t from "tap";

@@ -1,7 +1,11 @@
 /**
- * P34: a block that fails its checksum at start may be a write that a power failure tore. The host
- * repairs it from the peer if it can. Otherwise it seals the block, which accepts it as it is,
- * unless other evidence shows corruption. These tests call the steps of one host directly.
+ * A block that fails its checksum at start may be a write that a power failure tore. The host
+ * repairs it from the peer if it can, so that a damaged copy never overwrites an intact one (rule
+ * P34). Otherwise it seals the block, which accepts it as it is, unless other evidence shows
+ * corruption.
+ *
+ * These tests call the steps of one host directly. `page` is its persisted metadata, in which the
+ * right `sole` means standalone, `open` in sync with a peer, and `none` quarantined.
  */
 
 import t from "tap";
@@ -32,7 +36,7 @@ const SOURCE = {
   resync: { side: "source", touch: () => undefined },
 };
 
-/** A corrupt block outside the warm extent. */
+/** A corrupt block outside the extent whose write-intent bit is set. */
 const corrupt = (byte: number, sum: number | null = ACKNOWLEDGED.sum) => ({
   corrupt: [{ volume: 0, lba: 900, sum, data: blockOf(byte).data }],
 });
@@ -134,7 +138,7 @@ await t.test("only a copy that no peer could repair is sealed at start", async (
   t.same(written(started(corrupt(0), { protection: UNPROTECTED })), [], "unless it was truncated");
 });
 
-await t.test("a disk that lost checksums gives up its right", async (t) => {
+await t.test("a disk that lost checksums is quarantined", async (t) => {
   t.match(started({ lostEntries: 1 }).pageNext, { right: "none", copy: "inconsistent" });
   t.match(started().pageNext, { right: "sole", copy: "ahead" });
 });

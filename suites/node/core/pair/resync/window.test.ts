@@ -1,4 +1,7 @@
-/** The resync window fills a link and keeps its queue short. Times are virtual milliseconds. */
+/**
+ * The resync window limits the bytes in flight. It must fill a link and keep its queue short. The
+ * tests run it against a model of one link, with times in virtual milliseconds.
+ */
 import t from "tap";
 import { ResyncWindow, WINDOW_MAX } from "../../../../../node/core/pair/state/resync-window.ts";
 import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
