@@ -150,7 +150,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
         file: CLAIMS,
         find: '    mark(host, "claim-answer-late");\n',
         replace:
-          '    mark(host, "claim-answer-late");\n    if (answer.kind === "grant" && answer.record.gen !== null && rightOf(host) === "open" && !isRightChanging(host))\n      becomeStandalone(host, answer.record.gen, "granted");\n',
+          '    mark(host, "claim-answer-late");\n    if (reply.kind === "grant" && reply.record.gen !== null && rightOf(host) === "open" && !isRightChanging(host))\n      becomeStandalone(host, reply.record.gen, "granted");\n',
       },
     ],
   },
