@@ -7,7 +7,8 @@
  * for each request of its host.
  *
  * Volume 0 is the guest's. Volume 1 holds the site record, the journal's header, its index of
- * addresses, and one journal slot for each guest block.
+ * addresses, and one journal slot for each guest block. Rule numbers refer to
+ * docs/internals/protocol.
  */
 import { sumOfBlock, sumOfWords } from "../block-sum.ts";
 import { invariant } from "../invariant.ts";

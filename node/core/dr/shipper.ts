@@ -4,7 +4,7 @@
  * never waits for it.
  *
  * `Site` passes it each guest write and each message of the replica, and calls `advance` at every
- * step.
+ * step. Rule numbers refer to docs/internals/protocol.
  */
 import { type Instant, type Lba, ZERO_BLOCK_SUM } from "../units.ts";
 import {

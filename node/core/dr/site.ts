@@ -5,7 +5,8 @@
  * that learns of one steps down.
  *
  * host/dr-host.ts keeps one instance for as long as the site's VM runs on that host. It reports
- * events through the `on...` methods, and then calls `advance`.
+ * events through the `on...` methods, and then calls `advance`. Rule numbers refer to
+ * docs/internals/protocol.
  */
 import { REFUSALS } from "../pair/contract/refusals.ts";
 import type { Instant } from "../units.ts";

@@ -3,7 +3,8 @@
  * stopped VMs, and runs those that the storage grants it. If it loses its storage lease or the
  * largest partition, it fences itself: it stops its VMs before other hosts restart them.
  *
- * A driver calls `step` for each event and performs the returned effects (contract.ts).
+ * A driver calls `step` for each event and performs the returned effects (contract.ts). Rule
+ * numbers refer to docs/internals/protocol.
  */
 import type { HostId, RandomId, SwitchId, VmId } from "../identity.ts";
 import type { FromSwitch } from "../switch/frames.ts";
@@ -153,8 +154,8 @@ export class PoolHost implements PoolCore {
   }
 
   /**
-   * Suspends the VMs while no member reaches the storage, since no host could restart them (rule
-   * HA8). Returns whether the host keeps waiting instead of fencing itself.
+   * Suspends the VMs while no member reaches the storage, since no host could restart them
+   * (rule HA8). Returns whether the host keeps waiting instead of fencing itself.
    */
   #suspendIfStorageIsDown(): boolean {
     const { now } = this.#context;

@@ -6,7 +6,7 @@
  * follows the one that ranks highest (ranking.ts, rule SW1), whatever their order of arrival. It
  * keeps the others, in case the followed host disappears (rule LAN3). switch.ts, trunk.ts and
  * silence.ts call in when an announcement arrives or is withdrawn, and when a path fails or
- * recovers.
+ * recovers. Rule numbers refer to docs/internals/protocol.
  */
 
 import { type HostId, sameBoot, type VmBoot } from "../identity.ts";
@@ -41,8 +41,8 @@ export function onAnnouncement(
   }
   path.announcements.set(vm.vm, announcement);
   relayAnnouncement(state, path, announcement, out);
-  // A trunk may work in one direction only. Defer its announcements until it replies again (rule
-  // LAN4).
+  // A trunk may work in one direction only. Defer its announcements until it replies again
+  // (rule LAN4).
   if (!isUsable(path)) return;
   const isAccepted = followIfBest(state, vm, { path, announcement }, out);
   // Under disaster recovery, a replaced site learns of the promotion (`epoch`) from the next

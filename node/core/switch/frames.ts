@@ -4,7 +4,8 @@
  * same frames for hosts that only the other switch can reach.
  *
  * A session is one client connection, and its home is the switch that accepted it. A position is a
- * sequence number in it, as in TCP. contract.ts defines the other terms.
+ * sequence number in it, as in TCP. contract.ts defines the other terms. Rule numbers refer to
+ * docs/internals/protocol.
  */
 import type { Generation, HostId, RandomId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";

@@ -1,7 +1,7 @@
 /**
  * Numbers client sessions. The switch that accepts a connection is its home, and is encoded in the
  * session's number (rule LAN5). Any switch can therefore route a session's bytes without a lookup,
- * and two switches' numbers never collide.
+ * and two switches' numbers never collide. Rule numbers refer to docs/internals/protocol.
  */
 import type { SessionId } from "../machine/entry.ts";
 

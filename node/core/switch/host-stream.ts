@@ -6,7 +6,7 @@
  *
  * The followed host is the one that the switch believes to run the VM. Any host that runs the same
  * boot of the VM may supply bytes: a dead host's late packet is either a duplicate or what the
- * survivor would send (rule SW4).
+ * survivor would send (rule SW4). Rule numbers refer to docs/internals/protocol.
  */
 import { sameBoot } from "../identity.ts";
 import { LAST_POSITION, type Position } from "../machine/entry.ts";

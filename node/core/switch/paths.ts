@@ -1,7 +1,7 @@
 /**
  * The paths from a switch to each host: the host's own link (`lan`), or the trunk to the other
  * site's switch. follow.ts picks one of those that are usable, which means that they still reply to
- * heartbeats (rule LAN4).
+ * heartbeats (rule LAN4). Rule numbers refer to docs/internals/protocol.
  */
 
 import type { HostId } from "../identity.ts";

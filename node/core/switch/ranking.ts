@@ -1,7 +1,8 @@
 /**
  * Ranks announcements, by which hosts tell a switch that they run the VM. The switch follows the
  * highest one: it sends clients to that host (rule SW1). These functions are pure. follow.ts asks
- * them whether to follow an announcement, and acts on the answer.
+ * them whether to follow an announcement, and acts on the answer. Rule numbers refer to
+ * docs/internals/protocol.
  */
 import { type Generation, sameBoot, sameGeneration } from "../identity.ts";
 import type { Announcement } from "./frames.ts";

@@ -1,8 +1,9 @@
 /**
  * The switch's failure detection. An open connection does not prove liveness, so the switch sends
- * heartbeats on every link, measures silence in its own ticks and stops using silent paths (rule
- * LAN4). switch.ts calls `tickHeartbeats` on each tick, and the `on...` functions when frames
- * arrive from a host or over the trunk, the link to the other site's switch.
+ * heartbeats on every link, measures silence in its own ticks and stops using silent paths
+ * (rule LAN4). switch.ts calls `tickHeartbeats` on each tick, and the `on...` functions when frames
+ * arrive from a host or over the trunk, the link to the other site's switch. Rule numbers refer to
+ * docs/internals/protocol.
  */
 import {
   LAN_HEARTBEAT_US,

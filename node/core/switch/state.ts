@@ -1,7 +1,8 @@
 /**
  * A switch's whole state. A driver creates one `SwitchState` and passes it to `stepSwitch`, and the
  * modules of this folder change it in place. A host announces that it runs the VM, and the followed
- * host is the one that gets the clients. contract.ts defines the other terms.
+ * host is the one that gets the clients. contract.ts defines the other terms. Rule numbers refer to
+ * docs/internals/protocol.
  */
 import type { HostId, VmBoot, VmId } from "../identity.ts";
 import type { Position, SessionId } from "../machine/entry.ts";

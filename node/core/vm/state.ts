@@ -3,7 +3,8 @@
  * `Vm` at each boot or takeover, and input.ts, output.ts and sessions.ts change it in place.
  *
  * A session is one client connection, and its home is the network switch that accepted it. A switch
- * starts a new route, with a higher number, whenever it changes the host or its path.
+ * starts a new route, with a higher number, whenever it changes the host or its path. Rule numbers
+ * refer to docs/internals/protocol.
  */
 import type { Generation, SwitchId, VmBoot } from "../identity.ts";
 import type { Entry, EntryPayload, MachineOutput, Position, SessionId } from "../machine/entry.ts";

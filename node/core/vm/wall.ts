@@ -1,7 +1,7 @@
 /**
  * The host's wall clock, kept as an offset from its monotonic clock because it may jump. The host
  * calls `read` at every step, and input.ts logs the time for the guest. The VM keeps the guest's
- * own wall clock from going back (rule LS25).
+ * own wall clock from going back (rule LS25). Rule numbers refer to docs/internals/protocol.
  */
 import type { Instant, Milliseconds } from "../units.ts";
 

@@ -11,7 +11,7 @@
  * (rule T5) and disarming (rule T6) each start a new generation, like a data generation UUID in
  * DRBD. A transition is requested once, and ends with its reply, a timeout or the end of the
  * session. Its messages name the generation that it starts from (`from`), so that a delayed one is
- * ignored (rule P7).
+ * ignored (rule P7). Rule numbers refer to docs/internals/protocol.
  */
 
 import { withNextGeneration } from "../../disk/page.ts";

@@ -8,7 +8,8 @@
  * - `elected`: the peer agreed beforehand not to continue, so no service is needed (rule T2).
  *
  * Either way the host then persists the right `sole`, which means standalone. It closes its session
- * first, so that it never acknowledges a peer that it is replacing (rule P8).
+ * first, so that it never acknowledges a peer that it is replacing (rule P8). Rule numbers refer to
+ * docs/internals/protocol.
  */
 
 import type { DiskOp } from "../../disk/ops.ts";

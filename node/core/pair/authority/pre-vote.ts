@@ -5,6 +5,8 @@
  *
  * - A host claims only after a recent reply from the quorum service (rule P28).
  * - A host that its clients cannot reach lets the peer claim first (rule P29).
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 
 import { HEARTBEATS_MISSED, sendRequest, serviceOf } from "../session/services.ts";

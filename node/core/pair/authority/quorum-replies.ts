@@ -5,7 +5,7 @@
  * that was granted standalone operation (`holder`), and a counter of changes. The record is first
  * checked against this host's persisted metadata (`host.page`), to detect a service that has lost
  * its state. Replies to a claim for standalone operation then go to claims.ts, and replies to a
- * registration of the pair go to arming.ts.
+ * registration of the pair go to arming.ts. Rule numbers refer to docs/internals/protocol.
  */
 
 import { sameGeneration } from "../../identity.ts";

@@ -1,7 +1,7 @@
 /**
  * Drops a peer that responds but acknowledges so late that clients time out (rule P30). Heartbeats
  * do not show this: they are small, and any one network path is enough for them. The host calls
- * `watchReplication` on each tick.
+ * `watchReplication` on each tick. Rule numbers refer to docs/internals/protocol.
  */
 
 import type { Milliseconds } from "../../units.ts";

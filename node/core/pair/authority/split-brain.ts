@@ -9,7 +9,8 @@
  *
  * The decision is persisted as `hold` in the host's metadata (`host.page`), so it survives a
  * restart: `split-brain` while it is awaited, then `keep` or `discard`. The handshake calls
- * `handleSplitBrain`, and the `on...` functions handle the peer's frames.
+ * `handleSplitBrain`, and the `on...` functions handle the peer's frames. Rule numbers refer to
+ * docs/internals/protocol.
  */
 
 import type { Lineage } from "../../disk/page.ts";

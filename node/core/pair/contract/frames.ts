@@ -9,6 +9,8 @@
  * - A generation identifies a data state, like a data generation UUID in DRBD.
  * - A boot is one lifetime of the VM's memory, and a machine is one host's instance of the VM.
  * - A host's failover right says what it may do without its peer (`Right` in disk/page.ts).
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 
 import type { Arbiter, Lineage, Page, Right } from "../../disk/page.ts";

@@ -2,10 +2,10 @@
  * Boots the VM from this host's disk.
  *
  * The host calls `bootIfDue` after every event. A boot starts only once the peer cannot be running
- * the VM: this host is standalone (`sole`), or it is in sync and holds a lease from the peer (rule
- * P2). The host persists the new boot in its metadata (`host.page`) and verifies its disk. It
+ * the VM: this host is standalone (`sole`), or it is in sync and holds a lease from the peer
+ * (rule P2). The host persists the new boot in its metadata (`host.page`) and verifies its disk. It
  * fetches any corrupt blocks from the peer, then starts the machine, which is this host's instance
- * of the VM.
+ * of the VM. Rule numbers refer to docs/internals/protocol.
  */
 
 import type { ReadBlock } from "../../disk/ops.ts";

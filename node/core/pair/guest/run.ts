@@ -4,7 +4,7 @@
  * replies whose writes are durable on both hosts. `machineResult` handles each finished batch.
  *
  * Input is a log of numbered entries. After a takeover in lockstep, the entries that the former
- * active host logged are inherited, and run first.
+ * active host logged are inherited, and run first. Rule numbers refer to docs/internals/protocol.
  */
 
 import type { VmBoot } from "../../identity.ts";

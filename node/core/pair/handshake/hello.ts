@@ -10,7 +10,8 @@
  *
  * The state includes the host's page, its persisted protocol metadata (disk/page.ts). There,
  * `right` says what the host may do without its peer: it is standalone (`sole`), may continue
- * unasked (`elected`), or must ask a quorum service (`open`). That request is a claim.
+ * unasked (`elected`), or must ask a quorum service (`open`). That request is a claim. Rule numbers
+ * refer to docs/internals/protocol.
  */
 
 import type { RandomId } from "../../identity.ts";

@@ -13,6 +13,8 @@
  * - D13: one host ceded, and the other missed the reply that elects it.
  * - D14: one host registered the pair with a quorum service, and the other missed the message.
  * - D17: a state that the protocol never produces.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 
 import { UNPROTECTED, withNextGeneration } from "../../disk/page.ts";

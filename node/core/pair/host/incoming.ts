@@ -3,7 +3,7 @@
  * connection or of another session, and passes the rest to the handler of their kind.
  *
  * `FRAME_HANDLERS` is the index of the protocol between the hosts. contract/frames.ts says what
- * each frame means.
+ * each frame means. Rule numbers refer to docs/internals/protocol.
  */
 
 import type { RandomId } from "../../identity.ts";

@@ -6,6 +6,7 @@
  * Most checks read the page, the host's persisted metadata (disk/page.ts). There, the right `sole`
  * means standalone, `none` a copy that cannot be trusted, and `ceded` that only the peer may
  * continue alone. `hold` is a stored decision, and `gen` is like a data generation UUID in DRBD.
+ * Rule numbers refer to docs/internals/protocol.
  */
 
 import type { DiskOp } from "../../disk/ops.ts";

@@ -6,6 +6,8 @@
  * 1. Failure detection closes dead sessions before anything is sent on them.
  * 2. The session and the permission to serve are settled before the VM moves, boots or takes input.
  * 3. The guest comes last, so that it batches everything this step has unblocked.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 
 import { announceIfDue } from "../../vm/sessions.ts";
@@ -76,8 +78,8 @@ function detectFailures(host: HostState): void {
 /**
  * A hello starts a handshake, and a claim asks the quorum service for permission to continue
  * standalone. Answering a hello comes first, because it proves that the peer is alive. A claim
- * precedes sending a hello, because a host may not go standalone with a session under way (rule
- * P8).
+ * precedes sending a hello, because a host may not go standalone with a session under way
+ * (rule P8).
  */
 function connectOrClaim(host: HostState): void {
   endStepIfLate(host);

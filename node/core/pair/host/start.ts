@@ -1,7 +1,8 @@
 /**
  * Handles the `start` event, which carries what the driver found on the disk. It loads the page
  * (the host's protocol metadata, see disk/page.ts), the checksums and bitmaps, reports damage, and
- * persists the new start. A disk that returns after a failure is loaded the same way.
+ * persists the new start. A disk that returns after a failure is loaded the same way. Rule numbers
+ * refer to docs/internals/protocol.
  */
 
 import type { DiskContents } from "../../disk/ops.ts";

@@ -4,7 +4,8 @@
  * input.
  *
  * The log goes to the standby before the machine executes it, and replies wait until the standby
- * has their input. So a takeover never contradicts what a client has seen.
+ * has their input. So a takeover never contradicts what a client has seen. Rule numbers refer to
+ * docs/internals/protocol.
  */
 
 import type { Entry, EntryPayload, MachineResult } from "../../machine/entry.ts";

@@ -4,7 +4,8 @@
  * take over. `watchStandby` ends lockstep if the standby's machine is too slow, and keeps mirroring
  * the disk (rule LS22).
  *
- * Progress is the number of the last input log entry that a machine has executed (`exec`).
+ * Progress is the number of the last input log entry that a machine has executed (`exec`). Rule
+ * numbers refer to docs/internals/protocol.
  */
 
 import { mark } from "../../vm/host.ts";

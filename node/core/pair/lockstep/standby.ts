@@ -3,7 +3,7 @@
  * of the VM), acknowledges the input log as it arrives, and executes it on that shadow VM
  * (state/shadow.ts). It reports checksums for comparison, and keeps the output in case it must take
  * over. The `on...` functions handle the active host's frames, and `executeIfDue` runs after every
- * event.
+ * event. Rule numbers refer to docs/internals/protocol.
  */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";

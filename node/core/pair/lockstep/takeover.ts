@@ -9,7 +9,7 @@
  * A machine is one host's instance of the VM, and the standby's is the shadow. The term rises with
  * each move, so that the network switches follow the new host. A host may go standalone (`sole`) if
  * a quorum service agrees (`open`) or it was `elected` in advance, but not if it has `ceded` to its
- * peer.
+ * peer. Rule numbers refer to docs/internals/protocol.
  */
 
 import type { MachineOutput } from "../../machine/entry.ts";
@@ -233,8 +233,8 @@ function hasActiveLockstep({ vm }: HostState): boolean {
 }
 
 /**
- * If only one host still has the VM's memory and it may not go standalone, has its peer cede (rule
- * T6), so that it can take over. Both hosts decide the same.
+ * If only one host still has the VM's memory and it may not go standalone, has its peer cede
+ * (rule T6), so that it can take over. Both hosts decide the same.
  */
 function electMemoryHolder(
   host: HostState,

@@ -5,7 +5,8 @@
  *
  * If neither disk is damaged, both hold every acknowledged write and either would do. The choice
  * only has to avoid a damaged disk. reconnect.ts calls `chooseSource` with the state that each host
- * reported in the handshake, and the chosen host resyncs the other.
+ * reported in the handshake, and the chosen host resyncs the other. Rule numbers refer to
+ * docs/internals/protocol.
  */
 
 import type { HelloView } from "../contract/frames.ts";

@@ -4,7 +4,7 @@
  *
  * Each host counts its starts in its persisted metadata (its page), and remembers its peer's count.
  * Each page also lists its past generations, like DRBD's history UUIDs. reconnect.ts compares those
- * records.
+ * records. Rule numbers refer to docs/internals/protocol.
  */
 
 import { HISTORY_MAX, type Page } from "../../disk/page.ts";

@@ -9,7 +9,7 @@
  * 3. The source persists that it may continue alone (`elected`).
  *
  * Those values are the `right` in a host's metadata (`page`). authority/arming.ts then registers
- * the pair with a quorum service.
+ * the pair with a quorum service. Rule numbers refer to docs/internals/protocol.
  */
 
 import {
@@ -39,8 +39,8 @@ import { resetWriteNumbers } from "../storage/writer.ts";
 import { isCopied } from "./source.ts";
 
 /**
- * Both disks are blank, so the host that was told to protect the VM makes generation 1 (reconnect
- * case D3).
+ * Both disks are blank, so the host that was told to protect the VM makes generation 1
+ * (reconnect case D3).
  */
 export function protect(host: HostState, source: HostId): void {
   if (source !== host.config.host) return;
@@ -85,8 +85,8 @@ function isPairDue(host: HostState, session: OpenSession): boolean {
 
 /**
  * The last copied block can be newer than mirrored writes still in flight. The target is not
- * bootable until it has those, because a disk must keep the order of the guest's flushes (rule
- * P15).
+ * bootable until it has those, because a disk must keep the order of the guest's flushes
+ * (rule P15).
  */
 function isCaughtUp({ mirror }: HostState, { resync }: OpenSession): boolean {
   if (resync?.side !== "source") return false;

@@ -7,7 +7,7 @@
  *    stored them (`onCopied`).
  *
  * The guest keeps running: writes to dirty blocks stay local, and writes to clean blocks are
- * mirrored. pairing.ts ends the resync.
+ * mirrored. pairing.ts ends the resync. Rule numbers refer to docs/internals/protocol.
  */
 
 import { EMPTY_DIGEST } from "../../block-sum.ts";

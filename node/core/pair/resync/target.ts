@@ -4,7 +4,8 @@
  *
  * The target steps down (rule T3): it persists in its metadata (`page`) that it will not serve
  * without the source (`ceded`). It then marks its copy inconsistent, sends its checksums, and
- * stores the blocks that arrive. The copy cannot boot until the resync has ended (pairing.ts).
+ * stores the blocks that arrive. The copy cannot boot until the resync has ended (pairing.ts). Rule
+ * numbers refer to docs/internals/protocol.
  */
 
 import type { DiskOp } from "../../disk/ops.ts";

@@ -4,7 +4,7 @@
  * meanwhile (state/lease.ts, rules P4 to P6).
  *
  * The host calls `heartbeatIfDue` after every event, and asks `mayIntake` before it gives the VM
- * any input.
+ * any input. Rule numbers refer to docs/internals/protocol.
  */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";

@@ -3,7 +3,8 @@
  * a replication link (`alink`) or the management link.
  *
  * The host calls `countSilence` on each tick, and `isPeerSilent` after every event. Only ticks that
- * come on time count, so a host that was paused does not suspect its peer.
+ * come on time count, so a host that was paused does not suspect its peer. Rule numbers refer to
+ * docs/internals/protocol.
  */
 
 import { mark } from "../../vm/host.ts";

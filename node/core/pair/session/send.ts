@@ -1,7 +1,7 @@
 /**
  * Sends frames to the peer. `sendStream` numbers a frame and uses the session's link, so it arrives
  * in order or the session ends. `sendUnordered` is for handshakes, heartbeats and `bye`, which may
- * use any path.
+ * use any path. Rule numbers refer to docs/internals/protocol.
  */
 
 import { type RandomId, sameBoot } from "../../identity.ts";

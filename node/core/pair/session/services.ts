@@ -4,7 +4,7 @@
  *
  * A service keeps one record per VM: the pair's data generation, and the host that it has allowed
  * to continue standalone. Requests report this host's persisted metadata (`host.page`), in which
- * the right `sole` means standalone.
+ * the right `sole` means standalone. Rule numbers refer to docs/internals/protocol.
  */
 
 import type { Arbiter } from "../../disk/page.ts";

@@ -2,6 +2,7 @@
  * Moves replication to the other replication link when the session's link has become much slower
  * (rule P33). After every event, the active host compares the round trips of its heartbeats. It
  * sends the `bye` that closes the session on the faster link, where the next session then opens.
+ * Rule numbers refer to docs/internals/protocol.
  */
 
 import { mark } from "../../vm/host.ts";

@@ -9,7 +9,8 @@
  * 3. The active host pauses input until both machines and disks are level. This is the barrier.
  *
  * lockstep/join.ts creates an `ActiveLockstep` and drives those steps. lockstep/active.ts then uses
- * it to hold output back until the standby has the input that caused it.
+ * it to hold output back until the standby has the input that caused it. Rule numbers refer to
+ * docs/internals/protocol.
  */
 
 import type { EntryPayload, ReceiveMark } from "../../machine/entry.ts";
@@ -204,8 +205,8 @@ export function isLockstepOn({ lockstep }: LockstepVm): boolean {
 }
 
 /**
- * Output caused by log entries up to this one may be released, because the standby has them (rule
- * LS6).
+ * Output caused by log entries up to this one may be released, because the standby has them
+ * (rule LS6).
  */
 export function releasableTo(vm: LockstepVm, release: "received" | "compared"): number {
   const known = receivedByStandby(vm);

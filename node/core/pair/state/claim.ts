@@ -2,7 +2,7 @@
  * This host's claim: its request to a quorum service for permission to continue standalone
  * (authority/claims.ts). A claim is valid only while the pair is registered with that service.
  * Registering is called arming, and this class also tracks when the pair must rearm
- * (authority/arming.ts).
+ * (authority/arming.ts). Rule numbers refer to docs/internals/protocol.
  */
 
 import type { Generation, ServiceId } from "../../identity.ts";
@@ -44,8 +44,8 @@ export class Claim {
   }
 
   /**
-   * The service may still have granted the claim. Registering again makes that grant void (rule
-   * P10).
+   * The service may still have granted the claim. Registering again makes that grant void
+   * (rule P10).
    */
   cancel(): void {
     this.pending = null;

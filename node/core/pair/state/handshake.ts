@@ -1,7 +1,8 @@
 /**
  * The state of the handshake that opens a session: when the next attempt is due, which link it
  * uses, and how long replies take. The host with the lower name sends the first `hello`.
- * handshake/hello.ts drives the exchange, and reports each step to this class.
+ * handshake/hello.ts drives the exchange, and reports each step to this class. Rule numbers refer
+ * to docs/internals/protocol.
  */
 
 import type { RandomId } from "../../identity.ts";

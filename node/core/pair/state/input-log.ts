@@ -1,7 +1,7 @@
 /**
  * The entries of the VM's input log that the standby has not acknowledged. In lockstep the active
  * host appends each entry before it executes it, and resends these in a new session. Input waits
- * while the log `isFull`.
+ * while the log `isFull`. Rule numbers refer to docs/internals/protocol.
  */
 
 import type { Entry } from "../../machine/entry.ts";

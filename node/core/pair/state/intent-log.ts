@@ -4,7 +4,8 @@
  * resync.
  *
  * A bit is durable before a block of its extent is written (rule P1). Methods that change bits
- * return the disk ops that persist the change, and the caller commits them.
+ * return the disk ops that persist the change, and the caller commits them. Rule numbers refer to
+ * docs/internals/protocol.
  */
 
 import type { DiskContents, DiskOp } from "../../disk/ops.ts";

@@ -6,7 +6,8 @@
  * when it is durable on every copy that counts: both disks, or this one while the host is
  * standalone (rule P2). guest/run.ts releases a reply to a client once `completedFlush` covers it.
  *
- * In lockstep each host makes the writes itself, on its own instance of the VM (its machine).
+ * In lockstep each host makes the writes itself, on its own instance of the VM (its machine). Rule
+ * numbers refer to docs/internals/protocol.
  */
 
 import type { GuestWrite, MachineResult, RestoredMachine } from "../../machine/entry.ts";

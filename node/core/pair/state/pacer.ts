@@ -4,7 +4,7 @@
  * and shrinks when a queue builds up.
  *
  * The sender asks for an `allowance` before each frame, and reports what it `sent` and what was
- * `acknowledged`.
+ * `acknowledged`. Rule numbers refer to docs/internals/protocol.
  */
 
 import { BLOCK_SIZE, type Instant, type Milliseconds } from "../../units.ts";

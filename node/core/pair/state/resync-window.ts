@@ -5,7 +5,8 @@
  * that delays the resync delays the guest by as much. As in FAST TCP, the window is the achieved
  * rate times the allowed delay. That fills the link, and keeps the queue at half a round trip.
  *
- * The sender reads `bytes` before it sends more, and reports each acknowledgement.
+ * The sender reads `bytes` before it sends more, and reports each acknowledgement. Rule numbers
+ * refer to docs/internals/protocol.
  */
 
 import type { Milliseconds } from "../../units.ts";

@@ -5,7 +5,8 @@
  * ends in session/close.ts. These classes are plain data, which those modules change directly.
  *
  * A generation is like a data generation UUID in DRBD. Without a quorum service, one host is
- * elected in advance to survive, by sending `cede` to the other.
+ * elected in advance to survive, by sending `cede` to the other. Rule numbers refer to
+ * docs/internals/protocol.
  */
 
 import type { Right } from "../../disk/page.ts";

@@ -3,7 +3,8 @@
  * input log, and its output goes to no client. "Machine" means one host's instance of the VM.
  *
  * lockstep/standby.ts appends the entries that arrive, and runs them between `beginBatch` and
- * `endBatch`. On a failover, lockstep/takeover.ts makes the shadow this host's VM.
+ * `endBatch`. On a failover, lockstep/takeover.ts makes the shadow this host's VM. Rule numbers
+ * refer to docs/internals/protocol.
  */
 
 import type { ChainSum, Entry, MachineResult } from "../../machine/entry.ts";
@@ -68,8 +69,8 @@ export class Shadow {
   }
 
   /**
-   * It may take over from memory: it is in lockstep, and has neither crashed nor diverged (rule
-   * LS16).
+   * It may take over from memory: it is in lockstep, and has neither crashed nor diverged
+   * (rule LS16).
    */
   get isReady(): boolean {
     return this.isKept && this.trappedAt === null;

@@ -4,7 +4,8 @@
  *
  * An epoch is the writes between two flushes of the guest. A round is the longest run of queued
  * writes of one epoch that has no block twice. So an epoch reaches the disk only after the previous
- * one is durable (rule P15), and writes to one block keep their order (rule P14).
+ * one is durable (rule P15), and writes to one block keep their order (rule P14). Rule numbers
+ * refer to docs/internals/protocol.
  */
 
 import type { RandomId } from "../../identity.ts";

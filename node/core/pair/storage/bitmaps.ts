@@ -6,7 +6,7 @@
  * - The dirty map has a bit for each block that the peer lacks while this host is standalone.
  *
  * The writer, the mirror and the resync call these functions. Those that return ops leave the
- * commit to the caller.
+ * commit to the caller. Rule numbers refer to docs/internals/protocol.
  */
 
 import type { DiskOp } from "../../disk/ops.ts";

@@ -6,6 +6,8 @@
  * `a` normally runs the VM first.
  *
  * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 
 import t from "tap";
@@ -23,9 +25,9 @@ const NEVER_ARRIVES = 1e9;
 
 await t.test("a black-holed replication link costs one failure timeout, not the service", (t) => {
   // alink0 carries the stream, and drops everything without closing. Heartbeats continue over
-  // alink1 and mgmt, so neither host is suspected. Regression: a session keeps to one link (rule
-  // P26), and changed it only when that link closed, so the mirrored write and the guest waited
-  // indefinitely.
+  // alink1 and mgmt, so neither host is suspected.
+  // Regression: a session keeps to one link (rule P26), and changed it only when that link closed,
+  // so the mirrored write and the guest waited indefinitely.
   const world = pairWithWrites();
   at(world, 2_000, () => {
     world.delay = (link) => (link === "alink0" ? NEVER_ARRIVES : 0.3);

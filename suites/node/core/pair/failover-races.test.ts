@@ -13,6 +13,8 @@
  *   Intents are the bits of the write-intent log.
  * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
  * - A barred host may not boot the VM.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";

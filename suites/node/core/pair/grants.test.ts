@@ -9,6 +9,8 @@
  *   one host. An `elected` host may continue unasked, because its peer has `ceded` (agreed not to).
  * - The page is a host's persisted metadata.
  * - Duplex means redundant.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 
 import t, { type Test } from "tap";

@@ -13,6 +13,8 @@
  * - A generation is like a data generation UUID in DRBD.
  * - A hello starts or answers a handshake.
  * - Duplex means redundant.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t, { type Test } from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";

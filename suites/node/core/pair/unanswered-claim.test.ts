@@ -6,6 +6,8 @@
  *
  * - An `open` host that loses its peer claims the VM from the quorum service, which grants it to
  *   one host.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import { pairWithWrites } from "../support/schedules.ts";

@@ -1,7 +1,7 @@
 /**
  * A host gives up its slow disk only if the peer's is much faster (rule P35). Otherwise the pair
  * would lose its redundancy and gain no speed. The tests script two hosts (support/world.ts). Host
- * a is active, and times are virtual milliseconds.
+ * a is active, and times are virtual milliseconds. Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import { DEFAULT_POLICY } from "../../../../../node/core/pair/contract/policy.ts";

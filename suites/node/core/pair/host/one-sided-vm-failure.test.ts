@@ -12,6 +12,8 @@
  *   guest.
  * - The page is a host's persisted metadata. A generation is like a data generation UUID in DRBD.
  * - Duplex means redundant.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 
 import t, { type Test } from "tap";

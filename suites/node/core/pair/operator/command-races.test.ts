@@ -15,6 +15,8 @@
  * - A forced host was booted by an operator, without its peer or a quorum service. A barred host
  *   may not boot the VM. A drained host leaves the pair on request. `resolve --keep` chooses one
  *   host's copy. `derived` is the state that operators see. Duplex means redundant.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";

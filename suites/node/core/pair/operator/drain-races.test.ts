@@ -9,6 +9,8 @@
  *   unasked, because its peer has `ceded` (agreed not to). `sole` is standalone.
  * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
  * - A barred host may not boot the VM. A drained host leaves the pair on request.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import { commandResultsOf, pairWithWrites, sendCommand } from "../../support/schedules.ts";

@@ -12,6 +12,8 @@
  * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
  * - A forced host was booted by an operator, without its peer or a quorum service. `resolve --keep`
  *   chooses one host's copy. `derived` is the state that operators see. Duplex means redundant.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";

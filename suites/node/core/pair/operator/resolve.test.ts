@@ -13,6 +13,8 @@
  * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
  * - A forced host was booted by an operator, without its peer or a quorum service. A drained host
  *   leaves the pair on request. `resolve --keep` chooses one host's copy. Duplex means redundant.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import {

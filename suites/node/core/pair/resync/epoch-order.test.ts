@@ -1,6 +1,6 @@
 /**
- * A bootable copy holds a write only with all writes from before the guest's previous flush (rule
- * P15), even right after a resync.
+ * A bootable copy holds a write only with all writes from before the guest's previous flush
+ * (rule P15), even right after a resync.
  *
  * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
  * `a` normally runs the VM first.
@@ -8,6 +8,8 @@
  * - `right` is what a host may do without its peer. An `open` host needs a grant from the quorum
  *   service to continue. `sole` is standalone.
  * - The page is a host's persisted metadata. Pairing is the last step of a resync.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import { crash, resyncingPair } from "../../support/schedules.ts";

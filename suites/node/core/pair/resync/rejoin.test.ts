@@ -13,6 +13,8 @@
  *   Intents are the bits of the write-intent log. Pairing is the last step of a resync.
  * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
  * - `derived` is the state that operators see. Duplex means redundant.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import {

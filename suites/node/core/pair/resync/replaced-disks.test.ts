@@ -11,6 +11,8 @@
  * - The page is a host's persisted metadata, stored in two slots.
  * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
  * - A barred host may not boot the VM.
+ *
+ * Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import { assertInSync, pairWithWrites, RUNS_STANDALONE } from "../../support/schedules.ts";

@@ -1,11 +1,12 @@
 /**
  * A block that fails its checksum at start may be a write that a power failure tore. The host
- * repairs it from the peer if it can, so that a damaged copy never overwrites an intact one (rule
- * P34). Otherwise it seals the block, which accepts it as it is, unless other evidence shows
+ * repairs it from the peer if it can, so that a damaged copy never overwrites an intact one
+ * (rule P34). Otherwise it seals the block, which accepts it as it is, unless other evidence shows
  * corruption.
  *
  * These tests call the steps of one host directly. `page` is its persisted metadata, in which the
- * right `sole` means standalone, `open` in sync with a peer, and `none` quarantined.
+ * right `sole` means standalone, `open` in sync with a peer, and `none` quarantined. Rule numbers
+ * refer to docs/internals/protocol.
  */
 
 import t from "tap";
