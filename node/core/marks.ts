@@ -1,7 +1,7 @@
 /**
- * The core's coverage points: names for rare branches. The core calls `mark(host, name)` when it
- * takes one, and a campaign of random runs reports those that it never reached. The names are
- * stored in records, so they keep their spelling.
+ * The core's coverage points: names for rare branches. The core calls `markCoverage(host, name)`
+ * when it takes one, and a campaign of random runs reports those that it never reached. The names
+ * are stored in records, so they keep their spelling.
  */
 export const HOST_MARKS = [
   "alone-by-policy",

@@ -90,7 +90,7 @@ export class NativeClient implements MachineClient {
       this.#options.revokeRoute();
       return;
     }
-    const mayRun = !running.isPaused && !this.#isHeld && host.mayIntake(now);
+    const mayRun = !running.isPaused && !this.#isHeld && host.mayAcceptInput(now);
     if (mayRun && running.machine.isServing) this.#options.grantRoute(host, now);
     else this.#options.revokeRoute();
     running.machine.volume.settle(host.completed);

@@ -72,7 +72,7 @@ export class RouteLeases {
    * interval, so that its guest stops serving if the host hangs.
    */
   #expiryOf(host: HostPeek, now: Instant): Instant {
-    const needsLease = !host.mayIntake(Number.POSITIVE_INFINITY);
+    const needsLease = !host.mayAcceptInput(Number.POSITIVE_INFINITY);
     if (needsLease) return host.leaseUntil ?? now;
     const { beat, lease } = this.#options.file.timing;
     return Math.floor(now / beat) * beat + lease;

@@ -11,10 +11,10 @@ import {
   COPIED_MAX,
   type EndedSession,
   type ExtentList,
-  type HelloView,
   type LockstepView,
   type PeerBody,
   type PeerFrame,
+  type ReportedState,
 } from "../core/pair/contract/frames.ts";
 import { EXTENTS_MAX, VOLUMES_MAX } from "../core/units.ts";
 import { ENDED_KEPT } from "../core/vm/state.ts";
@@ -102,7 +102,7 @@ const machine = shape<MachineBuild>({
 const packedDigest: Check<number> = (value) =>
   uint32(typeof value === "number" ? Math.abs(value) : value);
 
-const helloView = shape<HelloView>({
+const helloView = shape<ReportedState>({
   host: name,
   page,
   running: flag,

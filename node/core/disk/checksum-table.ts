@@ -43,9 +43,9 @@ function tableSize(blocks: number): number {
 }
 
 /**
- * One volume's table. Its written parts are held in memory: 4 KiB per MiB of data. While the disk is
- * open, the table in memory is authoritative: an entry that is erased on the disk would otherwise
- * pass for a block that was never written.
+ * One volume's table. Its written parts are held in memory: 4 KiB per MiB of data. While the disk
+ * is open, the table in memory is authoritative: an entry that is erased on the disk would
+ * otherwise pass for a block that was never written.
  */
 export class ChecksumTable {
   readonly #reader: DiskReader;

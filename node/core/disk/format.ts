@@ -35,7 +35,8 @@ export interface DiskBytes {
   /**
    * Writes to the cache. `bytes` must be whole, aligned sectors.
    *
-   * @param isImmutable true if `bytes` will not change again, so the disk may keep it without a copy
+   * @param isImmutable true if `bytes` will not change again, so the disk may keep it without a
+   * copy
    */
   write(offset: number, bytes: Uint8Array, isImmutable?: boolean): void;
 }

@@ -28,7 +28,8 @@ const ID_SIZE = 16;
 const WORD_SIZE = 4;
 const WORD_RANGE = 2 ** 32;
 
-// Offsets of the fields, in bytes. Each CRC covers the fields before it, and a slot's also the JSON.
+// Offsets of the fields, in bytes. Each CRC covers the fields before it, and a slot's also the
+// JSON.
 const SEQUENCE_OFFSET = 8;
 const SLOT_LENGTH_OFFSET = 16;
 const SLOT_CRC_OFFSET = 20;

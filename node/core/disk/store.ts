@@ -89,9 +89,9 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
   const readInTurns = () => readVolumes(reader, opened().volumes.values());
   return {
     /**
-     * Must be called first. Formats a blank disk (first block all zero) into the cache. Also formats
-     * a disk whose first format was interrupted: its superblock is unreadable and no host has ever
-     * started on it.
+     * Must be called first. Formats a blank disk (first block all zero) into the cache. Also
+     * formats a disk whose first format was interrupted: its superblock is unreadable and no host
+     * has ever started on it.
      */
     open: (): OpenResult => {
       const found = findLayout(medium, identity);
@@ -103,7 +103,9 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
       const finishFormat = (): void => headers.write(0, encodeSuperblock(crc32, identity, layout));
       return { ok: true, contents: loaded.contents, finishFormat: isFresh ? finishFormat : null };
     },
-    /** Writes to the cache, in order. Only the last page and the last applied record are written. */
+    /**
+     * Writes to the cache, in order. Only the last page and the last applied record are written.
+     */
     apply: (ops: readonly DiskOp[]): void => applyAll(medium, opened(), ops),
     /** Returns the blocks in the order requested. An unwritten block is valid and all zero. */
     readBlocks: (volume: VolumeId, lbas: readonly Lba[]): readonly VerifiedBlock[] =>
@@ -121,9 +123,9 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
     /** Rewrites the first sector unchanged, which is safe whatever the disk holds. */
     touch: (): void => raw.write(0, raw.read(0, SECTOR_SIZE)),
     /**
-     * Every block ever written, by volume and address. Blocks with a wrong checksum, address or entry
-     * are in both lists. A block with an empty entry counts as unwritten, whatever its bytes, so a
-     * first write that lost its entry has no effect.
+     * Every block ever written, by volume and address. Blocks with a wrong checksum, address or
+     * entry are in both lists. A block with an empty entry counts as unwritten, whatever its bytes,
+     * so a first write that lost its entry has no effect.
      */
     readAll: (): AllBlocks => {
       const turns = readInTurns();
@@ -133,7 +135,8 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
       }
     },
     /**
-     * Incremental `readAll`, so that a host keeps replying to its peer while it reads a large volume.
+     * Incremental `readAll`, so that a host keeps replying to its peer while it reads a large
+     * volume.
      */
     readInTurns,
   };

@@ -77,10 +77,10 @@ export class Membership {
 }
 
 /**
- * The survival rule, which every host evaluates on the same reply of the storage, so that all agree.
- * Returns the hosts that survive, in order of name. A partition is a group of hosts that reach the
- * storage and are connected by links that work in both directions. The largest one survives; a tie
- * goes to the one that runs more VMs, then to the one with the lowest host name.
+ * The survival rule, which every host evaluates on the same reply of the storage, so that all
+ * agree. Returns the hosts that survive, in order of name. A partition is a group of hosts that
+ * reach the storage and are connected by links that work in both directions. The largest one
+ * survives; a tie goes to the one that runs more VMs, then to the one with the lowest host name.
  */
 export function survivors({ slots, vms }: Pick<PoolState, "slots" | "vms">): readonly HostId[] {
   const vmsIn = (hosts: readonly HostId[]): number =>

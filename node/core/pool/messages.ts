@@ -43,7 +43,9 @@ export interface Ownership {
 export interface StorageHeartbeat {
   readonly kind: "storage-heartbeat";
   readonly sentAt: Instant;
-  /** Without a lease the host is not listed as live: it may be unable to receive from the storage. */
+  /**
+   * Without a lease the host is not listed as live: it may be unable to receive from the storage.
+   */
   readonly hasLease: boolean;
   readonly peers: readonly HostId[];
   readonly claims: readonly Claim[];

@@ -92,7 +92,9 @@ export type SwitchEvent = {
   | { readonly kind: "client-gone"; readonly session: SessionId }
   /** The client's socket accepted the `write-client` or `end-client` with this `upTo`. */
   | { readonly kind: "client-drained"; readonly session: SessionId; readonly upTo: Position }
-  /** A native guest's reply reached a client. Its bytes do not pass this core, which counts them. */
+  /**
+   * A native guest's reply reached a client. Its bytes do not pass this core, which counts them.
+   */
   | { readonly kind: "forwarded"; readonly output: HostOutput }
   /** The event loop turn that emitted `want-turn` has ended. */
   | { readonly kind: "turn" }

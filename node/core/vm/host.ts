@@ -67,7 +67,7 @@ export function noteVm(host: VmHost, note: VmNote): void {
   host.out.push({ kind: "note", note });
 }
 
-export function mark(host: VmHost, name: HostMark): void {
+export function markCoverage(host: VmHost, name: HostMark): void {
   host.out.push({ kind: "mark", mark: name });
 }
 

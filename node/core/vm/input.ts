@@ -39,7 +39,7 @@ export function appendEntries(
   vm.lastT = t;
   return payloads.map((payload): Entry => {
     vm.last += 1;
-    vm.intakeAt.set(vm.last, host.now);
+    vm.acceptedAt.set(vm.last, host.now);
     return { i: vm.last, t, ...payload };
   });
 }
@@ -107,13 +107,14 @@ function takeInput(host: VmHost, vm: Vm): EntryPayload[] {
 }
 
 function takeReceipts(host: VmHost, vm: Vm, hasInput: boolean): EntryPayload[] {
-  const isDue = vm.takenSince !== null && (hasInput || host.now - vm.takenSince >= RECEIPT_WAIT);
+  const isDue =
+    vm.receiptsSince !== null && (hasInput || host.now - vm.receiptsSince >= RECEIPT_WAIT);
   if (!isDue) return [];
-  const payloads = [...vm.taken].map(
+  const payloads = [...vm.receipts].map(
     ([session, position]): EntryPayload => ({ kind: "sent-through", session, position }),
   );
-  vm.taken.clear();
-  vm.takenSince = null;
+  vm.receipts.clear();
+  vm.receiptsSince = null;
   return payloads;
 }
 

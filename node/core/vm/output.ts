@@ -23,24 +23,24 @@ export function releaseOutputs(host: VmHost, vm: Vm, flushed: number, known: num
     vm.held = firstBlocked === -1 ? [] : vm.held.slice(firstBlocked);
     for (const output of releasable) releaseOne(host, vm, output);
   }
-  pruneIntakeTimes(vm);
+  pruneAcceptanceTimes(vm);
 }
 
 function releaseOne(host: VmHost, vm: Vm, output: MachineOutput): void {
-  const intakeAt = vm.intakeAt.get(output.cause) ?? vm.tookOverAt;
-  invariant(intakeAt !== null, "an output's cause was taken in");
+  const acceptedAt = vm.acceptedAt.get(output.cause) ?? vm.tookOverAt;
+  invariant(acceptedAt !== null, "an output's cause was taken in");
   const unacked = vm.sent.get(output.session) ?? [];
   unacked.push(output);
   vm.sent.set(output.session, unacked);
-  sendOutput(host, vm, output, intakeAt);
+  sendOutput(host, vm, output, acceptedAt);
 }
 
 /** Acceptance times are kept for log entries that may still cause an output. */
-function pruneIntakeTimes(vm: Vm): void {
+function pruneAcceptanceTimes(vm: Vm): void {
   const oldest = vm.held[0]?.cause ?? (vm.isBusy ? null : vm.last + 1);
-  for (const entry of vm.intakeAt.keys()) {
+  for (const entry of vm.acceptedAt.keys()) {
     if (oldest === null || entry >= oldest) break;
-    vm.intakeAt.delete(entry);
+    vm.acceptedAt.delete(entry);
   }
 }
 

@@ -20,7 +20,7 @@ import {
 } from "../machine/entry.ts";
 import type { FromSwitch, ToSwitch } from "../switch/frames.ts";
 import { homeOf } from "../switch/home.ts";
-import { mark, noteVm, type VmHost } from "./host.ts";
+import { markCoverage, noteVm, type VmHost } from "./host.ts";
 import { ENDED_KEPT, type Vm } from "./state.ts";
 
 function sendSwitch(host: VmHost, id: SwitchId, frame: ToSwitch): void {
@@ -36,7 +36,7 @@ function sendForSession(host: VmHost, vm: Vm, session: SessionId, frame: ToSwitc
 
 /** The generation under which the VM runs. */
 function genOf(host: VmHost, vm: Vm): Generation | null {
-  return vm.overGen ?? host.page.gen;
+  return vm.redirectGen ?? host.page.gen;
 }
 
 export function sendReceiveAck(host: VmHost, vm: Vm, session: SessionId, position: Position): void {
@@ -50,7 +50,7 @@ export function sendReceiveAck(host: VmHost, vm: Vm, session: SessionId, positio
   });
 }
 
-export function sendOutput(host: VmHost, vm: Vm, output: MachineOutput, intakeAt: number): void {
+export function sendOutput(host: VmHost, vm: Vm, output: MachineOutput, acceptedAt: number): void {
   const gen = genOf(host, vm);
   if (gen === null) return;
   const { session, position, what, bytes } = output;
@@ -63,7 +63,7 @@ export function sendOutput(host: VmHost, vm: Vm, output: MachineOutput, intakeAt
     position,
     what,
     bytes,
-    intakeAtUs: Math.round(intakeAt * 1_000),
+    intakeAtUs: Math.round(acceptedAt * 1_000),
   });
 }
 
@@ -121,11 +121,11 @@ export function onSwitchFrame(
   switch (frame.kind) {
     case "client":
       if (vm.routes.get(homeOf(frame.session)) !== frame.route) {
-        mark(host, "client-of-another-route");
+        markCoverage(host, "client-of-another-route");
         return false;
       }
       if (!isContiguous(vm, frame)) {
-        mark(host, "fin-beyond-a-gap");
+        markCoverage(host, "fin-beyond-a-gap");
         return false;
       }
       vm.switchOf.set(frame.session, id);
@@ -141,7 +141,7 @@ export function onSwitchFrame(
     case "ignored":
       // This rejects an older announcement, which a newer one overtook through the trunk.
       if (frame.term !== vm.term || !sameGeneration(genOf(host, vm), frame.gen)) {
-        mark(host, "ignored-late");
+        markCoverage(host, "ignored-late");
         return false;
       }
       noteVm(host, {
@@ -180,7 +180,7 @@ function onPositions(
 ): void {
   const isBehind = route < (vm.routes.get(home) ?? 0);
   if (term !== vm.term || isBehind) {
-    mark(host, "positions-late");
+    markCoverage(host, "positions-late");
     // The frame is late, or the switch's clock went back. Announce the current route again.
     if (isBehind) vm.announcedGen = null;
     return;
@@ -226,8 +226,8 @@ function onDelivered(host: VmHost, vm: Vm, session: SessionId, delivered: Positi
 
 /** An older receipt can arrive late through the trunk. */
 function onReceipt(host: VmHost, vm: Vm, session: SessionId, position: Position): void {
-  vm.taken.set(session, Math.max(position, vm.taken.get(session) ?? 0));
-  vm.takenSince ??= host.now;
+  vm.receipts.set(session, Math.max(position, vm.receipts.get(session) ?? 0));
+  vm.receiptsSince ??= host.now;
   freeDeliveredOutput(vm, session, position);
 }
 
@@ -239,7 +239,7 @@ export function noteEnded(vm: Vm, ended: readonly SessionId[]): void {
   // Forget confirmed ends first: a switch that missed the end would replay the session.
   for (const session of vm.ended) {
     if (vm.ended.size <= ENDED_KEPT) return;
-    if (!vm.sent.has(session) && !vm.taken.has(session) && !waiting.has(session))
+    if (!vm.sent.has(session) && !vm.receipts.has(session) && !waiting.has(session))
       forgetSession(vm, session);
   }
   for (const session of vm.ended) {
@@ -253,7 +253,7 @@ function forgetSession(vm: Vm, session: SessionId): void {
   vm.sent.delete(session);
   vm.ackedInput.delete(session);
   vm.received.delete(session);
-  vm.taken.delete(session);
+  vm.receipts.delete(session);
   vm.ended.delete(session);
   vm.contiguousTo.delete(session);
 }

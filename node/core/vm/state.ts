@@ -40,13 +40,13 @@ export class Vm {
   /** Entries from the host itself that wait for the next batch. */
   injected: EntryPayload[] = [];
   /** Receipts that are not logged yet: how far each client has read the guest's output. */
-  readonly taken = new Map<SessionId, number>();
-  /** When the oldest receipt in `taken` arrived. */
-  takenSince: Instant | null = null;
+  readonly receipts = new Map<SessionId, number>();
+  /** When the oldest receipt in `receipts` arrived. */
+  receiptsSince: Instant | null = null;
   /** Guest time at which the guest's timer fires, or null if none is set. */
   timerAt: number | null = null;
   /** Entries in flight or with outputs held: when they were accepted. */
-  readonly intakeAt = new Map<number, Instant>();
+  readonly acceptedAt = new Map<number, Instant>();
   /** Output that waits for a flush or for the standby, in order. */
   held: MachineOutput[] = [];
   /** Released output without a receipt. It is retransmitted on a new route. */
@@ -72,7 +72,7 @@ export class Vm {
   /** The generation in the last announcement. Null asks for a new announcement. */
   announcedGen: Generation | null = null;
   /** Replaces the host's data generation while the VM uses the peer's disk. */
-  overGen: Generation | null = null;
+  redirectGen: Generation | null = null;
   /** Increases each time the running VM moves to another host. */
   term = 1;
 

@@ -99,7 +99,7 @@ export function look(name: string, forged: Forged = {}): HostView {
     isDiskGood: true,
     commitsUnderWay: 0,
     lockstep: null,
-    mayIntake: () => false,
+    mayAcceptInput: () => false,
     ...forged.peek,
   };
   const read = (at: number): number => at / 1_000;
@@ -130,7 +130,7 @@ export function watchFor(found: (name: string, detail: string) => void, mayFlip 
   });
 }
 
-export const RUNS = { running: true, vmBoot: BOOT, mayIntake: () => true };
+export const RUNS = { running: true, vmBoot: BOOT, mayAcceptInput: () => true };
 
 export const data = (value: number): Uint8Array => new Uint8Array(BLOCK_SIZE).fill(value);
 export const sumOf = (value: number): number => sumOfBlock(data(value));

@@ -58,7 +58,10 @@ import {
 
 await t.test("one-runner", (t) => {
   t.match(oneRunner(pair({ peek: RUNS }, { peek: RUNS })), /a \(open\) and b \(open\) both/);
-  t.equal(oneRunner(pair({ peek: RUNS }, { peek: { ...RUNS, mayIntake: () => false } })), null);
+  t.equal(
+    oneRunner(pair({ peek: RUNS }, { peek: { ...RUNS, mayAcceptInput: () => false } })),
+    null,
+  );
   t.equal(oneRunner(pair({ peek: RUNS }, { peek: null })), null);
   t.end();
 });

@@ -65,7 +65,7 @@ await t.test("later-holder", (t) => {
     t.ok(watch.follow(standby, BOOT, { ...NOTHING_DONE, exec: 4 }), "it is still the standby");
     t.equal(watch.takenOver(standby, 0), null);
     const runner = (may: boolean) =>
-      look("b", { peek: { ...RUNS, lastEntry, mayIntake: () => may } });
+      look("b", { peek: { ...RUNS, lastEntry, mayAcceptInput: () => may } });
     t.equal(watch.takenOver(runner(false), 0), null, "a late handover is harmless");
     return watch.takenOver(runner(true), 0);
   };

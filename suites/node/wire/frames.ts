@@ -11,11 +11,11 @@ import type {
 } from "../../../node/core/machine/entry.ts";
 import type {
   CopiedBlock,
-  HelloView,
   Level,
   LockstepView,
   PeerBody,
   PeerFrame,
+  ReportedState,
 } from "../../../node/core/pair/contract/frames.ts";
 import type {
   QuorumAnswer,
@@ -91,7 +91,7 @@ const block = record({
 }).map((content): CopiedBlock => ({ ...content, sum: sumOfBlock(content.data) }));
 
 const level = fc.constantFrom<Level>(2, 3);
-const view = record<HelloView>({
+const view = record<ReportedState>({
   host: name,
   page,
   running: fc.boolean(),

@@ -40,7 +40,7 @@ export function acceptsInput(host: HostView, now: Micros): boolean {
 
 /** The host may accept input, under a lease or standalone, including in lockstep. */
 export function mayAcceptInput({ peek, clock }: HostView, now: Micros): boolean {
-  return peek?.running === true && peek.mayIntake(clock.read(now));
+  return peek?.running === true && peek.mayAcceptInput(clock.read(now));
 }
 
 export function peerIn(view: PairView, name: string): HostView | null {

@@ -129,7 +129,7 @@ class DrHost implements HostCore {
     const { site, calls, announcer } = this.#machine;
     const coreState = this.peek();
     // Without its lease this host may have been replaced by its peer.
-    const hasLease = coreState.mayIntake(this.#now);
+    const hasLease = coreState.mayAcceptInput(this.#now);
     calls.onDurable(coreState.completed);
     if (hasLease) site.advance();
     // The site may have asked to wait for writes that are durable already.
@@ -161,7 +161,7 @@ class DrHost implements HostCore {
     const site = op === "dr-failover" ? "recovery" : "primary";
     let refusal: string | null = "this host is not ready to run the VM";
     if (site !== this.#dr.site) refusal = `send this command to the ${site} site`;
-    else if (this.#machine !== null && this.peek().mayIntake(this.#now))
+    else if (this.#machine !== null && this.peek().mayAcceptInput(this.#now))
       refusal = this.#machine.site.onCommand(command);
     const state = refusal === null ? "accepted" : "refused";
     this.#emit({ kind: "note", note: { what: "operator", op, state, why: refusal ?? "" } });

@@ -17,7 +17,7 @@
 import { withNextGeneration } from "../../disk/page.ts";
 import { type HostId, type RandomId, sameGeneration } from "../../identity.ts";
 import type { QuorumAnswer } from "../../quorum/messages.ts";
-import { drawId, mark } from "../../vm/host.ts";
+import { drawId, markCoverage } from "../../vm/host.ts";
 import type { BodyOf } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { hasLowerName, sendStream } from "../session/send.ts";
@@ -27,22 +27,34 @@ import {
   sendRequest,
   serviceLossDelay,
 } from "../session/services.ts";
-import { persistPage, persistTwice } from "../state/commits.ts";
-import { isHalted, isRightChanging, rightOf, syncedSession } from "../state/context.ts";
+import { persistBothSlots, persistMetadata } from "../state/commits.ts";
+import {
+  failoverRightOf,
+  isHalted,
+  isPersistingTransition,
+  syncedSession,
+} from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { OpenSession, PendingStep, ServiceState } from "../state/session.ts";
+import type { OpenSession, PendingTransition, ServiceState } from "../state/session.ts";
 import { isDiskResponding, mayStayArmed, nextGeneration, withHigherNumber } from "./claims.ts";
 
 /** Closes the session if a transition has had no reply in time. */
-export function endStepIfLate(host: HostState): void {
+export function timeOutTransitionIfDue(host: HostState): void {
   const { session } = host;
-  if (session.kind !== "open" || session.step === null || host.now < session.step.deadline) return;
-  mark(host, `step-timeout-${session.step.kind}`);
-  closeSession(host, `${session.step.kind} was not answered`);
+  if (
+    session.kind !== "open" ||
+    session.transition === null ||
+    host.now < session.transition.deadline
+  )
+    return;
+  markCoverage(host, `step-timeout-${session.transition.kind}`);
+  closeSession(host, `${session.transition.kind} was not answered`);
 }
 
-function mayStartStep(host: HostState, session: OpenSession): boolean {
-  return session.step === null && !isRightChanging(host) && host.eligibility.barred === null;
+function mayStartTransition(host: HostState, session: OpenSession): boolean {
+  return (
+    session.transition === null && !isPersistingTransition(host) && host.eligibility.barred === null
+  );
 }
 
 /**
@@ -51,13 +63,14 @@ function mayStartStep(host: HostState, session: OpenSession): boolean {
  */
 export function armIfDue(host: HostState): void {
   const session = syncedSession(host);
-  if (session === null || !mayStartStep(host, session) || rightOf(host) !== "elected") return;
+  if (session === null || !mayStartTransition(host, session) || failoverRightOf(host) !== "elected")
+    return;
   if (resyncSourceOf(session) === host.config.host || session.isLeaving) return;
   // An elected active host needs no lease.
   if (host.vm.kind === "running" && host.lease.acksLateSince !== null) return;
   const service = servicesReachedByBoth(host, session)[0];
   if (service === undefined || service.record === null) {
-    if (mayStayArmed(host.config) || isMovingElection(host, session))
+    if (mayStayArmed(host.config) || shouldMoveElection(host, session))
       armWithoutQuorum(host, session);
     return;
   }
@@ -69,7 +82,7 @@ export function armIfDue(host: HostState): void {
     counter: service.record.counter,
   });
   if (request === null || service.conn === null) return;
-  session.step = {
+  session.transition = {
     kind: "register",
     gen,
     deadline: host.now + host.config.timing.stepTimeout,
@@ -83,7 +96,7 @@ export function armIfDue(host: HostState): void {
  * reaches a quorum service (rule P32), and when this host leaves the pair. A network switch that
  * requires a higher generation causes the same two steps.
  */
-function isMovingElection(host: HostState, session: OpenSession): boolean {
+function shouldMoveElection(host: HostState, session: OpenSession): boolean {
   if (resyncSourceOf(session) !== null || session.isLeaveSent) return true;
   if (host.claim.mustRearm && host.config.services.length === 0) return true;
   if (host.vm.kind !== "none") return favoursPeer(host, session);
@@ -94,7 +107,7 @@ function isMovingElection(host: HostState, session: OpenSession): boolean {
 function armWithoutQuorum(host: HostState, session: OpenSession): void {
   const gen = nextGeneration(host, "joint", drawId(host));
   host.claim.rearmed();
-  persistTwice(
+  persistBothSlots(
     host,
     { ...withNextGeneration(host.pageNext, gen), right: "open", arbiter: null },
     { kind: "say-armed", session: session.id },
@@ -123,11 +136,12 @@ export function resyncSourceOf({ verdict }: OpenSession): HostId | null {
  */
 export function leavePairIfDue(host: HostState): void {
   const session = syncedSession(host);
-  if (session === null || !mayStartStep(host, session) || rightOf(host) !== "elected") return;
+  if (session === null || !mayStartTransition(host, session) || failoverRightOf(host) !== "elected")
+    return;
   if (isHalted(host)) return;
   const isDifferent = resyncSourceOf(session) === host.config.host;
   if (!isDifferent && !session.isLeaving) return;
-  mark(host, isDifferent ? "part-to-equalise" : "part-from-leaver");
+  markCoverage(host, isDifferent ? "part-to-equalise" : "part-from-leaver");
   host.suspicion.excludeAsGone(isDifferent ? "the copies differ" : "it leaves", host.now);
 }
 
@@ -138,22 +152,26 @@ export function onRegistrationReply(
   reply: QuorumAnswer & { kind: "registered" | "stale" },
 ): void {
   const session = syncedSession(host);
-  const step = session?.step ?? null;
-  if (session === null || step?.kind !== "register" || !isReplyTo(step, service, request)) {
-    mark(host, "registration-answer-late");
+  const transition = session?.transition ?? null;
+  if (
+    session === null ||
+    transition?.kind !== "register" ||
+    !isReplyTo(transition, service, request)
+  ) {
+    markCoverage(host, "registration-answer-late");
     return;
   }
-  session.step = null;
+  session.transition = null;
   if (reply.kind === "stale") {
-    mark(host, "registration-stale");
+    markCoverage(host, "registration-stale");
     return;
   }
   const { instance, counter } = reply.record;
   host.claim.rearmed();
-  persistTwice(
+  persistBothSlots(
     host,
     {
-      ...withNextGeneration(host.pageNext, step.gen),
+      ...withNextGeneration(host.pageNext, transition.gen),
       right: "open",
       arbiter: { service: service.id, instance, counter },
     },
@@ -162,7 +180,11 @@ export function onRegistrationReply(
 }
 
 /** Each service counts the requests of each connection from 1. */
-function isReplyTo({ asked }: PendingStep, { id, conn }: ServiceState, request: number): boolean {
+function isReplyTo(
+  { asked }: PendingTransition,
+  { id, conn }: ServiceState,
+  request: number,
+): boolean {
   return asked?.service === id && asked.conn === conn && asked.request === request;
 }
 
@@ -185,13 +207,17 @@ export function onArmed(
   body: BodyOf<"armed">,
   from: RandomId | null,
 ): void {
-  if (rightOf(host) !== "ceded" || from !== host.page.gen?.id || isRightChanging(host)) {
-    mark(host, "armed-ignored");
+  if (
+    failoverRightOf(host) !== "ceded" ||
+    from !== host.page.gen?.id ||
+    isPersistingTransition(host)
+  ) {
+    markCoverage(host, "armed-ignored");
     return;
   }
   session.peerRight = "open";
   session.peerGen = body.gen;
-  persistPage(
+  persistMetadata(
     host,
     { ...withNextGeneration(host.pageNext, body.gen), right: "open", arbiter: body.arbiter },
     { kind: "nothing" },
@@ -204,21 +230,21 @@ export function onArmed(
  */
 export function disarmIfDue(host: HostState): void {
   const session = syncedSession(host);
-  if (session === null || rightOf(host) !== "open") return;
+  if (session === null || failoverRightOf(host) !== "open") return;
   const why = whyDisarm(host, session);
-  if (why === null || !isRequester(host, session) || !mayStartStep(host, session)) return;
+  if (why === null || !isRequester(host, session) || !mayStartTransition(host, session)) return;
   // The peer will leave this generation, so it must first be durable in both metadata slots here.
   if (session.peerRight !== "open" || host.pages.length > 0) return;
   // A host that cannot persist its election would block a peer that has ceded.
   if (host.disk.silentFor > 0 || !isDiskResponding(host)) return;
   const gen = nextGeneration(host, "joint", drawId(host));
-  session.step = {
+  session.transition = {
     kind: "cede",
     gen,
     deadline: host.now + host.config.timing.stepTimeout,
     asked: null,
   };
-  mark(host, `disarm-${why}`);
+  markCoverage(host, `disarm-${why}`);
   sendStream(host, session, { kind: "cede", gen });
 }
 
@@ -285,16 +311,16 @@ export function onCede(
   body: BodyOf<"cede">,
   from: RandomId | null,
 ): void {
-  if (isRightChanging(host)) {
+  if (isPersistingTransition(host)) {
     session.heldCede = { gen: body.gen, from };
     return;
   }
-  const isForThisGeneration = rightOf(host) === "open" && from === host.page.gen?.id;
+  const isForThisGeneration = failoverRightOf(host) === "open" && from === host.page.gen?.id;
   const keepsElection = host.vm.kind !== "none" && !session.hasFavouredPeer;
-  const isCrossing = session.step?.kind === "cede";
+  const isCrossing = session.transition?.kind === "cede";
   // When requests cross, that of the host with the higher name wins, so that only one host cedes.
   if (!isForThisGeneration || keepsElection || (isCrossing && !hasLowerName(host))) {
-    mark(host, "cede-ignored");
+    markCoverage(host, "cede-ignored");
     if (isForThisGeneration && keepsElection) {
       // The active host asks instead. It cedes after all if the VM moves away first.
       host.claim.requireRearm();
@@ -302,10 +328,10 @@ export function onCede(
     }
     return;
   }
-  if (isCrossing) session.step = null;
+  if (isCrossing) session.transition = null;
   session.peerRight = "open";
   host.claim.rearmed();
-  persistTwice(
+  persistBothSlots(
     host,
     { ...withNextGeneration(host.pageNext, body.gen), right: "ceded", arbiter: null },
     { kind: "say-ceded", session: session.id, from },
@@ -315,7 +341,7 @@ export function onCede(
 /** Retries a `cede` that arrived during a metadata write or while the VM ran here. */
 export function resumeHeldCede(host: HostState): void {
   const { session } = host;
-  if (session.kind !== "open" || session.heldCede === null || isRightChanging(host)) return;
+  if (session.kind !== "open" || session.heldCede === null || isPersistingTransition(host)) return;
   if (host.vm.kind !== "none" && host.claim.mustRearm) return;
   const { gen, from } = session.heldCede;
   session.heldCede = null;
@@ -329,15 +355,19 @@ export function onCeded(
   body: BodyOf<"ceded">,
   from: RandomId | null,
 ): void {
-  const { step } = session;
-  if (step?.kind !== "cede" || !sameGeneration(step.gen, body.gen) || from !== host.page.gen?.id) {
-    mark(host, "ceded-ignored");
+  const { transition } = session;
+  if (
+    transition?.kind !== "cede" ||
+    !sameGeneration(transition.gen, body.gen) ||
+    from !== host.page.gen?.id
+  ) {
+    markCoverage(host, "ceded-ignored");
     return;
   }
-  session.step = null;
+  session.transition = null;
   session.peerRight = "ceded";
   session.peerGen = body.gen;
-  persistPage(
+  persistMetadata(
     host,
     { ...withNextGeneration(host.pageNext, body.gen), right: "elected", arbiter: null },
     { kind: "elected", session: session.id },

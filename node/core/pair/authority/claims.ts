@@ -17,7 +17,7 @@ import { withNextGeneration } from "../../disk/page.ts";
 import type { Generation, RandomId } from "../../identity.ts";
 import { invariant } from "../../invariant.ts";
 import type { QuorumAnswer } from "../../quorum/messages.ts";
-import { drawId, mark } from "../../vm/host.ts";
+import { drawId, markCoverage } from "../../vm/host.ts";
 import type { HostConfig } from "../contract/contract.ts";
 import { isForced } from "../reconnect/reconnect.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
@@ -30,8 +30,14 @@ import {
   serviceOf,
 } from "../session/services.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { persistPage, persistTwice } from "../state/commits.ts";
-import { copyOf, isHalted, isRightChanging, note, rightOf } from "../state/context.ts";
+import { persistBothSlots, persistMetadata } from "../state/commits.ts";
+import {
+  copyStateOf,
+  failoverRightOf,
+  isHalted,
+  isPersistingTransition,
+  note,
+} from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ServiceState } from "../state/session.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
@@ -83,8 +89,8 @@ function mayGoStandalone(host: HostState): boolean {
     host.disk.isGood &&
     host.eligibility.barred === null &&
     (!isHalted(host) || host.mismatch.choice === "own") &&
-    !isRightChanging(host) &&
-    copyOf(host) === "in-sync" &&
+    !isPersistingTransition(host) &&
+    copyStateOf(host) === "in-sync" &&
     !needsPeerCopy(host) &&
     (host.vm.kind === "running" ||
       host.suspicion.isGone ||
@@ -104,7 +110,7 @@ export function isDiskResponding(host: HostState): boolean {
   const { now, disk, suspicion } = host;
   if (disk.answeredAt >= suspicion.since && now - disk.answeredAt <= RESPONDED_WITHIN) return true;
   // Write something: an empty flush succeeds even on a read-only file system.
-  if (host.disk.commits.size === 0) persistPage(host, host.pageNext, { kind: "nothing" });
+  if (host.disk.commits.size === 0) persistMetadata(host, host.pageNext, { kind: "nothing" });
   return false;
 }
 
@@ -124,7 +130,7 @@ export function goStandaloneIfDue(host: HostState): void {
   // This precedes the disk check, or a handshake would start during each probe of the disk.
   if (isClaimHeldBack(host)) withholdHello(host);
   if (!isDiskResponding(host)) return;
-  const right = rightOf(host);
+  const right = failoverRightOf(host);
   if (right === "elected" || isElectedWhileArmed(host)) {
     becomeStandalone(
       host,
@@ -134,7 +140,7 @@ export function goStandaloneIfDue(host: HostState): void {
   } else if (right === "open" && host.config.services.length > 0) {
     claimIfDue(host);
   } else if (right === "open" && host.config.peerLoss === "continue") {
-    mark(host, "alone-by-policy");
+    markCoverage(host, "alone-by-policy");
     becomeStandalone(
       host,
       nextGeneration(host, "alone", drawId(host)),
@@ -154,7 +160,7 @@ function claimIfDue(host: HostState): void {
   if (service === undefined || service.conn === null || host.now < host.claim.dueAt) return;
   const claim = host.claim.pending;
   if (claim !== null && host.now - claim.sentAt >= host.config.timing.stepTimeout) {
-    mark(host, "claim-unanswered");
+    markCoverage(host, "claim-unanswered");
     cancelClaim(host, "the service does not answer");
     host.claim.schedule(host.now + host.config.timing.claimRetry);
     host.handshake.schedule(host.now);
@@ -188,7 +194,7 @@ function claimIfDue(host: HostState): void {
 /** A new claim is due, but pre-vote.ts defers it. */
 function isClaimHeldBack(host: HostState): boolean {
   const { page, claim, now } = host;
-  if (rightOf(host) !== "open" || claim.pending !== null || now < claim.dueAt) return false;
+  if (failoverRightOf(host) !== "open" || claim.pending !== null || now < claim.dueAt) return false;
   const service = page.arbiter === null ? undefined : serviceOf(host, page.arbiter.service);
   return service !== undefined && service.conn !== null && isClaimDeferred(host, service);
 }
@@ -205,7 +211,7 @@ function withholdHello({ handshake, suspicion, now, config }: HostState): void {
  */
 function mayPeerClaimFirst(host: HostState): boolean {
   const { vm, shadow, suspicion, now, config } = host;
-  if (rightOf(host) !== "open" || config.services.length === 0) return false;
+  if (failoverRightOf(host) !== "open" || config.services.length === 0) return false;
   if (vm.kind === "running" || suspicion.isGone || suspicion.exclusion !== null) return false;
   // A takeover from memory needs no reboot.
   if (shadow !== null) return false;
@@ -243,7 +249,7 @@ export function cancelClaim(host: HostState, why: string): void {
   const claim = host.claim.pending;
   if (claim === null) return;
   host.claim.cancel();
-  mark(host, "claim-cancelled");
+  markCoverage(host, "claim-cancelled");
   note(host, { what: "claim", state: "cancelled", from: why, gen: claim.gen.id });
 }
 
@@ -255,7 +261,7 @@ export function onClaimReply(
 ): void {
   const claim = host.claim.pending;
   if (claim?.service !== service.id || claim.request !== request || claim.conn !== service.conn) {
-    mark(host, "claim-answer-late");
+    markCoverage(host, "claim-answer-late");
     return;
   }
   host.claim.answered();
@@ -267,7 +273,7 @@ export function onClaimReply(
     return;
   }
   note(host, { what: "claim", state: "refused", from: claim.from.id, gen: claim.gen.id });
-  mark(host, reply.kind === "behind" ? "claim-behind" : "claim-refused");
+  markCoverage(host, reply.kind === "behind" ? "claim-behind" : "claim-refused");
   if (host.suspicion.exclusion !== null) {
     // The peer may have won, so readmit it. The delay prevents a loop of handshakes and refusals.
     host.suspicion.readmit();
@@ -290,7 +296,7 @@ export function becomeStandalone(host: HostState, gen: Generation, why: string):
   // Unacknowledged writes of the last resync need dirty bits now.
   host.writer.forgetMirrored();
   const parent = page.parent?.kind === "joint" ? page.parent : null;
-  persistTwice(
+  persistBothSlots(
     host,
     {
       ...withNextGeneration(page, gen),

@@ -10,7 +10,7 @@
  */
 
 import { HEARTBEATS_MISSED, sendRequest, serviceOf } from "../session/services.ts";
-import { rightOf } from "../state/context.ts";
+import { failoverRightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ServiceState } from "../state/session.ts";
 
@@ -40,7 +40,7 @@ function isYieldingToPeer({ lan, suspicion, vm, now, config }: HostState): boole
 export function probeQuorumIfDue(host: HostState): void {
   const { page, paths, suspicion, now } = host;
   const { silence, beat } = host.config.timing;
-  if (page.arbiter === null || rightOf(host) !== "open") return;
+  if (page.arbiter === null || failoverRightOf(host) !== "open") return;
   const service = serviceOf(host, page.arbiter.service);
   if (service === undefined || service.record === null || now - service.heartbeatAt < beat) return;
   const isNeeded = suspicion.isSuspected

@@ -10,10 +10,10 @@
 
 import { sameGeneration } from "../../identity.ts";
 import type { QuorumAnswer, QuorumFrame } from "../../quorum/messages.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { historyIndexOf } from "../reconnect/stale-snapshot.ts";
 import { currentQuorumService, overrideRecord, seenCounter } from "../session/services.ts";
-import { persistPage } from "../state/commits.ts";
+import { persistMetadata } from "../state/commits.ts";
 import { alert } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { ServiceState } from "../state/session.ts";
@@ -34,7 +34,7 @@ export function onQuorumReply(
   frame: QuorumFrame<QuorumAnswer>,
 ): void {
   if (frame.cluster !== host.config.cluster || frame.vm !== host.config.vm) {
-    mark(host, "answer-of-another-vm");
+    markCoverage(host, "answer-of-another-vm");
     return;
   }
   service.repliedAt = host.now;
@@ -83,7 +83,7 @@ function acceptRecord(
     return false;
   }
   if (hasLostState && body.kind !== "behind" && body.kind !== "registered") {
-    mark(host, "service-forgot");
+    markCoverage(host, "service-forgot");
     const detail = `${service.id} is at ${record.counter}, this host saw ${seen.counter}`;
     alert(host, "quorum-behind", detail);
     host.claim.requireRearm();
@@ -111,5 +111,5 @@ function acceptRecord(
 function rememberCounter(host: HostState): void {
   const arbiter = currentQuorumService(host);
   if (!host.isStarted || arbiter === host.pageNext.arbiter) return;
-  persistPage(host, { ...host.pageNext, arbiter }, { kind: "nothing" });
+  persistMetadata(host, { ...host.pageNext, arbiter }, { kind: "nothing" });
 }

@@ -8,7 +8,7 @@ import type { Milliseconds } from "../../units.ts";
 import { closeSession } from "../session/close.ts";
 import { reachableServices } from "../session/services.ts";
 import { receivedByStandby } from "../state/active-lockstep.ts";
-import { alert, isHalted, peerFlushMs, rightOf } from "../state/context.ts";
+import { alert, failoverRightOf, isHalted, peerFlushMs } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { mayStayArmed } from "./claims.ts";
 
@@ -41,7 +41,7 @@ export function watchReplication(host: HostState, elapsed: Milliseconds): void {
   alert(host, "replication-slow", detail);
   lag.reset();
   const why = "replication is too slow";
-  if (rightOf(host) === "sole") closeSession(host, why);
+  if (failoverRightOf(host) === "sole") closeSession(host, why);
   else host.suspicion.exclude(why, host.now);
 }
 
@@ -50,7 +50,7 @@ export function watchReplication(host: HostState, elapsed: Milliseconds): void {
  * (`elected`), or has no fixed role (`open`) and can get permission.
  */
 function mayContinue(host: HostState): boolean {
-  const right = rightOf(host);
+  const right = failoverRightOf(host);
   if (right !== "open") return right === "sole" || right === "elected";
   const { arbiter } = host.page;
   return arbiter === null

@@ -15,12 +15,12 @@
 
 import type { Lineage } from "../../disk/page.ts";
 import { type Generation, sameGeneration } from "../../identity.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import type { BlockRuns, BodyOf } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { commit, expectRead, persistPage } from "../state/commits.ts";
+import { commit, expectRead, persistMetadata } from "../state/commits.ts";
 import { alert, emit, note, noteOperator } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf, blocksOfRuns } from "../state/keys.ts";
@@ -37,7 +37,7 @@ export function handleSplitBrain(host: HostState, session: OpenSession): void {
   const held = host.pageNext.hold?.kind;
   if (held === "split-brain" || held === "discard") return;
   const hold = { kind: "split-brain", wallMs: null } as const;
-  persistPage(host, { ...host.pageNext, hold }, { kind: "nothing" });
+  persistMetadata(host, { ...host.pageNext, hold }, { kind: "nothing" });
 }
 
 /** An operator chose this copy. Each handshake repeats that until the peer discards its own. */
@@ -49,18 +49,18 @@ function isChosenCopy({ pageNext }: HostState): boolean {
 export function endHold(host: HostState): void {
   const { hold } = host.pageNext;
   if (hold?.kind !== "split-brain" && hold?.kind !== "discard") return;
-  mark(host, "hold-outlived");
+  markCoverage(host, "hold-outlived");
   const why = "the peer discarded its copy";
   if (hold.kind === "discard") noteOperator(host, "resolve", "refused", why);
-  persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
+  persistMetadata(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
 }
 
 /** A `resolve` command expires when its split brain ends. */
 export function expireResolve(host: HostState, { verdict }: OpenSession): void {
   if (!isChosenCopy(host) || verdict.kind === "split-brain") return;
-  persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
+  persistMetadata(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
   if (verdict.kind === "discard") return;
-  mark(host, "nothing-to-resolve");
+  markCoverage(host, "nothing-to-resolve");
   const why = "the peer is not standalone";
   noteOperator(host, "resolve", "refused", why);
 }
@@ -68,17 +68,17 @@ export function expireResolve(host: HostState, { verdict }: OpenSession): void {
 /** Persists the operator's choice of the peer's copy before acting on it. */
 export function discardOwn(host: HostState): void {
   const hold = { kind: "discard", wallMs: null } as const;
-  persistPage(host, { ...host.pageNext, hold }, { kind: "chosen" });
+  persistMetadata(host, { ...host.pageNext, hold }, { kind: "chosen" });
 }
 
 export function onDiscard(host: HostState, session: OpenSession): void {
   if (session.verdict.kind !== "split-brain") {
-    mark(host, "discard-ignored");
+    markCoverage(host, "discard-ignored");
     return;
   }
   if (isChosenCopy(host)) {
     // Both commands stay in force until one is reversed.
-    mark(host, "words-contradict");
+    markCoverage(host, "words-contradict");
     alert(
       host,
       "split-brain",
@@ -95,8 +95,8 @@ export function cancelDiscard(host: HostState): void {
   const { right, hold, gen } = host.pageNext;
   if (right !== "sole") return;
   const kept = { ...host.pageNext, gen: genAbovePeer(host) };
-  if (hold?.kind === "discard") persistPage(host, { ...kept, hold: null }, { kind: "kept" });
-  else if (kept.gen?.n !== gen?.n) persistPage(host, kept, { kind: "nothing" });
+  if (hold?.kind === "discard") persistMetadata(host, { ...kept, hold: null }, { kind: "kept" });
+  else if (kept.gen?.n !== gen?.n) persistMetadata(host, kept, { kind: "nothing" });
 }
 
 /**
@@ -134,7 +134,7 @@ export function sendMapsIfDue(host: HostState): void {
 export function onMaps(host: HostState, session: OpenSession, body: BodyOf<"maps">): void {
   const { verdict } = session;
   if (verdict.kind !== "discard" || verdict.keeper !== host.config.host) {
-    mark(host, "maps-ignored");
+    markCoverage(host, "maps-ignored");
     return;
   }
   const ops = haveCommonGeneration(host.page.base, body.base)
@@ -152,7 +152,7 @@ export function onMaps(host: HostState, session: OpenSession, body: BodyOf<"maps
     : host.dirty.addAll();
   commit(host, ops, { kind: "mapped", session: session.id });
   if (host.pageNext.hold !== null && host.pageNext.hold.kind !== "discard")
-    persistPage(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
+    persistMetadata(host, { ...host.pageNext, hold: null }, { kind: "nothing" });
 }
 
 function haveCommonGeneration(one: Lineage | null, two: Lineage | null): boolean {
@@ -170,7 +170,7 @@ export function sendMapped(host: HostState, session: OpenSession): void {
 export function onMapped(host: HostState, session: OpenSession, body: BodyOf<"mapped">): void {
   const { verdict } = session;
   if (verdict.kind !== "discard" || verdict.loser !== host.config.host) {
-    mark(host, "mapped-ignored");
+    markCoverage(host, "mapped-ignored");
     return;
   }
   const count = countBlocks(body.blocks);
@@ -191,7 +191,7 @@ export function giveUpCopy(
   saved: { readonly file: string; readonly blocks: number },
 ): void {
   note(host, { what: "saved", ...saved });
-  persistPage(
+  persistMetadata(
     host,
     {
       ...host.pageNext,

@@ -6,10 +6,16 @@
  * slow to renew the lease under which this host serves.
  */
 
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { closeSession } from "../session/close.ts";
 import { isPeerSilent } from "../session/paths.ts";
-import { isHalted, isRightChanging, note, rightOf, syncedSession } from "../state/context.ts";
+import {
+  failoverRightOf,
+  isHalted,
+  isPersistingTransition,
+  note,
+  syncedSession,
+} from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 export function suspectIfDue(host: HostState): void {
@@ -19,7 +25,7 @@ export function suspectIfDue(host: HostState): void {
   const isSilent = isPeerSilent(host);
   if (isSilent) host.handshake.peerLost();
   if (host.suspicion.update(isSilent, host.now)) {
-    mark(host, "peer-suspected");
+    markCoverage(host, "peer-suspected");
 
     note(host, {
       what: "suspect",
@@ -40,11 +46,11 @@ function excludeUnstablePeerIfDue(host: HostState): void {
   const { vm, suspicion, now, config } = host;
   if (vm.kind !== "running" || !vm.isSuspended || suspicion.exclusion !== null || !host.disk.isGood)
     return;
-  if (rightOf(host) !== "open" || isHalted(host)) return;
+  if (failoverRightOf(host) !== "open" || isHalted(host)) return;
   // A silent peer is already suspected, and is readmitted as soon as it returns.
   if (host.suspicion.isSuspected) vm.suspendedAt = now;
   if (now - vm.suspendedAt < config.timing.stepTimeout) return;
-  mark(host, "peer-useless");
+  markCoverage(host, "peer-useless");
   vm.suspendedAt = now;
   host.suspicion.exclude("sessions keep failing", host.now);
 }
@@ -60,18 +66,24 @@ function excludeDistantPeerIfDue(host: HostState): void {
   if (session?.verdict.kind !== "in-sync" || session.verdict.resyncSource !== null) return;
   if (vm.kind !== "none" || shadow !== null || acksLateSince === null || isHalted(host)) return;
   if (session.bootHost !== config.host || session.peerBoot !== null || host.move.isDraining) return;
-  if (host.suspicion.exclusion !== null || session.step !== null || isRightChanging(host)) return;
+  if (
+    host.suspicion.exclusion !== null ||
+    session.transition !== null ||
+    isPersistingTransition(host)
+  )
+    return;
   if (now - Math.max(acksLateSince, session.openedAt) < config.timing.quorumLost) return;
-  mark(host, "peer-useless");
+  markCoverage(host, "peer-useless");
   host.suspicion.exclude("leases expire before the VM can boot", host.now);
 }
 
 /** This host failed to go standalone. The next handshake decides again. */
 function expirePeerExclusion(host: HostState): void {
   const { suspicion } = host;
-  if (suspicion.exclusion === null || host.claim.pending !== null || isRightChanging(host)) return;
+  if (suspicion.exclusion === null || host.claim.pending !== null || isPersistingTransition(host))
+    return;
   if (host.now - suspicion.exclusion.since < host.config.timing.stepTimeout) return;
-  mark(host, "bar-in-vain");
+  markCoverage(host, "bar-in-vain");
   host.suspicion.readmit();
   host.handshake.require();
   if (host.vm.kind === "running") host.vm.suspendedAt = host.now;

@@ -64,7 +64,7 @@ export interface EndedSession {
 export type Level = 2 | 3;
 
 /** The state that a host reports in a handshake. It is the input of reconnect/reconnect.ts. */
-export interface HelloView {
+export interface ReportedState {
   readonly host: HostId;
   /** The host's durable metadata page. */
   readonly page: Page;
@@ -151,7 +151,7 @@ export type PeerBody =
       readonly kind: "hello";
       readonly nonce: RandomId;
       readonly answers: RandomId | null;
-      readonly view: HelloView;
+      readonly view: ReportedState;
     }
   /** Confirms that the reply to a `hello` has arrived. Only then does the replying host act. */
   | { readonly kind: "opened" }

@@ -1,6 +1,6 @@
 /**
- * The refusals of operator commands that have a standard next step. A host replies with one of these
- * texts, and a client finds the step by the same constant, so that a text can be reworded.
+ * The refusals of operator commands that have a standard next step. A host replies with one of
+ * these texts, and a client finds the step by the same constant, so that a text can be reworded.
  */
 export const REFUSALS = {
   unprotected: "the VM is unprotected: protect it first",

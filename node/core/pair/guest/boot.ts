@@ -11,7 +11,7 @@
 import type { ReadBlock } from "../../disk/ops.ts";
 import { invariant } from "../../invariant.ts";
 import { type BootBlock, NATIVE_ENGINE } from "../../machine/entry.ts";
-import { drawId, mark } from "../../vm/host.ts";
+import { drawId, markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import { isPeerForced, isPromiseOver } from "../authority/claims.ts";
 import type { EventOf } from "../contract/contract.ts";
@@ -20,16 +20,16 @@ import { backOff } from "../session/close.ts";
 import { sendHeartbeat } from "../session/heartbeats.ts";
 import { isPeerSilent, mustSendHello } from "../session/paths.ts";
 import { isPeerRunning, sendStream } from "../session/send.ts";
-import { commit, persistPage } from "../state/commits.ts";
+import { commit, persistMetadata } from "../state/commits.ts";
 import {
   alert,
-  copyOf,
+  copyStateOf,
   emit,
+  failoverRightOf,
   isHalted,
-  isRightChanging,
+  isPersistingTransition,
   isUnprotected,
   note,
-  rightOf,
   syncedSession,
 } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -51,7 +51,8 @@ export function bootIfDue(host: HostState): void {
     host.eligibility.barred !== null
   )
     return;
-  if (isRightChanging(host) || !isPromiseOver(host) || !host.writer.isIdle || isHeld(host)) return;
+  if (isPersistingTransition(host) || !isPromiseOver(host) || !host.writer.isIdle || isHeld(host))
+    return;
   const { torn } = host.corrupt;
   if ((torn.count > 0 && !torn.isCorrupt) || !isBootTurn(host)) return;
   const { session } = host;
@@ -73,9 +74,9 @@ export function bootIfDue(host: HostState): void {
     bad: [],
     isStarted: false,
   };
-  note(host, { what: "vm", state: "booting", boot: vmBoot.id, why: rightOf(host) });
+  note(host, { what: "vm", state: "booting", boot: vmBoot.id, why: failoverRightOf(host) });
   alertEarlierMismatch(host);
-  persistPage(host, { ...host.pageNext, vmBoot }, { kind: "boot" });
+  persistMetadata(host, { ...host.pageNext, vmBoot }, { kind: "boot" });
   const isNative = host.config.machine.engine === NATIVE_ENGINE;
   emit(host, {
     kind: "read-volumes",
@@ -87,7 +88,7 @@ export function bootIfDue(host: HostState): void {
 /** Warns that the VM boots from a copy which a machine that diverged in lockstep has written to. */
 function alertEarlierMismatch(host: HostState): void {
   const { divergedAt } = host.mismatch;
-  if (divergedAt === null || rightOf(host) !== "sole") return;
+  if (divergedAt === null || failoverRightOf(host) !== "sole") return;
   host.mismatch.machineReplaced();
   const detail = `${divergedAt} the machines differed: this copy may hold writes of the faulty one`;
   alert(host, "boot-after-mismatch", detail);
@@ -104,10 +105,11 @@ function isHeld(host: HostState): boolean {
 }
 
 function isBootTurn(host: HostState): boolean {
-  const right = rightOf(host);
+  const right = failoverRightOf(host);
   if (right === "sole") return isStandaloneBootTurn(host);
   const synced = syncedSession(host);
-  if (synced === null || synced.step !== null || copyOf(host) !== "in-sync") return false;
+  if (synced === null || synced.transition !== null || copyStateOf(host) !== "in-sync")
+    return false;
   if (synced.verdict.kind === "in-sync" && synced.verdict.resyncSource !== null) return false;
   if (synced.bootHost !== host.config.host || isPeerRunning(synced, host)) return false;
   if (host.intents.count > 0 || !synced.peerIntentsEmpty) return false;
@@ -153,7 +155,7 @@ export function volumesRead(host: HostState, event: EventOf<"volumes-read">): vo
   if (session === null) {
     host.vm = { kind: "none" };
     // A paired host is only reconnecting, and fetches the block on its next attempt.
-    if (rightOf(host) === "sole") host.eligibility.barForBlocks(event.bad);
+    if (failoverRightOf(host) === "sole") host.eligibility.barForBlocks(event.bad);
     return;
   }
   for (const { volume, lba } of event.bad) {
@@ -194,7 +196,7 @@ export function onFetched(
 /** Some blocks could not be repaired. An operator may force a boot without them. */
 function giveUpBoot(host: HostState, lost: readonly ReadBlock[]): void {
   host.vm = { kind: "none" };
-  if (rightOf(host) === "sole") {
+  if (failoverRightOf(host) === "sole") {
     host.eligibility.barForBlocks(lost);
     return;
   }
@@ -209,7 +211,7 @@ function giveUpBoot(host: HostState, lost: readonly ReadBlock[]): void {
 function repairBlock(host: HostState, vm: BootingVm, { volume, lba, sum, data }: ReadBlock): void {
   const { session } = host;
   const key = blockKey(volume, lba);
-  mark(host, "block-repaired");
+  markCoverage(host, "block-repaired");
   host.checksums.set(volume, lba, sum);
   commit(host, [{ op: "block", volume, lba, data, sum }], { kind: "clear" });
   if (session.kind === "open" && session.resync?.side === "source") session.resync.touch(key);

@@ -9,14 +9,14 @@
  */
 
 import type { RandomId, VmBoot } from "../../identity.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { passIfDue } from "../lockstep/takeover.ts";
 import { sendCleanTo } from "../mirror/mirror.ts";
-import { barSelf, reopenSession } from "../session/close.ts";
+import { reopenSession, withdrawFromService } from "../session/close.ts";
 import { endMove } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { isRightChanging, noteOperator, syncedSession } from "../state/context.ts";
+import { isPersistingTransition, noteOperator, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { clearIdleIntents } from "../storage/bitmaps.ts";
@@ -27,7 +27,7 @@ export function endMoveIfCut(host: HostState): void {
   if (host.move.handover === null && !host.move.isDraining) return;
   // The next handshake shows whether the peer took the VM.
   if (syncedSession(host) !== null || host.shadow?.isAwaitingTakeover === true) return;
-  mark(host, "move-cut");
+  markCoverage(host, "move-cut");
   endMove(host, "the session with the peer ended: try again");
 }
 
@@ -57,7 +57,7 @@ export function handOverIfDue(host: HostState): void {
   const { op } = handover;
   host.move.endHandover();
   stopVm(host, op ?? "no switch is heard");
-  passTurn(host, session, vmBoot);
+  handBootToPeer(host, session, vmBoot);
   if (op === "drain") host.move.beginDrain();
   else if (op !== null) noteOperator(host, op, "done", "the VM was handed over");
 }
@@ -65,23 +65,23 @@ export function handOverIfDue(host: HostState): void {
 /** The peer stopped the VM with both copies in sync. This host boots once it has a lease. */
 export function onHandover(host: HostState, session: OpenSession, vmBoot: VmBoot): void {
   if (session.verdict.kind !== "in-sync" || host.vm.kind !== "none") {
-    mark(host, "handover-ignored");
+    markCoverage(host, "handover-ignored");
     return;
   }
-  if (session.peerBoot?.id !== vmBoot.id) mark(host, "handover-of-an-unseen-boot");
+  if (session.peerBoot?.id !== vmBoot.id) markCoverage(host, "handover-of-an-unseen-boot");
   clearIdleIntents(host, 0);
   session.peerBoot = null;
   session.endedBoot = vmBoot.id;
   session.bootHost = host.config.host;
-  host.lease.takeTurn(host.now);
+  host.lease.acceptHandover(host.now);
 }
 
 /** The VM failed here and the peer could not go standalone. Once in sync, the peer boots it. */
-export function yieldTurnIfDue(host: HostState): void {
+export function yieldBootIfDue(host: HostState): void {
   const { vm, pageNext } = host;
   const { failedBoot } = host.eligibility;
   const session = syncedSession(host);
-  if (failedBoot === null || session === null || vm.kind !== "none" || isRightChanging(host))
+  if (failedBoot === null || session === null || vm.kind !== "none" || isPersistingTransition(host))
     return;
   if (
     session.verdict.kind !== "in-sync" ||
@@ -90,14 +90,14 @@ export function yieldTurnIfDue(host: HostState): void {
   )
     return;
   const { vmBoot } = pageNext;
-  host.eligibility.turnYielded();
+  host.eligibility.bootYielded();
   const isLast = vmBoot?.id === failedBoot && session.peerBoot === null;
   if (vmBoot === null || !isLast || session.bootHost !== host.config.host) return;
-  mark(host, "turn-yielded");
-  passTurn(host, session, vmBoot);
+  markCoverage(host, "turn-yielded");
+  handBootToPeer(host, session, vmBoot);
 }
 
-function passTurn(host: HostState, session: OpenSession, vmBoot: VmBoot): void {
+function handBootToPeer(host: HostState, session: OpenSession, vmBoot: VmBoot): void {
   host.lease.surrender();
   session.bootHost = host.config.peer;
   sendStream(host, session, { kind: "handover", vmBoot });
@@ -136,5 +136,5 @@ export function onBye(
   // The VM may have been passed here while `leave` was in flight.
   stopVm(host, DRAINED);
   noteOperator(host, "drain", "done", "the peer is elected");
-  barSelf(host, DRAINED);
+  withdrawFromService(host, DRAINED);
 }

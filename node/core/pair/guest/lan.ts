@@ -9,7 +9,7 @@ import type { EventOf } from "../contract/contract.ts";
 import { closeSession } from "../session/close.ts";
 import { isLanLost } from "../session/paths.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { alert, isHalted, isRedirected, rightOf, syncedSession } from "../state/context.ts";
+import { alert, failoverRightOf, isHalted, isRedirected, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 
@@ -85,7 +85,7 @@ export function onSwitchEvent(
  * has none configured and this host is the designated survivor (`elected`).
  */
 function isArming(host: HostState): boolean {
-  const right = rightOf(host);
+  const right = failoverRightOf(host);
   return right === "open" || (right === "elected" && host.config.services.length === 0);
 }
 

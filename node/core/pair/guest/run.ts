@@ -10,7 +10,7 @@
 import type { VmBoot } from "../../identity.ts";
 import { invariant } from "../../invariant.ts";
 import type { MachineResult } from "../../machine/entry.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { appendEntries, nextInput, runEntries, setSuspended } from "../../vm/input.ts";
 import { releaseOutputs } from "../../vm/output.ts";
 import { announceIfDue, endUnlisted, noteEnded } from "../../vm/sessions.ts";
@@ -25,7 +25,7 @@ import { isCopyUnverified } from "../lockstep/mismatch.ts";
 import { EPOCHS_MAX, onWrites, WRITES_MAX } from "../mirror/mirror.ts";
 import { mustPauseInput } from "../resync/source.ts";
 import { backOff } from "../session/close.ts";
-import { mayIntake } from "../session/heartbeats.ts";
+import { mayAcceptInput } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { isLockstepOn, releasableTo } from "../state/active-lockstep.ts";
 import { alert, isHalted, isStandalone, note } from "../state/context.ts";
@@ -41,12 +41,12 @@ export function startRunning(host: HostState, vmBoot: VmBoot): void {
 export function feedInput(host: HostState): void {
   const { vm, mirror } = host;
   if (vm.kind !== "running") return;
-  setSuspended(host, vm, !mayIntake(host, host.now));
+  setSuspended(host, vm, !mayAcceptInput(host, host.now));
   if (vm.isBusy || vm.isSuspended || host.isMoreDue) return;
   // Back-pressure also applies to a guest that never flushes.
   const isFull = mirror.lastWrite - mirror.completed >= WRITES_MAX;
   if (isFull || mirror.flushes - mirror.completedFlush >= EPOCHS_MAX) {
-    mark(host, "epochs-full");
+    markCoverage(host, "epochs-full");
     return;
   }
   if (vm.backlog.length > 0) {
@@ -58,7 +58,7 @@ export function feedInput(host: HostState): void {
   if (mustPauseInput(host)) return;
   const payloads = nextInput(host, vm);
   if (payloads.length === 0) return;
-  invariant(mayIntake(host, host.now), "input is taken in only with the right to it");
+  invariant(mayAcceptInput(host, host.now), "input is taken in only with the right to it");
   const entries = appendEntries(host, vm, [...payloads, ...digestIfDue(host, vm)]);
   logEntries(host, vm, entries);
   runEntries(host, vm, entries);

@@ -15,9 +15,9 @@
  */
 
 import type { RandomId } from "../../identity.ts";
-import { drawId, mark } from "../../vm/host.ts";
+import { drawId, markCoverage } from "../../vm/host.ts";
 import { cancelClaim } from "../authority/claims.ts";
-import type { BodyOf, HelloView, PeerFrame } from "../contract/frames.ts";
+import type { BodyOf, PeerFrame, ReportedState } from "../contract/frames.ts";
 import { isStalledTooLong, onPeerDiskDead } from "../health/failed-disk.ts";
 import { compareSettings, settingsOf } from "../health/settings.ts";
 import { describeIncompatibility } from "../lockstep/compatibility.ts";
@@ -26,13 +26,13 @@ import { lockstepView } from "../lockstep/takeover.ts";
 import { reconnect } from "../reconnect/reconnect.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import { closeSession, reopenSession } from "../session/close.ts";
-import { isUpAlink, pathOf, resetSilence } from "../session/paths.ts";
+import { isReplicationLinkUp, pathOf, resetSilence } from "../session/paths.ts";
 import { hasLowerName, sendStream, sendUnordered } from "../session/send.ts";
 import { reachableServices } from "../session/services.ts";
-import { persistPage } from "../state/commits.ts";
-import { note, rightOf, syncedSession } from "../state/context.ts";
+import { persistMetadata } from "../state/commits.ts";
+import { failoverRightOf, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import { type Hellos, OpenSession, type PathState } from "../state/session.ts";
+import { type CompletedHandshake, OpenSession, type PathState } from "../state/session.ts";
 import { hasPendingWrites } from "../storage/complete.ts";
 import { enterVerdict } from "./verdicts.ts";
 
@@ -57,10 +57,10 @@ function isReadyForHello(host: HostState): boolean {
  * one keeps connecting, since a peer that was elected earlier would take over with a stale copy.
  */
 function hasWithdrawn(host: HostState): boolean {
-  return host.eligibility.barred?.by === "own" && rightOf(host) !== "sole";
+  return host.eligibility.barred?.by === "own" && failoverRightOf(host) !== "sole";
 }
 
-function viewOf(host: HostState): HelloView {
+function viewOf(host: HostState): ReportedState {
   const { vm } = host;
   return {
     host: host.config.host,
@@ -99,7 +99,7 @@ export function compareAgainIfDue(host: HostState): void {
   if (!isCopyUnverified(host) || host.vm.isBusy || session.verdict.resyncSource !== null) return;
   // On a slow disk the new hello could be so late that the peer takes over.
   if (!isReadyForHello(host)) return;
-  mark(host, "compared-again");
+  markCoverage(host, "compared-again");
   reopenSession(host, "the copies are compared again");
 }
 
@@ -110,7 +110,7 @@ export function compareAgainIfDue(host: HostState): void {
 export function openIfDue(host: HostState): void {
   if (host.session.kind !== "none" || !hasLowerName(host) || host.claim.pending !== null) return;
   if (host.now < host.handshake.dueAt || !isReadyForHello(host)) return;
-  const up = host.paths.filter(isUpAlink);
+  const up = host.paths.filter(isReplicationLinkUp);
   const { preferredPath, timeouts } = host.handshake;
   const path = up.find(({ config }) => config.id === preferredPath) ?? up[timeouts % up.length];
   if (path === undefined || path.conn === null) return;
@@ -170,7 +170,7 @@ export function onHello(host: HostState, path: PathState, body: BodyOf<"hello">)
       onPeerDiskDead(host);
     if (host.suspicion.exclusion !== null) {
       // Ignore an excluded peer, so that the pending claim stays valid.
-      mark(host, "hello-of-a-barred-peer");
+      markCoverage(host, "hello-of-a-barred-peer");
       return;
     }
     closeSession(host, "the peer opens a new session");
@@ -189,7 +189,7 @@ export function onHello(host: HostState, path: PathState, body: BodyOf<"hello">)
     session.nonce !== body.answers ||
     session.conn !== path.conn
   ) {
-    mark(host, "hello-answer-late");
+    markCoverage(host, "hello-answer-late");
     if (onLateReply(host, path, body.answers) && session.kind === "none")
       host.handshake.schedule(host.now);
     return;
@@ -204,7 +204,7 @@ export function onHello(host: HostState, path: PathState, body: BodyOf<"hello">)
 
 /** Detects a one-way link: hellos keep arriving, but every reply is lost. */
 function isLinkOneWay(host: HostState): boolean {
-  const right = rightOf(host);
+  const right = failoverRightOf(host);
   // A standalone host needs no claim, but handshakes delay its boot.
   const isWaiting = right === "sole" && host.vm.kind === "none";
   if (!isWaiting && right !== "open" && right !== "elected") return false;
@@ -236,7 +236,7 @@ export function answerHelloIfDue(host: HostState): void {
   host.session = { kind: "answered", path: hello.path, conn, id, mine, view, since: host.now };
 }
 
-function openSession(host: HostState, hello: Hellos): OpenSession {
+function openSession(host: HostState, hello: CompletedHandshake): OpenSession {
   const verdict = reconnect(hello.mine, hello.view);
   const incompatibility = describeIncompatibility(hello.mine.machine, hello.view.machine);
   const session = new OpenSession(hello, verdict, incompatibility, host);
@@ -272,7 +272,7 @@ function shouldStorePeerView(verdict: Verdict): boolean {
   return verdict.kind !== "in-sync" || verdict.resyncSource === null;
 }
 
-function rememberPeer(host: HostState, view: HelloView): void {
+function rememberPeer(host: HostState, view: ReportedState): void {
   const { gen, right, copy, starts, startId } = view.page;
   const known = host.pageNext.peer;
   const isSame =
@@ -283,7 +283,7 @@ function rememberPeer(host: HostState, view: HelloView): void {
     known.copy === copy &&
     known.startId === startId;
   if (isSame) return;
-  persistPage(
+  persistMetadata(
     host,
     { ...host.pageNext, peer: { gen, right, copy, starts, startId } },
     { kind: "nothing" },
@@ -313,7 +313,7 @@ export function acceptFrame(
   openIfConfirmed(host, frame);
   const { session } = host;
   if (session.kind !== "open" || frame.session !== session.id) {
-    mark(host, "frame-of-another-session");
+    markCoverage(host, "frame-of-another-session");
     // Tell the opener at once that this handshake was abandoned, which saves it a timeout.
     const isAbandoned = onLateReply(host, path, frame.session);
     if (isAbandoned || frame.body.kind === "opened")
@@ -327,7 +327,7 @@ export function acceptFrame(
     path.conn !== session.conn ||
     frame.number !== session.received + 1
   ) {
-    mark(host, "stream-gap");
+    markCoverage(host, "stream-gap");
     closeSession(host, `frame ${frame.number} came after ${session.received}`);
     return null;
   }

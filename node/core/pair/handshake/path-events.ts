@@ -5,11 +5,11 @@
  * its stream, and a new connection starts a handshake.
  */
 
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { cancelClaim } from "../authority/claims.ts";
 import type { PathId } from "../contract/frames.ts";
 import { reopenSession } from "../session/close.ts";
-import { isUpAlink, pathOf } from "../session/paths.ts";
+import { isReplicationLinkUp, pathOf } from "../session/paths.ts";
 import { hasLowerName } from "../session/send.ts";
 import { emit } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -25,7 +25,7 @@ export function pathUp(host: HostState, id: PathId, conn: number): void {
   path.isUnproven = true;
   path.isRefused = false;
   if (path.config.role !== "alink" || host.session.kind !== "none") return;
-  const isFirst = host.paths.every((other) => other === path || !isUpAlink(other));
+  const isFirst = host.paths.every((other) => other === path || !isReplicationLinkUp(other));
   host.handshake.linkUp(host.now, isFirst);
   if (hasLowerName(host) && host.suspicion.exclusion === null)
     cancelClaim(host, "a link to the peer is up again");
@@ -65,7 +65,7 @@ export function giveUpSilentPaths(host: HostState): void {
   for (const path of host.paths) {
     const { conn, silentFor, config } = path;
     if (conn === null || silentFor < host.config.timing.silence) continue;
-    mark(host, "silent-path");
+    markCoverage(host, "silent-path");
     emit(host, { kind: "close-path", path: config.id, conn });
     path.conn = null;
     path.isRefused = false;

@@ -19,10 +19,10 @@
 
 import { UNPROTECTED, withNextGeneration } from "../../disk/page.ts";
 import { extentOf } from "../../units.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { resyncSourceOf, sendArmed } from "../authority/arming.ts";
 import { endHold, expireResolve, handleSplitBrain } from "../authority/split-brain.ts";
-import type { HelloView } from "../contract/frames.ts";
+import type { ReportedState } from "../contract/frames.ts";
 import { checkPeerCopy } from "../lockstep/mismatch.ts";
 import { connectInLockstep } from "../lockstep/takeover.ts";
 import { lastWriteAtPeer, resend } from "../mirror/mirror.ts";
@@ -33,8 +33,8 @@ import { beginSource, reportUnmarked } from "../resync/source.ts";
 import { fetchTorn } from "../resync/torn.ts";
 import { followBoot, sendHeartbeat } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { commit, persistPage, persistTwice } from "../state/commits.ts";
-import { alert, rightOf } from "../state/context.ts";
+import { commit, persistBothSlots, persistMetadata } from "../state/commits.ts";
+import { alert, failoverRightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { ResyncTarget } from "../state/resync-target.ts";
 import type { OpenSession } from "../state/session.ts";
@@ -43,10 +43,10 @@ import { clearAllIntents } from "../storage/bitmaps.ts";
 export function enterVerdict(
   host: HostState,
   session: OpenSession,
-  mine: HelloView,
-  peer: HelloView,
+  mine: ReportedState,
+  peer: ReportedState,
 ): void {
-  mark(host, `reconnect-${session.verdict.row}`);
+  markCoverage(host, `reconnect-${session.verdict.row}`);
   host.eligibility.sessionOpened();
   // The peer's copy is unusable, so only this host could serve.
   const isSurvivor =
@@ -98,12 +98,12 @@ export function isLeftToOperator({ verdict, peerRight, peerBoot }: OpenSession):
 }
 
 /** Rewrites corrupt checksum entries where the peer holds the same bytes, so this copy can boot. */
-function repairChecksumEntries(host: HostState, mine: HelloView, peer: HelloView): void {
+function repairChecksumEntries(host: HostState, mine: ReportedState, peer: ReportedState): void {
   const confirmed = host.corrupt
     .unproven()
     .filter(({ volume, lba }) => isExtentEqual(mine, peer, { volume, extent: extentOf(lba) }));
   if (confirmed.length === 0) return;
-  mark(host, "block-repaired");
+  markCoverage(host, "block-repaired");
   commit(
     host,
     confirmed.map((block) => ({ op: "block", ...block })),
@@ -124,7 +124,7 @@ function refuse(host: HostState, verdict: Refusal): void {
     stopVm(host, "this disk is a stale snapshot or a clone");
     // A snapshot's resync source and its memory of the peer are stale too. They would cause an
     // incomplete delta copy, or a rejection of the only good disk.
-    persistTwice(
+    persistBothSlots(
       host,
       {
         ...host.pageNext,
@@ -139,12 +139,13 @@ function refuse(host: HostState, verdict: Refusal): void {
     return;
   }
   if (verdict.survivor === self) {
-    mark(host, "peer-worthless");
+    markCoverage(host, "peer-worthless");
     host.suspicion.exclude(verdict.why, host.now);
     return;
   }
   if (!host.disk.isGood) stopVm(host, "the peer is standalone");
-  const mustWait = verdict.row === "D17" || (verdict.row !== "D1" && rightOf(host) !== "sole");
+  const mustWait =
+    verdict.row === "D17" || (verdict.row !== "D1" && failoverRightOf(host) !== "sole");
   if (mustWait) host.eligibility.bar("verdict", verdict.row);
 }
 
@@ -152,10 +153,10 @@ function refuse(host: HostState, verdict: Refusal): void {
  * This host's disk has failed. The VM continues on the peer's disk, which must hold the writes of
  * this same boot (rule P24).
  */
-function redirectToPeer(host: HostState, session: OpenSession, peer: HelloView): void {
+function redirectToPeer(host: HostState, session: OpenSession, peer: ReportedState): void {
   if (host.vm.kind !== "running") return;
-  mark(host, "redirected");
-  host.vm.overGen = peer.page.gen;
+  markCoverage(host, "redirected");
+  host.vm.redirectGen = peer.page.gen;
   resend(host, session, lastWriteAtPeer(host, peer));
 }
 
@@ -163,7 +164,7 @@ function connectStandalone(
   host: HostState,
   session: OpenSession,
   verdict: Verdict & { kind: "resync" },
-  views: { readonly mine: HelloView; readonly peer: HelloView },
+  views: { readonly mine: ReportedState; readonly peer: ReportedState },
 ): void {
   if (verdict.source === host.config.host) {
     endHold(host);
@@ -178,14 +179,18 @@ function connectInSync(
   host: HostState,
   session: OpenSession,
   verdict: InSyncVerdict,
-  handshake: { readonly mine: HelloView; readonly peer: HelloView; readonly isResumed: boolean },
+  handshake: {
+    readonly mine: ReportedState;
+    readonly peer: ReportedState;
+    readonly isResumed: boolean;
+  },
 ): void {
   const { mine, peer, isResumed } = handshake;
   checkPeerCopy(host, mine, peer);
   if (verdict.isRearmDue) host.claim.requireRearm();
   if (verdict.unmarked.length > 0) reportUnmarked(host, verdict.unmarked);
   if (verdict.isRepairing === true && mine.mustFetch) fetchTorn(host, session);
-  if (verdict.resyncSource !== null) mark(host, "copies-differ");
+  if (verdict.resyncSource !== null) markCoverage(host, "copies-differ");
   // If the session ends now, the host whose copy is to stay claims first.
   if (verdict.resyncSource === host.config.peer)
     host.claim.schedule(host.now + host.config.timing.stepTimeout);
@@ -203,11 +208,11 @@ function connectInSync(
     verdict.resyncSource === null &&
     !isResumed
   ) {
-    if (mine.intents.length > 0) mark(host, "intents-equal");
+    if (mine.intents.length > 0) markCoverage(host, "intents-equal");
     clearAllIntents(host);
   }
   if (verdict.row === "D13" && host.page.right === "open" && peer.page.gen !== null) {
-    persistPage(
+    persistMetadata(
       host,
       { ...withNextGeneration(host.pageNext, peer.page.gen), right: "elected" },
       { kind: "elected", session: session.id },

@@ -6,14 +6,14 @@
  */
 
 import type { Milliseconds } from "../../units.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { cancelClaim, mayStayArmed } from "../authority/claims.ts";
 import { closeSession, reopenSession } from "../session/close.ts";
-import { isUpAlink, pathOf } from "../session/paths.ts";
+import { isReplicationLinkUp, pathOf } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { abandonPages } from "../state/commits.ts";
-import { alert, peerFlushMs, rightOf } from "../state/context.ts";
+import { alert, failoverRightOf, peerFlushMs } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 /**
@@ -47,7 +47,7 @@ export function diskFailed(host: HostState, code: string): void {
 export function watchDisk(host: HostState, elapsed: Milliseconds): void {
   host.disk.tick(elapsed, peerFlushMs(host));
   if (host.disk.unfitFor === 0) {
-    host.disk.keep();
+    host.disk.resetGrace();
     return;
   }
   const { diskStall, silence } = host.config.timing;
@@ -59,7 +59,7 @@ export function watchDisk(host: HostState, elapsed: Milliseconds): void {
   const isPeerNoFaster = disk.readError === null && disk.outpacedFor < diskStall;
   if (disk.unfitFor < diskStall || isPeerUnableToTakeOver(host) || isPeerNoFaster) {
     // The head start begins when the peer could take over, which may happen for both hosts at once.
-    host.disk.keep();
+    host.disk.resetGrace();
     const why = isPeerUnableToTakeOver(host)
       ? "the peer cannot take over"
       : "the peer's is no faster";
@@ -67,7 +67,11 @@ export function watchDisk(host: HostState, elapsed: Milliseconds): void {
     const limit = diskStall + standbyHeadStart;
     const hasJustReachedLimit = disk.silentFor >= limit && disk.silentFor - elapsed < limit;
     if (hasJustReachedLimit) alert(host, "disk-stands-still", detail);
-    if (isStalledTooLong(host) && isPeerUnableToTakeOver(host) && host.paths.some(isUpAlink)) {
+    if (
+      isStalledTooLong(host) &&
+      isPeerUnableToTakeOver(host) &&
+      host.paths.some(isReplicationLinkUp)
+    ) {
       stopVm(host, "the disk is stalled");
       // A required handshake prevents a new claim, and a pending claim would prevent the handshake.
       cancelClaim(host, "the disk is stalled");
@@ -76,8 +80,8 @@ export function watchDisk(host: HostState, elapsed: Milliseconds): void {
     }
     return;
   }
-  if (!host.disk.spare(elapsed, standbyHeadStart)) return;
-  mark(host, "disk-stalled");
+  if (!host.disk.countGrace(elapsed, standbyHeadStart)) return;
+  markCoverage(host, "disk-stalled");
   const slowDetail = `flushes take ${host.policy.slowDiskMs} ms or more`;
   diskFailed(host, disk.readError ?? (disk.silentFor >= diskStall ? stallDetail : slowDetail));
 }
@@ -103,9 +107,9 @@ function isPeerUnableToTakeOver({ page, pageNext, pages, session, config }: Host
  * consent or a quorum service allows that.
  */
 export function onPeerDiskDead(host: HostState): void {
-  mark(host, "peer-disk-dead");
+  markCoverage(host, "peer-disk-dead");
   alert(host, "peer-disk-dead", "this host will try to continue standalone");
-  const right = rightOf(host);
+  const right = failoverRightOf(host);
   if (right !== "open" && right !== "elected") return;
   host.suspicion.excludeAsGone("its disk is dead", host.now);
 }

@@ -10,12 +10,12 @@ import { HEADER_NAMES } from "../../disk/headers.ts";
 import type { Scrubbed } from "../../disk/scrub.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCK_SIZE, type Milliseconds } from "../../units.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import type { EventOf } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { sendStream } from "../session/send.ts";
-import { commit, persistPage } from "../state/commits.ts";
+import { commit, persistMetadata } from "../state/commits.ts";
 import { alert, emit, note, peerFlushMs, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf } from "../state/keys.ts";
@@ -56,7 +56,7 @@ export function diskChecked(host: HostState, { result }: EventOf<"disk-checked">
   const isTestWriteDue =
     disk.commits.size === 0 && (needsMeasurement || host.now - disk.answeredAt >= TEST_WRITE_AFTER);
   if (host.pages.length === 0 && isTestWriteDue)
-    persistPage(host, host.pageNext, { kind: "nothing" });
+    persistMetadata(host, host.pageNext, { kind: "nothing" });
   validation.cursor =
     result.next < blocksOf(host.config.volumes, slice.volume)
       ? { index: cursor.index, lba: result.next }
@@ -106,7 +106,7 @@ export function repairScrubbed(host: HostState, volume: VolumeId, block: CopiedB
   if (block === null || !host.corrupt.has(volume, block.lba)) return;
   if (host.corrupt.expectedSum(volume, block.lba) !== block.sum) return;
   if (syncedSession(host) === null) return;
-  mark(host, "block-repaired");
+  markCoverage(host, "block-repaired");
   host.checksums.set(volume, block.lba, block.sum);
   commit(host, [{ op: "block", volume, ...block }], { kind: "clear" });
   note(host, { what: "repaired", volume, lba: block.lba });

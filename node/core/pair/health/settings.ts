@@ -4,10 +4,10 @@
  * component.
  */
 
-import type { HelloView } from "../contract/frames.ts";
+import type { ReportedState } from "../contract/frames.ts";
 import type { HostState } from "../state/host-state.ts";
 
-export function settingsOf({ config, policy }: HostState): NonNullable<HelloView["settings"]> {
+export function settingsOf({ config, policy }: HostState): NonNullable<ReportedState["settings"]> {
   const { preferred, peerLoss, release, mismatch, services, timing } = config;
   const all = {
     preferred,
@@ -22,7 +22,7 @@ export function settingsOf({ config, policy }: HostState): NonNullable<HelloView
   return Object.entries(all).map(([name, value]) => [name, String(value)]);
 }
 
-export function compareSettings(host: HostState, peer: HelloView): void {
+export function compareSettings(host: HostState, peer: ReportedState): void {
   const peerSettings = new Map(peer.settings);
   const differences = settingsOf(host)
     .filter(([name, value]) => (peerSettings.get(name) ?? value) !== value)

@@ -16,7 +16,7 @@
 import type { Page } from "../../disk/page.ts";
 import type { VerifiedBlock } from "../../disk/read-blocks.ts";
 import { invariant } from "../../invariant.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { announceIfDue } from "../../vm/sessions.ts";
 import { sendArmed } from "../authority/arming.ts";
 import { couldNotSave, giveUpCopy, sendMapped } from "../authority/split-brain.ts";
@@ -31,7 +31,7 @@ import { endLockstep } from "../session/end-lockstep.ts";
 import { sendHeartbeat } from "../session/heartbeats.ts";
 import { sendStream } from "../session/send.ts";
 import { overrideRecord, watchService } from "../session/services.ts";
-import { pageStored, persistPage } from "../state/commits.ts";
+import { pageStored, persistMetadata } from "../state/commits.ts";
 import { note, noteOperator } from "../state/context.ts";
 import type { AfterPage } from "../state/disk-health.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -43,7 +43,7 @@ import { onRoundCommitted } from "../storage/writer.ts";
 export function committed(host: HostState, token: number): void {
   const next = host.disk.commits.get(token);
   if (!host.disk.isGood) {
-    mark(host, "dead-disk-answers");
+    markCoverage(host, "dead-disk-answers");
     return;
   }
   invariant(next !== undefined, "a commit ends once");
@@ -141,7 +141,7 @@ function pageDurable(host: HostState, page: Page, next: AfterPage, why: string):
   const isNewBoot = before.vmBoot?.id !== page.vmBoot?.id;
   const isInBothSlots = next.kind === "sole";
   if ((hasStateChanged || isStart || isNewBoot) && !isInBothSlots && host.pages.length === 0)
-    persistPage(host, page, { kind: "again", why: next.kind });
+    persistMetadata(host, page, { kind: "again", why: next.kind });
 }
 
 function openSessionOf(host: HostState, id: string | null): OpenSession | null {
@@ -204,7 +204,7 @@ function continueAfterPage(host: HostState, next: AfterPage): void {
     case "say-paired":
     case "say-ceded":
     case "say-armed":
-      reportStep(host, next);
+      reportTransition(host, next);
       return;
   }
 }
@@ -217,7 +217,7 @@ function becomeResyncTarget(host: HostState): void {
 }
 
 /** Tells the peer that a transition is durable here. */
-function reportStep(
+function reportTransition(
   host: HostState,
   next: AfterPage & { kind: "say-paired" | "say-ceded" | "say-armed" },
 ): void {

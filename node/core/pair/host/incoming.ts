@@ -7,7 +7,7 @@
  */
 
 import type { RandomId } from "../../identity.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { onArmed, onCede, onCeded } from "../authority/arming.ts";
 import { cancelDiscard, onDiscard, onMapped, onMaps } from "../authority/split-brain.ts";
 import type { BodyOf, PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
@@ -39,7 +39,7 @@ import { onReserve, onReserved } from "./protect.ts";
 export function onPeerFrame(host: HostState, id: PathId, conn: number, frame: PeerFrame): void {
   const path = pathOf(host, id);
   if (path?.conn !== conn || frame.vm !== host.config.vm) {
-    mark(host, "frame-of-a-dead-connection");
+    markCoverage(host, "frame-of-a-dead-connection");
     return;
   }
   if (frame.body.kind === "hello") {

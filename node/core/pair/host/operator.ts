@@ -25,15 +25,21 @@ import { peerIncompatibility } from "../lockstep/join.ts";
 import { choose } from "../lockstep/mismatch.ts";
 import { historyIndexOf } from "../reconnect/stale-snapshot.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
-import { sealTorn } from "../resync/torn.ts";
+import { acceptTornBlocks } from "../resync/torn.ts";
 import { closeSession } from "../session/close.ts";
 import { endMove } from "../session/end-lockstep.ts";
-import { mayIntake } from "../session/heartbeats.ts";
+import { mayAcceptInput } from "../session/heartbeats.ts";
 import { isPeerSilent, mustSendHello } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { persistPage, persistTwice } from "../state/commits.ts";
-import { alert, isHalted, isRightChanging, noteOperator, syncedSession } from "../state/context.ts";
+import { persistBothSlots, persistMetadata } from "../state/commits.ts";
+import {
+  alert,
+  isHalted,
+  isPersistingTransition,
+  noteOperator,
+  syncedSession,
+} from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 import { beginProtect, beginUnprotect, refusalByProtection } from "./protect.ts";
@@ -58,7 +64,7 @@ function refusalOf(host: HostState, command: PairCommand): string | null {
   if (!host.isStarted) return "the host is starting";
   if (!host.disk.isGood) return "the disk is dead";
   // `undrain` writes no metadata, and must be able to cancel a drain that waits for a slow disk.
-  if (isRightChanging(host) && command.op !== "undrain")
+  if (isPersistingTransition(host) && command.op !== "undrain")
     return "a state change is being persisted: try again";
   if (isHalted(host) && command.op !== "resolve" && command.op !== "force-boot")
     return REFUSALS.machinesDiffer;
@@ -112,7 +118,7 @@ function refusalOfForce(host: HostState, damaged: boolean): string | null {
   if (session.kind === "open" && !isLeftToOperator(session))
     return "the peer is connected: a forced boot could cause a split brain";
   if (isPeerStateUnknown(host)) return PEER_STATE_UNKNOWN;
-  if (host.vm.kind === "booting" || mayIntake(host, host.now)) return "the VM runs here";
+  if (host.vm.kind === "booting" || mayAcceptInput(host, host.now)) return "the VM runs here";
   const { right, copy, gen } = host.page;
   if (right === "sole") return "this host is standalone and boots without force";
   if (gen === null || copy === "blank") return "this disk is blank";
@@ -195,7 +201,7 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
   if (page.right === "none" && page.copy === "behind" && keep === config.peer) {
     // This copy was found to be a stale snapshot (reconnect case D9). The operator lets a resync
     // overwrite it.
-    persistPage(host, { ...host.pageNext, copy: "inconsistent" }, { kind: "chosen" });
+    persistMetadata(host, { ...host.pageNext, copy: "inconsistent" }, { kind: "chosen" });
     return null;
   }
   if (page.right !== "sole") {
@@ -224,7 +230,7 @@ function resolve(host: HostState, keep: string, damaged: boolean): string | null
     return `${config.peer} is not known to be standalone: send the command there, or retry after the hosts reconnect`;
   const hold = { kind: "keep", wallMs: null } as const;
   const kept = { ...host.pageNext, gen: genAbovePeer(host), hold };
-  persistPage(host, kept, { kind: "kept" });
+  persistMetadata(host, kept, { kind: "kept" });
   if (session.kind === "open" && session.verdict.kind === "split-brain")
     sendStream(host, session, { kind: "discard" });
   else closeSession(host, "an operator chose this copy");
@@ -282,10 +288,10 @@ function force(host: HostState, command: OperatorCommand & { op: "force-boot" })
   ]);
   const joint = pageNext.gen?.kind === "joint" ? pageNext.gen : null;
   const parent = pageNext.parent?.kind === "joint" ? pageNext.parent : null;
-  const ops = [...markIntentsDirty(host), ...sealBadBlocks(host), ...sealTorn(host)];
+  const ops = [...markIntentsDirty(host), ...acceptBadBlocks(host), ...acceptTornBlocks(host)];
   const detail = `an operator boots a copy that was ${pageNext.right}, ${pageNext.copy}`;
   alert(host, isDamaged ? "forced-damaged" : "forced", detail);
-  persistTwice(
+  persistBothSlots(
     host,
     {
       ...withNextGeneration(withoutUnconfirmedPairing(pageNext), gen),
@@ -306,7 +312,7 @@ function standaloneBaseOf({ right, base }: Page): Page["base"] {
 }
 
 /** Accepts corrupt blocks as they are, for the guest and for the next resync. */
-function sealBadBlocks(host: HostState): readonly DiskOp[] {
+function acceptBadBlocks(host: HostState): readonly DiskOp[] {
   const blocks = host.eligibility.takeBadBlocks();
   return blocks.flatMap(({ volume, lba, data, sum }): readonly DiskOp[] => {
     host.checksums.set(volume, lba, sum);

@@ -10,9 +10,9 @@ import type { CopyState, Page, Right } from "../../disk/page.ts";
 import type { Generation, RandomId, VmBoot, VolumeId } from "../../identity.ts";
 import type { Instant } from "../../units.ts";
 import type { DerivedState } from "../contract/contract.ts";
-import { mayIntake } from "../session/heartbeats.ts";
+import { mayAcceptInput } from "../session/heartbeats.ts";
 import { isLockstepOn } from "../state/active-lockstep.ts";
-import { copyOf, rightOf } from "../state/context.ts";
+import { copyStateOf, failoverRightOf } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { hasPendingWrites } from "../storage/complete.ts";
 
@@ -68,11 +68,11 @@ export class Peek {
    * What this host may do without its peer now: the weaker of the durable right and the next one.
    */
   get right(): Right {
-    return rightOf(this.#host);
+    return failoverRightOf(this.#host);
   }
 
   get copy(): CopyState {
-    return copyOf(this.#host);
+    return copyStateOf(this.#host);
   }
 
   get running(): boolean {
@@ -87,7 +87,7 @@ export class Peek {
   /** The data generation under which the VM runs here, as the network switches are told. */
   get servingGen(): Generation | null {
     const { vm, page } = this.#host;
-    return vm.kind === "running" ? (vm.overGen ?? page.gen) : null;
+    return vm.kind === "running" ? (vm.redirectGen ?? page.gen) : null;
   }
 
   /** Highest entry in the log of the VM that runs here; 0: none does. */
@@ -158,7 +158,7 @@ export class Peek {
     return this.#host.disk.commits.size;
   }
 
-  mayIntake(now: Instant): boolean {
-    return mayIntake(this.#host, now);
+  mayAcceptInput(now: Instant): boolean {
+    return mayAcceptInput(this.#host, now);
   }
 }

@@ -12,16 +12,16 @@ import type { OperatorCommand } from "../contract/contract.ts";
 import type { Level } from "../contract/frames.ts";
 import { REFUSALS } from "../contract/refusals.ts";
 import { closeSession } from "../session/close.ts";
-import { isUpAlink } from "../session/paths.ts";
+import { isReplicationLinkUp } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { reachableServices } from "../session/services.ts";
-import { persistTwice } from "../state/commits.ts";
+import { persistBothSlots } from "../state/commits.ts";
 import {
+  failoverRightOf,
   isAtLevel,
-  isRightChanging,
+  isPersistingTransition,
   isUnprotected,
   noteOperator,
-  rightOf,
   syncedSession,
 } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -109,7 +109,7 @@ export function persistLevelIfDue(host: HostState): void {
   const { level } = host.protection;
   const { commandedLevel: _stored, ...page } = host.pageNext;
   const next = level === host.config.level ? page : { ...page, commandedLevel: level };
-  persistTwice(host, next, { kind: "nothing" });
+  persistBothSlots(host, next, { kind: "nothing" });
 }
 
 export function changeProtectionIfDue(host: HostState): void {
@@ -129,7 +129,7 @@ function awaitSession(host: HostState, change: ProtectionChange & { phase: "conn
   if (host.session.kind === "open") {
     const why = beginProtect(host, change.level);
     if (why !== null) finish(host, "refused", why);
-  } else if (host.now >= change.deadline || !host.paths.some(isUpAlink)) {
+  } else if (host.now >= change.deadline || !host.paths.some(isReplicationLinkUp)) {
     finish(host, "refused", `host ${host.config.peer} is not connected`);
   }
 }
@@ -149,7 +149,7 @@ function giveUpIfUnanswered(
  * it is left with. The right `sole` means that this host has become standalone.
  */
 function leavePair(host: HostState, deadline: number): void {
-  if (rightOf(host) === "sole" && !isRightChanging(host)) {
+  if (failoverRightOf(host) === "sole" && !isPersistingTransition(host)) {
     closeSession(host, "the VM is being unprotected");
     persist(host, "unprotect", UNPROTECTED);
   } else if (host.vm.kind !== "running" || host.now >= deadline) {
@@ -165,7 +165,7 @@ function persist(
   op: ProtectionChange["op"],
   protection: Level | typeof UNPROTECTED,
 ): void {
-  persistTwice(host, { ...host.pageNext, protection }, { kind: "nothing" });
+  persistBothSlots(host, { ...host.pageNext, protection }, { kind: "nothing" });
   host.protection.advance({ op, phase: "persisting" });
 }
 

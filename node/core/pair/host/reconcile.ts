@@ -14,16 +14,16 @@ import { announceIfDue } from "../../vm/sessions.ts";
 import {
   armIfDue,
   disarmIfDue,
-  endStepIfLate,
   leavePairIfDue,
   resumeHeldCede,
+  timeOutTransitionIfDue,
 } from "../authority/arming.ts";
 import { goStandaloneIfDue, mayStayArmed } from "../authority/claims.ts";
 import { sendMapsIfDue } from "../authority/split-brain.ts";
 import { suspectIfDue } from "../authority/suspect.ts";
 import type { DerivedState } from "../contract/contract.ts";
 import { bootIfDue, startMachineIfDue } from "../guest/boot.ts";
-import { endMoveIfCut, handOverIfDue, leaveIfDue, yieldTurnIfDue } from "../guest/handover.ts";
+import { endMoveIfCut, handOverIfDue, leaveIfDue, yieldBootIfDue } from "../guest/handover.ts";
 import { leaveSilentLanIfDue } from "../guest/lan.ts";
 import { feedInput, releaseOutput } from "../guest/run.ts";
 import {
@@ -42,7 +42,7 @@ import { resolveTornIfDue } from "../resync/torn.ts";
 import { endBackOffIfDue } from "../session/close.ts";
 import { heartbeatIfDue } from "../session/heartbeats.ts";
 import { leaveSlowPathIfDue } from "../session/slow-path.ts";
-import { isAtLevel, isHalted, isUnprotected, note, rightOf } from "../state/context.ts";
+import { failoverRightOf, isAtLevel, isHalted, isUnprotected, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { startRoundIfDue } from "../storage/writer.ts";
 import { changeProtectionIfDue, persistLevelIfDue } from "./protect.ts";
@@ -60,7 +60,7 @@ export function reconcile(host: HostState): void {
     runVm(host);
     persistLevelIfDue(host);
   }
-  noteDerived(host);
+  reportOperatorState(host);
 }
 
 /**
@@ -82,7 +82,7 @@ function detectFailures(host: HostState): void {
  * (rule P8).
  */
 function connectOrClaim(host: HostState): void {
-  endStepIfLate(host);
+  timeOutTransitionIfDue(host);
   resumeHeldCede(host);
   resumeHeldPair(host);
   answerHelloIfDue(host);
@@ -110,7 +110,7 @@ function placeVm(host: HostState): void {
   leaveSilentLanIfDue(host);
   handOverIfDue(host);
   leaveIfDue(host);
-  yieldTurnIfDue(host);
+  yieldBootIfDue(host);
   bootIfDue(host);
   startMachineIfDue(host);
 }
@@ -133,7 +133,7 @@ function runVm(host: HostState): void {
 }
 
 /** Reports the host's state in one word, for operators. */
-function noteDerived(host: HostState): void {
+function reportOperatorState(host: HostState): void {
   const derived = derive(host);
   const { level } = host.protection;
   if (derived === host.derived && level === host.reportedLevel) return;
@@ -144,7 +144,7 @@ function noteDerived(host: HostState): void {
 
 function derive(host: HostState): DerivedState {
   const { session, pageNext, vm } = host;
-  const right = rightOf(host);
+  const right = failoverRightOf(host);
   if (!host.isStarted) return "starting";
   if (isHalted(host)) return "stopped";
   if (pageNext.hold?.kind === "split-brain" || pageNext.hold?.kind === "discard")

@@ -8,14 +8,14 @@
 import type { DiskContents } from "../../disk/ops.ts";
 import { blankPage, type Page, UNPROTECTED, withoutProtection } from "../../disk/page.ts";
 import { isBlank } from "../../disk/slots.ts";
-import { drawId, mark } from "../../vm/host.ts";
+import { drawId, markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import type { EventOf } from "../contract/contract.ts";
-import { sealTorn } from "../resync/torn.ts";
+import { acceptTornBlocks } from "../resync/torn.ts";
 import { resetSilence } from "../session/paths.ts";
 import { persistStart } from "../state/commits.ts";
 import { alert, isHalted, note } from "../state/context.ts";
-import { CopyParts, HostState } from "../state/host-state.ts";
+import { DiskCopyState, HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 
 /**
@@ -32,7 +32,7 @@ export function start(host: HostState, event: EventOf<"start">): void {
   host.handshake.begin(host.now);
 
   if (disk.page === null) {
-    mark(host, "both-pages-bad");
+    markCoverage(host, "both-pages-bad");
     alert(host, "quarantine", "both metadata pages are unreadable");
   }
   const stored: Page = disk.page ?? { ...blankPage(config), copy: "inconsistent" };
@@ -51,8 +51,8 @@ export function start(host: HostState, event: EventOf<"start">): void {
 
   // An inconsistent copy is never a source, and a host without a peer has nothing to compare with.
   const hasNoPeer = config.dr?.site === "recovery" || found.protection === UNPROTECTED;
-  const isSealed = found.copy === "inconsistent" || (hasNoPeer && !host.corrupt.torn.isCorrupt);
-  const ops = isSealed ? [...sealTorn(host)] : [];
+  const acceptsTorn = found.copy === "inconsistent" || (hasNoPeer && !host.corrupt.torn.isCorrupt);
+  const ops = acceptsTorn ? [...acceptTornBlocks(host)] : [];
   if (found.copy !== "inconsistent") alertBadBlocks(host, disk, found);
   if (found.right === "sole") ops.push(...markIntentsDirty(host));
   persistStart(host, found, page, ops);
@@ -115,7 +115,7 @@ function forgetFailedDisk(host: HostState, found: DiskContents): DiskContents {
   const isHeld = isHalted(host) && found.page?.copy === "in-sync";
   const page = isHeld ? { ...found.page, hold: host.pageNext.hold } : found.page;
   const { handshake, claim, suspicion } = new HostState(host.config);
-  Object.assign(host, new CopyParts(host.config), {
+  Object.assign(host, new DiskCopyState(host.config), {
     handshake,
     claim,
     suspicion,

@@ -9,7 +9,7 @@
  */
 
 import type { Entry, EntryPayload, MachineResult } from "../../machine/entry.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { acknowledge } from "../../vm/output.ts";
 import type { BodyOf } from "../contract/frames.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
@@ -44,7 +44,7 @@ export function mustWaitForStandby(host: HostState, vm: RunningVm): boolean {
   // Clients do not wait for a standby that is still catching up.
   if (lockstep.phase === "following") return false;
   const isBehind = isFarBehind(vm, lockstep);
-  if (isBehind) mark(host, "standby-behind");
+  if (isBehind) markCoverage(host, "standby-behind");
   if (lockstep.behindFor(isBehind, host.now) >= SLOW_MAX)
     leaveLockstep(host, "the standby's machine cannot keep up");
   return isBehind || lockstep.log.isFull;
@@ -95,7 +95,7 @@ export function onLogged(host: HostState, body: BodyOf<"logged">): void {
   const { vm } = host;
   const lockstep = vm.kind === "running" ? vm.lockstep : null;
   if (vm.kind !== "running" || lockstep === null) {
-    mark(host, "logged-ignored");
+    markCoverage(host, "logged-ignored");
     return;
   }
   lockstep.logged(body.received, body.exec);

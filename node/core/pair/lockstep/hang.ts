@@ -8,7 +8,7 @@
  * numbers refer to docs/internals/protocol.
  */
 
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { backOff } from "../session/close.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { stopVm } from "../session/stop-vm.ts";
@@ -88,6 +88,6 @@ export function watchStandby(host: HostState, elapsed: number): void {
   const lag = lockstep.countLag(isWaiting && !isHalted(host) ? vm.exec : null, elapsed);
   // Allow for a short stall of the link.
   if (lag < Math.max(SLOW_MAX, 2 * config.timing.silence)) return;
-  mark(host, "standby-slow");
+  markCoverage(host, "standby-slow");
   leaveLockstep(host, "the standby's machine cannot keep up");
 }

@@ -9,7 +9,7 @@
  */
 
 import type { VmBoot } from "../../identity.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { guestTime } from "../../vm/input.ts";
 import type { EventOf } from "../contract/contract.ts";
 import type { BodyOf, EndedSession } from "../contract/frames.ts";
@@ -115,7 +115,7 @@ function continueJoin(host: HostState, joining: Joining): void {
     return;
   }
   if (lockstep.log.bufferedBytes > BUFFERED_MAX) {
-    mark(host, "log-outgrew-copy");
+    markCoverage(host, "log-outgrew-copy");
     leaveLockstep(host, "input exceeded the standby's buffer");
     return;
   }
@@ -137,7 +137,7 @@ function barrierIfDue(host: HostState, { session, vm, lockstep }: Joining): void
   if (lockstep.phase !== "barrier") return;
   if (!isQuiescent(host, vm) || lockstep.exec < vm.last) {
     if (host.now < lockstep.barrierAt) return;
-    mark(host, "meeting-in-vain");
+    markCoverage(host, "meeting-in-vain");
     lockstep.barrierMissed(host.now);
     return;
   }
@@ -248,7 +248,7 @@ export function machinePart(host: HostState, part: EventOf<"machine-part">): voi
     joining.lockstep.phase !== "copying" ||
     !joining.lockstep.copy.isReading
   ) {
-    mark(host, "machine-part-late");
+    markCoverage(host, "machine-part-late");
     return;
   }
   joining.lockstep.copy.read(part);

@@ -12,8 +12,8 @@
  */
 
 import type { HostId } from "../../identity.ts";
-import { mark } from "../../vm/host.ts";
-import type { BodyOf, HelloView } from "../contract/frames.ts";
+import { markCoverage } from "../../vm/host.ts";
+import type { BodyOf, ReportedState } from "../contract/frames.ts";
 import { REFUSALS } from "../contract/refusals.ts";
 import { halt, sendMismatch } from "../mirror/divergence.ts";
 import { hasRestarted, hostThatKeptRunning } from "../reconnect/choose-source.ts";
@@ -21,8 +21,8 @@ import { differencesOf } from "../reconnect/digests.ts";
 import { leaveLockstep } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import type { ActiveLockstep } from "../state/active-lockstep.ts";
-import { persistPage } from "../state/commits.ts";
-import { alert, isHalted, noteOperator, rightOf, syncedSession } from "../state/context.ts";
+import { persistMetadata } from "../state/commits.ts";
+import { alert, failoverRightOf, isHalted, noteOperator, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { type OpenSession, withUniformShape } from "../state/session.ts";
 import type { RunningVm } from "../state/vm.ts";
@@ -34,14 +34,14 @@ export function machinesDiffer(host: HostState, vm: RunningVm, where: string): v
   const what = isStop
     ? "both are halted until an operator runs resolve --keep"
     : "keeping the active machine";
-  mark(host, "machines-differ");
+  markCoverage(host, "machines-differ");
   alert(host, "machines-differ", `${where} the machines of boot ${vm.vmBoot.id} differ; ${what}`);
   if (!isStop) leaveLockstep(host, "the machines differ");
 }
 
 /**
- * Lockstep ends, and the standby may have executed up to `executedTo`. Beyond the last compared entry it
- * could have written anywhere.
+ * Lockstep ends, and the standby may have executed up to `executedTo`. Beyond the last compared
+ * entry it could have written anywhere.
  */
 export function markUncompared(
   host: HostState,
@@ -66,7 +66,7 @@ export function isCopySuspect(host: HostState): boolean {
 }
 
 /** Records the result of comparing the copies at the handshake. */
-export function checkPeerCopy(host: HostState, mine: HelloView, peer: HelloView): void {
+export function checkPeerCopy(host: HostState, mine: ReportedState, peer: ReportedState): void {
   const { markedCount, unmarked } = differencesOf(mine, peer);
   if (mine.doubts) host.mismatch.setPeerCopy(markedCount > 0 ? "wrong" : "trusted");
   // Equal copies prove those writes. Resending them would put older epochs over newer ones.
@@ -94,7 +94,7 @@ export function checkTrap(
 ): void {
   const { trappedAt, differsAt } = lockstep.comparison;
   if (trappedAt === null || differsAt !== null || vm.exec < trappedAt) return;
-  mark(host, "trapped-alone");
+  markCoverage(host, "trapped-alone");
   machinesDiffer(host, vm, `at entry ${trappedAt}, where only the standby's guest trapped,`);
 }
 
@@ -105,8 +105,8 @@ export function checkTrap(
 export function connectHalted(
   host: HostState,
   session: OpenSession,
-  mine: HelloView,
-  peer: HelloView,
+  mine: ReportedState,
+  peer: ReportedState,
 ): boolean {
   const { verdict } = session;
   const isEitherHalted = isHalted(host) || peer.page.hold?.kind === "mismatch";
@@ -129,11 +129,15 @@ function persistFirstRestart(host: HostState): void {
   if (firstRestarted === null || pageNext.hold?.kind !== "mismatch") return;
   if (pageNext.hold.worn === firstRestarted) return;
   const hold = { ...pageNext.hold, worn: firstRestarted };
-  persistPage(host, { ...pageNext, hold }, { kind: "nothing" });
+  persistMetadata(host, { ...pageNext, hold }, { kind: "nothing" });
 }
 
 /** The host whose restart may explain a difference between the copies. */
-function firstRestartedOf(host: HostState, mine: HelloView, peer: HelloView): HostId | null {
+function firstRestartedOf(
+  host: HostState,
+  mine: ReportedState,
+  peer: ReportedState,
+): HostId | null {
   const { markedCount, unmarked } = differencesOf(mine, peer);
   if (markedCount === 0 && unmarked.length === 0) return null;
   const keptRunning = hostThatKeptRunning(mine, peer);
@@ -149,7 +153,7 @@ export function choose(host: HostState, keep: string, damaged: boolean): string 
   const session = syncedSession(host);
   const isOwn = keep === host.config.host;
   // If one host was elected in advance, there is no other choice to offer.
-  const hasAlternative = (isOwn ? rightOf(host) : session?.peerRight) === "open";
+  const hasAlternative = (isOwn ? failoverRightOf(host) : session?.peerRight) === "open";
   if (hasAlternative && host.mismatch.firstRestarted === keep && !damaged) {
     return `${keep} ${REFUSALS.restartedCopy}`;
   }
@@ -166,7 +170,7 @@ const NOT_ELECTED =
   "only the elected host can continue standalone: keep it, or try again when a quorum service is reachable";
 
 function continueStandalone(host: HostState): string | null {
-  const right = rightOf(host);
+  const right = failoverRightOf(host);
   if (host.eligibility.barred !== null)
     return `this host cannot continue: ${host.eligibility.barred.why}`;
   if (right !== "open" && right !== "elected") return NOT_ELECTED;

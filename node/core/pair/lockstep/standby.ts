@@ -14,7 +14,7 @@ import {
   type ReceiveMark,
   type RestoredMachine,
 } from "../../machine/entry.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { freeDeliveredOutput, noteEnded } from "../../vm/sessions.ts";
 import type { BodyOf, EndedSession } from "../contract/frames.ts";
 import { reopenSession } from "../session/close.ts";
@@ -40,7 +40,7 @@ export function onJoin(host: HostState, session: OpenSession, body: BodyOf<"join
     !host.disk.isGood ||
     host.eligibility.barred !== null
   ) {
-    mark(host, "join-refused");
+    markCoverage(host, "join-refused");
     sendStream(host, session, { kind: "left-lockstep", why: "the standby cannot follow now" });
     return;
   }
@@ -60,7 +60,7 @@ export function onPart(
 ): void {
   const { shadow } = host;
   if (shadow?.phase !== "receiving") {
-    mark(host, "machine-part-late");
+    markCoverage(host, "machine-part-late");
     return;
   }
   const parts = shadow.addPart(bytes, isLast);
@@ -88,11 +88,11 @@ export function machineRestored(host: HostState, vmBoot: VmBoot, state: Restored
 export function onLog(host: HostState, session: OpenSession, { entries }: BodyOf<"log">): void {
   const { shadow } = host;
   if (shadow === null) {
-    mark(host, "log-without-a-machine");
+    markCoverage(host, "log-without-a-machine");
     return;
   }
   if (!shadow.append(entries, host.now)) {
-    mark(host, "log-gap");
+    markCoverage(host, "log-gap");
     fallBackToMirror(host, "the log has a gap");
     return;
   }
@@ -129,7 +129,7 @@ export function resendExecuted(
 export function beginOwnWrites(host: HostState): void {
   const { shadow } = host;
   if (shadow?.phase !== "following" || shadow.vm.exec < shadow.vm.last) {
-    mark(host, "lockstep-ignored");
+    markCoverage(host, "lockstep-ignored");
     fallBackToMirror(host, "lockstep began without this host's machine");
     return;
   }

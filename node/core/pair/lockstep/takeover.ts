@@ -13,10 +13,10 @@
  */
 
 import type { MachineOutput } from "../../machine/entry.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { announceIfDue } from "../../vm/sessions.ts";
 import { mayStayArmed } from "../authority/claims.ts";
-import type { BodyOf, HelloView, LockstepView } from "../contract/frames.ts";
+import type { BodyOf, LockstepView, ReportedState } from "../contract/frames.ts";
 import { sendMismatch } from "../mirror/divergence.ts";
 import { hasRestarted } from "../reconnect/choose-source.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
@@ -24,7 +24,7 @@ import { dropShadow, endLockstep, endMove } from "../session/end-lockstep.ts";
 import { sendHeartbeat } from "../session/heartbeats.ts";
 import { hasLowerName, sendStream } from "../session/send.ts";
 import { ActiveLockstep, isLockstepOn, releasableTo } from "../state/active-lockstep.ts";
-import { isRightChanging, note, noteOperator, rightOf } from "../state/context.ts";
+import { failoverRightOf, isPersistingTransition, note, noteOperator } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { type OpenSession, withUniformShape } from "../state/session.ts";
 import { Shadow } from "../state/shadow.ts";
@@ -42,11 +42,11 @@ export function takeOverFromMemory(host: HostState): void {
   const { shadow } = host;
   if (shadow === null) return;
   if (!shadow.isReady) {
-    mark(host, "memory-not-usable");
+    markCoverage(host, "memory-not-usable");
     dropShadow(host, "this machine cannot go on from memory");
     return;
   }
-  mark(host, "takeover-from-memory");
+  markCoverage(host, "takeover-from-memory");
   // Skip a term, which a pass in flight may have used, so that older switch frames are ignored.
   shadow.vm.term += 2;
   promoteShadow(host, shadow, "goes on from memory");
@@ -95,7 +95,7 @@ export function passIfDue(host: HostState, session: OpenSession): void {
   if (handover === null || vm.kind !== "running" || vm.lockstep?.phase !== "on") return;
   // While the hosts change who may continue alone, the peer could run the VM under a data
   // generation unknown here.
-  if (session.step !== null || isRightChanging(host)) return;
+  if (session.transition !== null || isPersistingTransition(host)) return;
   if (!isQuiescent(host, vm) || releasableTo(vm, host.config.release) < vm.last) return;
   // A lagging machine would delay clients after the pass and look hung.
   if (vm.lockstep.exec < vm.last) return;
@@ -130,7 +130,7 @@ export function onPass(
   host.protection.follow(level);
   const { shadow } = host;
   if (shadow === null || !shadow.isReady) {
-    mark(host, "pass-ignored");
+    markCoverage(host, "pass-ignored");
     fallBackToMirror(host, "the VM was passed to a host that cannot run it");
     return;
   }
@@ -152,8 +152,8 @@ export function onTookOver(host: HostState): void {
   if (shadow === null || !shadow.isAwaitingTakeover) return;
   shadow.passConfirmed();
   // These receipts were kept in case the pass was lost. Switches do not repeat them.
-  shadow.vm.taken.clear();
-  shadow.vm.takenSince = null;
+  shadow.vm.receipts.clear();
+  shadow.vm.receiptsSince = null;
   host.move.endHandover();
   if (handover === null || handover.op === null) return;
   if (handover.op === "drain") host.move.beginDrain();
@@ -173,7 +173,7 @@ export function lockstepView({ vm, shadow }: HostState): LockstepView | null {
  * Lockstep resumes if both hosts kept the same boot's log and agree which is active (rule LS26).
  * Both hosts get the same result.
  */
-function isResumable(verdict: Verdict, mine: HelloView, peer: HelloView): boolean {
+function isResumable(verdict: Verdict, mine: ReportedState, peer: ReportedState): boolean {
   const own = mine.lockstep;
   const other = peer.lockstep;
   if (own === null || other === null || own.boot !== other.boot) return false;
@@ -191,14 +191,14 @@ function isResumable(verdict: Verdict, mine: HelloView, peer: HelloView): boolea
 function isTakenBack(
   host: HostState,
   { isAwaitingTakeover }: Readonly<Shadow>,
-  peer: HelloView,
+  peer: ReportedState,
 ): boolean {
   if (peer.running || !isAwaitingTakeover) return false;
   return peer.lockstep?.isAwaitingTakeover !== true || hasLowerName(host);
 }
 
 /** A host misses a change of level while it is away, or if it restarts before storing it. */
-function hasNewerLevel(peer: HelloView, mine: HelloView): boolean {
+function hasNewerLevel(peer: ReportedState, mine: ReportedState): boolean {
   if (peer.running || mine.running) return peer.running;
   if (mine.page.right === "sole") return false;
   return peer.page.right === "sole" || (hasRestarted(peer, mine) && !hasRestarted(mine, peer));
@@ -208,12 +208,12 @@ function hasNewerLevel(peer: HelloView, mine: HelloView): boolean {
 export function connectInLockstep(
   host: HostState,
   session: OpenSession,
-  mine: HelloView,
-  peer: HelloView,
+  mine: ReportedState,
+  peer: ReportedState,
 ): boolean {
   if (hasNewerLevel(peer, mine)) host.protection.follow(peer.level);
   if (connectHalted(host, session, mine, peer)) return true;
-  if (electMemoryHolder(host, session, mine, peer)) return true;
+  if (electHostWithMemory(host, session, mine, peer)) return true;
   if (mine.lockstep === null && host.shadow === null && !hasActiveLockstep(host)) return false;
   if (isResumable(session.verdict, mine, peer)) {
     resumeLog(host, session, peer);
@@ -236,21 +236,21 @@ function hasActiveLockstep({ vm }: HostState): boolean {
  * If only one host still has the VM's memory and it may not go standalone, has its peer cede
  * (rule T6), so that it can take over. Both hosts decide the same.
  */
-function electMemoryHolder(
+function electHostWithMemory(
   host: HostState,
   session: OpenSession,
-  mine: HelloView,
-  peer: HelloView,
+  mine: ReportedState,
+  peer: ReportedState,
 ): boolean {
   const { verdict } = session;
   if (verdict.kind !== "in-sync" || mine.running || peer.running) return false;
-  const memoryHolder = mine.lockstep === null ? peer : mine;
+  const withMemory = mine.lockstep === null ? peer : mine;
   const other = mine.lockstep === null ? mine : peer;
-  if (memoryHolder.lockstep === null || other.lockstep !== null || !isElectable(host, memoryHolder))
+  if (withMemory.lockstep === null || other.lockstep !== null || !isElectable(host, withMemory))
     return false;
   session.verdict = withUniformShape({
     ...verdict,
-    resyncSource: memoryHolder.host,
+    resyncSource: withMemory.host,
     isRepairing: false,
   });
   return true;
@@ -259,7 +259,7 @@ function electMemoryHolder(
 /**
  * Whether the host needs an election: it has ceded, or cannot reach a quorum service for a grant.
  */
-function isElectable({ config }: HostState, { page, seen }: HelloView): boolean {
+function isElectable({ config }: HostState, { page, seen }: ReportedState): boolean {
   const { right, arbiter } = page;
   if (right !== "open") return right === "ceded";
   return arbiter === null ? !mayStayArmed(config) : !seen.includes(arbiter.service);
@@ -274,8 +274,12 @@ function endWithoutStandby(host: HostState, { verdict }: OpenSession): void {
 }
 
 /** Takes over, once, from an active host that lost its memory. Otherwise drops this machine. */
-function takeOverOrDropMachine(host: HostState, { verdict }: OpenSession, peer: HelloView): void {
-  const right = rightOf(host);
+function takeOverOrDropMachine(
+  host: HostState,
+  { verdict }: OpenSession,
+  peer: ReportedState,
+): void {
+  const right = failoverRightOf(host);
   const { shadow } = host;
   // The peer's copy is unusable, so keep the machine for the takeover.
   if (verdict.kind === "refuse" && verdict.survivor === host.config.host) return;
@@ -285,17 +289,17 @@ function takeOverOrDropMachine(host: HostState, { verdict }: OpenSession, peer: 
     (right === "open" || right === "elected") &&
     shadow?.tryTakeover() === true
   ) {
-    mark(host, "runner-without-memory");
+    markCoverage(host, "runner-without-memory");
     host.suspicion.excludeAsGone("it lost the VM's memory", host.now);
     return;
   }
   fallBackToMirror(host, "lockstep cannot go on in this session");
 }
 
-function resumeLog(host: HostState, session: OpenSession, peer: HelloView): void {
+function resumeLog(host: HostState, session: OpenSession, peer: ReportedState): void {
   const { vm, shadow } = host;
   const last = peer.lockstep?.last ?? 0;
-  mark(host, "lockstep-resumed");
+  markCoverage(host, "lockstep-resumed");
   if (shadow !== null && !isTakenBack(host, shadow, peer)) {
     onTookOver(host);
     resendWritten(host, session);

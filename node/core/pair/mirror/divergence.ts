@@ -8,7 +8,7 @@
 import { endMove } from "../session/end-lockstep.ts";
 import { sendStream } from "../session/send.ts";
 import { isLockstepOn } from "../state/active-lockstep.ts";
-import { persistTwice } from "../state/commits.ts";
+import { persistBothSlots } from "../state/commits.ts";
 import { isHalted } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { RunningVm } from "../state/vm.ts";
@@ -37,5 +37,5 @@ export function halt(host: HostState): void {
   endMove(host, "the machines differ: choose one first");
   host.mismatch.setFirstRestarted(null);
   const hold = { kind: "mismatch", wallMs: null } as const;
-  persistTwice(host, { ...host.pageNext, hold }, { kind: "nothing" });
+  persistBothSlots(host, { ...host.pageNext, hold }, { kind: "nothing" });
 }

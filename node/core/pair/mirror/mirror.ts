@@ -14,8 +14,8 @@
 
 import { sameBoot } from "../../identity.ts";
 import type { GuestWrite, MachineResult } from "../../machine/entry.ts";
-import { mark } from "../../vm/host.ts";
-import type { BodyOf, HelloView } from "../contract/frames.ts";
+import { markCoverage } from "../../vm/host.ts";
+import type { BodyOf, ReportedState } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
 import { isLockstepOn } from "../state/active-lockstep.ts";
@@ -105,7 +105,7 @@ export function onWrote(host: HostState, body: BodyOf<"wrote">): void {
 function excludePeer(host: HostState, number: number): void {
   const { vm } = host;
   if (isHalted(host)) return;
-  mark(host, "sums-differ");
+  markCoverage(host, "sums-differ");
   alert(host, "sums-differ", `write ${number} is stored differently at the peer`);
   const isInLockstep = vm.kind === "running" && isLockstepOn(vm);
   if (isInLockstep && sendMismatch(host, vm, `in write ${number}`)) return;
@@ -120,14 +120,14 @@ function excludePeer(host: HostState, number: number): void {
 }
 
 /** The last write of the running VM that the peer reports as durable. */
-export function lastWriteAtPeer(host: HostState, peer: HelloView): number {
+export function lastWriteAtPeer(host: HostState, peer: ReportedState): number {
   const { vm } = host;
   return vm.kind === "running" && sameBoot(peer.vmBoot, vm.vmBoot) ? peer.applied : 0;
 }
 
 /**
- * Resends writes after `lastAtPeer` in a new session. Within an epoch only a block's last version is
- * sent (rule P17), since a power failure could leave an older one on top.
+ * Resends writes after `lastAtPeer` in a new session. Within an epoch only a block's last version
+ * is sent (rule P17), since a power failure could leave an older one on top.
  */
 export function resend(host: HostState, session: OpenSession, lastAtPeer: number): void {
   const { mirror, vm } = host;
@@ -140,7 +140,7 @@ export function resend(host: HostState, session: OpenSession, lastAtPeer: number
   const toSend = mirror.unacked.filter(
     ({ epoch, volume, lba, number }) => newest.get(`${epoch}/${volume}/${lba}`) === number,
   );
-  if (toSend.length > 0) mark(host, "writes-sent-again");
+  if (toSend.length > 0) markCoverage(host, "writes-sent-again");
   sendWrites(host, session, toSend);
   completeWrites(host);
 }
@@ -154,7 +154,7 @@ export function onMirrored(host: HostState, { write, isMoreDue }: BodyOf<"write"
     !host.disk.isGood ||
     host.pageNext.vmBoot === null
   ) {
-    mark(host, "write-not-taken");
+    markCoverage(host, "write-not-taken");
     closeSession(host, "a write came that this host cannot take");
     return;
   }
@@ -183,7 +183,7 @@ function sendWrote(host: HostState, writes: readonly GuestWrite[]): void {
 
 /** At intervals, tells the peer which writes are complete and clears idle write-intent bits. */
 export function maintainIntents(host: HostState): void {
-  if (!host.mirror.takeTidyTurn(host.now)) return;
+  if (!host.mirror.takeIntentSweep(host.now)) return;
   sendCleanTo(host);
   clearIdleIntents(host, host.config.timing.intentWarm);
 }

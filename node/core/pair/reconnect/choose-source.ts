@@ -9,7 +9,7 @@
  * docs/internals/protocol.
  */
 
-import type { HelloView } from "../contract/frames.ts";
+import type { ReportedState } from "../contract/frames.ts";
 
 /**
  * Applies the criteria in order, strongest evidence first.
@@ -19,11 +19,11 @@ import type { HelloView } from "../contract/frames.ts";
  * @returns the source of the resync, or null if nothing tells the copies apart
  */
 export function chooseSource(
-  low: HelloView,
-  high: HelloView,
-  elected: HelloView | null,
-): HelloView | null {
-  const withLowest = (measure: (view: HelloView) => number): HelloView | null => {
+  low: ReportedState,
+  high: ReportedState,
+  elected: ReportedState | null,
+): ReportedState | null {
+  const withLowest = (measure: (view: ReportedState) => number): ReportedState | null => {
     const difference = measure(low) - measure(high);
     if (difference === 0) return null;
     return difference < 0 ? low : high;
@@ -42,15 +42,15 @@ export function chooseSource(
   );
 }
 
-const isEmpty = (view: HelloView): boolean => view.filled === 0;
-const hasCorruptBlocks = (view: HelloView): boolean => view.rotten.length > 0;
+const isEmpty = (view: ReportedState): boolean => view.filled === 0;
+const hasCorruptBlocks = (view: ReportedState): boolean => view.rotten.length > 0;
 
 /**
  * Whether `peer` has restarted since `observer` last had a session with it. A restarted host may
  * lack acknowledged writes, for example if its disk was restored. Such writes are not resent, and
  * the difference can hide in extents whose intent bit is set.
  */
-export function hasRestarted(observer: HelloView, peer: HelloView): boolean {
+export function hasRestarted(observer: ReportedState, peer: ReportedState): boolean {
   const remembered = observer.page.peer;
   return remembered !== null && remembered.startId !== peer.page.startId;
 }
@@ -59,7 +59,7 @@ export function hasRestarted(observer: HelloView, peer: HelloView): boolean {
  * The only host that has not restarted since the last session, or null if both or neither have. The
  * other may have lost flushed data with its power, and its corrupt blocks look like torn writes.
  */
-export function hostThatKeptRunning(low: HelloView, high: HelloView): HelloView | null {
+export function hostThatKeptRunning(low: ReportedState, high: ReportedState): ReportedState | null {
   // Hosts that are halted after a lockstep mismatch persist which of them restarted first. The
   // stored field is named `worn`.
   const firstRestarted = low.page.hold?.worn ?? high.page.hold?.worn;
@@ -71,7 +71,7 @@ export function hostThatKeptRunning(low: HelloView, high: HelloView): HelloView 
 }
 
 /** The copy from the later boot of the VM, or with more writes of the same boot. Null on a tie. */
-function withNewerWrites(low: HelloView, high: HelloView): HelloView | null {
+function withNewerWrites(low: ReportedState, high: ReportedState): ReportedState | null {
   const lowBoot = low.page.vmBoot?.n ?? 0;
   const highBoot = high.page.vmBoot?.n ?? 0;
   if (lowBoot !== highBoot) return lowBoot > highBoot ? low : high;

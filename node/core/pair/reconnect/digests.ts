@@ -8,7 +8,7 @@
 import { EMPTY_DIGEST } from "../../block-sum.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCKS_PER_EXTENT, EXTENTS_MAX } from "../../units.ts";
-import type { ExtentList, HelloView } from "../contract/frames.ts";
+import type { ExtentList, ReportedState } from "../contract/frames.ts";
 
 export interface Difference {
   /** The number of extents that differ and are in an intent log. */
@@ -17,10 +17,10 @@ export interface Difference {
   readonly unmarked: readonly ExtentList[];
 }
 
-const unpackedViews = new WeakMap<HelloView, HelloView>();
+const unpackedViews = new WeakMap<ReportedState, ReportedState>();
 
 /** Expands the runs of empty extents that `Checksums.digests` packs into negative numbers. */
-function unpacked(view: HelloView): HelloView {
+function unpacked(view: ReportedState): ReportedState {
   const known = unpackedViews.get(view);
   if (known !== undefined) return known;
   const digests: number[] = [];
@@ -34,7 +34,7 @@ function unpacked(view: HelloView): HelloView {
 }
 
 /** Both hosts must have the same volumes. */
-export function differencesOf(left: HelloView, right: HelloView): Difference {
+export function differencesOf(left: ReportedState, right: ReportedState): Difference {
   const leftDigests = unpacked(left).digests;
   const rightDigests = unpacked(right).digests;
   let markedCount = 0;
@@ -60,7 +60,7 @@ interface Extent {
 }
 
 /** Undefined if the host has no such volume. */
-export function digestOf(view: HelloView, at: Extent): number | undefined {
+export function digestOf(view: ReportedState, at: Extent): number | undefined {
   let first = 0;
   for (const { id, blocks } of view.page.volumes) {
     if (id === at.volume) return unpacked(view).digests[first + at.extent];
@@ -70,7 +70,7 @@ export function digestOf(view: HelloView, at: Extent): number | undefined {
 }
 
 /** Whether both hosts hold the same bytes there. */
-export function isExtentEqual(left: HelloView, right: HelloView, at: Extent): boolean {
+export function isExtentEqual(left: ReportedState, right: ReportedState, at: Extent): boolean {
   const digest = digestOf(left, at);
   return digest !== undefined && digest === digestOf(right, at);
 }

@@ -17,7 +17,7 @@
 
 import { isSameShape } from "../../disk/format.ts";
 import { type Generation, type HostId, sameBoot, sameGeneration } from "../../identity.ts";
-import type { ExtentList, HelloView } from "../contract/frames.ts";
+import type { ExtentList, ReportedState } from "../contract/frames.ts";
 import { chooseSource, hasRestarted } from "./choose-source.ts";
 import { countExtents, differencesOf, extentsIn } from "./digests.ts";
 import {
@@ -29,7 +29,7 @@ import {
 import type { InSyncVerdict, Refusal, Row, Verdict } from "./verdict.ts";
 
 /** Commutative: `reconnect(x, y)` and `reconnect(y, x)` are the same verdict. */
-export function reconnect(one: HelloView, two: HelloView): Verdict {
+export function reconnect(one: ReportedState, two: ReportedState): Verdict {
   const low = one.host < two.host ? one : two;
   const high = one.host < two.host ? two : one;
   return (
@@ -58,9 +58,9 @@ export function reconnect(one: HelloView, two: HelloView): Verdict {
 }
 
 function inBothOrders(
-  low: HelloView,
-  high: HelloView,
-): readonly (readonly [HelloView, HelloView])[] {
+  low: ReportedState,
+  high: ReportedState,
+): readonly (readonly [ReportedState, ReportedState])[] {
   return [[low, high] as const, [high, low] as const];
 }
 
@@ -75,13 +75,13 @@ function refusal(
 }
 
 /** The host, if it may go standalone once the session is closed. */
-function survivorOf(view: HelloView): HostId | null {
+function survivorOf(view: ReportedState): HostId | null {
   const { right, copy } = view.page;
   const mayContinue = right === "open" || right === "elected";
   return mayContinue && copy === "in-sync" && view.diskGood ? view.host : null;
 }
 
-function differentVms(low: HelloView, high: HelloView): Verdict | null {
+function differentVms(low: ReportedState, high: ReportedState): Verdict | null {
   const same =
     low.page.cluster === high.page.cluster &&
     low.page.vm === high.page.vm &&
@@ -90,14 +90,14 @@ function differentVms(low: HelloView, high: HelloView): Verdict | null {
 }
 
 /** After a failover the other guest would overwrite the volume. */
-function otherGuest(low: HelloView, high: HelloView): Verdict | null {
+function otherGuest(low: ReportedState, high: ReportedState): Verdict | null {
   const lowGuest = low.machine.guestName ?? "kv";
   const highGuest = high.machine.guestName ?? "kv";
   const why = `${low.host} runs the guest ${lowGuest} and ${high.host} runs ${highGuest}`;
   return lowGuest === highGuest ? null : refusal("D1", "other-guest", why);
 }
 
-function blankDisks(low: HelloView, high: HelloView): Verdict | null {
+function blankDisks(low: ReportedState, high: ReportedState): Verdict | null {
   const blanks = [low, high].filter((view) => view.page.copy === "blank");
   const [first] = blanks;
   if (first === undefined) return null;
@@ -108,7 +108,7 @@ function blankDisks(low: HelloView, high: HelloView): Verdict | null {
     : { kind: "protect", row: "D3", source: source.host };
 }
 
-function withBlankDisk(other: HelloView, empty: HelloView): Verdict {
+function withBlankDisk(other: ReportedState, empty: ReportedState): Verdict {
   if (other.page.right === "sole" && other.page.hold?.kind !== "discard") {
     return { kind: "resync", row: "D2", source: other.host, isFull: true };
   }
@@ -118,7 +118,7 @@ function withBlankDisk(other: HelloView, empty: HelloView): Verdict {
 }
 
 /** Case D4: a disk with fewer starts than the peer remembers is a stale snapshot or a clone. */
-function checkRememberedStarts(low: HelloView, high: HelloView): Verdict | null {
+function checkRememberedStarts(low: ReportedState, high: ReportedState): Verdict | null {
   const stale = inBothOrders(low, high).flatMap(([observer, peer]) =>
     isStaleSnapshot(observer.page, peer.page) ? [{ observer, peer }] : [],
   );
@@ -133,7 +133,7 @@ function checkRememberedStarts(low: HelloView, high: HelloView): Verdict | null 
 /**
  * Case D9: a host is standalone in a generation that the pair has since left, so its disk is stale.
  */
-function staleStandalone(low: HelloView, high: HelloView): Verdict | null {
+function staleStandalone(low: ReportedState, high: ReportedState): Verdict | null {
   for (const [past, other] of inBothOrders(low, high)) {
     if (past.page.right !== "sole" || !hasSuperseded(other.page, past.page)) continue;
     return refusal("D9", "old-image", `${past.host} restarted from a stale snapshot`, {
@@ -145,7 +145,7 @@ function staleStandalone(low: HelloView, high: HelloView): Verdict | null {
   return null;
 }
 
-function splitBrain(low: HelloView, high: HelloView): Verdict | null {
+function splitBrain(low: ReportedState, high: ReportedState): Verdict | null {
   if (isDiscardDone(low, high) || isDiscardDone(high, low)) return null;
   const views = [low, high];
   // The metadata of a failed disk is not trusted (rule P23).
@@ -171,7 +171,7 @@ function splitBrain(low: HelloView, high: HelloView): Verdict | null {
 }
 
 /** The discard has been carried out, so any decision still stored in `hold` is void. */
-function isDiscardDone(standalone: HelloView, other: HelloView): boolean {
+function isDiscardDone(standalone: ReportedState, other: ReportedState): boolean {
   const { right, copy, resyncFrom } = other.page;
   const isGivenUp = right === "ceded" && copy !== "in-sync";
   return (
@@ -180,7 +180,7 @@ function isDiscardDone(standalone: HelloView, other: HelloView): boolean {
 }
 
 /** A running VM whose disk has failed. That disk's metadata is not trusted (rule P23). */
-function deadDisk(low: HelloView, high: HelloView): Verdict | null {
+function deadDisk(low: ReportedState, high: ReportedState): Verdict | null {
   const dead = [low, high].filter((view) => !view.diskGood);
   const [broken] = dead;
   if (broken === undefined) return null;
@@ -202,7 +202,7 @@ function deadDisk(low: HelloView, high: HelloView): Verdict | null {
     : refusal("dead-disk", "disk-dead", `${why}, and ${other.host} has booted since`);
 }
 
-function withOneStandalone(low: HelloView, high: HelloView): Verdict | null {
+function withOneStandalone(low: ReportedState, high: ReportedState): Verdict | null {
   const standalone = [low, high].find((view) => view.page.right === "sole");
   if (standalone === undefined) return null;
   const other = standalone === low ? high : low;
@@ -245,7 +245,7 @@ export function isForced(gen: Generation | null): boolean {
  * Whether a partial resync is enough: the standalone host's dirty map and both intent logs cover
  * every difference (rule P18).
  */
-function isDeltaValid(standalone: HelloView, other: HelloView): boolean {
+function isDeltaValid(standalone: ReportedState, other: ReportedState): boolean {
   const { copy, gen, parent, resyncFrom } = other.page;
   if (sameGeneration(resyncFrom, standalone.page.gen)) return true;
   if (copy === "inconsistent") return false;
@@ -256,7 +256,7 @@ function isDeltaValid(standalone: HelloView, other: HelloView): boolean {
 }
 
 /** One copy is quarantined, and the other is not standalone. */
-function withQuarantined(low: HelloView, high: HelloView): Verdict | null {
+function withQuarantined(low: ReportedState, high: ReportedState): Verdict | null {
   const quarantined = [low, high].filter((view) => view.page.right === "none");
   const [first] = quarantined;
   if (first === undefined) return null;
@@ -268,11 +268,11 @@ function withQuarantined(low: HelloView, high: HelloView): Verdict | null {
   return refusal("D16", "quarantine", why, { survivor });
 }
 
-function inSync(low: HelloView, high: HelloView): Verdict {
+function inSync(low: ReportedState, high: ReportedState): Verdict {
   const views = [low, high];
   if (views.some((view) => view.page.copy !== "in-sync")) return withStaleCopy(low, high);
   const isRearmDue = low.mustRearm || high.mustRearm;
-  const withRight = (right: string): HelloView | undefined =>
+  const withRight = (right: string): ReportedState | undefined =>
     views.find((view) => view.page.right === right);
   const elected = withRight("elected");
   const ceded = withRight("ceded");
@@ -301,7 +301,7 @@ function inSync(low: HelloView, high: HelloView): Verdict {
  * snapshot. This also finds snapshots taken since the last start, which the count of starts misses
  * (reconnect case D4).
  */
-function withStaleCopy(low: HelloView, high: HelloView): Verdict {
+function withStaleCopy(low: ReportedState, high: ReportedState): Verdict {
   for (const [stale, other] of inBothOrders(low, high)) {
     const isPast = historyIndexOfCopy(other.page, stale.page) !== null;
     if (!isPast || other.page.copy !== "in-sync" || other.page.gen?.kind !== "joint") continue;
@@ -317,12 +317,12 @@ function withStaleCopy(low: HelloView, high: HelloView): Verdict {
  * every difference (rule P18).
  */
 function compareCopies(
-  low: HelloView,
-  high: HelloView,
+  low: ReportedState,
+  high: ReportedState,
   context: {
     readonly row: InSyncVerdict["row"];
     readonly isRearmDue: boolean;
-    readonly elected: HelloView | null;
+    readonly elected: ReportedState | null;
   },
 ): Verdict {
   const { row, isRearmDue } = context;
@@ -369,8 +369,8 @@ function compareCopies(
 /** Known corrupt blocks explain every difference. They are fetched from the other copy at boot. */
 function isOnlyCorruption(
   unmarked: readonly ExtentList[],
-  low: HelloView,
-  high: HelloView,
+  low: ReportedState,
+  high: ReportedState,
 ): boolean {
   return unmarked.every(({ volume, extents }) => {
     const corrupt = new Set([...extentsIn(low.rotten, volume), ...extentsIn(high.rotten, volume)]);
@@ -379,8 +379,8 @@ function isOnlyCorruption(
 }
 
 /** Case D17: a combination that the protocol never produces. */
-function impossible(low: HelloView, high: HelloView): Verdict {
-  const describe = (view: HelloView): string =>
+function impossible(low: ReportedState, high: ReportedState): Verdict {
+  const describe = (view: ReportedState): string =>
     `${view.host} ${view.page.right}, ${view.page.copy}, ${view.page.gen?.id.slice(0, 8) ?? "no generation"}`;
   return refusal("D17", "impossible", `${describe(low)} beside ${describe(high)}`);
 }

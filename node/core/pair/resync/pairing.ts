@@ -26,13 +26,13 @@ import {
   sameGeneration,
   type VmBoot,
 } from "../../identity.ts";
-import { drawId, mark } from "../../vm/host.ts";
+import { drawId, markCoverage } from "../../vm/host.ts";
 import { nextGeneration } from "../authority/claims.ts";
 import type { BodyOf } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
-import { persistPage } from "../state/commits.ts";
-import { isRightChanging, note } from "../state/context.ts";
+import { persistMetadata } from "../state/commits.ts";
+import { isPersistingTransition, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { resetWriteNumbers } from "../storage/writer.ts";
@@ -47,25 +47,26 @@ export function protect(host: HostState, source: HostId): void {
   const gen = nextGeneration(host, "alone", drawId(host));
   const page: Page = { ...withNextGeneration(host.pageNext, gen), right: "sole", copy: "ahead" };
   if (host.config.startsUnprotected !== true) {
-    persistPage(host, page, { kind: "nothing" });
+    persistMetadata(host, page, { kind: "nothing" });
     return;
   }
   // The next session finds a blank peer (reconnect case D2), whose resync waits for `protect`.
-  persistPage(host, { ...page, protection: UNPROTECTED }, { kind: "nothing" });
+  persistMetadata(host, { ...page, protection: UNPROTECTED }, { kind: "nothing" });
   closeSession(host, "the VM starts unprotected");
 }
 
 /** Sends `pair` once this host is durably standalone and the target lacks nothing. */
 export function pairIfDue(host: HostState): void {
   const { session } = host;
-  if (session.kind !== "open" || session.step !== null || isRightChanging(host)) return;
+  if (session.kind !== "open" || session.transition !== null || isPersistingTransition(host))
+    return;
   if (host.page.right !== "sole" || !isPairDue(host, session)) return;
   // A host backing off from a VM failure still pairs, so that the peer can boot.
   if (host.eligibility.barred !== null && !host.eligibility.isBackingOff) return;
   const { gen: parent, history, vmBoot } = host.page;
   if (parent === null) return;
   const gen = nextGeneration(host, "joint", drawId(host));
-  session.step = {
+  session.transition = {
     kind: "pair",
     gen,
     deadline: host.now + host.config.timing.stepTimeout,
@@ -105,20 +106,20 @@ export function onPair(
     session.heldPair = { body, from };
     return;
   }
-  if (!isTarget(host, session) || from !== body.parent.id || isRightChanging(host)) {
-    mark(host, "pair-ignored");
+  if (!isTarget(host, session) || from !== body.parent.id || isPersistingTransition(host)) {
+    markCoverage(host, "pair-ignored");
     return;
   }
   const vmBoot = newerOf(session.peerBoot, body.vmBoot);
   if (!sameBoot(host.pageNext.vmBoot, vmBoot)) {
     if (!host.writer.isIdle) {
-      mark(host, "pair-ignored");
+      markCoverage(host, "pair-ignored");
       return;
     }
     resetWriteNumbers(host);
   }
   const { gen, parent, history } = body;
-  persistPage(
+  persistMetadata(
     host,
     {
       ...withoutProtection(host.pageNext),
@@ -150,7 +151,7 @@ export function resumeHeldPair(host: HostState): void {
   if (session.resync?.side !== "target" || session.resync.phase !== "receiving") return;
   const { body, from } = session.heldPair;
   session.heldPair = null;
-  mark(host, "nothing-to-copy");
+  markCoverage(host, "nothing-to-copy");
   onPair(host, session, body, from);
 }
 
@@ -165,19 +166,23 @@ export function onPaired(
   body: BodyOf<"paired">,
   from: RandomId | null,
 ): void {
-  const { step } = session;
-  if (step?.kind !== "pair" || !sameGeneration(step.gen, body.gen) || from !== host.page.gen?.id) {
-    mark(host, "paired-ignored");
+  const { transition } = session;
+  if (
+    transition?.kind !== "pair" ||
+    !sameGeneration(transition.gen, body.gen) ||
+    from !== host.page.gen?.id
+  ) {
+    markCoverage(host, "paired-ignored");
     return;
   }
-  session.step = null;
+  session.transition = null;
   session.peerRight = "ceded";
   session.peerGen = body.gen;
   if (session.resync?.side === "source") {
     const { isFull } = session.resync;
     note(host, { what: "resync", state: "done", isFull, percent: 100 });
   }
-  persistPage(
+  persistMetadata(
     host,
     {
       ...withNextGeneration(withoutProtection(host.pageNext), body.gen),

@@ -20,9 +20,9 @@ import {
   type Milliseconds,
   SMALL_BLOCKS_MAX,
 } from "../../units.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
-import { type BodyOf, COPY_MAX, type ExtentList, type HelloView } from "../contract/frames.ts";
+import { type BodyOf, COPY_MAX, type ExtentList, type ReportedState } from "../contract/frames.ts";
 import { countExtents, differencesOf, digestOf } from "../reconnect/digests.ts";
 import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
@@ -41,7 +41,11 @@ const GUEST_QUIET_AFTER: Milliseconds = 2_000;
 export function beginSource(
   host: HostState,
   session: OpenSession,
-  handshake: { readonly isFull: boolean; readonly mine: HelloView; readonly peer: HelloView },
+  handshake: {
+    readonly isFull: boolean;
+    readonly mine: ReportedState;
+    readonly peer: ReportedState;
+  },
 ): void {
   session.resync = new ResyncSource(handshake.isFull, handshake.peer);
   if (!handshake.isFull) findUnmarkedExtents(host, handshake.mine, handshake.peer);
@@ -52,7 +56,7 @@ export function beginSource(
  * This host's write-intent bits are ignored, because they may be cleared before the maps are
  * merged.
  */
-function findUnmarkedExtents(host: HostState, mine: HelloView, peer: HelloView): void {
+function findUnmarkedExtents(host: HostState, mine: ReportedState, peer: ReportedState): void {
   const marked = new Map(
     host.dirty.extents().map(({ volume, extents }) => [volume, new Set(extents)] as const),
   );
@@ -67,7 +71,7 @@ function findUnmarkedExtents(host: HostState, mine: HelloView, peer: HelloView):
 
 /** Alerts, and keeps the extents for the next dirty map. */
 export function reportUnmarked(host: HostState, unmarked: readonly ExtentList[]): void {
-  mark(host, "silent-divergence");
+  markCoverage(host, "silent-divergence");
   alertDivergence(host, counted(countExtents(unmarked), "extent"));
   host.dirty.suspect(unmarked);
 }
@@ -80,7 +84,7 @@ function alertDivergence(host: HostState, what: string): void {
 export function onReady(host: HostState, session: OpenSession, body: BodyOf<"ready">): void {
   const { resync } = session;
   if (resync?.side !== "source" || resync.phase !== "unready") {
-    mark(host, "ready-ignored");
+    markCoverage(host, "ready-ignored");
     return;
   }
   resync.targetReady(body.intents);
@@ -121,7 +125,7 @@ export function mergeIfDue(host: HostState): void {
  */
 function holesOf(
   host: HostState,
-  target: HelloView,
+  target: ReportedState,
 ): (volume: VolumeId, extent: number) => boolean {
   const isIntact = target.torn === 0 && target.rotten.length === 0;
   return (volume, extent) =>
@@ -140,7 +144,7 @@ export function onMergeDurable(host: HostState, session: OpenSession): void {
   if (resync?.side !== "source") return;
   const ops = host.dirty.addWrites(host.writer.notBegun());
   if (ops.length > 0) {
-    mark(host, "writes-wait-at-merge");
+    markCoverage(host, "writes-wait-at-merge");
     commit(host, ops, { kind: "clear" });
   }
   const extents = host.dirty.extents();
@@ -193,7 +197,7 @@ function copyUnmarkedBlocks(
   volume: VolumeId,
   lbas: readonly number[],
 ): void {
-  mark(host, "silent-blocks");
+  markCoverage(host, "silent-blocks");
   alertDivergence(host, `${counted(lbas.length, "block")} of volume ${volume}`);
   commit(host, host.dirty.add(volume, lbas), { kind: "clear" });
   for (const lba of lbas) resync.enqueue(blockKey(volume, lba));
@@ -247,7 +251,7 @@ export function sendCopies(
   const bad = read.blocks.filter(({ isBad }) => isBad);
   const [firstCorrupt] = bad;
   if (firstCorrupt !== undefined) {
-    mark(host, "bad-block-at-source");
+    markCoverage(host, "bad-block-at-source");
     const detail = `${volume}/${firstCorrupt.lba} does not match its checksum: the target cannot become current`;
     alert(host, "bad-block", detail);
     const { resync } = session;
@@ -269,11 +273,11 @@ export function onCopied(host: HostState, session: OpenSession, body: BodyOf<"co
     const key = blockKey(volume, lba);
     const copy = resync.acknowledged(key, host.now);
     if (copy === null) {
-      mark(host, "copied-unasked");
+      markCoverage(host, "copied-unasked");
       continue;
     }
     if (copy.isTouched || sum !== host.checksums.of(volume, lba)) {
-      mark(host, "copied-and-touched");
+      markCoverage(host, "copied-and-touched");
       resync.enqueue(key);
     } else host.dirty.clear(volume, lba);
   }

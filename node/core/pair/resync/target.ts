@@ -12,10 +12,10 @@ import type { DiskOp } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
 import type { VolumeId } from "../../identity.ts";
 import { BLOCKS_PER_EXTENT } from "../../units.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import type { BodyOf, CopiedBlockSum } from "../contract/frames.ts";
 import { sendStream } from "../session/send.ts";
-import { commit, persistPage, persistTwice } from "../state/commits.ts";
+import { commit, persistBothSlots, persistMetadata } from "../state/commits.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf } from "../state/keys.ts";
 import type { ResyncTarget } from "../state/resync-target.ts";
@@ -46,8 +46,8 @@ export function stepDownIfDue(host: HostState): void {
   const ops: DiskOp[] = vmBoot === null ? [] : [{ op: "applied", boot: vmBoot.id, number: 0 }];
   // Write both metadata slots, since the old record of the last durable write (`applied`) would
   // name writes that this copy lacks.
-  persistPage(host, { ...page, vmBoot }, { kind: "again", why: "stepped-down" }, ops);
-  persistPage(host, { ...page, vmBoot }, { kind: "stepped-down", session: session.id }, ops);
+  persistMetadata(host, { ...page, vmBoot }, { kind: "again", why: "stepped-down" }, ops);
+  persistMetadata(host, { ...page, vmBoot }, { kind: "stepped-down", session: session.id }, ops);
 }
 
 function steppedDown(page: Page): Page {
@@ -70,12 +70,12 @@ export function sendReady(host: HostState, session: OpenSession): void {
 export function onMerged(host: HostState, session: OpenSession, body: BodyOf<"merged">): void {
   const { resync } = session;
   if (resync?.side !== "target" || resync.phase !== "unmerged") {
-    mark(host, "merged-ignored");
+    markCoverage(host, "merged-ignored");
     return;
   }
   resync.merged(body.extents);
   host.writer.hold(true);
-  persistTwice(
+  persistBothSlots(
     host,
     { ...host.pageNext, copy: "inconsistent", resyncFrom: session.peerGen },
     { kind: "inconsistent", session: session.id },
@@ -120,7 +120,7 @@ export function onCopy(host: HostState, session: OpenSession, body: BodyOf<"copy
   const { volume, blocks } = body;
   const size = blocksOf(host.config.volumes, volume);
   if (session.resync?.side !== "target" || session.resync.phase !== "receiving") {
-    mark(host, "copy-ignored");
+    markCoverage(host, "copy-ignored");
     return;
   }
   const ops: DiskOp[] = [];

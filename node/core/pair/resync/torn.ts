@@ -9,7 +9,7 @@
 
 import type { DiskOp, ReadBlock } from "../../disk/ops.ts";
 import type { VolumeId } from "../../identity.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { reopenSession } from "../session/close.ts";
@@ -51,7 +51,7 @@ function resolveStandaloneIfDue(host: HostState): void {
   }
   const detail = `${counted(torn.count, "block")} had no intact copy and had to be accepted as torn by a crash: if the cause was corruption, acknowledged writes may be lost`;
   alert(host, "torn-block", detail);
-  commit(host, sealTorn(host), { kind: "clear" });
+  commit(host, acceptTornBlocks(host), { kind: "clear" });
 }
 
 export function fetchTorn(host: HostState, session: OpenSession): void {
@@ -75,15 +75,15 @@ export function repairTorn(
   const wasAsked = corrupt.torn.fetch?.pending.delete(blockKey(volume, lba)) === true;
   if (!wasAsked || !corrupt.torn.has(volume, lba)) return;
   if (block?.sum !== corrupt.expectedSum(volume, lba)) return;
-  mark(host, "block-repaired");
+  markCoverage(host, "block-repaired");
   commit(host, rewrite(host, [{ volume, ...block }]), { kind: "clear" });
   note(host, { what: "repaired", volume, lba });
 }
 
 /** Returns the disk ops that accept every remaining block as it is. */
-export function sealTorn(host: HostState): readonly DiskOp[] {
+export function acceptTornBlocks(host: HostState): readonly DiskOp[] {
   const blocks = host.corrupt.torn.list();
-  if (blocks.length > 0) mark(host, "torn-blocks-sealed");
+  if (blocks.length > 0) markCoverage(host, "torn-blocks-sealed");
   host.corrupt.acceptDamage();
   return rewrite(host, blocks);
 }

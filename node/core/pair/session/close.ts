@@ -16,7 +16,7 @@ import { sendUnordered } from "./send.ts";
  * Takes this host out of service: it stops booting the VM, asking a quorum service and sending, so
  * that the peer takes over.
  */
-export function barSelf(host: HostState, why: string): void {
+export function withdrawFromService(host: HostState, why: string): void {
   host.eligibility.bar("own", why);
   host.handshake.dropPending();
   // The peer's silence means nothing until the next handshake.
@@ -37,7 +37,7 @@ export function backOff(host: HostState, why: string): void {
     alert(host, "vm-left-down", detail);
   }
 
-  barSelf(host, why);
+  withdrawFromService(host, why);
 }
 
 export function endBackOffIfDue(host: HostState): void {

@@ -3,15 +3,21 @@
  * network path. An acknowledgement renews its lease, and is the peer's promise not to boot the VM
  * meanwhile (state/lease.ts, rules P4 to P6).
  *
- * The host calls `heartbeatIfDue` after every event, and asks `mayIntake` before it gives the VM
- * any input. Rule numbers refer to docs/internals/protocol.
+ * The host calls `heartbeatIfDue` after every event, and asks `mayAcceptInput` before it gives the
+ * VM any input. Rule numbers refer to docs/internals/protocol.
  */
 
 import { sameBoot, type VmBoot } from "../../identity.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import type { BodyOf } from "../contract/frames.ts";
-import { persistPage } from "../state/commits.ts";
-import { copyOf, isHalted, isRedirected, isStandalone, rightOf } from "../state/context.ts";
+import { persistMetadata } from "../state/commits.ts";
+import {
+  copyStateOf,
+  failoverRightOf,
+  isHalted,
+  isRedirected,
+  isStandalone,
+} from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
 import { resetWriteNumbers } from "../storage/writer.ts";
@@ -59,10 +65,10 @@ export function onHeartbeat(
   beat: BodyOf<"beat">,
 ): void {
   if (beat.vmBoot !== null && beat.vmBoot.id === session.endedBoot) {
-    mark(host, "beat-of-an-ended-boot");
+    markCoverage(host, "beat-of-an-ended-boot");
     return;
   }
-  if (beat.seq < session.peerHeartbeatSeq) mark(host, "beat-overtaken");
+  if (beat.seq < session.peerHeartbeatSeq) markCoverage(host, "beat-overtaken");
   else applyHeartbeat(host, session, beat);
   if (host.session !== session) return;
   const promised = mayPromise(host, session, beat.vmBoot);
@@ -72,7 +78,7 @@ export function onHeartbeat(
     seq: beat.seq,
     promised,
     gen: host.page.gen,
-    right: rightOf(host),
+    right: failoverRightOf(host),
     vmBoot: host.page.vmBoot,
     intentsEmpty: host.intents.count === 0,
     seen: reachableServices(host),
@@ -115,7 +121,7 @@ function mayPromise(host: HostState, session: OpenSession, vmBoot: VmBoot | null
     verdict.kind === "in-sync" &&
     verdict.resyncSource === null &&
     host.eligibility.barred === null &&
-    copyOf(host) === "in-sync"
+    copyStateOf(host) === "in-sync"
   );
 }
 
@@ -126,12 +132,12 @@ function mayPromise(host: HostState, session: OpenSession, vmBoot: VmBoot | null
 export function followBoot(host: HostState, vmBoot: VmBoot): void {
   if (sameBoot(host.pageNext.vmBoot, vmBoot) || host.vm.kind !== "none") return;
   if (!host.writer.isIdle) {
-    mark(host, "boot-amid-writes");
+    markCoverage(host, "boot-amid-writes");
     closeSession(host, "the peer boots anew while writes of its last boot are under way");
     return;
   }
   resetWriteNumbers(host);
-  persistPage(host, { ...host.pageNext, vmBoot }, { kind: "nothing" });
+  persistMetadata(host, { ...host.pageNext, vmBoot }, { kind: "nothing" });
 }
 
 export function onHeartbeatAck(
@@ -146,7 +152,7 @@ export function onHeartbeatAck(
   session.peerIntentsEmpty = ack.intentsEmpty;
   const sentAt = host.lease.answered(ack.seq, host.now);
   if (sentAt === undefined) {
-    mark(host, "beat-ok-late");
+    markCoverage(host, "beat-ok-late");
     return;
   }
   path.roundTrip = host.now - sentAt;
@@ -164,7 +170,7 @@ function isAckValid(
     return host.vm.kind === "running" && sameBoot(ack.vmBoot, host.vm.vmBoot);
   // After a handover the peer's lease counts, not this host's.
   const isHandedOver = host.vm.kind === "none" && bootHost !== host.config.host;
-  return verdict.kind === "in-sync" && !isHandedOver && copyOf(host) === "in-sync";
+  return verdict.kind === "in-sync" && !isHandedOver && copyStateOf(host) === "in-sync";
 }
 
 /**
@@ -172,17 +178,17 @@ function isAckValid(
  * A standalone host (`sole`) needs no lease, nor does one whose peer has agreed not to take over
  * (`elected`). A host that the peer could replace (`open`, `ceded`) does.
  */
-export function mayIntake(host: HostState, now: number): boolean {
+export function mayAcceptInput(host: HostState, now: number): boolean {
   if (host.vm.kind !== "running" || isHalted(host)) return false;
   if (!host.disk.isGood) return isRedirected(host) && host.lease.isHeld(now);
-  switch (rightOf(host)) {
+  switch (failoverRightOf(host)) {
     case "sole":
       return true;
     case "elected":
-      return copyOf(host) === "in-sync";
+      return copyStateOf(host) === "in-sync";
     case "open":
     case "ceded":
-      return copyOf(host) === "in-sync" && host.lease.isHeld(now);
+      return copyStateOf(host) === "in-sync" && host.lease.isHeld(now);
     case "none":
       return false;
   }

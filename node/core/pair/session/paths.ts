@@ -7,7 +7,7 @@
  * docs/internals/protocol.
  */
 
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import type { PathId } from "../contract/frames.ts";
 import { alert } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -30,7 +30,7 @@ export function countSilence(host: HostState): number {
   const gap = host.now - last;
   if (gap > host.config.timing.lateTick) {
     noteStarved(host, gap);
-    mark(host, "late-tick");
+    markCoverage(host, "late-tick");
     return 0;
   }
   for (const path of host.paths) path.silentFor += gap;
@@ -60,7 +60,7 @@ export function resetSilence(path: PathState): void {
   path.isUnproven = false;
 }
 
-export const isUpAlink = ({ config, conn }: PathState): boolean =>
+export const isReplicationLinkUp = ({ config, conn }: PathState): boolean =>
   config.role === "alink" && conn !== null;
 
 /**
@@ -72,7 +72,7 @@ export function mustSendHello(host: HostState): boolean {
     host.handshake.isRequired &&
     hasLowerName(host) &&
     host.suspicion.exclusion === null &&
-    host.paths.some(isUpAlink)
+    host.paths.some(isReplicationLinkUp)
   );
 }
 
@@ -86,7 +86,8 @@ export function isAwaitingHello(host: HostState): boolean {
   // The pair is registered with a quorum service, which knows whether the peer is standalone.
   if (host.page.right === "open" && host.page.arbiter !== null) return false;
   return (
-    host.paths.some(isUpAlink) && host.now - host.handshake.since < host.config.timing.stepTimeout
+    host.paths.some(isReplicationLinkUp) &&
+    host.now - host.handshake.since < host.config.timing.stepTimeout
   );
 }
 

@@ -22,8 +22,8 @@ export function serviceOf(host: HostState, id: ServiceId): ServiceState | undefi
 export const HEARTBEATS_MISSED = 3;
 
 /**
- * How long a quorum service must stay unreachable to count as lost, so that the whole detection takes
- * `quorumLost`.
+ * How long a quorum service must stay unreachable to count as lost, so that the whole detection
+ * takes `quorumLost`.
  */
 export function serviceLossDelay(host: HostState): number {
   return host.config.timing.quorumLost - HEARTBEATS_MISSED * host.config.timing.quorumBeat;

@@ -5,12 +5,12 @@
  * Rule numbers refer to docs/internals/protocol.
  */
 
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { alert } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
 import { closeSession } from "./close.ts";
-import { isUpAlink, pathOf } from "./paths.ts";
+import { isReplicationLinkUp, pathOf } from "./paths.ts";
 import { sendUnordered } from "./send.ts";
 
 /** How long the session's link must stay the slower one, as a share of `stepTimeout`. */
@@ -31,7 +31,7 @@ export function leaveSlowPathIfDue(host: HostState): void {
   if ((faster.roundTrip ?? 0) > config.timing.redial / 2) return;
   if (!handshake.leavePath(faster.config.id, now)) return;
   const why = `${session.path} is slower than ${faster.config.id}`;
-  mark(host, "slow-path-left");
+  markCoverage(host, "slow-path-left");
   alert(host, "link-slow", `${why}: moving replication there`);
   // On the slow link this would queue behind the backlog, while the lease runs out.
   sendUnordered(host, faster, session.id, { kind: "bye", reason: why });
@@ -45,7 +45,7 @@ export function leaveSlowPathIfDue(host: HostState): void {
  */
 function mayLeave({ vm, move }: HostState, session: OpenSession): boolean {
   if (vm.kind !== "running" || (vm.lockstep !== null && vm.lockstep.phase !== "on")) return false;
-  return session.resync === null && session.step === null && move.handover === null;
+  return session.resync === null && session.transition === null && move.handover === null;
 }
 
 function fasterPath(host: HostState, session: OpenSession): PathState | null {
@@ -53,7 +53,7 @@ function fasterPath(host: HostState, session: OpenSession): PathState | null {
   const { beat } = host.config.timing;
   if (current <= beat) return null;
   const isFaster = (path: PathState): boolean =>
-    isUpAlink(path) &&
+    isReplicationLinkUp(path) &&
     2 * Math.max(path.roundTrip ?? current, path.silentFor - beat) + beat < current;
   return host.paths.find(isFaster) ?? null;
 }

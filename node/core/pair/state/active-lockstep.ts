@@ -30,7 +30,9 @@ const BARRIER_EXTENSIONS = 4;
  */
 const DIGEST_SLICES = 20;
 const DIGEST_EVERY: Milliseconds = 50;
-/** Memory up to this many pages is checksummed whole, and also every `SMALL_MEMORY_ENTRIES` entries. */
+/**
+ * Memory up to this many pages is checksummed whole, and also every `SMALL_MEMORY_ENTRIES` entries.
+ */
 const SMALL_MEMORY_PAGES = 16;
 const SMALL_MEMORY_ENTRIES = 32;
 

@@ -35,7 +35,7 @@ export function expectRead(host: HostState, continuation: ReadContinuation): num
 }
 
 /** Submits a new page. `ops` go into the same commit, and `after` runs once that is durable. */
-export function persistPage(
+export function persistMetadata(
   host: HostState,
   given: Page,
   after: AfterPage,
@@ -53,14 +53,14 @@ export function persistPage(
  * Writes both slots before `after`. Use it to change what this host may do without its peer, so
  * that one corrupt slot cannot bring back the old permission.
  */
-export function persistTwice(
+export function persistBothSlots(
   host: HostState,
   page: Page,
   after: AfterPage,
   ops: readonly DiskOp[] = [],
 ): void {
-  persistPage(host, page, { kind: "again", why: after.kind }, ops);
-  persistPage(host, host.pageNext, after);
+  persistMetadata(host, page, { kind: "again", why: after.kind }, ops);
+  persistMetadata(host, host.pageNext, after);
 }
 
 /** One page at a time: a power failure may tear the slot that is being written, never both. */

@@ -59,7 +59,7 @@ const RIGHT_RANK = { none: 0, ceded: 1, open: 2, elected: 3, sole: 4 } as const 
 >;
 
 /** The right this host may act on: the weaker of the durable page and the one in flight. */
-export function rightOf(host: HostState): Right {
+export function failoverRightOf(host: HostState): Right {
   const { page, pageNext } = host;
   if (page.right === pageNext.right) return page.right;
   return RIGHT_RANK[pageNext.right] < RIGHT_RANK[page.right] ? pageNext.right : page.right;
@@ -69,13 +69,13 @@ export function rightOf(host: HostState): Right {
  * The copy as this host may present it: in sync only if both the durable page and the one in flight
  * say so.
  */
-export function copyOf(host: HostState): CopyState {
+export function copyStateOf(host: HostState): CopyState {
   const { page, pageNext } = host;
   return page.copy === "in-sync" || page.copy === "ahead" ? pageNext.copy : page.copy;
 }
 
 /** A change of right, copy state or generation is not yet durable. */
-export function isRightChanging(host: HostState): boolean {
+export function isPersistingTransition(host: HostState): boolean {
   return (
     host.page.right !== host.pageNext.right ||
     host.page.copy !== host.pageNext.copy ||

@@ -76,7 +76,7 @@ export class DiskHealth {
   /** Time since the peer's disk was last about as slow as this one, or slower. */
   outpacedFor: Milliseconds = Number.POSITIVE_INFINITY;
   #lastSlowFlush: Milliseconds = 0;
-  #spareFor: Milliseconds = 0;
+  #graceUsed: Milliseconds = 0;
   #token = 0;
   readonly #slowMs: Milliseconds;
   /** Time spent in slow flushes, less the time spent in fast ones. */
@@ -144,14 +144,14 @@ export class DiskHealth {
   }
 
   /** Restarts the grace period: the disk is working, or the peer could not take over. */
-  keep(): void {
-    this.#spareFor = 0;
+  resetGrace(): void {
+    this.#graceUsed = 0;
   }
 
   /** The disk is unfit and the peer could take over. Returns true after `grace` of that. */
-  spare(elapsed: Milliseconds, grace: Milliseconds): boolean {
-    const isOver = this.#spareFor >= grace;
-    this.#spareFor += elapsed;
+  countGrace(elapsed: Milliseconds, grace: Milliseconds): boolean {
+    const isOver = this.#graceUsed >= grace;
+    this.#graceUsed += elapsed;
     return isOver;
   }
 
@@ -167,7 +167,7 @@ export class DiskHealth {
   reloaded(): void {
     this.failure = null;
     this.reads.clear();
-    this.#spareFor = 0;
+    this.#graceUsed = 0;
   }
 }
 

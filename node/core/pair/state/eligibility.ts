@@ -76,7 +76,7 @@ export class Eligibility {
     return isLeftDown;
   }
 
-  turnYielded(): void {
+  bootYielded(): void {
     this.failedBoot = null;
   }
 

@@ -8,14 +8,14 @@
 import type { RandomId } from "../../identity.ts";
 import { Stopwatch } from "../../stopwatch.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
-import type { HelloView, PathId } from "../contract/frames.ts";
+import type { PathId, ReportedState } from "../contract/frames.ts";
 import type { OpeningSession } from "./session.ts";
 
 export interface PendingHello {
   readonly path: PathId;
   readonly conn: number;
   readonly nonce: RandomId;
-  readonly view: HelloView;
+  readonly view: ReportedState;
 }
 
 /** Milliseconds between two moves to a faster link. The wait doubles from `first` up to `max`. */
@@ -32,7 +32,7 @@ export class Handshake {
   pending: PendingHello | null = null;
   /** No hello has been exchanged on the current links, so the peer's silence proves nothing. */
   isRequired = false;
-  /** Hellos that timed out. Each retry takes the next replication link. */
+  /** CompletedHandshake that timed out. Each retry takes the next replication link. */
   timeouts = 0;
   /**
    * The replication link that the session moved to because it is faster (rule P33). It is used

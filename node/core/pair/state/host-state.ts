@@ -38,7 +38,7 @@ import type { VmState } from "./vm.ts";
 import { WriteQueue } from "./write-queue.ts";
 
 /** What a host knows of its copy of the disk. It is rebuilt when a failed disk is reloaded. */
-export class CopyParts {
+export class DiskCopyState {
   readonly checksums: Readonly<Checksums>;
   readonly corrupt: Readonly<CorruptBlocks>;
   readonly dirty: Readonly<DirtyMap>;
@@ -54,7 +54,7 @@ export class CopyParts {
   }
 }
 
-export class HostState extends CopyParts {
+export class HostState extends DiskCopyState {
   readonly config: HostConfig;
   readonly policy: Policy;
 

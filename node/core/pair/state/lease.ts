@@ -72,7 +72,7 @@ export class Lease {
   }
 
   /** The peer stopped its VM so that this host can boot it. */
-  takeTurn(now: Instant): void {
+  acceptHandover(now: Instant): void {
     this.endPromise(now);
     this.heartbeatAt = now;
     this.acksLateSince = null;

@@ -17,7 +17,7 @@ import type { BodyOf } from "../contract/frames.ts";
 type Wrote = BodyOf<"wrote">;
 
 /** How often idle intent bits are cleared. Each time may cost a flush. */
-const TIDY_EVERY: Milliseconds = 250;
+const INTENT_SWEEP_EVERY: Milliseconds = 250;
 
 export class Mirror {
   lastWrite = 0;
@@ -38,7 +38,7 @@ export class Mirror {
   /** The last write before each incomplete flush. */
   #flushEnds: { readonly flush: number; readonly upTo: number }[] = [];
   #cleanSent = 0;
-  #tidiedAt: Instant = 0;
+  #sweptAt: Instant = 0;
 
   /** Writes not known to be durable on the peer, in order. */
   get unacked(): readonly GuestWrite[] {
@@ -120,7 +120,9 @@ export class Mirror {
     this.#cleanSent = 0;
   }
 
-  /** Completes the writes up to `localDurable`, this host's last durable one, that the peer has too. */
+  /**
+   * Completes the writes up to `localDurable`, this host's last durable one, that the peer has too.
+   */
   settle(localDurable: number): void {
     const [first] = this.#unacked;
     const completed = Math.min(localDurable, first === undefined ? localDurable : first.number - 1);
@@ -153,9 +155,9 @@ export class Mirror {
   }
 
   /** True once per interval at which idle write-intent bits are cleared. */
-  takeTidyTurn(now: Instant): boolean {
-    if (now - this.#tidiedAt < TIDY_EVERY) return false;
-    this.#tidiedAt = now;
+  takeIntentSweep(now: Instant): boolean {
+    if (now - this.#sweptAt < INTENT_SWEEP_EVERY) return false;
+    this.#sweptAt = now;
     return true;
   }
 

@@ -6,7 +6,7 @@
  */
 
 import { BLOCK_SIZE, BLOCKS_PER_EXTENT, type Instant, type Milliseconds } from "../../units.ts";
-import type { ExtentList, HelloView } from "../contract/frames.ts";
+import type { ExtentList, ReportedState } from "../contract/frames.ts";
 import { type BlockKey, blockKey, volumeOfKey } from "./keys.ts";
 import { Pacer } from "./pacer.ts";
 import { ResyncWindow } from "./resync-window.ts";
@@ -31,7 +31,7 @@ export class ResyncSource {
   readonly side = "source";
   readonly isFull: boolean;
   /** The target as it was when the session opened. */
-  readonly target: HelloView;
+  readonly target: ReportedState;
   readonly pacer = new Pacer();
   readonly window = new ResyncWindow();
   /**
@@ -56,7 +56,7 @@ export class ResyncSource {
   #fewestLeft: { readonly left: number; readonly since: Instant } | null = null;
   #copiedTo: number | null = null;
 
-  constructor(isFull: boolean, target: HelloView) {
+  constructor(isFull: boolean, target: ReportedState) {
     this.isFull = isFull;
     this.target = target;
   }

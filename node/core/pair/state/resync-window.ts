@@ -20,7 +20,9 @@ const WINDOW_MIN = 16 * KIB;
 const WINDOW_FIRST = 64 * KIB;
 /** The queue that the resync may build, as a share of the delay without a queue. */
 const QUEUE_SHARE = 0.5;
-/** On a LAN, scheduling noise exceeds that share. Only a clear queue shrinks a window this small. */
+/**
+ * On a LAN, scheduling noise exceeds that share. Only a clear queue shrinks a window this small.
+ */
 const SMALL_WINDOW = 128 * KIB;
 const SMALL_WINDOW_QUEUE: Milliseconds = 10;
 /** A probe idles the link for about two rounds, so this keeps its cost near a tenth. */

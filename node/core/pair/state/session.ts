@@ -14,7 +14,7 @@ import type { Generation, HostId, RandomId, ServiceId, VmBoot } from "../../iden
 import type { QuorumRecord } from "../../quorum/messages.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
 import type { HostConfig, PathConfig } from "../contract/contract.ts";
-import type { BodyOf, HelloView, Level, PathId } from "../contract/frames.ts";
+import type { BodyOf, Level, PathId, ReportedState } from "../contract/frames.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
 import type { ResyncSource } from "./resync-source.ts";
 import type { ResyncTarget } from "./resync-target.ts";
@@ -59,7 +59,7 @@ export class ServiceState {
  * A change of generation that awaits the reply of the peer or of a quorum service. `pair` ends a
  * resync, `register` registers the pair with a service, and `cede` elects this host.
  */
-export interface PendingStep {
+export interface PendingTransition {
   readonly kind: "pair" | "register" | "cede";
   readonly gen: Generation;
   readonly deadline: Instant;
@@ -74,12 +74,12 @@ export interface ServiceRequestRef {
 }
 
 /** A completed handshake. `mine` is the state that this host reported, and `view` the peer's. */
-export interface Hellos {
+export interface CompletedHandshake {
   readonly path: PathId;
   readonly conn: number;
   readonly id: RandomId;
-  readonly mine: HelloView;
-  readonly view: HelloView;
+  readonly mine: ReportedState;
+  readonly view: ReportedState;
 }
 
 export type SessionState =
@@ -90,14 +90,14 @@ export type SessionState =
       readonly path: PathId;
       readonly conn: number;
       readonly nonce: RandomId;
-      readonly view: HelloView;
+      readonly view: ReportedState;
       readonly since: Instant;
     }
   /**
    * This host has replied to a hello. The session opens with the peer's next frame, which proves
    * that the hello was not an old one.
    */
-  | ({ readonly kind: "answered"; readonly since: Instant } & Hellos)
+  | ({ readonly kind: "answered"; readonly since: Instant } & CompletedHandshake)
   | OpenSession;
 
 export class OpenSession {
@@ -137,7 +137,7 @@ export class OpenSession {
   readonly incompatibility: string | null;
   /** The alert about that incompatibility has been raised. */
   isIncompatibilityReported = false;
-  step: PendingStep | null = null;
+  transition: PendingTransition | null = null;
   /** A `cede` request that waits for a metadata write, or for the VM to leave this host. */
   heldCede: { readonly gen: Generation; readonly from: RandomId | null } | null = null;
   /**
@@ -159,7 +159,7 @@ export class OpenSession {
   levelSent: Level | null;
 
   constructor(
-    { id, path, conn, mine, view }: Hellos,
+    { id, path, conn, mine, view }: CompletedHandshake,
     verdict: Verdict,
     incompatibility: string | null,
     { now, config }: { readonly now: Instant; readonly config: HostConfig },

@@ -11,7 +11,7 @@
 
 import type { DiskOp } from "../../disk/ops.ts";
 import type { Milliseconds } from "../../units.ts";
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { commit } from "../state/commits.ts";
 import { isStandalone } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -31,7 +31,7 @@ export function markIntentsDirty({ intents, dirty }: HostState): DiskOp[] {
  */
 export function evictIntentsIfFull(host: HostState): readonly DiskOp[] {
   if (!host.intents.isOverfull) return [];
-  mark(host, "intents-full");
+  markCoverage(host, "intents-full");
   return host.intents.clearIdle(lastReplicatedWrite(host), 0, host.now);
 }
 

@@ -8,7 +8,7 @@
  * need only the peer's acknowledgement.
  */
 
-import { mark } from "../../vm/host.ts";
+import { markCoverage } from "../../vm/host.ts";
 import { commit } from "../state/commits.ts";
 import { isRedirected, isStandalone } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -49,7 +49,7 @@ export function markUnackedDirty(host: HostState): void {
   if (dirtyOps.length > 0) commit(host, dirtyOps, { kind: "clear" });
   const last = unacked.at(-1);
   if (last === undefined) return;
-  mark(host, "mirrored-writes-marked");
+  markCoverage(host, "mirrored-writes-marked");
   commit(host, host.dirty.addWrites(unacked), { kind: "marked", upTo: last.number });
 }
 

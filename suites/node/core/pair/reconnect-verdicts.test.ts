@@ -13,7 +13,7 @@
 import t from "tap";
 import type { CopyState } from "../../../../node/core/disk/page.ts";
 import type { Generation } from "../../../../node/core/identity.ts";
-import type { HelloView } from "../../../../node/core/pair/contract/frames.ts";
+import type { ReportedState } from "../../../../node/core/pair/contract/frames.ts";
 import { reconnect } from "../../../../node/core/pair/reconnect/reconnect.ts";
 import { MACHINE } from "../support/world-state.ts";
 import {
@@ -35,13 +35,18 @@ const quarantined = (
   host: string,
   copy: CopyState,
   resyncFrom: Generation | null = null,
-): HelloView => view(host, { right: "none", copy, gen: g1, resyncFrom });
+): ReportedState => view(host, { right: "none", copy, gen: g1, resyncFrom });
 const boot = (n: number) => ({ id: `${n}`.padStart(32, "0"), n });
-const open = (host: string, extra: Partial<HelloView> = {}): HelloView =>
+const open = (host: string, extra: Partial<ReportedState> = {}): ReportedState =>
   synced(host, "open", g2, null, extra);
 const DIFFERS = { digests: [1] };
 
-const CONSEQUENCES: readonly [title: string, what: object, one: HelloView, two: HelloView][] = [
+const CONSEQUENCES: readonly [
+  title: string,
+  what: object,
+  one: ReportedState,
+  two: ReportedState,
+][] = [
   [
     "hosts with different guests refuse each other, and neither goes standalone",
     { code: "other-guest", why: "a runs the guest kv and b runs sqlite", survivor: null },

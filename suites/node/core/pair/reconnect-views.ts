@@ -9,7 +9,7 @@
 
 import { blankPage, type Page, type Right } from "../../../../node/core/disk/page.ts";
 import type { Generation } from "../../../../node/core/identity.ts";
-import type { HelloView } from "../../../../node/core/pair/contract/frames.ts";
+import type { ReportedState } from "../../../../node/core/pair/contract/frames.ts";
 import { MACHINE } from "../support/world-state.ts";
 
 const VOLUMES = [{ id: 0, blocks: 64 }];
@@ -26,7 +26,11 @@ export const g3 = gen(3, "3");
 export const s3 = gen(3, "5", "alone");
 
 /** A host with a blank disk, except for the given fields. */
-export function view(host: string, page: Partial<Page>, extra: Partial<HelloView> = {}): HelloView {
+export function view(
+  host: string,
+  page: Partial<Page>,
+  extra: Partial<ReportedState> = {},
+): ReportedState {
   return {
     host,
     page: { ...blankPage({ cluster: "c", vm: "vm1", volumes: VOLUMES }), ...page },
@@ -59,8 +63,8 @@ export const synced = (
   right: Right,
   own: Generation,
   parent: Generation | null = null,
-  extra: Partial<HelloView> = {},
-): HelloView =>
+  extra: Partial<ReportedState> = {},
+): ReportedState =>
   view(
     host,
     { right, copy: "in-sync", gen: own, parent, history: parent === null ? [] : [parent] },
@@ -76,7 +80,7 @@ export const standalone = (
   own: Generation,
   base: Generation,
   history: readonly Generation[] = [base],
-): HelloView =>
+): ReportedState =>
   view(host, {
     right: "sole",
     copy: "ahead",
@@ -88,12 +92,15 @@ export const standalone = (
 /** As many past generations as a page keeps, newest first. */
 export const FULL_HISTORY = Array.from({ length: 32 }, (_, index) => gen(98 - index, `L${index}`));
 /** A view that has recorded more starts of its peer than the peer's disk shows. */
-export const rememberingMoreStarts = (host: HelloView, last: Generation | null = g1): HelloView => {
+export const rememberingMoreStarts = (
+  host: ReportedState,
+  last: Generation | null = g1,
+): ReportedState => {
   const peer = { gen: last, right: "open", copy: "in-sync", starts: 9, startId: "x" } as const;
   return { ...host, page: { ...host.page, peer } };
 };
 /** An in-sync host that has recorded this start of its peer. */
-export const remembering = (host: string, starts: number, startId: string): HelloView =>
+export const remembering = (host: string, starts: number, startId: string): ReportedState =>
   view(host, {
     right: "open",
     copy: "in-sync",

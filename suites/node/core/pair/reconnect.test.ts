@@ -11,12 +11,12 @@
  */
 import t from "tap";
 import type { CopyState, Right } from "../../../../node/core/disk/page.ts";
-import type { HelloView } from "../../../../node/core/pair/contract/frames.ts";
+import type { ReportedState } from "../../../../node/core/pair/contract/frames.ts";
 import { reconnect } from "../../../../node/core/pair/reconnect/reconnect.ts";
 import { checkTiming, timingFor } from "../../../../node/core/timing.ts";
 import { g1, g2, g3, gen, remembering, s3, standalone, synced, view } from "./reconnect-views.ts";
 
-const ROWS: readonly [title: string, row: string, one: HelloView, two: HelloView][] = [
+const ROWS: readonly [title: string, row: string, one: ReportedState, two: ReportedState][] = [
   ["disks of two clusters refuse each other", "D1", view("a", { cluster: "other" }), view("b", {})],
   [
     "disks of two sizes refuse each other",

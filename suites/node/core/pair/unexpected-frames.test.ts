@@ -97,7 +97,7 @@ for (const [from, mistakes] of [
       };
       runTo(world, 1_400);
       t.equal(isDue, false, "it was sent");
-      t.ok(world.marks.has(mark), [...world.marks].join(", "));
+      t.ok(world.coveragePoints.has(mark), [...world.coveragePoints].join(", "));
       // A session that expects a reply gets it in the next session.
       at(world, 1_450, () => closeLink(world, "alink0"));
       at(world, 1_460, () => openLink(world, "alink0"));
@@ -116,7 +116,7 @@ await t.test("a resync target acknowledges a block that it was never sent", (t) 
     body: body.kind === "copied" ? { ...body, blocks: [...body.blocks, [77, 0]] } : body,
   });
   runTo(world, 15_000);
-  t.ok(world.marks.has("copied-unasked"), [...world.marks].join(", "));
+  t.ok(world.coveragePoints.has("copied-unasked"), [...world.coveragePoints].join(", "));
   assertDuplex(t, world, "a");
   t.end();
 });
@@ -128,7 +128,7 @@ await t.test("a reply to a heartbeat that was never sent gives no lease", (t) =>
     body: body.kind === "beat-ok" && world.now > 1_200 ? { ...body, seq: 0 } : body,
   });
   runTo(world, 1_600);
-  t.ok(world.marks.has("beat-ok-late"));
+  t.ok(world.coveragePoints.has("beat-ok-late"));
   t.match(statusOf(world, "a"), { running: true, acceptsInput: false }, "a accepts no more input");
   t.end();
 });
@@ -150,7 +150,7 @@ await t.test("a missing reply costs one step timeout", (t) => {
       return { ...frame, body: { kind: "clean-to", number: 0 } };
     };
     runTo(world, 32_000);
-    t.ok(world.marks.has(mark), `${answer}: ${[...world.marks].join(", ")}`);
+    t.ok(world.coveragePoints.has(mark), `${answer}: ${[...world.coveragePoints].join(", ")}`);
     assertDuplex(t, world, "a");
   }
   t.end();
@@ -164,7 +164,7 @@ await t.test("a pair returns to its preferred quorum service once that is stable
   runTo(world, 13_000);
   t.equal(world.hosts.a.core.peek().page.arbiter?.service, "q2", "it has not been up for 10 s");
   runTo(world, 16_000);
-  t.ok(world.marks.has("disarm-preferred-back"));
+  t.ok(world.coveragePoints.has("disarm-preferred-back"));
   t.equal(world.hosts.a.core.peek().page.arbiter?.service, "q1");
   assertDuplex(t, world, "a");
   t.end();
@@ -175,7 +175,7 @@ await t.test("an unmarked difference raises an alert, and is resynced", (t) => {
   inputEvery(world, 10_100, 10_900, 50);
   at(world, 10_500, () => world.hosts.b.disk.blocks.set(1_000, new Uint8Array(BLOCK_SIZE).fill(7)));
   runTo(world, 16_000);
-  t.ok(world.marks.has("silent-divergence"), [...world.marks].join(", "));
+  t.ok(world.coveragePoints.has("silent-divergence"), [...world.coveragePoints].join(", "));
   t.ok(alertCodesOf(world, 10_000).includes("silent-divergence"), "an alert is raised");
   assertDuplex(t, world, "a");
   t.end();

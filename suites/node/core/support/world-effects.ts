@@ -119,7 +119,7 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
       toSwitch(world, host, effect.frame);
       return;
     case "mark":
-      world.marks.add(effect.mark);
+      world.coveragePoints.add(effect.mark);
       return;
     default:
       unreachable(effect);

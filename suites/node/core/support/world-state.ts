@@ -113,7 +113,7 @@ export interface World {
   /** Hosts whose frames do not reach the switch. */
   readonly unheardBySwitch: Set<Host>;
   /** The coverage points that either host has reached. */
-  readonly marks: Set<HostMark>;
+  readonly coveragePoints: Set<HostMark>;
   readonly notes: { readonly time: Instant; readonly host: Host; readonly note: HostNote }[];
   /** Every snapshot of a guest. The hosts send only its index here. */
   readonly copies: Guest[];
@@ -167,7 +167,7 @@ export function createWorld(
     servicesUp: new Set(["q1"]),
     reachedBySwitch: new Set(HOSTS),
     unheardBySwitch: new Set(),
-    marks: new Set(),
+    coveragePoints: new Set(),
     notes: [],
     copies: [],
     saved: [],

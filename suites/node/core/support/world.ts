@@ -241,7 +241,7 @@ export function statusOf(world: World, name: Host): HostStatus {
     durableRight: disk.page?.right ?? null,
     gen: disk.page?.gen?.id ?? null,
     running: isAlive && peek.running,
-    acceptsInput: isAlive && peek.mayIntake(world.now),
+    acceptsInput: isAlive && peek.mayAcceptInput(world.now),
     session: peek.session !== null,
     derived: peek.derived,
     barred: peek.barred,

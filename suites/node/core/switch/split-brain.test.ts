@@ -1,15 +1,15 @@
 /**
  * After a split brain, a switch frees and delivers a client's bytes only on frames from the host
  * that serves that client. The tests use scripts (support/switch-script.ts), and host cores with a
- * real switch (support/lan-bed.ts). Times are virtual milliseconds.
+ * real switch (support/switch-and-clients.ts). Times are virtual milliseconds.
  *
  * In a script, `a announces 2a 1c` is host a telling the switch that it runs boot 1c of the VM in
  * data generation 2a. Lines that start with `-` are the expected effects. The switch follows one
  * host: it sends clients there. Level 3 is lockstep, in which both hosts run the VM.
  */
 import t from "tap";
-import { SEVEN, SIX, served } from "../support/lan-bed.ts";
 import { CONTINUE, cutLinks, pairInLockstep, sendCommand } from "../support/schedules.ts";
+import { CLIENT_6, CLIENT_7, servingPair } from "../support/switch-and-clients.ts";
 import { play } from "../support/switch-script.ts";
 import { input, statusOf } from "../support/world.ts";
 import { createWorld, HOSTS, runTo } from "../support/world-state.ts";
@@ -39,30 +39,31 @@ await t.test("a request is executed although the other side has acknowledged it"
   // resends them to `b`, which it follows. 2. `a` acknowledges them. 3. `b`'s link is redialled
   // while client 7's request is queued for its machine.
   // Bug: the switch had freed the request, so it was never resent and client 7 waited for ever.
-  const { world, lan } = served(HOSTS, createWorld(undefined, CONTINUE));
+  const { world, lan } = servingPair(HOSTS, createWorld(undefined, CONTINUE));
   sendCommand(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
   t.equal(world.hosts.a.core.peek().lockstep?.isOn, true);
-  for (const session of [SIX, SEVEN]) lan.happen({ kind: "client-accepted", vm: "vm1", session });
+  for (const session of [CLIENT_6, CLIENT_7])
+    lan.switchEvent({ kind: "client-accepted", vm: "vm1", session });
   runTo(world, 2_100);
   cutLinks(world);
   world.commitTime = (host) => (host === "a" ? 15 : 0.5);
   world.runTime = (host) => (host === "b" ? 60 : 0.1);
   runTo(world, 2_101);
-  lan.say(SIX, "SET j 1");
-  lan.say(SEVEN, "SET k 1");
+  lan.clientSends(CLIENT_6, "SET j 1");
+  lan.clientSends(CLIENT_7, "SET k 1");
   const isAcknowledged = (): boolean =>
-    lan.said.some(
-      (frame) => frame.kind === "rack" && frame.session === SEVEN && frame.position > 1,
+    lan.hostFrames.some(
+      (frame) => frame.kind === "rack" && frame.session === CLIENT_7 && frame.position > 1,
     );
   while (!isAcknowledged() && world.now < 2_500) runTo(world, world.now + 1);
   runTo(world, world.now + 1);
   lan.breakLink("b");
   lan.redial("b");
   runTo(world, 3_000);
-  lan.say(SEVEN, "SET k 2");
+  lan.clientSends(CLIENT_7, "SET k 2");
   runTo(world, 3_500);
-  t.same(lan.done.b, ["SET j 1", "SET k 1", "SET k 2"]);
+  t.same(lan.executed.b, ["SET j 1", "SET k 1", "SET k 2"]);
   t.same(lan.reset, []);
   t.end();
 });

@@ -9,8 +9,8 @@ export const DISK_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: "node/core/pair/host/start.ts",
-        find: "isSealed ? [...sealTorn(host)] : []",
-        replace: "[...sealTorn(host)]",
+        find: "acceptsTorn ? [...acceptTornBlocks(host)] : []",
+        replace: "[...acceptTornBlocks(host)]",
       },
     ],
   },

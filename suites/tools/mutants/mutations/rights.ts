@@ -100,9 +100,9 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: STEPS,
-        find: '  session.peerRight = "open";\n  host.claim.rearmed();\n  persistTwice(\n    host,\n    { ...withNextGeneration(host.pageNext, body.gen), right: "ceded",',
+        find: '  session.peerRight = "open";\n  host.claim.rearmed();\n  persistBothSlots(\n    host,\n    { ...withNextGeneration(host.pageNext, body.gen), right: "ceded",',
         replace:
-          '  session.peerRight = "open";\n  sendStream(host, session, { kind: "ceded", gen: body.gen }, from);\n  persistTwice(\n    host,\n    { ...withNextGeneration(host.pageNext, body.gen), right: "ceded",',
+          '  session.peerRight = "open";\n  sendStream(host, session, { kind: "ceded", gen: body.gen }, from);\n  persistBothSlots(\n    host,\n    { ...withNextGeneration(host.pageNext, body.gen), right: "ceded",',
       },
     ],
   },
@@ -114,7 +114,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
         file: STEPS,
         find: "  const { instance, counter } = reply.record;\n",
         replace:
-          '  const { instance, counter } = reply.record;\n  sendStream(host, session, { kind: "armed", gen: step.gen, arbiter: { service: service.id, instance, counter } }, host.page.gen?.id ?? null);\n',
+          '  const { instance, counter } = reply.record;\n  sendStream(host, session, { kind: "armed", gen: transition.gen, arbiter: { service: service.id, instance, counter } }, host.page.gen?.id ?? null);\n',
       },
     ],
   },
@@ -126,7 +126,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
         file: BOOT,
         find: 'if (right === "sole") return isStandaloneBootTurn(host);',
         replace:
-          'if (right === "sole" || copyOf(host) === "behind") return isStandaloneBootTurn(host);',
+          'if (right === "sole" || copyStateOf(host) === "behind") return isStandaloneBootTurn(host);',
       },
     ],
   },
@@ -138,7 +138,7 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
         file: BOOT,
         find: 'if (right === "sole") return isStandaloneBootTurn(host);',
         replace:
-          'if (right === "sole" || (copyOf(host) === "inconsistent" && host.session.kind === "none"))\n    return isStandaloneBootTurn(host);',
+          'if (right === "sole" || (copyStateOf(host) === "inconsistent" && host.session.kind === "none"))\n    return isStandaloneBootTurn(host);',
       },
     ],
   },
@@ -148,9 +148,9 @@ export const RIGHTS_MUTATIONS: readonly Mutation[] = [
     edits: [
       {
         file: CLAIMS,
-        find: '    mark(host, "claim-answer-late");\n',
+        find: '    markCoverage(host, "claim-answer-late");\n',
         replace:
-          '    mark(host, "claim-answer-late");\n    if (reply.kind === "grant" && reply.record.gen !== null && rightOf(host) === "open" && !isRightChanging(host))\n      becomeStandalone(host, reply.record.gen, "granted");\n',
+          '    markCoverage(host, "claim-answer-late");\n    if (reply.kind === "grant" && reply.record.gen !== null && failoverRightOf(host) === "open" && !isPersistingTransition(host))\n      becomeStandalone(host, reply.record.gen, "granted");\n',
       },
     ],
   },

@@ -3,7 +3,7 @@
  * host. A host keeps no state for clients that are gone.
  *
  * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
- * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ * milliseconds (support/switch-and-clients.ts). `a` normally runs the VM first.
  *
  * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
  *   both instances in lockstep.
@@ -11,8 +11,15 @@
  * - `alink0` and `alink1` are the replication links. A receipt reports what a client has read.
  */
 import t from "tap";
-import { comeAndGo, FIRST_ROUTE, SEVEN, SIX, served, TOO_MUCH } from "../../support/lan-bed.ts";
 import { crash, sendCommand } from "../../support/schedules.ts";
+import {
+  CLIENT_6,
+  CLIENT_7,
+  churnClients,
+  FIRST_ROUTE,
+  OVERSIZED_REQUEST,
+  servingPair,
+} from "../../support/switch-and-clients.ts";
 import { statusOf } from "../../support/world.ts";
 import { deliver } from "../../support/world-effects.ts";
 import { HOSTS, runTo } from "../../support/world-state.ts";
@@ -23,15 +30,15 @@ await t.test("clients are served by a switch whose wall clock was set back", (t)
   // 3. The switch restarts, so its route numbers, which start from that clock and mark its frames
   //    as current, are lower than those that the host has seen.
   // Regression: the host discarded all its frames as late, for ever.
-  const { world, lan } = served();
+  const { world, lan } = servingPair();
   lan.breakLink("a");
   lan.restart(FIRST_ROUTE / 2);
   lan.dial("a");
   runTo(world, 410);
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-  lan.say(SEVEN, "SET k 1");
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+  lan.clientSends(CLIENT_7, "SET k 1");
   runTo(world, 500);
-  t.same(lan.done.a, ["SET k 1"]);
+  t.same(lan.executed.a, ["SET k 1"]);
   t.end();
 });
 
@@ -39,21 +46,21 @@ await t.test("a host keeps no state for a client that its machine has reset", (t
   // The client reads no replies, and is reset at 64 MiB. Its switch forgets it at once, and sends
   // no more receipts.
   // Regression: both hosts kept the 64 MiB until 1,024 other sessions had ended.
-  const { world, lan } = served();
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-  lan.say(SEVEN, TOO_MUCH);
+  const { world, lan } = servingPair();
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+  lan.clientSends(CLIENT_7, OVERSIZED_REQUEST);
   runTo(world, 500);
-  t.same(lan.done.a, [TOO_MUCH]);
+  t.same(lan.executed.a, [OVERSIZED_REQUEST]);
   const { vmBoot } = world.hosts.a.core.peek();
   if (vmBoot === null) throw new Error("host a runs the VM");
   // The host would retransmit whatever it still buffers to a switch that lacks it.
-  lan.said.length = 0;
-  const missingWrites = { session: SEVEN, delivered: 1, freed: 8, received: 8 };
+  lan.hostFrames.length = 0;
+  const missingWrites = { session: CLIENT_7, delivered: 1, freed: 8, received: 8 };
   const route = 2 * FIRST_ROUTE;
   const asked = { vm: "vm1", vmBoot, term: 1, home: 1, route, sessions: [missingWrites] };
-  lan.tellHost("a", { kind: "positions", ...asked });
+  lan.sendToHost("a", { kind: "positions", ...asked });
   runTo(world, 510);
-  const kept = lan.said.flatMap((it) => (it.kind === "data" ? [it.bytes.length] : []));
+  const kept = lan.hostFrames.flatMap((it) => (it.kind === "data" ? [it.bytes.length] : []));
   t.same(kept, []);
   t.end();
 });
@@ -62,22 +69,22 @@ await t.test("a host keeps no state for a client that its machine has reset", (t
  * Client 7 has closed, and its reply is lost with the link. On the next link, the retransmission of
  * client 6 comes first, and the machine is slow.
  */
-function retransmittedBehind(bytes: Uint8Array): ReturnType<typeof served> {
-  const bed = served();
-  const { world, lan } = bed;
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
+function retransmittedBehind(bytes: Uint8Array): ReturnType<typeof servingPair> {
+  const setup = servingPair();
+  const { world, lan } = setup;
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_6 });
   runTo(world, 404);
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-  lan.say(SEVEN, "SET k 1");
-  lan.happen({ kind: "client-fin", session: SEVEN });
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+  lan.clientSends(CLIENT_7, "SET k 1");
+  lan.switchEvent({ kind: "client-fin", session: CLIENT_7 });
   runTo(world, 404.35);
   lan.breakLink("a");
   runTo(world, 405);
-  lan.happen({ kind: "client-data", session: SIX, bytes });
+  lan.switchEvent({ kind: "client-data", session: CLIENT_6, bytes });
   runTo(world, 406);
   world.runTime = () => 5;
   lan.dial("a");
-  return bed;
+  return setup;
 }
 
 await t.test("a request executes once although its link breaks twice", (t) => {
@@ -95,7 +102,7 @@ await t.test("a request executes once although its link breaks twice", (t) => {
   lan.dial("a");
   runTo(world, 500);
   t.same(
-    lan.done.a.filter((it) => it === "SET k 1"),
+    lan.executed.a.filter((it) => it === "SET k 1"),
     ["SET k 1"],
   );
   t.end();
@@ -111,7 +118,7 @@ await t.test("a request executes once although its client closed right after it"
   // newer one.
   const { world, lan } = retransmittedBehind(Buffer.from("SET k 2"));
   runTo(world, 450);
-  t.same(lan.done.a, ["SET k 1", "SET k 2"]);
+  t.same(lan.executed.a, ["SET k 1", "SET k 2"]);
   t.end();
 });
 
@@ -122,17 +129,17 @@ await t.test("a request executes once although its client was reset and the VM m
   // Regression: the machine executed the request again. If earlier bytes of 7 had been
   // acknowledged, it ignored the request instead, and the client waited for ever.
   for (const isKnown of [false, true]) {
-    const { world, lan } = served(HOSTS);
-    lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
+    const { world, lan } = servingPair(HOSTS);
+    lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
     if (isKnown) runTo(world, 410);
-    lan.say(SEVEN, TOO_MUCH);
+    lan.clientSends(CLIENT_7, OVERSIZED_REQUEST);
     runTo(world, world.now + 0.35);
     lan.breakLink("a");
     world.reachedBySwitch.delete("a");
     runTo(world, 2_000);
     t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
-    t.same([...lan.done.a, ...lan.done.b], [TOO_MUCH], "executed once");
-    t.same(lan.reset, [SEVEN], "and the client is reset");
+    t.same([...lan.executed.a, ...lan.executed.b], [OVERSIZED_REQUEST], "executed once");
+    t.same(lan.reset, [CLIENT_7], "and the client is reset");
   }
   t.end();
 });
@@ -144,25 +151,25 @@ for (const how of ["ends", "is gone"]) {
     // 3. The VM moves.
     // 4. The switch lists its clients. `b` reaches client 7 in the log only afterwards.
     // Regression: its machine kept 7 until the next such list.
-    const { world, lan } = served(HOSTS);
+    const { world, lan } = servingPair(HOSTS);
     sendCommand(world, "a", { op: "level", level: 3 });
     runTo(world, 1_900);
     t.equal(world.hosts.a.core.peek().lockstep?.isOn, true);
     world.runTime = (host) => (host === "b" ? 30 : 0.1);
-    lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
+    lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_6 });
     runTo(world, 1_901);
-    lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-    lan.say(SEVEN, "GET k");
-    if (how === "ends") lan.happen({ kind: "client-fin", session: SEVEN });
+    lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+    lan.clientSends(CLIENT_7, "GET k");
+    if (how === "ends") lan.switchEvent({ kind: "client-fin", session: CLIENT_7 });
     runTo(world, 1_904);
-    if (how === "is gone") lan.happen({ kind: "client-gone", session: SEVEN });
+    if (how === "is gone") lan.switchEvent({ kind: "client-gone", session: CLIENT_7 });
     sendCommand(world, "a", { op: "migrate" });
     runTo(world, 4_000);
     world.runTime = () => 0.1;
     t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
-    lan.say(SIX, "GET k");
+    lan.clientSends(CLIENT_6, "GET k");
     runTo(world, 6_000);
-    t.same(lan.sessionsOn("b"), [SIX]);
+    t.same(lan.sessionsOn("b"), [CLIENT_6]);
     t.end();
   });
 }
@@ -171,17 +178,19 @@ await t.test("after a handover the switch follows the new host's first announcem
   // `a` never withdraws its announcement. Regression: both hosts announced the same term (the count
   // of the VM's moves), so the switch stayed with `a`, and the pair needed a new generation before
   // `b` was followed.
-  const { world, lan } = served(HOSTS);
+  const { world, lan } = servingPair(HOSTS);
   sendCommand(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
   sendCommand(world, "a", { op: "migrate" });
   runTo(world, 2_050);
   t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
-  lan.say(SEVEN, "SET k 1");
+  lan.clientSends(CLIENT_7, "SET k 1");
   runTo(world, 2_060);
-  t.same(lan.done.b.at(-1), "SET k 1");
-  const announced = lan.said.flatMap((it) => (it.kind === "announce" ? [it.announcement] : []));
+  t.same(lan.executed.b.at(-1), "SET k 1");
+  const announced = lan.hostFrames.flatMap((it) =>
+    it.kind === "announce" ? [it.announcement] : [],
+  );
   t.same(
     announced.map(({ host }) => host),
     ["a", "b"],
@@ -194,20 +203,20 @@ await t.test("a switch that reaches only the VM's former host refuses its client
   // `a` hands the VM over.
   // Regression: it never withdrew its announcement, so the switch accepted clients that no host
   // served while the new host was unreachable.
-  const { world, lan } = served(["a"]);
+  const { world, lan } = servingPair(["a"]);
   sendCommand(world, "a", { op: "level", level: 3 });
   runTo(world, 2_000);
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_6 });
   sendCommand(world, "a", { op: "migrate" });
   runTo(world, 4_000);
   t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-  t.same(lan.reset, [SEVEN]);
-  lan.say(SIX, "SET k 1");
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+  t.same(lan.reset, [CLIENT_7]);
+  lan.clientSends(CLIENT_6, "SET k 1");
   lan.dial("b");
   runTo(world, 4_100);
   t.same(
-    lan.done.b,
+    lan.executed.b,
     ["SET k 1"],
     "an existing client is served once the switch reaches the new host",
   );
@@ -219,17 +228,17 @@ await t.test("a request executes once although a thousand clients came and went"
   // 2. Clients of the other site connect and close.
   // 3. The link returns, and the switch retransmits all of 7.
   // Regression: the host had evicted 7 after 1,024 other sessions.
-  const { world, lan } = served();
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-  lan.say(SEVEN, TOO_MUCH);
+  const { world, lan } = servingPair();
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+  lan.clientSends(CLIENT_7, OVERSIZED_REQUEST);
   runTo(world, 402.35);
   lan.breakLink("a");
-  comeAndGo(world, 1_100);
+  churnClients(world, 1_100);
   runTo(world, 500);
   lan.dial("a");
   runTo(world, 600);
-  t.same(lan.done.a, [TOO_MUCH]);
-  t.same(lan.reset, [SEVEN]);
+  t.same(lan.executed.a, [OVERSIZED_REQUEST]);
+  t.same(lan.reset, [CLIENT_7]);
   t.end();
 });
 
@@ -241,7 +250,7 @@ for (const isReceiptLost of [false, true]) {
       // 2. The VM moves to `b`. Client 7 connects and is served there.
       // 3. `b` dies and `a` takes over from memory. The old list arrives, without 7.
       // Regression: the VM reset that client, or forgot it and executed its request again.
-      const { world, lan } = served(HOSTS);
+      const { world, lan } = servingPair(HOSTS);
       sendCommand(world, "a", { op: "level", level: 3 });
       runTo(world, 2_000);
       const release = lan.jam("a");
@@ -250,9 +259,9 @@ for (const isReceiptLost of [false, true]) {
       sendCommand(world, "a", { op: "migrate" });
       runTo(world, 2_030);
       t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
+      lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
       if (isReceiptLost) lan.brokenFrom = ({ kind }) => kind === "rack";
-      lan.say(SEVEN, "INCR k");
+      lan.clientSends(CLIENT_7, "INCR k");
       runTo(world, 2_040);
       lan.breakLink("b");
       crash(world, "b");
@@ -263,7 +272,7 @@ for (const isReceiptLost of [false, true]) {
       release();
       runTo(world, 2_300);
       t.same(lan.reset, []);
-      t.same(lan.done.a, ["INCR k"]);
+      t.same(lan.executed.a, ["INCR k"]);
       t.end();
     },
   );
@@ -278,15 +287,15 @@ await t.test("a late receipt over the trunk does not undo a newer one", (t) => {
   // 4. The receipt of step 1 arrives within the same 50 ms batch.
   // Regression: the machine got only the older receipt, and kept 7 and its reply for ever, on both
   // hosts.
-  const { world, lan } = served();
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-  lan.say(SEVEN, "GET k");
-  lan.happen({ kind: "client-fin", session: SEVEN });
+  const { world, lan } = servingPair();
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+  lan.clientSends(CLIENT_7, "GET k");
+  lan.switchEvent({ kind: "client-fin", session: CLIENT_7 });
   runTo(world, 410);
-  t.same(lan.sessionsOn("a"), [SEVEN]);
+  t.same(lan.sessionsOn("a"), [CLIENT_7]);
   const { vmBoot } = world.hosts.a.core.peek();
   if (vmBoot === null) throw new Error("host a runs the VM");
-  lan.tellHost("a", { kind: "taken", vm: "vm1", vmBoot, session: SEVEN, position: 1 });
+  lan.sendToHost("a", { kind: "taken", vm: "vm1", vmBoot, session: CLIENT_7, position: 1 });
   runTo(world, 600);
   t.same(lan.sessionsOn("a"), []);
   t.end();
@@ -300,7 +309,7 @@ for (const level of [2, 3] as const) {
       // 2. No switch receives from `a`, and new clients are refused.
       // Regression: `a` took the switches' heartbeats as proof that clients could reach it. The VM
       // stayed there, although the peer was reachable.
-      const { world } = served();
+      const { world } = servingPair();
       sendCommand(world, "a", { op: "level", level });
       runTo(world, 2_000);
       world.unheardBySwitch.add("a");

@@ -157,11 +157,11 @@ await t.test("a standby's machine that hung before the active host died is repla
 await t.test("a new session during a boot does not start the VM on a second host", (t) => {
   // 1. There is no quorum service, and `a` is elected.
   // 2. The VM moves to `b`, which needs 3 s to boot it.
-  // 3. All links are slow for a while, and the session's link is redialled. Hellos arrive but their
-  //    replies are late, so no host is suspected, and the lease that `a` gave `b` expires.
-  // 4. The session opens.
-  // Regression: `a` took the turn to boot again, so both ran the VM, and every session ended at its
-  // first write.
+  // 3. All links are slow for a while, and the session's link is redialled. CompletedHandshake
+  //    arrive but their replies are late, so no host is suspected, and the lease that `a` gave `b`
+  //    expires.
+  // 4. The session opens. Regression: `a` took the turn to boot again, so both ran the VM, and
+  //    every session ended at its first write.
   const slow = { release: "received", mismatch: "keep-active", bootDelay: 3_000 } as const;
   const world = pairWithWrites(createWorld(undefined, slow));
   inputEvery(world, 3_000, 30_000, 50);

@@ -4,14 +4,14 @@
  * is tried at each of several moments.
  *
  * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
- * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ * milliseconds (support/switch-and-clients.ts). `a` normally runs the VM first.
  *
  * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep.
  * - `alink0` and `alink1` are the replication links.
  */
 import t from "tap";
-import { type Lan, SEVEN, SIX, served } from "../../support/lan-bed.ts";
 import { crash, cutLinks, sendCommand } from "../../support/schedules.ts";
+import { CLIENT_6, CLIENT_7, type Lan, servingPair } from "../../support/switch-and-clients.ts";
 import { openLinks, statusOf } from "../../support/world.ts";
 import { deliver } from "../../support/world-effects.ts";
 import { at, HOSTS, type Host, otherOf, runTo, type World } from "../../support/world-state.ts";
@@ -62,17 +62,17 @@ function play(
   fault: (world: World, lan: Lan) => void,
   moment: number,
 ): string | null {
-  const { world, lan } = served(HOSTS);
+  const { world, lan } = servingPair(HOSTS);
   sendCommand(world, "a", { op: "level", level: 3 });
   runTo(world, 1_600);
-  lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
+  lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_6 });
   const asked = Array.from({ length: REQUESTS }, (_, index) => `INCR ${index};`);
   for (const [index, request] of asked.entries())
-    at(world, 1_600 + 0.6 * index, () => lan.say(SIX, request));
+    at(world, 1_600 + 0.6 * index, () => lan.clientSends(CLIENT_6, request));
   at(world, 1_601.1, () => {
-    lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-    lan.say(SEVEN, "GET;");
-    lan.happen({ kind: "client-fin", session: SEVEN });
+    lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+    lan.clientSends(CLIENT_7, "GET;");
+    lan.switchEvent({ kind: "client-fin", session: CLIENT_7 });
   });
   at(world, CHANGE_BEGINS_AT, () => change(world));
   at(world, CHANGE_BEGINS_AT + moment, () => fault(world, lan));
@@ -80,14 +80,15 @@ function play(
   const active = HOSTS.find((name) => statusOf(world, name).acceptsInput);
   if (active === undefined) return "nobody serves";
   if (lan.reset.length > 0) return `clients ${lan.reset.join(", ")} were reset`;
-  const done = lan.done[active].join("");
+  const done = lan.executed[active].join("");
   if (done.split("GET;").length !== 2) return `not once: GET in ${done}`;
   if (done.replace("GET;", "") !== asked.join("")) return `not each once, in order: ${done}`;
-  const answers = lan.done[active].filter((request) => request !== "GET;").length;
-  if (lan.got.get(SIX) !== "+OK".repeat(answers)) return `answered ${lan.got.get(SIX)}`;
-  return lan.got.get(SEVEN) === "+OK"
+  const answers = lan.executed[active].filter((request) => request !== "GET;").length;
+  if (lan.received.get(CLIENT_6) !== "+OK".repeat(answers))
+    return `answered ${lan.received.get(CLIENT_6)}`;
+  return lan.received.get(CLIENT_7) === "+OK"
     ? null
-    : `the client that had closed received ${lan.got.get(SEVEN)}`;
+    : `the client that had closed received ${lan.received.get(CLIENT_7)}`;
 }
 
 for (const [changed, change] of Object.entries(CHANGES)) {

@@ -3,15 +3,22 @@
  * leaked.
  *
  * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
- * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ * milliseconds (support/switch-and-clients.ts). `a` normally runs the VM first.
  *
  * - A machine is one host's instance of the VM. Level 2 mirrors the disk, and Level 3 also runs
  *   both instances in lockstep.
  * - A receipt reports what a client has read.
  */
 import t from "tap";
-import { comeAndGo, SEVEN, SIX, STREAM, served, TOO_MUCH } from "../../support/lan-bed.ts";
 import { crash, sendCommand } from "../../support/schedules.ts";
+import {
+  CLIENT_6,
+  CLIENT_7,
+  churnClients,
+  OVERSIZED_REQUEST,
+  STREAM,
+  servingPair,
+} from "../../support/switch-and-clients.ts";
 import { statusOf } from "../../support/world.ts";
 import { HOSTS, runTo } from "../../support/world-state.ts";
 
@@ -24,16 +31,16 @@ for (const isStuck of [false, true])
       // Regression: the switch saw constant traffic from `a`, so it sent it no heartbeats. `a`
       // considered the switch dead while the idle `b` still got heartbeats. The VM moved to `b`,
       // and back 350 ms later, for ever.
-      const { world, lan } = served(HOSTS);
+      const { world, lan } = servingPair(HOSTS);
       // The real switch is the only one.
       for (const name of HOSTS) world.reachedBySwitch.delete(name);
       lan.tickEvery(10);
       runTo(world, 500);
       sendCommand(world, "a", { op: "level", level: 3 });
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-      lan.say(SEVEN, STREAM);
+      lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+      lan.clientSends(CLIENT_7, STREAM);
       runTo(world, 2_000);
-      if (isStuck) lan.stuck.add(SEVEN);
+      if (isStuck) lan.stuck.add(CLIENT_7);
       runTo(world, 12_000);
       const moves = world.notes.filter(
         ({ note }) => note.what === "lockstep" && note.state === "took",
@@ -59,27 +66,27 @@ for (const slow of [0.1, 400])
       //    and has sent 7 nothing.
       // 5. `b` executes it, and the switch drops the duplicate bytes.
       // 6. 7 closes, and the switch forgets it.
-      const { world, lan } = served(HOSTS);
+      const { world, lan } = servingPair(HOSTS);
       sendCommand(world, "a", { op: "level", level: 3 });
       runTo(world, 1_500);
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
+      lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_6 });
+      lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
       runTo(world, 1_600);
       world.runTime = (host) => (host === "b" && world.now < 1_700 ? slow : 0.1);
-      lan.say(SIX, "GET k");
+      lan.clientSends(CLIENT_6, "GET k");
       runTo(world, 1_602);
-      lan.say(SEVEN, "QUIT");
+      lan.clientSends(CLIENT_7, "QUIT");
       runTo(world, 1_605);
-      t.equal(lan.got.get(SEVEN), "+OK", "client 7 has its answer");
+      t.equal(lan.received.get(CLIENT_7), "+OK", "client 7 has its answer");
       crash(world, "a");
       lan.breakLink("a");
       runTo(world, 3_000);
       t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
-      lan.happen({ kind: "client-fin", session: SEVEN });
-      lan.say(SIX, "GET k");
+      lan.switchEvent({ kind: "client-fin", session: CLIENT_7 });
+      lan.clientSends(CLIENT_6, "GET k");
       runTo(world, 10_000);
-      t.same(lan.kept(), [SIX], "the switch knows only client 6");
-      t.same(lan.sessionsOn("b"), [SIX], "and so does the machine");
+      t.same(lan.switchSessions(), [CLIENT_6], "the switch knows only client 6");
+      t.same(lan.sessionsOn("b"), [CLIENT_6], "and so does the machine");
       t.end();
     },
   );
@@ -98,36 +105,36 @@ for (const others of [10, 1_100])
       // 5. The link is redialled, and the switch retransmits all of 7.
       // Regression: `a` had evicted 7 first, because its client had read everything, and so treated
       // it as new.
-      const { world, lan } = served(HOSTS);
+      const { world, lan } = servingPair(HOSTS);
       sendCommand(world, "a", { op: "level", level: 3 });
       runTo(world, 2_000);
       t.equal(world.hosts.a.core.peek().lockstep?.isOn, true, "in lockstep");
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SIX });
+      lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_6 });
       runTo(world, 2_010);
       world.runTime = () => 5;
-      lan.say(SIX, "GET k");
+      lan.clientSends(CLIENT_6, "GET k");
       runTo(world, 2_011);
       world.runTime = () => 0.1;
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-      lan.say(SEVEN, "SET k 1");
-      lan.happen({ kind: "client-fin", session: SEVEN });
+      lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+      lan.clientSends(CLIENT_7, "SET k 1");
+      lan.switchEvent({ kind: "client-fin", session: CLIENT_7 });
       let isAnswered = false;
       lan.brokenFrom = (frame) => {
         const wasAnswered = isAnswered;
-        isAnswered ||= frame.kind === "data" && frame.session === SEVEN && frame.what === "fin";
+        isAnswered ||= frame.kind === "data" && frame.session === CLIENT_7 && frame.what === "fin";
         return wasAnswered;
       };
       runTo(world, 2_200);
-      t.equal(lan.got.get(SEVEN), "+OK", "client 7 has its answer");
-      t.same(lan.sessionsOn("a"), [SIX], "and is closed in the machine");
-      comeAndGo(world, others, 50);
+      t.equal(lan.received.get(CLIENT_7), "+OK", "client 7 has its answer");
+      t.same(lan.sessionsOn("a"), [CLIENT_6], "and is closed in the machine");
+      churnClients(world, others, 50);
       runTo(world, 2_500);
       lan.breakLink("a");
       runTo(world, 2_505);
       lan.dial("a");
       runTo(world, 3_000);
-      t.same(lan.done.a, ["GET k", "SET k 1"], "executed once");
-      t.same(lan.kept(), [SIX]);
+      t.same(lan.executed.a, ["GET k", "SET k 1"], "executed once");
+      t.same(lan.switchSessions(), [CLIENT_6]);
       t.end();
     },
   );
@@ -141,23 +148,23 @@ for (const others of [10, 1_100])
     // 4. The acknowledgement arrives.
     // Regression: the host had evicted 7 after 1,024 other sessions, with nothing sent yet, and no
     // longer knew its switch.
-    const { world, lan } = served(HOSTS);
+    const { world, lan } = servingPair(HOSTS);
     sendCommand(world, "a", { op: "level", level: 3 });
     runTo(world, 2_000);
     t.equal(world.hosts.a.core.peek().lockstep?.isOn, true);
-    lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
+    lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
     runTo(world, 2_010);
     // A link that holds everything back for 40 ms.
     world.delay = () => 40;
-    lan.say(SEVEN, TOO_MUCH);
+    lan.clientSends(CLIENT_7, OVERSIZED_REQUEST);
     runTo(world, 2_011);
-    comeAndGo(world, others);
+    churnClients(world, others);
     runTo(world, 2_050);
     world.delay = () => 0.3;
     runTo(world, 10_000);
-    lan.say(SEVEN, "GET k");
+    lan.clientSends(CLIENT_7, "GET k");
     runTo(world, 12_000);
-    t.same(lan.reset, [SEVEN], "client 7 is reset");
+    t.same(lan.reset, [CLIENT_7], "client 7 is reset");
     t.end();
   });
 
@@ -171,23 +178,23 @@ for (const others of [10, 1_100])
       // 3. Clients of the other site come and go, and the host evicts 7 after 1,024 of them.
       // 4. The link returns, and the switch retransmits the close.
       // Regression: the machine ignored it, and it was never acknowledged.
-      const { world, lan } = served();
-      lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
-      lan.say(SEVEN, "QUIT");
+      const { world, lan } = servingPair();
+      lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
+      lan.clientSends(CLIENT_7, "QUIT");
       runTo(world, 500);
-      t.equal(lan.got.get(SEVEN), "+OK");
-      lan.happen({ kind: "client-fin", session: SEVEN });
+      t.equal(lan.received.get(CLIENT_7), "+OK");
+      lan.switchEvent({ kind: "client-fin", session: CLIENT_7 });
       runTo(world, 500.35);
       lan.breakLink("a");
       runTo(world, 501);
       t.same(lan.sessionsOn("a"), [], "closed in the machine");
-      comeAndGo(world, others);
+      churnClients(world, others);
       runTo(world, 600);
       for (let time = 700; time < 1_000; time += 100) {
         lan.dial("a");
         runTo(world, time);
       }
-      t.same(lan.kept(), [], "the switch keeps nothing of client 7");
+      t.same(lan.switchSessions(), [], "the switch keeps nothing of client 7");
       t.end();
     },
   );

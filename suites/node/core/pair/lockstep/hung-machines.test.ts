@@ -166,7 +166,10 @@ await t.test("a dropped machine's last result is not attributed to its replaceme
     acceptsInput: true,
     derived: "duplex",
   });
-  t.notOk(world.marks.has("lockstep-ignored"), "no host was handed the VM without a machine");
+  t.notOk(
+    world.coveragePoints.has("lockstep-ignored"),
+    "no host was handed the VM without a machine",
+  );
   t.end();
 });
 

@@ -103,7 +103,7 @@ for (const span of [0.4, 0.6, 0.8, 1, 1.2, 1.4]) {
     inputEvery(world, 1_500, 1_800, 50);
     let isDue = true;
     world.afterEach = () => {
-      if (!isDue || !world.marks.has("copies-differ")) return;
+      if (!isDue || !world.coveragePoints.has("copies-differ")) return;
       isDue = false;
       at(world, world.now + 0.1, () => input(world));
       at(world, world.now + span, () => closeLink(world, "alink0"));
@@ -222,7 +222,7 @@ await t.test(
       inputEvery(world, 1_500, 1_800, 1);
       let isDue = true;
       world.afterEach = () => {
-        if (!isDue || !world.marks.has("machines-differ")) return;
+        if (!isDue || !world.coveragePoints.has("machines-differ")) return;
         isDue = false;
         at(world, world.now + span, () => sendCommand(world, "a", { op: "level", level: 3 }));
       };
@@ -288,7 +288,7 @@ await t.test("copies are not compared while the active host is writing a page", 
   at(world, 3_150, () => startHost(world, "b"));
   at(world, 3_160, () => openLinks(world));
   runTo(world, 9_000);
-  t.ok(world.marks.has("compared-again"), "the copies were compared");
+  t.ok(world.coveragePoints.has("compared-again"), "the copies were compared");
   const boots = HOSTS.map((name) => world.hosts[name].core.peek().vmBoot?.n ?? null);
   t.same(boots, [1, null], "`a` still runs the same VM");
   t.end();

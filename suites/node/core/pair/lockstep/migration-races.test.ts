@@ -3,7 +3,7 @@
  * client and excludes no healthy peer.
  *
  * The tests script two hosts, `a` and `b`, with a real network switch, on a virtual clock in
- * milliseconds (support/lan-bed.ts). `a` normally runs the VM first.
+ * milliseconds (support/switch-and-clients.ts). `a` normally runs the VM first.
  *
  * - `right` is what a host may do without its peer. An `open` host that loses its peer claims the
  *   VM from the quorum service, which grants it to one host. An `elected` host may continue
@@ -15,7 +15,6 @@
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
-import { SEVEN, served } from "../../support/lan-bed.ts";
 import {
   assertDuplex,
   crash,
@@ -24,6 +23,7 @@ import {
   pairWithWrites,
   sendCommand,
 } from "../../support/schedules.ts";
+import { CLIENT_7, servingPair } from "../../support/switch-and-clients.ts";
 import { inputEvery, openLinks, statusOf } from "../../support/world.ts";
 import { after, createWorld, HOSTS, runTo, type World } from "../../support/world-state.ts";
 
@@ -37,12 +37,12 @@ for (const end of ["the links end", "its new host dies"] as const) {
     // 3. `b` runs it in a generation that `a` does not know.
     // 4. `a` takes over from memory.
     // Regression: the switch refused it, or took it for the other side of a split brain.
-    const { world, lan } = served(HOSTS);
+    const { world, lan } = servingPair(HOSTS);
     lan.tickEvery(10);
     sendCommand(world, "a", { op: "level", level: 3 });
-    lan.happen({ kind: "client-accepted", vm: "vm1", session: SEVEN });
+    lan.switchEvent({ kind: "client-accepted", vm: "vm1", session: CLIENT_7 });
     runTo(world, 2_000);
-    lan.say(SEVEN, "SET k 1");
+    lan.clientSends(CLIENT_7, "SET k 1");
     runTo(world, 2_100);
     world.delay = () => SLOW;
     let isAsked = false;
@@ -54,16 +54,16 @@ for (const end of ["the links end", "its new host dies"] as const) {
         if (end === "the links end") return cutLinks(world);
         crash(world, "b");
         lan.breakLink("b");
-        lan.happen({ kind: "host-down", conn: 912 });
+        lan.switchEvent({ kind: "host-down", conn: 912 });
       });
       return frame;
     };
     runTo(world, 6_000);
     t.ok(isAsked);
-    lan.say(SEVEN, "GET k");
+    lan.clientSends(CLIENT_7, "GET k");
     runTo(world, 12_000);
     t.match(statusOf(world, "a"), { running: true, acceptsInput: true, right: "sole" });
-    t.equal(lan.got.get(SEVEN), "+OK+OK", "the client is served");
+    t.equal(lan.received.get(CLIENT_7), "+OK+OK", "the client is served");
     world.delay = () => 0.3;
     if (end === "the links end") openLinks(world);
     runTo(world, 20_000);
@@ -88,12 +88,15 @@ await t.test("a VM that migrated while suspended comes back to a healthy pair", 
   world.delay = () => 0.3;
   runTo(world, 7_000);
   assertDuplex(t, world, "b");
-  world.marks.clear();
+  world.coveragePoints.clear();
   sendCommand(world, "b", { op: "migrate" });
   inputEvery(world, 7_001, 7_500, 20);
   runTo(world, 7_100);
   assertDuplex(t, world, "a");
-  t.same([world.marks.has("peer-useless"), world.marks.has("disarm-too-far")], [false, false]);
+  t.same(
+    [world.coveragePoints.has("peer-useless"), world.coveragePoints.has("disarm-too-far")],
+    [false, false],
+  );
   t.end();
 });
 
@@ -129,7 +132,10 @@ await t.test("both hosts ask to leave a generation that the service may have gra
     world.delay = () => 0.1;
     claimed(world, slower);
     runTo(world, 3_300);
-    t.ok(world.marks.has("cede-ignored"), `the requests cross: ${[...world.marks].join(", ")}`);
+    t.ok(
+      world.coveragePoints.has("cede-ignored"),
+      `the requests cross: ${[...world.coveragePoints].join(", ")}`,
+    );
     crash(world, "a");
     runTo(world, 6_000);
     t.match(statusOf(world, "b"), { running: true, acceptsInput: true, right: "sole" });

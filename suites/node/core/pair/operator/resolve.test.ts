@@ -42,7 +42,7 @@ import {
 import { deliver } from "../../support/world-effects.ts";
 import { at, createWorld, HOSTS, runTo, type World } from "../../support/world-state.ts";
 
-const assertOneServes = (world: World): boolean =>
+const isServed = (world: World): boolean =>
   HOSTS.some((host) => statusOf(world, host).acceptsInput);
 
 await t.test(
@@ -61,7 +61,7 @@ await t.test(
     for (const told of HOSTS) at(world, 10_000, () => sendResolve(world, told, "b"));
     at(world, 11_000, () => sendCommand(world, "b", FORCE));
     runTo(world, 60_000);
-    t.ok(assertOneServes(world), "a host serves");
+    t.ok(isServed(world), "a host serves");
     t.end();
   },
 );
@@ -72,7 +72,7 @@ await t.test("choosing a drained peer stops the VM only until it returns", (t) =
   at(world, 3_000, () => sendResolve(world, "b", "a"));
   at(world, 4_000, () => sendCommand(world, "a", { op: "undrain" }));
   runTo(world, 60_000);
-  t.ok(assertOneServes(world), "a host serves");
+  t.ok(isServed(world), "a host serves");
   t.end();
 });
 
@@ -123,7 +123,7 @@ await t.test("a completed command survives a restart, without a conflict", (t) =
   at(world, 16_010, () => openLinks(world));
   runTo(world, 60_000);
   t.same(commandResultsOf(world, "a"), ["resolve accepted", "resolve done"]);
-  t.ok(assertOneServes(world), "a host serves");
+  t.ok(isServed(world), "a host serves");
   t.end();
 });
 
@@ -153,7 +153,7 @@ await t.test("if both hosts were told to discard, a new command on either decide
   at(world, 12_500, () => sendResolve(world, "a", "b"));
   for (const when of [14_000, 20_000, 30_000]) at(world, when, () => sendResolve(world, "a", "b"));
   runTo(world, 60_000);
-  t.ok(assertOneServes(world), "a host serves");
+  t.ok(isServed(world), "a host serves");
   t.end();
 });
 
@@ -242,7 +242,7 @@ await t.test("the chosen copy boots although the peer's disk stalled", (t) => {
   });
   for (const when of [20_000, 25_000]) at(world, when, () => sendResolve(world, "a", "a"));
   runTo(world, 60_000);
-  t.ok(assertOneServes(world), "a host serves");
+  t.ok(isServed(world), "a host serves");
   t.end();
 });
 
@@ -338,6 +338,6 @@ await t.test("a chosen copy boots though the peer cannot save its own", (t) => {
     alertCodesOf(world, 15_000).filter((code) => code === "save-failed").length < 20,
     `${alertCodesOf(world, 15_000).length} alerts in a second`,
   );
-  t.ok(assertOneServes(world), "a host serves");
+  t.ok(isServed(world), "a host serves");
   t.end();
 });

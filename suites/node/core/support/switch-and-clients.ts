@@ -1,7 +1,7 @@
 /**
  * Adds a real network switch to the scripted world (world.ts), and a real virtual NIC to each
- * host's machine (its instance of the VM). A test starts with `served`, and uses the returned `Lan`
- * to act as clients and to break the hosts' links to the switch.
+ * host's machine (its instance of the VM). A test starts with `servingPair`, and uses the returned
+ * `Lan` to act as clients and to break the hosts' links to the switch.
  *
  * A session is one client connection, and a route is a number by which a host drops a switch's
  * outdated frames. Times are virtual milliseconds.
@@ -20,11 +20,11 @@ import { openLinks, startHost } from "./world.ts";
 import { deliver } from "./world-effects.ts";
 import { after, at, createWorld, HOSTS, type Host, runTo, type World } from "./world-state.ts";
 
-export const SIX = sessionOf(1, 6);
-export const SEVEN = sessionOf(1, 7);
+export const CLIENT_6 = sessionOf(1, 6);
+export const CLIENT_7 = sessionOf(1, 7);
 export const FIRST_ROUTE = 1_000_000;
 /** The guest answers this with a MiB, and resets the client. */
-export const TOO_MUCH = "GET all";
+export const OVERSIZED_REQUEST = "GET all";
 /** The guest answers this with a byte every 50 ms, for ever. */
 export const STREAM = "STREAM";
 const STREAM_EVERY_US = 50_000;
@@ -39,18 +39,18 @@ type Event = SwitchEvent extends infer It
 
 export interface Lan {
   /** The requests that the VM has executed on each host. */
-  readonly done: Readonly<Record<Host, string[]>>;
+  readonly executed: Readonly<Record<Host, string[]>>;
   /** The frames that the hosts have sent to the switch. */
-  readonly said: ToSwitch[];
+  readonly hostFrames: ToSwitch[];
   /** Clients that the switch has reset. */
   readonly reset: SessionId[];
   /** The sessions that a host's machine knows. */
   sessionsOn(name: Host): readonly SessionId[];
-  happen(event: Event): void;
+  switchEvent(event: Event): void;
   /** Sends bytes from a client. */
-  say(session: SessionId, text: string): void;
+  clientSends(session: SessionId, text: string): void;
   /** Delivers a frame to a host, as if from its switch. */
-  tellHost(name: Host, frame: FromSwitch): void;
+  sendToHost(name: Host, frame: FromSwitch): void;
   /** Breaks the link, and loses the frames in flight. */
   breakLink(name: Host): void;
   dial(name: Host): void;
@@ -67,13 +67,13 @@ export interface Lan {
   /** The switch's clock. */
   tickEvery(span: number): void;
   /** Sessions that the switch keeps. */
-  kept(): readonly SessionId[];
+  switchSessions(): readonly SessionId[];
   /** The bytes written to the client's socket. */
-  readonly got: Map<SessionId, string>;
+  readonly received: Map<SessionId, string>;
 }
 
 /** Starts a pair in which `a` runs the VM. The hosts in `dialled` connect to the switch at 400. */
-export function served(
+export function servingPair(
   dialled: readonly Host[] = ["a"],
   world: World = createWorld(),
 ): { readonly world: World; readonly lan: Lan } {
@@ -91,37 +91,38 @@ export function served(
  * sessions.
  * @param every the world advances by 5 ms after this many; with 0, all arrive at once
  */
-export function comeAndGo(world: World, others: number, every = 0): void {
+export function churnClients(world: World, others: number, every = 0): void {
   const host = world.hosts.a;
   const { vmBoot } = host.core.peek();
   if (vmBoot === null) throw new Error("host a runs the VM");
   const of = { vm: "vm1", vmBoot, route: 1 } as const;
-  const say = (frame: FromSwitch): void =>
+  const clientSends = (frame: FromSwitch): void =>
     deliver(world, host, { kind: "switch-frame", switch: "s1", conn: host.switchConn, frame });
-  say({ kind: "positions", ...of, term: 1, home: 2, sessions: [] });
+  clientSends({ kind: "positions", ...of, term: 1, home: 2, sessions: [] });
   for (let index = 1; index <= others; index += 1) {
     const empty = { session: sessionOf(2, index), position: 0, bytes: new Uint8Array(0) };
-    for (const what of ["open", "reset"] as const) say({ kind: "client", ...of, ...empty, what });
+    for (const what of ["open", "reset"] as const)
+      clientSends({ kind: "client", ...of, ...empty, what });
     if (every > 0 && index % every === 0) runTo(world, world.now + 5);
   }
 }
 
-type Clients = Pick<Lan, "reset" | "got" | "stuck"> & {
+type Clients = Pick<Lan, "reset" | "received" | "stuck"> & {
   /** Returns the event that the client's socket reports back, or null. */
   take(effect: SwitchEffect): Event | null;
 };
 
 function createClients(): Clients {
   const reset: SessionId[] = [];
-  const got = new Map<SessionId, string>();
+  const received = new Map<SessionId, string>();
   const stuck = new Set<SessionId>();
   return {
-    ...{ reset, got, stuck },
+    ...{ reset, received, stuck },
     take(effect) {
       if (effect.kind === "reset-client") reset.push(effect.session);
       if (effect.kind === "write-client") {
         const text = Buffer.from(effect.bytes).toString("latin1").slice(0, 100);
-        got.set(effect.session, (got.get(effect.session) ?? "") + text);
+        received.set(effect.session, (received.get(effect.session) ?? "") + text);
       }
       if (effect.kind !== "write-client" && effect.kind !== "end-client") return null;
       const { session, upTo } = effect;
@@ -136,13 +137,13 @@ type Links = Pick<Lan, "breakLink" | "dial" | "redial"> & {
   readonly up: Set<number>;
 };
 
-function linksOf(world: World, happen: (event: Event) => void): Links {
+function linksOf(world: World, switchEvent: (event: Event) => void): Links {
   const conns: Record<Host, number> = { a: 901, b: 902 };
   const up = new Set<number>();
   const connect = (name: Host): void => {
     conns[name] += 10;
     up.add(conns[name]);
-    happen({ kind: "host-up", conn: conns[name], host: name });
+    switchEvent({ kind: "host-up", conn: conns[name], host: name });
     deliver(world, world.hosts[name], { kind: "switch-up", switch: "s2", conn: conns[name] });
   };
   return {
@@ -152,22 +153,22 @@ function linksOf(world: World, happen: (event: Event) => void): Links {
       deliver(world, world.hosts[name], { kind: "switch-down", switch: "s2", conn: conns[name] });
     },
     dial(name) {
-      happen({ kind: "host-down", conn: conns[name] });
+      switchEvent({ kind: "host-down", conn: conns[name] });
       connect(name);
     },
     redial(name) {
       const conn = conns[name];
-      after(world, SEEN_LATE_MS, () => happen({ kind: "host-down", conn }));
+      after(world, SEEN_LATE_MS, () => switchEvent({ kind: "host-down", conn }));
       connect(name);
     },
   };
 }
 
 function lanOf(world: World): Lan {
-  const done: Record<Host, string[]> = { a: [], b: [] };
-  const said: ToSwitch[] = [];
+  const executed: Record<Host, string[]> = { a: [], b: [] };
+  const hostFrames: ToSwitch[] = [];
   const clients = createClients();
-  const links = linksOf(world, (event) => happen(event));
+  const links = linksOf(world, (event) => switchEvent(event));
   const { conns, up } = links;
   const mute = new Set<number>();
   const jammed = new Map<Host, FromSwitch[]>();
@@ -180,16 +181,16 @@ function lanOf(world: World): Lan {
       lan.brokenFrom = null;
     }
     if (mute.has(conn)) return;
-    said.push(frame);
+    hostFrames.push(frame);
     after(world, LAN_MS, () => {
-      if (up.has(conn)) happen({ kind: "host-frame", conn, frame });
+      if (up.has(conn)) switchEvent({ kind: "host-frame", conn, frame });
     });
   };
-  const tellHost = (name: Host, frame: FromSwitch): void =>
+  const sendToHost = (name: Host, frame: FromSwitch): void =>
     deliver(world, world.hosts[name], {
       ...{ kind: "switch-frame", switch: "s2", conn: conns[name], frame },
     });
-  const happen = (event: Event): void => {
+  const switchEvent = (event: Event): void => {
     const effects = stepSwitch(state, { nowUs: world.now * 1_000, ...event } as SwitchEvent);
     for (const effect of effects) {
       if (effect.kind === "send-host") {
@@ -198,35 +199,36 @@ function lanOf(world: World): Lan {
         after(world, LAN_MS, () => {
           if (name === undefined || !up.has(conn)) return;
           const waiting = jammed.get(name);
-          if (waiting === undefined) tellHost(name, frame);
+          if (waiting === undefined) sendToHost(name, frame);
           else waiting.push(frame);
         });
       }
-      if (effect.kind === "want-turn") after(world, 0, () => happen({ kind: "turn" }));
+      if (effect.kind === "want-turn") after(world, 0, () => switchEvent({ kind: "turn" }));
       const drained = clients.take(effect);
-      if (drained !== null) after(world, 0, () => happen(drained));
+      if (drained !== null) after(world, 0, () => switchEvent(drained));
     }
   };
-  const guests = { a: guestOf(done.a), b: guestOf(done.b) };
+  const guests = { a: guestOf(executed.a), b: guestOf(executed.b) };
   for (const name of HOSTS) {
     const host = world.hosts[name];
     host.core = withMachine(host.core, { guests, name, toSwitch });
   }
   const lan: Lan = {
-    ...{ done, said, happen, tellHost, brokenFrom: null, ...clients, ...links },
+    ...{ executed, hostFrames, switchEvent, sendToHost, brokenFrom: null, ...clients, ...links },
     tickEvery(span) {
-      happen({ kind: "tick" });
+      switchEvent({ kind: "tick" });
       after(world, span, () => this.tickEvery(span));
     },
-    kept: () => [...state.sessions.keys()],
+    switchSessions: () => [...state.sessions.keys()],
     sessionsOn: (name) => guests[name].nic.copy().sessions.map(({ id }) => id),
-    say: (session, text) => happen({ kind: "client-data", session, bytes: Buffer.from(text) }),
+    clientSends: (session, text) =>
+      switchEvent({ kind: "client-data", session, bytes: Buffer.from(text) }),
     jam(name) {
       const waiting: FromSwitch[] = [];
       jammed.set(name, waiting);
       return () => {
         jammed.delete(name);
-        for (const frame of waiting) tellHost(name, frame);
+        for (const frame of waiting) sendToHost(name, frame);
       };
     },
     restart(firstRoute) {
@@ -250,7 +252,7 @@ interface Guest {
 /**
  * A guest that executes each request, replies, and closes after its client, like node/guests/kv.
  */
-function guestOf(done: string[]): Guest {
+function guestOf(executed: string[]): Guest {
   const outbox = createOutbox();
   const nothing = { sessions: [], dropped: [] };
   const guest: Guest = {
@@ -272,11 +274,12 @@ function guestOf(done: string[]): Guest {
         for (const segment of entry.segments) {
           const text = Buffer.from(nic.receive(segment)).toString();
           if (text === "") continue;
-          done.push(text);
+          executed.push(text);
           if (text === STREAM) guest.streamsTo = segment.session;
-          const answer = text === TOO_MUCH ? new Uint8Array(1024 * 1024) : Buffer.from("+OK");
+          const answer =
+            text === OVERSIZED_REQUEST ? new Uint8Array(1024 * 1024) : Buffer.from("+OK");
           nic.send(segment.session, answer, stamp);
-          if (text === TOO_MUCH) nic.reset(segment.session, stamp);
+          if (text === OVERSIZED_REQUEST) nic.reset(segment.session, stamp);
           if (text === "QUIT") nic.close(segment.session, stamp);
         }
       }
@@ -291,14 +294,14 @@ function guestOf(done: string[]): Guest {
 
 function withMachine(
   core: HostCore,
-  bed: {
+  setup: {
     readonly guests: Readonly<Record<Host, Guest>>;
     readonly name: Host;
     readonly toSwitch: (conn: number, frame: ToSwitch) => void;
   },
 ): HostCore {
-  const own = bed.guests[bed.name];
-  const other = bed.guests[bed.name === "a" ? "b" : "a"];
+  const own = setup.guests[setup.name];
+  const other = setup.guests[setup.name === "a" ? "b" : "a"];
   const withDevice = (event: Parameters<HostCore["step"]>[0]): typeof event => {
     if (event.kind === "machine-result")
       return {
@@ -329,7 +332,7 @@ function withMachine(
           own.time = other.time;
         }
         if (effect.kind === "send-switch" && effect.switch === "s2")
-          bed.toSwitch(effect.conn, effect.frame);
+          setup.toSwitch(effect.conn, effect.frame);
       }
       return effects;
     },
