@@ -16,6 +16,8 @@ t.setTimeout(900_000);
 
 const IMPORT = 'import store from "./store.mjs";';
 const COMMAND = `({ address }) => ["redis-server", "--bind", address, "--port", "7500"]`;
+// The pause makes the pair fail over, which boots the guest again. It keeps only what it synced.
+const GUEST_COMMAND = COMMAND.replace("]", ', "--appendonly", "yes", "--appendfsync", "always"]');
 const FILES = {
   // A deliberate bug: the client drops some writes of the probe, which measures downtime, and none
   // of the workload's.
@@ -29,10 +31,10 @@ const FILES = {
     const connect = (node, address) => store.connect({ address, port });
     export default { name, operations, nodes: ["a"], ports: [port], ping: "PING\\r\\n",
       clientProxies: true, open: () => ({ command: ${COMMAND}, connect, isRefusal }) };`,
-  "guest.mjs": `${IMPORT} export default { ...store, command: ${COMMAND} };`,
+  "guest.mjs": `${IMPORT} export default { ...store, command: ${GUEST_COMMAND} };`,
   "compose.yml": `services:
     db: { image: "redis:7.2-alpine", command: redis-server --port 7500 --protected-mode no }`,
-  "pause.yaml": "deadlineMs: 60s\nsteps: [{ atMs: 0, fault: pause-host, on: active, forMs: 200 }]",
+  "pause.yaml": "deadlineMs: 60s\nsteps: [{ atMs: 0, fault: pause-host, on: active, forMs: 400 }]",
 };
 
 const redis = needs("redis-sentinel");
