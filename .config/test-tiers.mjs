@@ -12,7 +12,7 @@ const SLOW = [
   /^harness\/workload\/requests\/verdicts\./,
   /^node\/core\/pair\/operator\/commands\./,
   /^reports\/(browser|limits\/page)\./,
-  /^tools\/(docs\/tutorial|mutants\/(few|scripted))\./,
+  /^tools\/(docs\/(readme|tutorial)|mutants\/(few|scripted))\./,
   /^(project\/static-checks|node\/machine\/build-gate)\./,
 ];
 

@@ -1,73 +1,94 @@
 /**
- * Redraws the pictures in docs/images. The report and the distance chart come from the simulator.
- * The console and the services are real, so they need an idle machine. The services need Docker.
- * Usage: npm run pictures [-- report limits console services]
+ * Redraws the pictures in docs/images, each from the command that precedes it in the README. The
+ * report and the distance chart come from the simulator. The console and the table of services are
+ * real, so they need an idle machine.
+ *
+ * Usage: npm run pictures [-- report limits console services] [--stored <folder>]
+ *
+ * The table is Miniflux's. It needs Docker with the images that `.ci/run --applications` builds, or
+ * `--stored` with the `.faultline` folder of a finished table.
  */
-import { copyFileSync, cpSync } from "node:fs";
-import { join } from "node:path";
+import { copyFileSync, cpSync, readFileSync } from "node:fs";
+import { join, resolve } from "node:path";
+import { parseArgs } from "node:util";
 import type { Browser } from "playwright-core";
 import { pause } from "../../../harness/bed/process/deadline.ts";
-import { commandHere } from "../../chaos/cli/here.ts";
 import { launchBrowser, openFile } from "../../support/browser.ts";
-import { faultline } from "../../support/command.ts";
+import { background, type Running } from "../../support/command.ts";
 import { becomes, confirm } from "../../support/console.ts";
-import { inProject } from "../../support/stacks.ts";
 import { withRecords } from "../bench/scenario-batch.ts";
 
 const IMAGES = "docs/images";
+const APPLICATION = "suites/long/applications/miniflux";
+const REPORT = ".faultline/report.html";
+const VIEWPORT = { width: 1_200, height: 1_080 };
+/** Together they fill the console's chart, which shows one minute. */
+const CONSOLE_MS = { beforeFault: 45_000, afterFault: 15_000 };
 
-async function run(cwd: string, ...args: readonly string[]): Promise<void> {
-  const { status, out, err } = await commandHere(cwd, ...args);
-  if (status !== 0) throw new Error(`${args.join(" ")}: status ${status}\n${out}${err}`);
+const { values, positionals } = parseArgs({
+  options: { stored: { type: "string" } },
+  allowPositionals: true,
+});
+
+/** The arguments of the last `faultline` command before the picture, as a shell would read them. */
+function argumentsFor(file: string): string {
+  const readme = readFileSync("README.md", "utf8");
+  const place = readme.indexOf(`(${IMAGES}/${file})`);
+  const found = [...readme.slice(0, Math.max(0, place)).matchAll(/^faultline (.*)$/gm)].at(-1);
+  if (found?.[1] === undefined) throw new Error(`the README has no command before ${file}`);
+  return found[1];
+}
+
+/** @param more further arguments, which the shell does not read */
+function start(cwd: string, line: string, ...more: readonly string[]): Running {
+  const program = [process.execPath, resolve("harness/cli/bin.js")];
+  const script = `node=$1; bin=$2; shift 2; exec "$node" "$bin" ${line} "$@"`;
+  return background("sh", ["-c", script, "sh", ...program, ...more], cwd);
+}
+
+async function run(cwd: string, line: string, ...more: readonly string[]): Promise<void> {
+  const { exitCode, stdout, stderr } = await start(cwd, line, ...more).ended;
+  if (exitCode !== 0) throw new Error(`${line}: status ${exitCode}\n${stdout}${stderr}`);
 }
 
 const PICTURES: Readonly<Record<string, (cwd: string, browser: Browser) => Promise<void>>> = {
   async report(cwd, browser) {
-    const file = join(cwd, "report.html");
-    await run(
-      cwd,
-      ..."run level2/hang-active --bed sim --seed 1 --reporter".split(" "),
-      `html:${file}`,
-    );
-    const { page } = await openFile(browser, file, { viewport: { width: 1_200, height: 1_080 } });
+    await run(cwd, argumentsFor("report.png"));
+    const { page } = await openFile(browser, join(cwd, REPORT), { viewport: VIEWPORT });
     await page.screenshot({ path: `${IMAGES}/report.png` });
   },
   async limits(cwd) {
-    await run(
-      cwd,
-      ..."limits --bed sim --distance 0..600mi --objective".split(" "),
-      "write p99 < 15ms",
-    );
+    await run(cwd, argumentsFor("limits.svg"));
     copyFileSync(join(cwd, ".faultline/limits/latest/limits.svg"), `${IMAGES}/limits.svg`);
   },
   async console(cwd, browser) {
-    const up = faultline("up --console --distance 150mi --vms 3", cwd);
+    const up = start(cwd, argumentsFor("console.png"));
     try {
-      const page = await browser.newPage({ viewport: { width: 1_280, height: 990 } });
+      const page = await browser.newPage({ viewport: { width: 1_280, height: 781 } });
       await page.goto(await up.prints(/http:\S+#token=\w+/));
       await becomes(page, "healthy");
-      await pause(45_000);
+      await pause(CONSOLE_MS.beforeFault);
       await confirm(page, "Kill host a");
-      await pause(15_000);
+      await pause(CONSOLE_MS.afterFault);
       await page.screenshot({ path: `${IMAGES}/console.png` });
     } finally {
       await up.stop();
     }
   },
   async services(cwd, browser) {
-    cpSync("docs/examples/shop", cwd, { recursive: true });
-    const file = join(cwd, "report.html");
-    const line =
-      "run --system ./compose.yml --workload ./requests.http --workload-option drainMs=5s --reporter";
-    const { status, out, err } = await inProject(cwd, line, `html:${file}`);
-    if (status !== 1) throw new Error(`the shop should fail, but got ${status}\n${out}${err}`);
-    const { page } = await openFile(browser, file, { viewport: { width: 1_200, height: 1_080 } });
+    if (values.stored === undefined) {
+      cpSync(APPLICATION, cwd, { recursive: true });
+      await run(cwd, argumentsFor("services.png"));
+    } else {
+      await run(cwd, "report", resolve(values.stored));
+    }
+    const { page } = await openFile(browser, join(cwd, REPORT), { viewport: VIEWPORT });
     const table = page.getByRole("region", { name: "Services against faults" });
     await table.screenshot({ path: `${IMAGES}/services.png` });
   },
 };
 
-const names = process.argv.length > 2 ? process.argv.slice(2) : Object.keys(PICTURES);
+const names = positionals.length > 0 ? positionals : Object.keys(PICTURES);
 const browser = await launchBrowser();
 try {
   for (const name of names) {

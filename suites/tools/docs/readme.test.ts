@@ -1,0 +1,42 @@
+/** The README's first screen works as written: its failover prints those lines, its suite passes. */
+import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { packageRoot } from "../../../harness/support/package-paths.ts";
+import { background, faultline } from "../../support/command.ts";
+import { withRecords } from "../bench/scenario-batch.ts";
+
+const readme = readFileSync("README.md", "utf8");
+t.setTimeout(120_000);
+
+function firstBlock(language: string): string {
+  const [, block] = new RegExp(`^\`\`\`${language}\\n(.*?)^\`\`\`$`, "ms").exec(readme) ?? [];
+  if (block === undefined) throw new Error(`the README has no ${language} block`);
+  return block;
+}
+
+/** A change to the protocol may shift the figures, so only the words are compared. */
+const shape = (text: string): string => text.replaceAll(/\d[\d.,]*/g, "N").replaceAll(/\s+/g, " ");
+
+await t.test("the failover prints what the README shows", async (t) => {
+  const [prompt = "", ...lines] = firstBlock("console").split("\n");
+  const command = prompt.replace("$ faultline ", "");
+  const { stdout } = await withRecords((cwd) => faultline(command, cwd).ended);
+  const excerpts = lines.join("\n").split("...");
+  t.match(excerpts.join(), /downtime.*divergence/s);
+  for (const excerpt of excerpts) t.ok(shape(stdout).includes(shape(excerpt).trim()), excerpt);
+});
+
+await t.test("the suite passes", async (t) => {
+  const { exitCode, stdout, stderr } = await withRecords((cwd) => {
+    mkdirSync(join(cwd, "node_modules"));
+    symlinkSync(packageRoot(), join(cwd, "node_modules/faultline"));
+    symlinkSync(join(packageRoot(), "node_modules/tap"), join(cwd, "node_modules/tap"));
+    // In the simulator, the suite's limit on downtime holds on a busy machine too.
+    const suite = firstBlock("js").replace("startCluster({", 'startCluster({ bed: "sim",');
+    writeFileSync(join(cwd, "failover.test.mjs"), suite);
+    return background(process.execPath, ["failover.test.mjs"], cwd).ended;
+  });
+  t.equal(exitCode, 0, "exit status", { stdout, stderr });
+  t.match(stdout, /^ok 1 - the standby takes over/m);
+});
