@@ -51,6 +51,8 @@ async function failover(t: Test, { page, cwd }: OpenConsole): Promise<void> {
   t.ok(await shows(page, "vm1", /not redundant.*on host b/));
   t.ok(await shows(page, "Alerts", "kill-host of a"));
   t.notMatch(await shows(page, "Alerts", "Click Heal all."), "faultline heal");
+  const label = await page.locator("label", { hasText: "Protocol detail" }).boundingBox();
+  t.ok(label !== null && label.height < 30, "the checkbox and its label share one line");
   t.ok(await card(page, /last downtime[\d,]+ ms/));
   t.ok(await page.getByLabel(/Marked: .*kill-host of a/).boundingBox());
   // The focus is still on the same button, which now starts the host.
