@@ -8,6 +8,7 @@ import { DISK_FAILED_STATUS } from "../../harness/check/invariants.ts";
 import { type DiskFault, has, type RigWith } from "../../harness/rig/rig.ts";
 import { HarnessError, unreachable } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
+import { fillVolumes } from "./container-faults.ts";
 import { DISK_PARTS, damagePart, PART_FLAG, SECTOR_DAMAGES } from "./disk-parts.ts";
 import { defineFault, type Proof } from "./fault.ts";
 import { powerCycle, powerOff, RESTART_FLAG, restartEntry, returnOf } from "./process-end.ts";
@@ -27,10 +28,10 @@ export const breakDisk = defineFault({
   summary: "makes disks fail, fill up, stall or slow down; healing repairs or replaces them",
   effect: {
     local:
-      "calls to the disk file fail, hang or take longer inside the host process. After errors, healing power-cycles a server",
+      "calls to the disk file fail, hang or take longer inside the host process. After errors, healing power-cycles a server. A compose file's services take only `full`: their volumes have no free space until healed",
     sim: "disk calls return errors, hang or take longer",
   },
-  proves: "at least one disk call was affected",
+  proves: "at least one disk call was affected. A volume refused a test write",
   fields: {
     on: targetSchema,
     how: v.optional(v.picklist(HOW), "offline"),
@@ -54,6 +55,10 @@ export const breakDisk = defineFault({
   targets: HOSTS,
   impairs: itsTarget,
   exitStatus: DISK_FAILED_STATUS,
+  inContainers: {
+    accepts: ({ how, replace, restart }) => how === "full" && replace !== true && restart !== true,
+    inject: ({ on }, rig) => fillVolumes(on, rig),
+  },
   async inject({ on, how, slowMs, replace = false, restart = false }, rig) {
     const returns = new Map(resolveHosts(on, rig).map((host) => [host, returnOf(host, rig)]));
     const targets = [...returns.keys()];

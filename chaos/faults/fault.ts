@@ -75,6 +75,11 @@ export interface Fault<
    * @throws HarnessError BAD_SCENARIO for a target that does not exist
    */
   inject(spec: SpecOf<Fields>, rig: RigWith<Needs>, context: FaultContext): Promise<ActiveFault>;
+  /** The forms of the fault that a compose file's services can take, although they lack `needs`. */
+  readonly inContainers?: {
+    accepts(spec: SpecOf<Fields>): boolean;
+    inject(spec: SpecOf<Fields>, rig: RigWith<"containers">): Promise<ActiveFault>;
+  };
 }
 
 /** A method's type, so that a registry can hold the resolvers of faults with different fields. */
@@ -117,6 +122,8 @@ export interface ActiveFault {
   readonly host?: string;
   /** Run clock immediately before the injecting call: the fault instant. */
   readonly at: Micros;
+  /** When the times of the heals start, if the fault needed a while to take effect. Default: `at`. */
+  readonly timedFrom?: Micros;
   /** Partial heals that precede the full heal, in order. */
   readonly parts?: readonly HealPart[];
   /** Time from the fault instant to the heal. Overrides the step's `forMs`. */

@@ -45,6 +45,15 @@ export function returnOfAll(hosts: readonly string[], rig: Rig): () => Promise<v
   };
 }
 
+/** As `returnOfAll`, but no host waits for another to be ready. */
+export function returnAfterReboot(hosts: readonly string[], rig: Rig): () => Promise<void> {
+  const returns = new Map(hosts.map((host) => [host, returnOf(host, rig)]));
+  const start = async (host: string): Promise<void> => returns.get(host)?.();
+  return async () => {
+    await (rig.containers?.startAfterReboot(hosts, start) ?? Promise.all(hosts.map(start)));
+  };
+}
+
 /** Kills all targets at the same instant. */
 export async function killProcesses(
   targets: readonly string[],

@@ -10,7 +10,13 @@ import { duration } from "../../harness/support/input/quantities.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
 import { type ActiveFault, defineFault, optionalSpan, type Proof, span } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
-import { endsOf, killForGood, killProcesses, returnOfAll } from "./process-end.ts";
+import {
+  endsOf,
+  killForGood,
+  killProcesses,
+  returnAfterReboot,
+  returnOfAll,
+} from "./process-end.ts";
 import {
   A_SERVICE,
   ANY_HOST,
@@ -109,14 +115,19 @@ export const stopHost = defineFault({
     ...restartHost.fields,
     /** The default is Docker's. */
     graceMs: v.optional(duration({ min: 1, max: 600_000 }), 10_000),
+    /** The hosts start together, as after a reboot. Containers then ignore `depends_on`. */
+    reboot: v.optional(v.boolean()),
   },
-  flags: { graceMs: { flag: "--grace <time>", help: "time until SIGKILL", parse: "duration" } },
+  flags: {
+    graceMs: { flag: "--grace <time>", help: "time until SIGKILL", parse: "duration" },
+    reboot: { flag: "--reboot", help: "start them together, ignoring depends_on" },
+  },
   targets: PROCESSES,
   impairs: itsTarget,
   disrupts: "stops",
-  async inject({ on, graceMs }, rig) {
+  async inject({ on, graceMs, reboot = false }, rig) {
     const targets = resolveProcesses(on, rig);
-    const heal = returnOfAll(targets, rig);
+    const heal = reboot ? returnAfterReboot(targets, rig) : returnOfAll(targets, rig);
     const running = targets.filter((name) => rig.alive(name));
     const before = running.map((name) => endsOf(name, rig).length);
     const endOf = (name: string) => endsOf(name, rig)[before[running.indexOf(name)] ?? 0];

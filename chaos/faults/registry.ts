@@ -12,6 +12,7 @@ import {
 import { HarnessError } from "../../harness/support/errors.ts";
 import { onVm } from "../../harness/systems/vm/vm-view.ts";
 import { driftClock, jumpClock } from "./clock-faults.ts";
+import { replaceHost } from "./container-faults.ts";
 import { damageDisk } from "./damage-disk.ts";
 import { delayLink } from "./delay-link.ts";
 import { breakDisk, loseFlushes, misdirectWrite, rotDisk } from "./device-faults.ts";
@@ -38,6 +39,7 @@ const BUILT_IN = [
   restartHost,
   crashHost,
   stopHost,
+  replaceHost,
   pauseHost,
   pauseMachine,
   cutPower,
@@ -136,6 +138,8 @@ export async function inject(
     const message = `${spec.fault} needs a block device: ${rig.withoutDevices.why}`;
     throw new HarnessError("BAD_SCENARIO", message, { hint: rig.withoutDevices.hint });
   }
+  if (has(rig, "containers") && fault.inContainers?.accepts(spec) === true)
+    return fault.inContainers.inject(spec, rig);
   const missing = fault.needs?.find((need) => !has(rig, need));
   if (missing === undefined)
     return fault.inject(spec, onVm(rig, spec.vm) as RigWith<Capability>, context);

@@ -169,7 +169,9 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
   const kept = scenario.swarm ? unsized : scenario.load;
   const own = isReplaced ? { ...kept, options: {} } : scenario.load;
   const timed = scaled(plan, scenario);
-  const allowedMs = scenario.setsDeadline ? 0 : systemOf(topology).timing.recoverMs?.(topology);
+  const longestMs = Math.max(0, ...timed.steps.map((step) => ("forMs" in step && step.forMs) || 0));
+  const { timing } = systemOf(topology);
+  const allowedMs = scenario.setsDeadline ? 0 : timing.recoverMs?.(topology, longestMs);
   const deadlineMs = Math.max(timed.deadlineMs, allowedMs ?? 0);
   return withLoad({ ...timed, deadlineMs }, mergeLoads(own, options.load));
 }

@@ -159,6 +159,14 @@ export interface Demands {
   readonly expect: Expectations;
 }
 
+function isTakenByContainers(
+  step: Extract<Demands["steps"][number], { readonly fault: string }>,
+  { capabilities }: SystemDefinition,
+): boolean {
+  const isAccepted = faultOf(step.fault)?.inContainers?.accepts(step) === true;
+  return isAccepted && capabilities.includes("containers");
+}
+
 /** Names each fault, command, check and expectation that the system cannot support. */
 export function unsupportedIn(asked: Demands, system: SystemDefinition): readonly Refusal[] {
   const refusals: Refusal[] = [];
@@ -175,7 +183,7 @@ export function unsupportedIn(asked: Demands, system: SystemDefinition): readonl
   for (const [index, step] of asked.steps.entries()) {
     state(step.when?.after ?? "", "steps", index, "when");
     if ("operator" in step) demand(step.operator, "pair", "steps", index, "operator");
-    else
+    else if (!isTakenByContainers(step, system))
       for (const need of faultOf(step.fault)?.needs ?? [])
         demand(step.fault, need, "steps", index, "fault");
   }

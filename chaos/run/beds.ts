@@ -39,7 +39,10 @@ export function requireDevices(plan: Plan, env: StartContext["env"]): void {
 }
 
 function diskNeedsOf({ steps, swarm }: Plan): Omit<DeviceNeeds, "env"> {
-  const diskFaults = steps.map(nameOfStep).filter((name) => faultOf(name)?.usesDevice);
+  const diskSteps = steps
+    .map((step) => ({ fault: nameOfStep(step), on: ("on" in step && step.on) || "all" }))
+    .filter(({ fault }) => faultOf(fault)?.usesDevice);
+  const diskFaults = diskSteps.map(({ fault }) => fault);
   // A random plan skips the steps that this machine cannot take.
-  return swarm ? { mayBreakDisks: diskFaults.length > 0 } : { diskFaults };
+  return swarm ? { mayBreakDisks: diskFaults.length > 0 } : { diskFaults, diskSteps };
 }

@@ -3,7 +3,14 @@
  * last error lines of each log. The record has hidden the secrets in both.
  */
 import { eventsNamed } from "../record/events.ts";
-import type { HistoryLine, Micros, Quote, RunEvent, VerdictDocument } from "../record/types.ts";
+import type {
+  Crash,
+  HistoryLine,
+  Micros,
+  Quote,
+  RunEvent,
+  VerdictDocument,
+} from "../record/types.ts";
 import { isErrorLine } from "./error-lines.ts";
 import { faultsOf } from "./events.ts";
 
@@ -37,6 +44,27 @@ export function quotesOf({ lines, events }: Seen): Pick<VerdictDocument, "quotes
   const loadAt = lines.find((line) => line.type === "invoke")?.at ?? 0;
   const quotes = [...repliesIn(lines, from), ...logsIn(events, { loadAt, from })];
   return quotes.length === 0 ? {} : { quotes };
+}
+
+/**
+ * The services that ended by themselves after the first fault. Each has the last errors that it
+ * logged before its first exit, or else its last lines.
+ */
+export function crashesIn(events: readonly RunEvent[]): readonly Crash[] {
+  const from = faultsOf(events)[0]?.at ?? Infinity;
+  const exits = eventsNamed(events, "exit").filter(
+    ({ at, expected, isCrash }) => at >= from && (expected === false || isCrash === true),
+  );
+  return [...new Set(exits.map(({ process = "" }) => process))].map((service) => {
+    const own = exits.filter(({ process }) => process === service);
+    const { at: exitAt = 0, status = null } = own[0] ?? {};
+    const log = eventsNamed(events, "log")
+      .filter(({ at, process }) => process === service && at >= from && at <= exitAt)
+      .map(({ at, line = "" }): LogLine => ({ at, process: service, text: line }));
+    const errors = log.filter(({ text }) => isErrorLine(text));
+    const lines = lastDistinct(errors.length > 0 ? errors : log).map(({ text }) => text);
+    return { service, count: own.length, status, lines };
+  });
 }
 
 /** Texts that differ only in numbers, such as times and ids, say the same. */

@@ -64,7 +64,7 @@ interface HarnessEvents {
     status: number | null;
     signal: string | null;
     expected: boolean;
-    /** It ended by itself, but a restart policy covers that. */
+    /** It ended by itself, but a restart policy or its full disk covers that. */
     isCrash?: boolean;
   };
   asked: { op: string; on: string; keep: string | undefined };
@@ -116,6 +116,8 @@ interface HarnessEvents {
   placed: { leader: string; first: string };
   /** What a power loss did to a node's disk besides dropping writes. */
   torn: { process: string; changes: readonly string[] };
+  /** The simulated disks of these volumes of a compose file dropped their unsynced writes. */
+  "power-lost": { volumes: readonly string[] };
   "ping-unanswered": { ports: readonly number[] };
   "no-baseline": { why: string };
   /**

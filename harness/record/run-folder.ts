@@ -1,7 +1,7 @@
 /** Creates the folder in which a run stores its plan, history, events and verdict. */
 
-import { mkdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
-import { join } from "node:path";
+import { mkdirSync, readdirSync, renameSync, rmSync, symlinkSync } from "node:fs";
+import { dirname, join } from "node:path";
 import { threadId } from "node:worker_threads";
 import { HarnessError, messageOf } from "../support/errors.ts";
 import { makeFolder } from "./make-folder.ts";
@@ -45,6 +45,19 @@ export function createRunFolder(options: {
     const hint = "Name a writable folder with --out.";
     throw new HarnessError("RUN_FOLDER", message, { hint, cause });
   }
+}
+
+/** Removes the folder of a run that tested nothing, and points `latest` at the newest other one. */
+export function removeRunFolder(path: string): void {
+  const runs = dirname(path);
+  rmSync(path, { recursive: true, force: true });
+  // The names start with the time.
+  const newest = readdirSync(runs)
+    .filter((name) => /^\d{8}T/.test(name))
+    .sort()
+    .at(-1);
+  if (newest === undefined) rmSync(join(runs, "latest"), { force: true });
+  else pointLatest(runs, newest);
 }
 
 function pointLatest(runs: string, name: string): void {

@@ -4,6 +4,10 @@
  * is a client that writes at a fixed rate to measure downtime. `calm` is the pre-fault baseline.
  */
 
+import type { Intermittent, PartResult, StackFigures } from "./stack-types.ts";
+
+export type { Call, Crash, Intermittent, PartResult, StackFigures } from "./stack-types.ts";
+
 import type { CheckCode } from "./check-codes.ts";
 import type { DrFigures } from "./dr.ts";
 
@@ -265,27 +269,6 @@ export interface VmVerdict
   readonly level: number | null;
 }
 
-/** A link between two services, or from the clients, that carried traffic before the faults. */
-export interface Call {
-  readonly from: string;
-  readonly to: string;
-  /** False: it had only background traffic. */
-  readonly isExercised: boolean;
-  /** The round trips that one client request adds on this link. */
-  readonly roundTrips: number;
-}
-
-/** What a system in containers adds to a verdict. */
-export interface StackFigures {
-  readonly calls?: readonly Call[];
-  /** The failed requests from the first fault on, the commonest first. */
-  readonly failures?: readonly { readonly status: string; readonly count: number }[];
-  /** The faults on which no request depended, such as `crash-host of cron`. */
-  readonly notExercised?: readonly string[];
-  /** The services that the harness started after a crash, because Docker would not. */
-  readonly withoutPolicy?: readonly string[];
-}
-
 /** The application's own words in a run that did not pass, with secrets hidden. */
 export interface Quote {
   readonly kind: "reply" | "log";
@@ -294,12 +277,6 @@ export interface Quote {
   readonly text: string;
   /** How many recorded replies or lines read like this, apart from their numbers. */
   readonly count: number;
-}
-
-/** A compose file's run failed on used containers, but not when repeated on fresh ones. */
-export interface Intermittent {
-  /** The earlier runs on those containers, as `<fault>/<service>`. */
-  readonly after: readonly string[];
 }
 
 export interface Tested {
@@ -335,6 +312,8 @@ export interface VerdictDocument {
   readonly quotes?: readonly Quote[];
   /** Only in the summary of a service table. */
   readonly intermittent?: Intermittent;
+  /** Only in the summary of a failed `replace` cell. */
+  readonly parts?: readonly PartResult[];
   /** Which proxy ran: `toxiproxy 2.12.0`, `none (sim)`. */
   readonly proxy: string;
   /** Of Faultline itself. */

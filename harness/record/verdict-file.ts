@@ -107,6 +107,9 @@ const verdict = v.looseObject({
       failures: v.exactOptional(v.array(v.object({ status: text, count: number }))),
       notExercised: v.exactOptional(v.array(text)),
       withoutPolicy: v.exactOptional(v.array(text)),
+      crashes: v.exactOptional(
+        v.array(v.object({ service: text, count: number, status: figure, lines: v.array(text) })),
+      ),
     }),
   ),
   tested: v.exactOptional(

@@ -88,7 +88,7 @@ export interface Timing {
    * How long the system itself allows for a recovery. It raises a scenario's default deadline, and
    * a recovery after the deadline is still awaited and reported.
    */
-  recoverMs?(spec: ClusterSpec): number;
+  recoverMs?(spec: ClusterSpec, longestFaultMs: number): number;
 }
 
 /** The part of a system whose hosts run guests in VMs: the pair and the pool. */
@@ -194,6 +194,8 @@ export interface Spare {
   parked: {
     /** The nodes that completed during the start. */
     readonly finished: readonly string[];
+    /** The nodes that have no writable volume, from the compose file or from their image. */
+    readonly withoutVolume?: readonly string[];
     teardown(): Promise<readonly string[]>;
   } | null;
 }
@@ -238,6 +240,8 @@ export interface StartContext {
   readonly port?: number | undefined;
   /** The planned faults that need the nodes' data on block devices. */
   readonly diskFaults?: readonly string[];
+  /** The same faults with their targets, as the plan names them. */
+  readonly diskSteps?: readonly { readonly fault: string; readonly on: string }[];
   /** Such faults may come. Devices are then used if this machine can provide them. */
   readonly mayBreakDisks?: boolean;
   /** The plan has `jump-clock`. A random plan only wants it, and skips the step if need be. */
@@ -250,7 +254,7 @@ export interface StartContext {
   readonly number?: number | undefined;
 }
 
-export type DeviceNeeds = Pick<StartContext, "env" | "diskFaults" | "mayBreakDisks">;
+export type DeviceNeeds = Pick<StartContext, "env" | "diskFaults" | "diskSteps" | "mayBreakDisks">;
 
 export interface SystemRecord {
   readonly isSimulated?: boolean;

@@ -89,6 +89,7 @@ export const CAPABILITIES = {
   signals: "a server or container that SIGTERM stops",
   files: "access to the hosts' stored data",
   clocks: "access to the hosts' clocks",
+  containers: "the containers of a compose file",
 } as const;
 export type Capability = keyof typeof CAPABILITIES;
 
@@ -98,10 +99,11 @@ export type RigWith<Needs extends Capability> = Rig &
   ("drives" extends Needs ? Drives : unknown) &
   ("hardware" extends Needs ? { readonly hardware: Hardware } : unknown) &
   ("signals" extends Needs ? Required<Pick<System, "terminate">> : unknown) &
+  ("containers" extends Needs ? Required<Pick<System, "containers">> : unknown) &
   ("pair" extends Needs ? PairOperator : unknown) &
   ("machines" extends Needs ? { readonly machines: MachineFaults } : unknown);
 
-export type PairRig = RigWith<Exclude<Capability, "signals">>;
+export type PairRig = RigWith<Exclude<Capability, "signals" | "containers">>;
 
 /** The members by which a rig can provide each capability. */
 const MEMBERS = {
@@ -114,6 +116,7 @@ const MEMBERS = {
   signals: ["terminate"],
   files: ["saveDisk", "dataFiles"],
   clocks: ["hardware", "clocks"],
+  containers: ["containers"],
 } as const;
 
 export function has<Need extends Capability>(rig: Rig, need: Need): rig is RigWith<Need> {

@@ -62,6 +62,8 @@ export interface System {
   readonly terminate?: (...processes: readonly string[]) => Promise<Micros>;
   /** As `kill`, but a restart policy acts on it. Absent where nodes have no supervisor. */
   readonly crash?: (...processes: readonly string[]) => Promise<Micros>;
+  /** The capability `containers`. */
+  readonly containers?: ContainerFaults;
   /** Present for servers whose time of day can be set from outside. */
   readonly clocks?: WallClocks;
   /** Present for servers whose files can be reached. */
@@ -70,6 +72,31 @@ export interface System {
   readonly withoutDevices?: MissingDevices;
   /** Absent for a system that no adapter runs. Throws for an unknown name. */
   readonly node?: (name: string) => NodePlace;
+}
+
+/** What faults can do only to the services of a compose file. */
+export interface ContainerFaults {
+  /** The node, and the others that use its network, as the containers of a pod do. */
+  sharingNetwork(node: string): readonly string[];
+  /**
+   * Destroys a dead node's connections without telling their peers. Its links must be cut.
+   * @returns how many are left
+   */
+  forgetConnections(node: string): Promise<number>;
+  /** Gives a dead node other IP addresses. Null if the compose file fixes its address. */
+  changeAddress(node: string): Promise<{ readonly from: string; readonly to: string } | null>;
+  /** Calls `start` for each node, in an order that a reboot of the machine can bring. */
+  startAfterReboot(nodes: readonly string[], start: (node: string) => Promise<void>): Promise<void>;
+  /** Takes all free space of the nodes' volumes. Returns once their files have stopped growing. */
+  fillVolumes(nodes: readonly string[]): Promise<FilledVolumes>;
+}
+
+export interface FilledVolumes {
+  readonly at: Micros;
+  /** Each volume's path in its container, and whether it refused a test write for lack of space. */
+  readonly volumes: readonly { readonly path: string; readonly isFull: boolean }[];
+  /** Returns the space. Idempotent. */
+  free(): Promise<void>;
 }
 
 export interface Examination {

@@ -81,6 +81,14 @@ export const HARNESS_ERRORS = {
     meaning: "Compose could not build or start the cluster, or its controller ended",
     todo: "read Compose's output in the message",
   },
+  NO_VOLUME: {
+    meaning: "a power loss or a full disk was aimed at a service that has no writable volume",
+    todo: "give the service a volume for its data, or choose another service",
+  },
+  NO_VOLUME_DISK: {
+    meaning: "a service's volumes cannot be put on a simulated disk, or cannot lose power alone",
+    todo: "follow the hint; in a table, the cell is not run and the others decide",
+  },
   NO_QUEUE: {
     meaning:
       "the server named by `--queue` is unreachable or refuses requests, or BullMQ is not installed",

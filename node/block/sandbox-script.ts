@@ -27,6 +27,8 @@ const VOLUME = `${ROOT}/volume`;
 export const DATA_DIR = `${VOLUME}/data`;
 /** An empty file beside `DATA_DIR`, which exists once the install has ended. */
 export const INSTALLED = "installed";
+/** In a bare sandbox, a link to the loop device. It ends with the sandbox, so it is never stale. */
+export const LOOP_LINK = `${ROOT}/loop`;
 const NOBODY = 65_534;
 
 export interface SandboxProgram {
@@ -37,6 +39,11 @@ export interface SandboxProgram {
   readonly isUnprivileged: boolean;
   /** Lets both commands mount file systems. `isUnprivileged` then only sets `DATA_DIR`'s owner. */
   readonly keepsPrivileges?: boolean | undefined;
+  /**
+   * A new file system is empty, and the command runs in its root, without `install`. Another
+   * program may then mount the device too, through `LOOP_LINK`. Only for root.
+   */
+  readonly isBare?: boolean | undefined;
 }
 
 export interface SandboxPlan extends SandboxProgram {
@@ -110,7 +117,18 @@ const REPORT_FULL = `set -- $(stat -f -c "%a %b %d" ${VOLUME})
       echo "$(($1 * 4)) KiB free: No space left on device"
     fi`;
 
+function bareScript({ isBlank, command }: SandboxPlan): string {
+  return `${MOUNT_LOOP}
+    echo mounted >&4
+    exec 4>&-
+    ln -s "$(findmnt -no SOURCE ${VOLUME})" ${LOOP_LINK}
+    cd ${VOLUME}
+    ${isBlank ? "rmdir lost+found; sync -f ." : ""}
+    ${line(command)}`;
+}
+
 function programScript(plan: SandboxPlan, owner: number): string {
+  if (plan.isBare === true) return bareScript(plan);
   const ids = plan.isRoot ? [`--reuid=${owner}`, `--regid=${owner}`, "--clear-groups"] : [];
   const drop = ["setpriv", ...ids, "--inh-caps=-all", "--ambient-caps=-all", "--"];
   const as = plan.keepsPrivileges === true ? "" : line(drop);

@@ -3,7 +3,7 @@
 import { quoteTexts } from "../model/quotes.ts";
 import { markdownText, plainText } from "../support/escape.ts";
 import { casesOf, isTrouble } from "./cases.ts";
-import { headline, overviewNotes, overviewTable, TEXT_COLUMNS } from "./overview.ts";
+import { headline, overviewNotes, overviewTables, servicesIn, TEXT_COLUMNS } from "./overview.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
 /** GitHub drops a step summary that is larger than 1 MiB. */
@@ -11,8 +11,7 @@ const FAILURES_MAX = 50;
 const REASON_LENGTH_MAX = 2_000;
 
 export function renderMarkdown(summary: RunSummary): string {
-  const [header = [], ...rows] = overviewTable(summary).map((row) => row.map(markdownText));
-  const rule = header.map((_, column) => (column < TEXT_COLUMNS ? "---" : "---:"));
+  const crashes = (servicesIn(summary)?.findings ?? []).filter(({ isRecovered }) => isRecovered);
   const failures = casesOf(summary).filter(isTrouble);
   const hidden = failures.length - FAILURES_MAX;
   const blocks = [
@@ -20,10 +19,22 @@ export function renderMarkdown(summary: RunSummary): string {
     headline(summary),
     ...failures.slice(0, FAILURES_MAX).flatMap(failureBlocks),
     ...(hidden > 0 ? [`${hidden} more did not pass.`] : []),
-    [header, rule, ...rows].map((row) => `| ${row.join(" | ")} |`).join("\n"),
+    ...crashes
+      .slice(0, FAILURES_MAX)
+      .flatMap(({ run, title }) => [
+        `**FINDING** ${markdownText(title)}`,
+        ...quoteTexts(run).map((line) => `    ${plainText(line)}`),
+      ]),
+    ...overviewTables(summary).map(tableBlock),
     ...overviewNotes(summary).map(markdownText),
   ];
   return `${blocks.join("\n\n")}\n\n`;
+}
+
+function tableBlock(table: readonly (readonly string[])[]): string {
+  const [header = [], ...rows] = table.map((row) => row.map(markdownText));
+  const rule = header.map((_, column) => (column < TEXT_COLUMNS ? "---" : "---:"));
+  return [header, rule, ...rows].map((row) => `| ${row.join(" | ")} |`).join("\n");
 }
 
 function failureBlocks({ group, name, status, why, replay, run }: TestCase): readonly string[] {

@@ -10,7 +10,7 @@ import type { VerdictDocument } from "../../harness/record/types.ts";
 import { type Caveat, figuresOf, hasCaveat } from "../model/figures.ts";
 import { formatMs } from "../model/format.ts";
 import { groupBy, known, largest, sum } from "../model/lists.ts";
-import { gridOf, type ServiceTable, serviceTableOf } from "../model/service-table.ts";
+import { linesOf, type ServiceTable, serviceTableOf } from "../model/service-table.ts";
 import { testedByAll } from "../model/tested.ts";
 import { casesOf } from "./cases.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
@@ -30,19 +30,24 @@ export function headline({ counts, baseline, shard }: RunSummary): string {
 }
 
 /** The table of a compose file's services against faults. Null unless all runs belong to it. */
-export function servicesIn({ command, campaign, runs, baseline }: RunSummary): ServiceTable | null {
+export function servicesIn(summary: RunSummary): ServiceTable | null {
+  const { command, campaign, runs, baseline, skipped } = summary;
   if (command !== "run" || campaign !== null) return null;
   const slower = baseline?.regressions.map(({ scenario }) => scenario);
   return serviceTableOf(
     runs.map(({ verdict }) => verdict),
     slower,
+    skipped,
   );
+}
+
+/** The grids of a compose file's services against faults, or else the one `overviewTable`. */
+export function overviewTables(summary: RunSummary): readonly (readonly (readonly string[])[])[] {
+  return servicesIn(summary)?.grids.map(linesOf) ?? [overviewTable(summary)];
 }
 
 /** A header, then one row for each scenario or tap file. Times are the worst of all its runs. */
 export function overviewTable(summary: RunSummary): readonly (readonly string[])[] {
-  const services = servicesIn(summary);
-  if (services !== null) return gridOf(services);
   const slower = new Set(summary.baseline?.regressions.map(({ scenario }) => scenario));
   const cases = casesOf({ ...summary, baseline: null, problems: [] });
   const rows = [...groupBy(cases, ({ group }) => group)].map(([name, group]) =>
@@ -81,11 +86,7 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
     runsWith(kind).map((verdict) => verdict.scenario);
   const tested =
     summary.verdict === "pass" ? testedByAll(runs.map(({ verdict }) => verdict)) : null;
-  const last = [
-    ...new Set(skipped.map(({ why }) => `Skipped: ${why}.`)),
-    ...baselineNotes(summary),
-    ...(tested === null ? [] : [`Exercised ${tested}.`]),
-  ];
+  const last = [...baselineNotes(summary), ...(tested === null ? [] : [`Exercised ${tested}.`])];
   const services = servicesIn(summary);
   if (services !== null) return [...services.notes, ...last];
   return [
@@ -98,6 +99,7 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
       : []),
     ...listNote("Violated as expected", names("violated as expected")),
     ...listNote("Unavailable by design", names("unavailable by design")),
+    ...new Set(skipped.map(({ why }) => `Skipped: ${why}.`)),
     ...last,
   ];
 }

@@ -24,6 +24,11 @@ export interface ScenarioNote {
   readonly why: string;
 }
 
+export interface SkippedScenario extends ScenarioNote {
+  /** A cell of the service table whose fault is not meant for that service. */
+  readonly isInapplicable?: boolean;
+}
+
 /** One line of a report: a run, a seed, a tap assertion, a regression or a skipped scenario. */
 export interface TestCase {
   readonly group: string;
@@ -66,7 +71,7 @@ export interface Results {
     readonly parts: readonly CampaignState[];
     readonly requireMarks: boolean;
   } | null;
-  readonly skipped: readonly ScenarioNote[];
+  readonly skipped: readonly SkippedScenario[];
   /** Reasons why the results are incomplete. With any of them the verdict is not `pass`. */
   readonly problems: readonly string[];
   readonly baseline: Comparison | null;

@@ -4,7 +4,7 @@
  */
 
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import type { ScenarioNote } from "../ci/summary.ts";
+import type { SkippedScenario } from "../ci/summary.ts";
 import type { ReportedRun } from "../model/details.ts";
 import { figuresOf } from "../model/figures.ts";
 import { clipped, counted, formatMs, whole } from "../model/format.ts";
@@ -30,7 +30,7 @@ const REASON_LENGTH_MAX = 300;
 export interface Batch {
   /** May be worse than every run's, for example after a regression or with a missing shard. */
   readonly verdict: Verdict;
-  readonly skipped: readonly ScenarioNote[];
+  readonly skipped: readonly SkippedScenario[];
   readonly notes: readonly string[];
   /** The scenarios that regressed against a baseline. */
   readonly slower: readonly string[];
@@ -51,7 +51,7 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
   const scenarios = counted(new Set(runs.map(({ scenario }) => scenario)).size, "scenario");
   const commits = [...new Set(runs.map(({ commit }) => commit))];
   const origin = commits.length === 1 ? `commit ${commits[0]}` : counted(commits.length, "commit");
-  const services = serviceTableOf(runs, batch.slower);
+  const services = serviceTableOf(runs, batch.slower, batch.skipped);
   const tested = batch.verdict === "pass" ? testedByAll(runs) : null;
   const failed = runs
     .filter(({ verdict }) => verdict !== "pass" && services === null)
@@ -89,7 +89,9 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
         matrixSection(matrixOf(runs), link),
         runList(runs, link),
       ],
-    skipped.length > 0 && section("Skipped", table(["Scenario", "Reason"], skipped)),
+    services === null &&
+      skipped.length > 0 &&
+      section("Skipped", table(["Scenario", "Reason"], skipped)),
   ];
 }
 

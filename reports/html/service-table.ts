@@ -3,7 +3,6 @@
  * service and a column for each fault, so each cell shows one fault on one service. A cell is "not
  * exercised" if no request depended on that service. The call map shows which service called which.
  */
-import { CELL_FAULTS } from "../../harness/record/cells.ts";
 import type { Call, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
 import { figuresOf } from "../model/figures.ts";
@@ -21,28 +20,34 @@ const MAP = { nodeWidth: 130, nodeHeight: 28, line: 56, lane: 46 };
 const NAME_MAX = 17;
 
 export function findingsOf({ findings }: ServiceTable, link: LinkToRun): Content {
-  return findings.map(({ run, title }) => [
-    callout(run.verdict, run.verdict, [
-      link(run, title),
-      figuresOf(run).reasons.map((why) => html`<br>${clipped(why, 500)}`),
-    ]),
+  return findings.map(({ run, title, isRecovered }) => [
+    isRecovered
+      ? callout("unknown", "finding", link(run, title))
+      : callout(run.verdict, run.verdict, [
+          link(run, title),
+          figuresOf(run).reasons.map((why) => html`<br>${clipped(why, 500)}`),
+        ]),
     quoteList(quoteViews(run)),
     command("Repeat", storedCommand(run.replay)),
   ]);
 }
 
-export function tableSection({ rows, notes }: ServiceTable, link: LinkToRun): Html {
-  const body = rows.map(({ service, cells }) => [
-    html`<strong class="prose">${service}</strong>`,
-    ...cells.map((cell) => (cell === null ? note("not run") : cellView(cell, link))),
-  ]);
-  const drawn = html`<div class="cells">${table(["service", ...CELL_FAULTS], body)}</div>`;
+export function tableSection({ grids, notes }: ServiceTable, link: LinkToRun): Html {
+  const drawn = grids.map(({ columns, rows }) => {
+    const body = rows.map(({ service, cells }) => [
+      html`<strong class="prose">${service}</strong>`,
+      ...cells.map((cell) =>
+        cell === null || cell === "not run" ? note(cell ?? "-") : cellView(cell, link),
+      ),
+    ]);
+    return html`<div class="cells">${table(["service", ...columns], body)}</div>`;
+  });
   return section("Services against faults", drawn, notes.map(note));
 }
 
 function cellView({ run, result, isIntermittent, measures }: TableCell, link: LinkToRun): Content {
   const tone = result === "not exercised" || result === "slower" ? "unknown" : result;
-  const lines = MEASURES.map(
+  const lines = MEASURES.filter((name) => measures[name].length > 0).map(
     (name) =>
       html`<dt>${name}</dt><dd>${measures[name].map((line) => html`<div>${line}</div>`)}</dd>`,
   );

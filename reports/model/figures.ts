@@ -7,7 +7,9 @@ import { codeOf } from "../../harness/check/codes.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type {
   CheckResult,
+  Crash,
   Intermittent,
+  PartResult,
   Recovery,
   VerdictDocument,
 } from "../../harness/record/types.ts";
@@ -71,9 +73,31 @@ export function figuresOf(run: VerdictDocument): RunFigures {
       ...(broken === null ? [] : [`${broken.code}: ${broken.message}`]),
       ...problems.map(({ name, why }) => `${name}: ${why}`),
       ...(run.intermittent === undefined ? [] : [intermittenceOf(run.intermittent)]),
+      ...(run.parts === undefined ? [] : [`cause: ${causeAmong(run.parts)}`]),
     ],
     caveats: caveatsOf(run),
   };
+}
+
+/** Which parts of a failed `replace` fail it alone. */
+export function causeAmong(parts: readonly PartResult[]): string {
+  const named = (isWanted: (verdict: PartResult["verdict"]) => boolean): string =>
+    parts.flatMap(({ part, verdict }) => (isWanted(verdict) ? `the ${part}` : [])).join(", ");
+  const failed = named((verdict) => verdict === "fail");
+  const passed = named((verdict) => verdict === "pass");
+  const open = named((verdict) => verdict !== "fail" && verdict !== "pass");
+  if (failed === "" && open === "") return `a combination. Each of these passed alone: ${passed}`;
+  return [
+    failed === "" ? "not found" : failed,
+    ...(passed === "" ? [] : [`Passed alone: ${passed}`]),
+    ...(open === "" ? [] : [`No result alone: ${open}`]),
+  ].join(". ");
+}
+
+/** Such as `app crashed 3 times with status 1`. */
+export function crashText({ service, count, status }: Crash): string {
+  const times = count === 1 ? "" : ` ${whole(count)} times`;
+  return `${service} crashed${times} with ${status === null ? "SIGKILL" : `status ${status}`}`;
 }
 
 function intermittenceOf({ after }: Intermittent): string {

@@ -13,9 +13,15 @@ export interface QuoteView {
   readonly text: string;
 }
 
-/** Empty if the run passed, or if its only problem is that no request depended on the target. */
+/**
+ * If the run passed, or if its only problem is that no request depended on the target, these are only
+ * the last lines of the services that crashed.
+ */
 export function quoteViews(run: VerdictDocument): readonly QuoteView[] {
-  if (run.verdict === "pass" || isIdle(run)) return [];
+  if (run.verdict === "pass" || isIdle(run))
+    return (run.system?.crashes ?? []).flatMap(({ service, lines }) =>
+      lines.map((text) => ({ label: `log of ${service}`, text })),
+    );
   return (run.quotes ?? []).map((quote) => ({ label: labelOf(quote), text: quote.text }));
 }
 

@@ -6,13 +6,19 @@
  */
 import { codeOf } from "../../harness/check/codes.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
-import { CELL_FAULTS, cellOf } from "../../harness/record/cells.ts";
+import {
+  ALL_SERVICES,
+  type CellFault,
+  cellOf,
+  QUICK_FAULTS,
+  SLOW_FAULTS,
+} from "../../harness/record/cells.ts";
 import type { Call, Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import { failuresOf, figuresOf, isIdle } from "./figures.ts";
+import { crashText, failuresOf, figuresOf, isIdle } from "./figures.ts";
 import { counted, whole } from "./format.ts";
 import { groupBy } from "./lists.ts";
 
-export const MEASURES = ["downtime", "failed", "lost", "recovered", "p99"] as const;
+export const MEASURES = ["downtime", "failed", "lost", "recovered", "p99", "crashed"] as const;
 const LEGEND = "Failed: requests by status. Lost: acknowledged writes. p99: during the fault.";
 
 export interface TableCell {
@@ -29,12 +35,33 @@ export interface Finding {
   readonly run: VerdictDocument;
   /** Such as `db crash: 270 acknowledged writes lost`. */
   readonly title: string;
+  /** A service crashed and came back, which does not fail the cell. */
+  readonly isRecovered: boolean;
+}
+
+/** A cell that was skipped. It is "not run" unless its fault is not meant for that service. */
+interface SkippedCell {
+  readonly scenario: string;
+  readonly why: string;
+  readonly isInapplicable?: boolean;
+}
+
+export interface Grid {
+  readonly columns: readonly CellFault[];
+  /** A cell for each column; null if it was not selected or does not apply. */
+  readonly rows: readonly {
+    readonly service: string;
+    readonly cells: readonly (TableCell | "not run" | null)[];
+  }[];
 }
 
 export interface ServiceTable {
-  /** A cell for each of `CELL_FAULTS`; null if it did not run. */
-  readonly rows: readonly { readonly service: string; readonly cells: (TableCell | null)[] }[];
-  /** The runs that did not pass, worst first, without those that were only not exercised. */
+  /** Nine columns would not fit a screen, so the quick faults and the others have a grid each. */
+  readonly grids: readonly Grid[];
+  /**
+   * Worst first: the runs that did not pass, without those that were only not exercised, and then
+   * those in which a service crashed and recovered.
+   */
   readonly findings: readonly Finding[];
   readonly notes: readonly string[];
   readonly calls: readonly Call[];
@@ -47,25 +74,58 @@ export interface ServiceTable {
 export function serviceTableOf(
   runs: readonly VerdictDocument[],
   slower: readonly string[] = [],
+  skipped: readonly SkippedCell[] = [],
 ): ServiceTable | null {
-  if (runs.length === 0 || runs.some((run) => cellOf(run) === null)) return null;
+  const [first] = runs;
+  if (first === undefined || runs.some((run) => cellOf(run) === null)) return null;
   const ordered = runs.toSorted(bySeverity);
-  const groups = [...groupBy(ordered, (run) => cellOf(run)?.row ?? "")];
-  const rows = groups.map(([row, own]) => ({
-    service: own.find(({ recovery }) => recovery[0])?.recovery[0]?.target.split(" ")[0] ?? row,
-    cells: CELL_FAULTS.map((fault) => {
-      const [worst, ...others] = own.filter((run) => cellOf(run)?.fault === fault);
-      return worst === undefined ? null : cellFor(worst, others, slower);
-    }),
-  }));
-  const findings = ordered
-    .filter((run) => run.verdict !== "pass" && !isIdle(run))
-    .map((run) => ({
-      run,
-      title: `${run.scenario}: ${damageOf(run)}${run.intermittent ? " (intermittent)" : ""}`,
+  const notRun = skipped.filter(({ isInapplicable }) => isInapplicable !== true);
+  const names = [...runs, ...notRun].map(({ scenario }) => scenario);
+  const rowNames = new Set(names.flatMap((scenario) => cellOf({ ...first, scenario })?.row ?? []));
+  const cellNamed = (name: string): TableCell | "not run" | null => {
+    const [worst, ...others] = ordered.filter(({ scenario }) => scenario === name);
+    if (worst !== undefined) return cellFor(worst, others, slower);
+    return names.includes(name) ? "not run" : null;
+  };
+  const gridOfColumns = (columns: readonly CellFault[]): Grid => {
+    const rows = [...rowNames].map((row) => ({
+      service: serviceOfRow(row, ordered),
+      cells: columns.map((fault) => cellNamed(`${fault}/${row}`)),
     }));
-  rows.sort((left, right) => left.service.localeCompare(right.service, "en"));
-  return { rows, findings, notes: notesOf(rows), calls: callsOf(runs) };
+    rows.sort((left, right) => left.service.localeCompare(right.service, "en"));
+    return { columns, rows: rows.filter(({ cells }) => cells.some((cell) => cell !== null)) };
+  };
+  const grids = [QUICK_FAULTS, SLOW_FAULTS]
+    .map(gridOfColumns)
+    .filter(({ rows }) => rows.length > 0);
+  const notes = [...notesOf(grids), ...skipNotes(skipped)];
+  return { grids, findings: findingsIn(ordered), notes, calls: callsOf(runs) };
+}
+
+/** A row's name has only the letters that a scenario's name may have. */
+function serviceOfRow(row: string, runs: readonly VerdictDocument[]): string {
+  if (row === ALL_SERVICES) return row;
+  const run = runs.find((run) => cellOf(run)?.row === row && run.recovery.length > 0);
+  return run?.recovery[0]?.target.split(" ")[0] ?? row;
+}
+
+function findingsIn(runs: readonly VerdictDocument[]): readonly Finding[] {
+  return runs.flatMap((run) => {
+    if (run.verdict !== "pass" && !isIdle(run)) {
+      const title = `${run.scenario}: ${damageOf(run)}${run.intermittent ? " (intermittent)" : ""}`;
+      return { run, title, isRecovered: false };
+    }
+    const crashes = (run.system?.crashes ?? []).map(crashText).join("; ");
+    if (crashes === "") return [];
+    return { run, title: `${run.scenario}: ${crashes}, and recovered`, isRecovered: true };
+  });
+}
+
+function skipNotes(skipped: readonly SkippedCell[]): readonly string[] {
+  return [...groupBy(skipped, ({ why }) => why)].map(([why, cells]) => {
+    const label = cells[0]?.isInapplicable === true ? "Skipped" : "Not run";
+    return `${label} (${[...new Set(cells.map(({ scenario }) => scenario))].join(", ")}): ${why}.`;
+  });
 }
 
 function bySeverity(left: VerdictDocument, right: VerdictDocument): number {
@@ -124,6 +184,7 @@ function cellFor(
     lost: [lostWrites === null ? "-" : whole(lostWrites)],
     recovered: [recoveredOf(run)],
     p99: [time(faultWriteP99Ms)],
+    crashed: (run.system?.crashes ?? []).map(({ service }) => service),
   };
   const verdict = isSlower ? "slower" : run.verdict;
   const hasPassedToo = others.some((other) => other.verdict === "pass");
@@ -131,12 +192,20 @@ function cellFor(
   return { run, result: isIdle(run) ? "not exercised" : verdict, isIntermittent, measures };
 }
 
-function notesOf(rows: ServiceTable["rows"]): readonly string[] {
-  const cells = rows.flatMap((row) => row.cells.filter((cell) => cell !== null));
-  const runs = cells.map(({ run }) => run);
-  const idle = rows.flatMap(({ service, cells: all }) => {
-    const own = all.flatMap((cell) => cell?.run ?? []);
-    return own.every(isIdle) ? service : own.filter(isIdle).map(({ scenario }) => scenario);
+/** Undefined for a cell without a run. */
+function resultIn(cell: TableCell | "not run" | null): TableCell | undefined {
+  return cell === null || cell === "not run" ? undefined : cell;
+}
+
+function notesOf(grids: readonly Grid[]): readonly string[] {
+  const rows = grids.flatMap((grid) => grid.rows);
+  const runsIn = (some: Grid["rows"]): readonly VerdictDocument[] =>
+    some.flatMap(({ cells }) => cells.flatMap((cell) => resultIn(cell)?.run ?? []));
+  const runs = runsIn(rows);
+  const idle = [...groupBy(rows, ({ service }) => service)].flatMap(([service, its]) => {
+    const own = runsIn(its);
+    const unused = own.filter(isIdle).map(({ scenario }) => scenario);
+    return unused.length > 0 && unused.length === own.length ? service : unused;
   });
   const listed = (names: readonly string[], say: (list: string) => string): readonly string[] =>
     names.length === 0 ? [] : [say([...new Set(names)].join(", "))];
@@ -153,7 +222,7 @@ function notesOf(rows: ServiceTable["rows"]): readonly string[] {
     ...listed(idle, (list) => `Not exercised, because no request depends on it: ${list}.`),
     ...listed(
       runs.flatMap(({ system }) => system?.withoutPolicy ?? []),
-      (list) => `No restart policy, so Faultline started it after the crash: ${list}.`,
+      (list) => `No restart policy, so Faultline started it again: ${list}.`,
     ),
     ...[...warnings].map((warning) => `Warning: ${warning.replace(/\.$/, "")}.`),
   ];
@@ -168,14 +237,15 @@ function callsOf(runs: readonly VerdictDocument[]): readonly Call[] {
   );
 }
 
-/** The table as lines of text: a header, and for each service its results and then its measures. */
-export function gridOf({ rows }: ServiceTable): readonly (readonly string[])[] {
-  const body = rows.flatMap(({ service, cells }) => [
-    [service, ...cells.map((cell) => cell?.result.replace(/^(fail|broken)$/, upper) ?? "-")],
-    ...(cells.some((cell) => cell?.isIntermittent)
-      ? [["", ...cells.map((cell) => (cell?.isIntermittent ? "intermittent" : ""))]]
-      : []),
-    ...MEASURES.flatMap((measure) => {
+/** A grid as lines of text: a header, and for each service its results and then its measures. */
+export function linesOf({ columns, rows }: Grid): readonly (readonly string[])[] {
+  const body = rows.flatMap(({ service, cells: all }) => {
+    const cells = all.map(resultIn);
+    const results = all.map((cell) =>
+      cell === "not run" ? cell : (cell?.result.replace(/^(fail|broken)$/, upper) ?? "-"),
+    );
+    const marks = cells.map((cell) => (cell?.isIntermittent ? "intermittent" : ""));
+    const measures = MEASURES.flatMap((measure) => {
       const lists = cells.map((cell) =>
         cell?.result === "not exercised" ? [] : cell?.measures[measure],
       );
@@ -183,9 +253,10 @@ export function gridOf({ rows }: ServiceTable): readonly (readonly string[])[] {
         { length: Math.max(...lists.map((list) => list?.length ?? 0)) },
         (_, line) => [line === 0 ? ` ${measure}` : "", ...lists.map((list) => list?.[line] ?? "")],
       );
-    }),
-  ]);
-  return [["service", ...CELL_FAULTS], ...body];
+    });
+    return [[service, ...results], ...(marks.some(Boolean) ? [["", ...marks]] : []), ...measures];
+  });
+  return [["service", ...columns], ...body];
 }
 
 const upper = (word: string): string => word.toUpperCase();

@@ -11,7 +11,7 @@ import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
-import { failuresOf, figuresOf, isExpectedViolation } from "./figures.ts";
+import { causeAmong, crashText, failuresOf, figuresOf, isExpectedViolation } from "./figures.ts";
 import { counted, instant, labelOfKey, ms, whole } from "./format.ts";
 import { sum } from "./lists.ts";
 import { type QuoteView, quoteViews } from "./quotes.ts";
@@ -21,7 +21,7 @@ import { slowestRecoveries, vmFacts } from "./vms.ts";
 export interface SummaryView {
   readonly setting: string;
   readonly replay: string;
-  /** Why the run did not pass, most serious first. */
+  /** Why the run did not pass, most serious first, and then the services that crashed. */
   readonly problems: readonly Fact[];
   /** The failed replies and error lines behind the problems. */
   readonly quotes: readonly QuoteView[];
@@ -52,7 +52,13 @@ export function summaryView(document: VerdictDocument): SummaryView {
   return {
     setting: `seed ${seed}, bed ${bed}, ${subjectOf(document)}`,
     replay: storedCommand(document.replay),
-    problems: problems(document, troubles),
+    problems: [
+      ...problems(document, troubles),
+      ...optional("cause", document.parts && causeAmong(document.parts)),
+      ...(system?.crashes ?? []).flatMap((crash) =>
+        optional("finding", crashText(crash), "unknown"),
+      ),
+    ],
     quotes: quoteViews(document),
     tested: [
       ...optional("exercised", document.tested?.summary),

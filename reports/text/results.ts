@@ -9,6 +9,7 @@ import {
   headline,
   overviewNotes,
   overviewTable,
+  overviewTables,
   servicesIn,
   TEXT_COLUMNS,
 } from "../ci/overview.ts";
@@ -41,7 +42,8 @@ export function renderSummary(summary: RunSummary, screen: Screen): string {
   ]);
 }
 
-interface FindingText extends Pick<TestCase, "status" | "why"> {
+interface FindingText extends Pick<TestCase, "why"> {
+  readonly status: TestCase["status"] | "finding";
   readonly title: string;
   readonly quotes?: readonly QuoteView[];
   readonly replay: string | undefined;
@@ -66,11 +68,12 @@ function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen
   const replayOf = (scenario: string): string | undefined =>
     summary.runs.find(({ verdict }) => verdict.scenario === scenario)?.verdict.replay;
   return paragraphs([
-    ...table.findings.map(({ run, title }) => {
+    ...table.findings.map(({ run, title, isRecovered }) => {
       const hint = run.broken === null ? [] : [run.broken.hint];
-      const why = [...figuresOf(run).reasons, ...hint];
+      const why = isRecovered ? [] : [...figuresOf(run).reasons, ...hint];
+      const status = isRecovered ? "finding" : run.verdict;
       const quotes = quoteViews(run);
-      return findingBlock({ status: run.verdict, title, why, quotes, replay: run.replay }, screen);
+      return findingBlock({ status, title, why, quotes, replay: run.replay }, screen);
     }),
     ...[...summary.tests, ...batchCases(summary)].map(({ status, group, name, why, replay }) =>
       findingBlock(
@@ -78,7 +81,9 @@ function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen
         screen,
       ),
     ),
-    overviewTable(summary).flatMap((row) => gridLines(row.map(plainText), screen)),
+    ...overviewTables(summary).map((grid) =>
+      grid.flatMap((row) => gridLines(row.map(plainText), screen)),
+    ),
     overviewNotes(summary).flatMap((note) => wrap(plainText(note), screen.width)),
     [`${paintStatus(summary.verdict.toUpperCase(), screen)}  ${headline(summary)}`],
   ]);
@@ -146,5 +151,5 @@ function failureLines({ group, name, status, why, replay }: TestCase, screen: Sc
 function paintStatus(word: string, screen: Screen): string {
   const paint = painter(screen);
   if (/^pass/i.test(word)) return paint("green", word);
-  return paint(/^(unknown|skipped)/i.test(word) ? "yellow" : "red", word);
+  return paint(/^(unknown|skipped|finding)/i.test(word) ? "yellow" : "red", word);
 }

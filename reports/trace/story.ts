@@ -19,6 +19,7 @@ const FAULTS: Phrases = {
   "kill-quorum": "is killed",
   "restart-host": "is killed, and will be started again",
   "crash-host": "crashes",
+  "replace-host": "vanishes, and will be replaced",
   "pause-host": "is frozen",
   "isolate-host": "is cut off from the others",
   "isolate-site": "is cut off, with its whole site",

@@ -36,8 +36,8 @@ export const HARDWARE_FAULTS = [
   "damage-disk",
 ] as const;
 
-/** Only for servers: server-faults.test.ts covers these. */
-export const SERVER_FAULTS = ["crash-host", "stop-host"] as const;
+/** Only for servers: server-faults.test.ts and stacks/cells.test.ts cover these. */
+export const SERVER_FAULTS = ["crash-host", "stop-host", "replace-host"] as const;
 
 /**
  * One case for each kind of fault: the calls that it makes to the bed, and when it has no effect.

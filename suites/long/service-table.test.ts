@@ -1,5 +1,5 @@
 /**
- * Runs a compose file's whole service table, in which a cell is one fault on one service. A correct
+ * Runs the quick columns of a compose file's service table, in which a cell is one fault on one service. A correct
  * sample shop must pass every cell, and one that replies before it stores must lose orders.
  */
 import t from "tap";

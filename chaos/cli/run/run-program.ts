@@ -53,6 +53,7 @@ The results of all runs go to <out>/summary.json. See docs/guides/ci.md.
 
 Examples:
   faultline run --system ./docker-compose.yml --workload ./requests.http
+  faultline run --system compose.yml --workload ./requests.http --columns quick
   faultline run level2/kill-active
   faultline run level2/kill-active --bed sim --seeds 1..200
   faultline run any/kill-primary --system etcd --option electionMs=500
@@ -179,6 +180,7 @@ export function addRunCommands(program: Command, shell: Shell, end: End): void {
     .description("Run scenarios and print their verdicts.")
     .argument("[scenarios...]", "names (see `list`), globs, files or folders")
     .option("--all", "run every built-in scenario")
+    .option("--columns <names>", "only these faults of a compose file's table, or quick")
     .option("--seed <n>", "seed (default: random; 1 for many scenarios)", parseSeed)
     .addOption(
       new Option("--queue [url]", "run on workers (default URL: FAULTLINE_QUEUE)").conflicts([

@@ -48,7 +48,7 @@ export async function listCommand(
 /** The output of `--json`. */
 function catalogueOf(choice: Choice) {
   const cells = [...cellsOf(choice.system)].map(([name, cell]) => {
-    return { name, title: titleOfCell(cell), service: cell.service.name, fault: cell.fault };
+    return { name, title: titleOfCell(cell), service: cell.target, fault: cell.fault };
   });
   const scenarios = scenarioNames().map((name) => {
     const scenario = loadScenario(name);
@@ -120,9 +120,9 @@ function partsOf(choice: Choice) {
     "kill-storage": services.includes(STORAGE),
   };
   const applying = faultsOf(choice).filter(
-    ({ name, needs = [], usesDevice }) =>
-      needs.every((need) => system.capabilities.includes(need)) &&
-      !(usesDevice === true && system.stack !== undefined) &&
+    ({ name, needs = [], inContainers }) =>
+      (needs.every((need) => system.capabilities.includes(need)) ||
+        (inContainers !== undefined && system.capabilities.includes("containers"))) &&
       hasTarget[name] !== false,
   );
   return { applying, links: [...links, ...clientLinks].map(({ id }) => id) };

@@ -4,6 +4,7 @@
  */
 import { median, medianAbsoluteDeviation } from "simple-statistics";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
+import { cellOf, usesDisks } from "../../../harness/record/cells.ts";
 import type { Comparison, Regression, Results, RunEntry } from "../../../reports/ci/summary.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
 import { formatMs } from "../../../reports/model/format.ts";
@@ -58,9 +59,14 @@ export async function compareWithBaseline(
   return { commit: baseline.commit, compared, unmatched, regressions };
 }
 
-/** The rate of requests of the baseline's passing runs, the lowest if they differ. */
+/**
+ * The rate of requests of the baseline's passing runs, the lowest if they differ. Cells on simulated
+ * disks do not count, because they choose their own.
+ */
 export function rateOfBaseline(baseline: Baseline | null): number | undefined {
-  const rates = baseline?.runs.filter(hasPassed).flatMap(({ verdict }) => verdict.rate ?? []) ?? [];
+  const rates = (baseline?.runs ?? [])
+    .filter((run) => hasPassed(run) && !usesDisks(cellOf(run.verdict)?.fault))
+    .flatMap(({ verdict }) => verdict.rate ?? []);
   return rates.length === 0 ? undefined : Math.min(...rates);
 }
 

@@ -40,13 +40,15 @@ export function mergeShards(paths: readonly string[], cwd: string): Results {
     const uncompared = parts.filter(({ baseline }) => baseline === null);
     inherited.push(...uncompared.map(({ file }) => `${file} ran without the others' --baseline`));
   }
+  const skipped = parts.flatMap((part) => part.skipped);
   return {
     command: first.command,
     commit: first.commit,
     runs: inRunOrder(parts.flatMap(({ runs }) => runs)),
     tests: parts.flatMap(({ tests }) => tests),
     campaign,
-    skipped: first.skipped,
+    // Each shard lists the scenarios that cannot run, but only its own cells of a table.
+    skipped: [...new Map(skipped.map((note) => [note.scenario, note])).values()],
     problems: [...unreadable, ...problems, ...inherited, ...coverageProblems(campaign)],
     baseline: joinComparisons(parts.flatMap(({ baseline }) => baseline ?? [])),
     shard: null,

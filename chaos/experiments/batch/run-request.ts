@@ -17,8 +17,9 @@ import {
 } from "../../../harness/systems/registry.ts";
 import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
+import type { SkippedScenario } from "../../../reports/ci/summary.ts";
 import { applyGates } from "../../plan/apply-settings.ts";
-import { cellsOf } from "../../plan/cells.ts";
+import { cellsOf, columnsIn } from "../../plan/cells.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
@@ -29,11 +30,13 @@ import type { ReportOptions } from "./reporters.ts";
 import { canBePinned } from "./run-batch.ts";
 import {
   isBesidePlan,
+  NotRunnable,
   prepareRuns,
   refuseWithoutDevices,
   type ScenarioRuns,
 } from "./scenario-runs.ts";
 import { allScenarios, expandPattern } from "./select.ts";
+import { skipOfError } from "./skipped-cells.ts";
 import { readIntactSummary } from "./summary-file.ts";
 import type { Place, SeedRange } from "./types.ts";
 
@@ -42,6 +45,8 @@ export interface RunFlags extends RunSettings, ReportOptions {
   /** Default: `run`. */
   readonly command?: "run" | "sim";
   readonly all?: boolean;
+  /** The columns of a compose file's table, with commas between them. Default: all. */
+  readonly columns?: string | undefined;
   readonly seed?: number | undefined;
   readonly seeds?: SeedRange | undefined;
   /** Runs of a batch at once; undefined: as many as the cores allow. */
@@ -63,6 +68,8 @@ export interface RunRequest extends Selection {
   readonly isSingle: boolean;
   /** Every scenario is a cell: one generated for a compose file, with one fault on one service. */
   readonly isTable: boolean;
+  /** The arguments, as they were typed. */
+  readonly named: readonly string[];
   readonly commit: string;
   readonly baseline: Baseline | null;
   readonly options: RunFlags;
@@ -89,9 +96,9 @@ export async function readRequest(
     guest: await loadGuest(flags.guest, place.cwd),
   };
   const cells = [...cellsOf(system).keys()];
-  const names = patterns.flatMap((pattern) => expandPattern(pattern, place.cwd, cells));
-  if (options.all === true) names.push(...allScenarios(options.system));
-  if (names.length === 0) names.push(...cells);
+  const chosen = patterns.flatMap((pattern) => expandPattern(pattern, place.cwd, cells));
+  if (options.all === true) chosen.push(...allScenarios(options.system));
+  const names = inColumns(chosen.length === 0 ? cells : chosen, options);
   const isTable = names.every((name) => cells.includes(name));
   const [name] = names;
   if (name === undefined) {
@@ -116,18 +123,46 @@ export async function readRequest(
   const baseline = file === undefined ? null : readIntactSummary(resolve(place.cwd, file));
   const baselineRate = rateOfBaseline(baseline);
   const settings = { ...options, ...words, baselineRate, bed, commit, isLean: isCampaign(options) };
-  // If one cell cannot run then none can, so that is an error and not a reason to skip.
   const prepare = (scenarioName: string): ScenarioRuns =>
     prepareRuns({ ...settings, name: scenarioName }, place);
-  const selection =
-    isSingle || isTable
-      ? { scenarios: [...new Set(names)].sort().map(prepare), skipped: [] }
-      : loadSelection(names, settings, place);
+  const loadMany = (): Selection =>
+    isTable ? loadCells(names, prepare) : loadSelection(names, settings, place);
+  const selection = isSingle ? { scenarios: [prepare(name)], skipped: [] } : loadMany();
   for (const scenario of selection.scenarios) {
     if (isSingle || isTable) refuseJobs(scenario, options);
     refuseOutsideLocal(scenario, options);
   }
-  return { ...selection, isSingle, isTable, commit, baseline, options };
+  return { ...selection, isSingle, isTable, named: patterns, commit, baseline, options };
+}
+
+/** Applies `--columns`. @throws UsageError */
+function inColumns(names: readonly string[], { columns, system }: RunFlags): readonly string[] {
+  if (columns === undefined) return names;
+  const wanted = columnsIn(columns);
+  const cells = cellsOf(system);
+  if (cells.size === 0 || names.some((name) => !cells.has(name))) {
+    const hint = "Example: faultline run --system ./compose.yml --columns quick";
+    throw new UsageError("--columns is for the table of a compose file", hint);
+  }
+  const kept = names.filter((name) => wanted.some((fault) => fault === cells.get(name)?.fault));
+  if (kept.length > 0) return kept;
+  throw new UsageError(`no cell is left in the columns ${columns}`, "Leave --columns out.");
+}
+
+/** Skips the cells that need disks which this machine lacks. Any other refusal holds for every cell. */
+function loadCells(names: readonly string[], prepare: (name: string) => ScenarioRuns): Selection {
+  const scenarios: ScenarioRuns[] = [];
+  const skipped: SkippedScenario[] = [];
+  for (const name of [...new Set(names)].sort()) {
+    try {
+      scenarios.push(prepare(name));
+    } catch (error: unknown) {
+      const skip = error instanceof NotRunnable ? skipOfError(error.refusal) : null;
+      if (skip === null) throw error;
+      skipped.push({ scenario: name, ...skip });
+    }
+  }
+  return { scenarios, skipped };
 }
 
 /**

@@ -16,8 +16,9 @@ import { prepareReports, type ReportFile } from "./reporters.ts";
 import { type BatchOptions, canBePinned, clustersFor, entryOf, runBatch } from "./run-batch.ts";
 import { type CampaignContext, runCampaign } from "./run-campaign.ts";
 import { isCampaign, type RunRequest, readPlan } from "./run-request.ts";
-import { runTable } from "./run-table.ts";
+import { runTable, withParts } from "./run-table.ts";
 import type { ScenarioRuns } from "./scenario-runs.ts";
+import { type Skip, skipOfError } from "./skipped-cells.ts";
 
 /** Fixed, so that shards and baselines run the same plans. */
 const BATCH_SEED = 1;
@@ -66,7 +67,10 @@ async function runOne(
   context.progress(`${plan.scenario}, seed ${plan.seed}, bed ${plan.bed}`);
   const planned = { ...scenario, planFor: () => plan };
   const task = { scenario: planned, seed: plan.seed };
-  const runs = await runPlanned(task, options.keepCluster === true, context);
+  const runs = [...(await runPlanned(task, options.keepCluster === true, context))];
+  const isPlain = !options.keepCluster && (options.plan ?? context.runElsewhere) === undefined;
+  if (request.isTable && isPlain && runs[0] !== undefined)
+    runs[0] = await withParts(runs[0], task, context);
   const baseline = await compare(runs, { ...request, scenarios: [planned] }, context);
   const problems = runs.length === 0 ? ["interrupted after 0 of 1 runs"] : [];
   const summary = summarizeResults({ command: "run", commit, runs, problems, baseline });
@@ -89,7 +93,7 @@ async function runPlanned(
 }
 
 async function runMany(request: RunRequest, context: RunContext): Promise<RunResults> {
-  const { options, commit, skipped } = request;
+  const { options, commit } = request;
   const { seed = BATCH_SEED, seeds = { first: seed, last: seed }, jobs } = options;
   const { tasks, shard } = planBatch(request.scenarios, seeds, options.shard);
   const files = prepareReports(options, context);
@@ -106,16 +110,26 @@ async function runMany(request: RunRequest, context: RunContext): Promise<RunRes
   const { length } = tasks.filter(({ scenario }) => canBePinned(scenario));
   const clusters = runElsewhere === undefined ? clustersFor(length, jobs, context.progress) : [];
   const isShared = request.isTable && !request.isSingle && runElsewhere === undefined;
-  const table = isShared ? await runTable(tasks, { ...context, onResult }) : null;
-  const runs =
+  const { named } = request;
+  const table = isShared ? await runTable(tasks, { ...context, onResult, named }) : null;
+  const all =
     table?.runs ?? (await (runElsewhere ?? runBatch)(tasks, { jobs, clusters, onResult }, context));
+  // A queue's workers find out only in the run that a cell does not apply.
+  const skipOf = ({ verdict }: RunEntry): Skip | null =>
+    request.isTable && !request.isSingle ? skipOfError(verdict.broken) : null;
+  const runs = all.filter((run) => skipOf(run) === null);
+  const skipped = [...request.skipped, ...(table?.skipped ?? [])];
+  for (const run of all) {
+    const skip = skipOf(run);
+    if (skip !== null) skipped.push({ scenario: run.verdict.scenario, ...skip });
+  }
   campaign?.save();
   const problems =
     tasks.length === 0 ? ["every scenario was skipped"] : [...(table?.problems ?? [])];
   if (context.signal.aborted)
     problems.push(`interrupted after ${runs.length} of ${tasks.length} runs`);
   const baseline = await compare(runs, request, context);
-  const results = { commit, runs, skipped, ...table, problems, baseline, shard };
+  const results = { commit, runs, skipped, problems, baseline, shard };
   return { summary: summarizeResults({ command: "run", ...results }), files, only: null };
 }
 

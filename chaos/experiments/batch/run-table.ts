@@ -5,27 +5,33 @@
  * that does not pass is repeated on a fresh stack.
  */
 import { counted } from "../../../harness/check/wording.ts";
+import { usesDisks } from "../../../harness/record/cells.ts";
+import { removeRunFolder } from "../../../harness/record/run-folder.ts";
+import type { PartResult } from "../../../harness/record/types.ts";
 import type { Spare } from "../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
-import type { RunEntry, ScenarioNote } from "../../../reports/ci/summary.ts";
+import type { RunEntry, SkippedScenario } from "../../../reports/ci/summary.ts";
 import { figuresOf, isIdle } from "../../../reports/model/figures.ts";
-import { cellsOf } from "../../plan/cells.ts";
+import { type CellPlan, cellsOf } from "../../plan/cells.ts";
 import { withChosenRate } from "../../plan/rate.ts";
 import type { OnProgress } from "../../run/session.ts";
 import type { Task } from "./plan-batch.ts";
 import { entryOf, inRunOrder } from "./run-batch.ts";
+import { KnownServices, type Skip, skipOfError } from "./skipped-cells.ts";
 import type { Place } from "./types.ts";
 
 export interface TableResults {
   readonly runs: readonly RunEntry[];
-  readonly skipped: readonly ScenarioNote[];
+  readonly skipped: readonly SkippedScenario[];
   readonly problems: readonly string[];
 }
 
 interface TableContext extends Place {
   readonly onResult: (run: RunEntry, done: number) => void;
   readonly progress: (line: string) => void;
+  /** The arguments of `run`. */
+  readonly named?: readonly string[];
 }
 
 const isClean = ({ verdict }: RunEntry): boolean => verdict.verdict === "pass" || isIdle(verdict);
@@ -37,30 +43,21 @@ export async function runTable(tasks: readonly Task[], by: TableContext): Promis
   const placeOf = ({ scenario }: Task): number => order.indexOf(scenario.name);
   const stack = new SharedStack(by.progress);
   const runs: RunEntry[] = [];
-  const skipped: ScenarioNote[] = [];
+  const skipped: SkippedScenario[] = [];
   const problems: string[] = [];
   try {
     for (const task of tasks.toSorted((left, right) => placeOf(left) - placeOf(right))) {
+      if (by.signal.aborted) break;
       const { name } = task.scenario;
-      const service = cells.get(name)?.service.name ?? "";
-      const before = [...stack.served];
-      const first = by.signal.aborted || stack.jobs.has(service) ? null : await stack.run(task);
-      if (stack.jobs.has(service))
-        skipped.push({ scenario: name, why: `${service} completes before any fault` });
-      if (first === null || stack.jobs.has(service)) continue;
-      let run = first;
-      const reason = reasonToRepeat(first, before);
-      if (reason !== null) {
-        by.progress(`${name} ${reason}; repeating it on a fresh stack`);
-        const again = by.signal.aborted ? null : await stack.run(task);
-        if (disturbanceOf(first) === null) problems.push(...unexplained(first, again, before));
-        const counted = resultOfCell(first, again, before);
-        if (counted === null) continue;
-        run = counted;
+      const result = await runCell(task, cells.get(name), stack, by, problems);
+      if (result === null) continue;
+      if ("why" in result) {
+        skipped.push({ scenario: name, ...result });
+        continue;
       }
-      by.onResult(run, runs.push(run) + skipped.length);
-      const done = runs.length + skipped.length;
-      const obstacle = obstacleIn(run, runs.length);
+      const done = runs.push(result) + skipped.length;
+      by.onResult(result, done);
+      const obstacle = obstacleIn(result, runs.length);
       if (obstacle === null || done === tasks.length) continue;
       problems.push(`stopped after ${done} of ${tasks.length} runs, because ${obstacle}`);
       break;
@@ -69,6 +66,71 @@ export async function runTable(tasks: readonly Task[], by: TableContext): Promis
     await stack.discard();
   }
   return { runs: inRunOrder(runs), skipped, problems };
+}
+
+/**
+ * Null if it was interrupted.
+ * @param problems gets those that the result does not show
+ */
+async function runCell(
+  task: Task,
+  cell: CellPlan | undefined,
+  stack: SharedStack,
+  by: TableContext,
+  problems: string[],
+): Promise<RunEntry | Skip | null> {
+  const { name } = task.scenario;
+  const known = cell && stack.services.skipOf(cell, by.named?.includes(name) === true);
+  if (known) return known;
+  const hasDisks = usesDisks(cell?.fault);
+  if (hasDisks) await stack.discard();
+  const before = [...stack.served];
+  const first = await stack.run(task, { hasDisks });
+  if (first === null) return null;
+  const skip = (cell && stack.services.skipOfJob(cell)) ?? skipOfError(first.verdict.broken);
+  if (skip !== null) {
+    // A report of the run folders would show it as broken.
+    removeRunFolder(first.record);
+    return skip;
+  }
+  let run: RunEntry | null = first;
+  const reason = reasonToRepeat(first, before);
+  if (reason !== null) {
+    by.progress(`${name} ${reason}; repeating it on a fresh stack`);
+    const again = by.signal.aborted ? null : await stack.run(task, { hasDisks });
+    if (disturbanceOf(first) === null) problems.push(...unexplained(first, again, before));
+    run = resultOfCell(first, again, before);
+  }
+  return run === null ? null : withParts(run, task, by);
+}
+
+/**
+ * Explains a failed `replace` by trying each of its parts alone. Each gets a fresh stack, because
+ * a part that passes could leave something behind that fails the next. Returns any other run as it is.
+ */
+export async function withParts(
+  run: RunEntry,
+  { scenario, seed }: Task,
+  { progress, signal }: Pick<TableContext, "progress" | "signal">,
+): Promise<RunEntry> {
+  const { verdict, intermittent, rate } = run.verdict;
+  if (verdict !== "fail" || intermittent !== undefined) return run;
+  const parts: PartResult[] = [];
+  for (const [part, alone] of scenario.parts?.() ?? []) {
+    if (signal.aborted) return run;
+    progress(`${scenario.name} failed; trying only the ${part}`);
+    const plan = withChosenRate(alone.planFor(seed), rate);
+    const outcome = await alone.run(plan, onLongWait(alone.name, progress));
+    if (outcome.isInterrupted) return run;
+    parts.push({ part, verdict: outcome.verdict.verdict });
+  }
+  return parts.length === 0 ? run : { ...run, verdict: { ...run.verdict, parts } };
+}
+
+function onLongWait(name: string, progress: (line: string) => void): OnProgress {
+  return (line, isLongWait = false) => {
+    if (isLongWait) progress(`${name}: ${line}`);
+  };
 }
 
 function isUnknown({ verdict }: RunEntry, check: string): boolean {
@@ -136,8 +198,7 @@ function unexplained(
 class SharedStack {
   /** The cells that the running stack has been through. */
   readonly served: string[] = [];
-  /** Services that turned out to complete during the start. */
-  readonly jobs = new Set<string>();
+  readonly services = new KnownServices();
   /** Holds the running stack between two cells, in `parked`. */
   readonly #spare: Spare = { parked: null };
   readonly #progress: (line: string) => void;
@@ -148,21 +209,19 @@ class SharedStack {
     this.#progress = progress;
   }
 
-  /** Null if it was interrupted. */
-  async run({ scenario, seed }: Task): Promise<RunEntry | null> {
-    const plan = withChosenRate(scenario.planFor(seed), this.#rate);
+  /** Null if it was interrupted. On simulated disks, which are slower, a run chooses its own rate. */
+  async run({ scenario, seed }: Task, { hasDisks = false }): Promise<RunEntry | null> {
+    const plan = withChosenRate(scenario.planFor(seed), hasDisks ? undefined : this.#rate);
     const began = performance.now();
-    const onProgress: OnProgress = (line, isLongWait = false) => {
-      if (isLongWait) this.#progress(`${scenario.name}: ${line}`);
-    };
+    const onProgress = onLongWait(scenario.name, this.#progress);
     const outcome = await scenario.run(plan, onProgress, { spare: this.#spare });
     const run = entryOf(scenario.title, plan, outcome, began);
-    if (plan.workload.choosesRate === true && run.verdict.rate !== undefined) {
+    if (!hasDisks && plan.workload.choosesRate === true && run.verdict.rate !== undefined) {
       this.#rate = run.verdict.rate;
       const requests = counted(this.#rate, "request");
       this.#progress(`load: ${requests} a second in every cell (--rate sets another)`);
     }
-    for (const name of this.#spare.parked?.finished ?? []) this.jobs.add(name);
+    this.services.learn(run.verdict, this.#spare.parked);
     this.served.push(scenario.name);
     // Other workloads reuse their keys, so an earlier cell's data could hide a lost write.
     if (!isClean(run) || !traitsOf(plan.workload.name).replacesProbe || this.#spare.parked === null)

@@ -13,7 +13,7 @@ import {
   usesContainers,
   usesServices,
 } from "../../../harness/record/beds.ts";
-import { cellOf } from "../../../harness/record/cells.ts";
+import { cellOf, usesDisks } from "../../../harness/record/cells.ts";
 import type { StartContext, SystemDefinition } from "../../../harness/rig/definition.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -23,7 +23,7 @@ import { bedFor, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts"
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { applyGates, applyToRandomPlan, onGuest, onSystem } from "../../plan/apply-settings.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
-import { cellScenario } from "../../plan/cells.ts";
+import { cellScenario, partsOfCell } from "../../plan/cells.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { UnfitWorkload } from "../../plan/load.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
@@ -63,6 +63,8 @@ export interface ScenarioRuns {
   readonly title: string;
   readonly asked: RunsAsked;
   readonly bed: BedName;
+  /** The scenarios that try the parts of its fault singly, by part. Only `replace` cells have any. */
+  parts?(): ReadonlyMap<string, ScenarioRuns>;
   planFor(seed: number): Plan;
   /** Rejects with HarnessError RUN_FOLDER; anything else becomes a verdict. */
   run(
@@ -75,10 +77,13 @@ export interface ScenarioRuns {
 /** The scenario is valid, but not for the chosen bed or level. A batch skips it. */
 export class NotRunnable extends UsageError {
   readonly scenario: string;
+  /** The harness's own refusal, if that is the reason. */
+  readonly refusal: HarnessError | undefined;
 
-  constructor(scenario: string, message: string, hint: string) {
+  constructor(scenario: string, message: string, hint: string, refusal?: HarnessError) {
     super(message, hint);
     this.scenario = scenario;
+    this.refusal = refusal;
   }
 }
 
@@ -94,6 +99,13 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
     asked,
     ...plans,
     planFor: (seed) => applyGates(plans.planFor(seed), asked),
+    parts: () =>
+      new Map(
+        [...partsOfCell(asked.name)].map(([part, name]) => [
+          part,
+          prepareRuns({ ...asked, name }, place),
+        ]),
+      ),
     run: (plan, onProgress, how) => {
       const replayOf = (folder: string, performed: Plan): string =>
         replayCommand(asked, performed, folder, cwd);
@@ -124,7 +136,7 @@ function orNotRunnable<Value>(name: string, act: () => Value, hint?: string): Va
     return act();
   } catch (error: unknown) {
     if (!(error instanceof HarnessError)) throw error;
-    throw new NotRunnable(name, `${name}: ${error.message}`, hint ?? error.hint);
+    throw new NotRunnable(name, `${name}: ${error.message}`, hint ?? error.hint, error);
   }
 }
 
@@ -178,7 +190,8 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
       const isOpen = usesServices(bed) && asked.deadline === undefined && !scenario.setsDeadline;
       const plan = isOpen ? { ...planned, isDeadlineOpen: true } : planned;
       const isGiven = (asked.rate ?? scenario.load.rate) !== undefined;
-      return isGiven ? plan : withOpenRate(plan, asked.baselineRate);
+      const hasDisks = usesDisks(cellOf(plan)?.fault);
+      return isGiven ? plan : withOpenRate(plan, hasDisks ? undefined : asked.baselineRate);
     },
   };
 }

@@ -5,6 +5,7 @@ import { minimatch } from "minimatch";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { SYSTEMS } from "../../../harness/systems/registry.ts";
 import { scenarioNames } from "../../plan/catalogue.ts";
+import { partsOfCell } from "../../plan/cells.ts";
 
 const GLOB = /[*?[{]/;
 const SCENARIO_FILE = /\.(ya?ml|json)$/;
@@ -21,6 +22,7 @@ export function expandPattern(
   cwd: string,
   cells: readonly string[] = [],
 ): readonly string[] {
+  if (cells.some((cell) => [...partsOfCell(cell).values()].includes(pattern))) return [pattern];
   // Only with a slash, so that `*` still means the built-in scenarios.
   const own = pattern.includes("/") ? minimatch.match([...cells], pattern) : [];
   const found = own.length > 0 ? own : matches(pattern, cwd);

@@ -200,7 +200,7 @@ export class Injections {
     const last =
       lastMs === null ? [] : [{ afterMs: lastMs, heal: () => this.#healWhenProven(entry) }];
     return [...(active.parts ?? []), ...last].map((part) => ({
-      at: at + part.afterMs * 1_000,
+      at: (active.timedFrom ?? at) + part.afterMs * 1_000,
       act: () => part.heal(),
     }));
   }

@@ -43,7 +43,8 @@ function hasOneNode({ events }: Seen): boolean {
 function effectOf(step: PlanStep): FaultPeriod["effect"] {
   const name = nameOfStep(step);
   if (name === "cut-power" || faultOf(name)?.isPowerLoss === true) return "power";
-  if (["kill-host", "restart-host", "stop-host", "crash-host"].includes(name)) return "crash";
+  const crashes = ["kill-host", "restart-host", "stop-host", "crash-host", "replace-host"];
+  if (crashes.includes(name)) return "crash";
   if (name === "jump-clock") return "clock";
   if (damagesData(name)) return "damage";
   const isFailing = "how" in step && ["offline", "write-error", "full"].includes(step.how ?? "");

@@ -154,6 +154,31 @@ export class ContainerBed extends RealTime implements Bed {
     return at;
   }
 
+  /**
+   * Records a fault of the disks of these running nodes. They may exit until its `end`, which starts
+   * those that Docker does not, as an operator would.
+   */
+  beginDiskFault(nodes: readonly string[]): {
+    readonly at: Micros;
+    readonly end: () => Promise<void>;
+  } {
+    const at = this.now();
+    const affected = nodes.map((node) => this.containers.of(node));
+    this.containers.hasFault = true;
+    this.hits.push({ at, parts: nodes.map((node) => [node]) });
+    for (const container of affected) container.diskFaults += 1;
+    const end = async (): Promise<void> => {
+      this.containers.doubt();
+      for (const container of affected.splice(0)) {
+        container.diskFaults -= 1;
+        if (container.isRunning || container.isKilled || container.isRestartDue) continue;
+        this.ended.crashed.add(container.node.name);
+        await this.start(container.node.name);
+      }
+    };
+    return { at, end };
+  }
+
   alive(node: string): boolean {
     return this.containers.of(node).isRunning;
   }

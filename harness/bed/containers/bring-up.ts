@@ -13,11 +13,11 @@ import { asksForEmbedded } from "../proxy/find-proxy.ts";
 import { PROXY_VERSION } from "../proxy/install-proxy.ts";
 import type { ContainerBed } from "./bed.ts";
 import { refusePodman } from "./deployment.ts";
-import type { Container } from "./engine/containers.ts";
+import type { Container } from "./engine/container.ts";
 import { removeAbandoned } from "./engine/leftovers.ts";
 import { copiesOf, copyFiles, copyFolders, ownerHints } from "./engine/mounts.ts";
 import type { RunProject } from "./engine/project.ts";
-import { hasFixedAddress, rewrite } from "./engine/rewrite.ts";
+import { type DeviceVolume, hasFixedAddress, type Rewriting, rewrite } from "./engine/rewrite.ts";
 import { PORTS } from "./holder/protocol.ts";
 
 const ENGINE_WITHIN_MS = 20_000;
@@ -35,11 +35,13 @@ ENTRYPOINT ["node", "--max-semi-space-size=1", "--v8-pool-size=1", "/holder.mjs"
 
 /**
  * Waits until every service is healthy. Returns the startup deadline, on the run's clock.
+ * @param provideDevices puts volumes on block devices, before any container is created
  * @throws HarnessError NO_DOCKER, COMPOSE_FAILED, PROCESS_EXITED, PROCESS_NOT_READY
  */
 export async function bringUp(
   bed: ContainerBed,
   onProgress: (line: string) => void,
+  provideDevices?: (rewriting: Rewriting) => Promise<readonly DeviceVolume[]>,
 ): Promise<number> {
   const { project, containers, network, setup } = bed;
   const { deployment, topology, clients, copyMB: limitMB } = setup;
@@ -48,9 +50,10 @@ export async function bringUp(
     onProgress(`removed ${name}, which an earlier run had left`);
   const image = await holderImage(project, onProgress);
   const copies = copiesOf(deployment);
-  const file = rewrite({ project, image, token: network.token, clients, copies });
+  const rewriting = { project, image, token: network.token, clients, copies };
   onProgress(`creating a copy of ${deployment.name} as the project ${project.name}`);
   copyFiles(project, copies, limitMB);
+  const file = rewrite({ ...rewriting, devices: (await provideDevices?.(rewriting)) ?? [] });
   await project.compose(file, "up", "--no-start");
   await Promise.all([
     containers.follow(),

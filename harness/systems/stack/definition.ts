@@ -11,8 +11,9 @@ import type { Stack } from "./file/stack.ts";
 import { findingsOf } from "./findings.ts";
 import { OPTIONS, operationsOfStack, optionsOf, withStackFlags } from "./setup/options.ts";
 import { entrancesOf, startersOf } from "./setup/starters.ts";
-import { refuseDiskFaults, topologyOf, validate, validateRun } from "./setup/topology.ts";
+import { topologyOf, validate, validateRun } from "./setup/topology.ts";
 import { composeMs, healthAllowanceMs, STABILITY_OPTIONS } from "./stability.ts";
+import { requireVolumeDisks } from "./volumes/choice.ts";
 
 const SERVERS: ServerSystem = {
   operations: operationsOfStack,
@@ -29,13 +30,19 @@ const TIMING: Timing = {
 /** `docker stop` is given at most this long, whatever `stop_grace_period` says. */
 const GRACE_MAX_MS = 600_000;
 
+/**
+ * TCP and Docker double their waits, so their next attempt can come as long after an outage as that
+ * lasted. The service then still has to start or reconnect.
+ */
+const BACK_OFF_FACTOR = 3;
+
 /** Enough to check the record of a run without the compose file. */
 export function recordedStack(path: string): SystemDefinition {
   return {
     name: parse(path).name,
     summary: path,
     level: 0,
-    capabilities: ["signals"],
+    capabilities: ["signals", "containers"],
     settings: ["switches", "linkDelayMs", "quorumRtt"],
     options: { ...OPTIONS, ...STABILITY_OPTIONS },
     stack: { expandFlags: withStackFlags },
@@ -65,16 +72,20 @@ export function defineStack(
       entrances: (env) => entrancesOf(stack.nodes, env),
       validateRun: (spec, run) => validateRun(stack, spec, run),
     },
-    servers: { ...SERVERS, requireDevices: (_spec, needs) => refuseDiskFaults(needs) },
+    servers: { ...SERVERS, requireDevices: (_spec, needs) => requireVolumeDisks(needs) },
     timing: {
       ...TIMING,
-      recoverMs: (spec) => Math.min(optionsOf(spec).startMs, healthAllowanceMs(stack)),
+      recoverMs: (spec, longestFaultMs) =>
+        Math.max(
+          Math.min(optionsOf(spec).startMs, healthAllowanceMs(stack)),
+          BACK_OFF_FACTOR * longestFaultMs,
+        ),
     },
     validate: (spec) => validate(stack, spec),
     topology: (spec) => topologyOf(stack, spec),
     start: {
       containers: async (spec, context) =>
-        (await import("./system.ts")).startStack(stack, spec, context),
+        (await import("./start.ts")).startStack(stack, spec, context),
     },
   };
 }

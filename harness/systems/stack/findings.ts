@@ -6,10 +6,12 @@
 
 import type { ContainerBed } from "../../bed/containers/bed.ts";
 import { leadersIn } from "../../check/leaders.ts";
+import { crashesIn } from "../../check/quotes.ts";
 import { counted } from "../../check/wording.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
+import { tearNotes } from "../adapter/devices/choice.ts";
 import { exerciseOf } from "./exercised.ts";
 import { JOB_HINT, type Stack } from "./file/stack.ts";
 import { operationsOfStack } from "./setup/options.ts";
@@ -17,6 +19,16 @@ import { checkStability } from "./stability.ts";
 
 const SIGKILL_NOTE =
   "A kill is not a power loss: data that a service wrote but did not sync survives.";
+
+function diskNotes(events: readonly RunEvent[]): readonly string[] {
+  const cut = new Set(eventsNamed(events, "power-lost").flatMap(({ volumes = [] }) => volumes));
+  const loss = `The power loss dropped unsynced writes to ${[...cut].join(", ")}. Files outside those volumes kept theirs, and a missing fsync of a folder can go unnoticed.`;
+  return [
+    "Volumes were on simulated disks, whose latencies are not those of a real disk.",
+    ...(cut.size === 0 ? [] : [loss]),
+    ...tearNotes(eventsNamed(events, "torn")),
+  ];
+}
 
 /** Volumes that several nodes can write, as `app and db`. */
 function sharersOf({ nodes }: Stack): readonly string[] {
@@ -39,6 +51,7 @@ export async function reportFindings(
   bed: ContainerBed,
   stack: Stack,
   doubts: readonly string[],
+  hasDisks: boolean,
 ): Promise<void> {
   const { network, links, containers } = bed;
   const { proxied, direct, blocked } = await network.traffic([...links.everDelayed]);
@@ -86,7 +99,8 @@ export async function reportFindings(
     ),
     ...listed(blocked, (names) => `Connections to the outside were blocked for ${names}.`),
     ...(links.everDelayed.size === 0 ? [] : ["TCP handshakes were not delayed."]),
-    ...(containers.exits.length === 0 ? [] : [SIGKILL_NOTE]),
+    ...(containers.exits.length === 0 || hasDisks ? [] : [SIGKILL_NOTE]),
+    ...(hasDisks ? diskNotes(bed.events()) : []),
   ];
   const leaks = [...links.leaks].map((id) => `packets passed the cut of ${id}`);
   bed.report("stack", {
@@ -127,8 +141,10 @@ export function findingsOf({ spec, events, lines }: SystemRecord): SystemFinding
     ...(warning === undefined ? [] : [warning]),
     ...warnings,
   ];
+  const crashes = crashesIn(events);
   return {
     ...exercise,
+    ...(crashes.length === 0 ? {} : { crashes }),
     ...(withoutPolicy.length === 0 ? {} : { withoutPolicy }),
     checks: [checkProxied(events), ...exercise.checks, ...checkStability(events)],
     ...(name === undefined ? {} : { name }),

@@ -24,7 +24,8 @@ export class FreshCopy {
   async start(): ReturnType<NonNullable<ReusableDeployment["startCopy"]>> {
     const runDir = join(this.#context.runDir, FOLDER);
     const onProgress = (): void => undefined;
-    this.#starting = this.#startStack({ ...this.#context, runDir, onProgress, spare: undefined });
+    const withoutFaults = { spare: undefined, diskFaults: [], diskSteps: [] };
+    this.#starting = this.#startStack({ ...this.#context, runDir, onProgress, ...withoutFaults });
     const rig = await this.#starting;
     return { tunnel: rig.tunnel?.bind(rig, "a"), stop: () => this.stop() };
   }

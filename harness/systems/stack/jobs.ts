@@ -2,7 +2,7 @@
  * Waits for set-up containers, such as migrations, that the compose file does not mark as jobs
  * (containers that run once and exit). After a fault, their exit could not be told from that of a
  * worker which gave up. Before a fault, the application may refuse requests until they are done.
- * system.ts calls `untilJobsEnd` at start-up, and servers.ts starts the load with `startAfterJobs`.
+ * start.ts calls `untilJobsEnd` at start-up, and servers.ts starts the load with `startAfterJobs`.
  */
 import type { ContainerBed } from "../../bed/containers/bed.ts";
 import { PORTS } from "../../bed/containers/holder/protocol.ts";

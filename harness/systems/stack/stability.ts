@@ -6,7 +6,7 @@
 import * as v from "valibot";
 import type { ContainerBed } from "../../bed/containers/bed.ts";
 import type { ServiceConfig } from "../../bed/containers/deployment.ts";
-import type { Container } from "../../bed/containers/engine/containers.ts";
+import type { Container } from "../../bed/containers/engine/container.ts";
 import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, RunEvent } from "../../record/types.ts";
 import type { SystemSpec } from "../../rig/rig.ts";

@@ -1,16 +1,13 @@
 /**
- * Starts a stack, the services of a compose file, and tracks its primary, health and clients.
- * `startStack` returns a rig, the object through which faults and the scenario runner control it.
+ * Tracks the primary, health and clients of a stack, the running services of a compose file.
+ * start.ts makes it into a rig, the object through which faults and the scenario runner control it.
  * The bed (`ContainerBed`) owns the containers and their network.
  */
 
-import { once } from "node:events";
-import { type AddressInfo, createServer } from "node:net";
-import { ContainerBed } from "../../bed/containers/bed.ts";
-import { bringUp, notReady } from "../../bed/containers/bring-up.ts";
+import type { ContainerBed } from "../../bed/containers/bed.ts";
+import { notReady } from "../../bed/containers/bring-up.ts";
 import { networkOwner } from "../../bed/containers/deployment.ts";
 import { flowsBetween } from "../../bed/containers/network/flows.ts";
-import { makeFolder } from "../../record/make-folder.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Address } from "../../rig/connection.ts";
 import type { Spare, StartContext } from "../../rig/definition.ts";
@@ -30,34 +27,41 @@ import { HarnessError } from "../../support/errors.ts";
 import { inTime } from "../../workload/clients/driver-session.ts";
 import { forkRandom } from "../../workload/forked-random.ts";
 import { ExternalClients } from "../external/clients.ts";
-import { PROTOCOLS } from "../external/protocols/registry.ts";
 import { RoleWatch } from "../external/watch.ts";
+import { containerFaults } from "./container-faults.ts";
 import { CLIENT_NODES, JOB_HINT, type Stack } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
 import { FreshCopy } from "./fresh-copy.ts";
-import { untilJobsEnd } from "./jobs.ts";
 import { StackServers } from "./servers.ts";
 import { optionsOf } from "./setup/options.ts";
 import {
-  NO_DEVICES,
   NO_PRIMARY,
   NO_PRIMARY_HINT,
-  refuseDiskFaults,
   refuseProxyAsPrimary,
   requireNodes,
   topologyOf,
-  validateRun,
 } from "./setup/topology.ts";
 import { watchStability } from "./stability.ts";
+import { NO_DEVICES } from "./volumes/choice.ts";
+import { Volumes } from "./volumes/volumes.ts";
 
 const TICK_MS = 50;
 /** A primary that changes later than this after the start has been disturbed. */
 const STEADY_US = 500_000;
 
 /** Beds whose containers keep running between two runs. A `Spare` passes one to the next run. */
-const PARKED = new WeakMap<object, ContainerBed>();
+export const PARKED = new WeakMap<object, ContainerBed>();
+
+interface StackStart {
+  readonly stack: Stack;
+  readonly spec: SystemSpec;
+  readonly context: StartContext;
+  /** Starts a second copy of the stack. */
+  readonly startCopy: (context: StartContext) => Promise<Rig>;
+}
 
 export class StackSystem {
+  readonly volumes: Volumes;
   readonly #context: StartContext;
   readonly #bed: ContainerBed;
   readonly #stack: Stack;
@@ -73,7 +77,7 @@ export class StackSystem {
   #addresses: readonly ClientAddress[] = [];
   #timer: NodeJS.Timeout | undefined;
 
-  constructor(bed: ContainerBed, stack: Stack, spec: SystemSpec, context: StartContext) {
+  constructor(bed: ContainerBed, { stack, spec, context, startCopy }: StackStart) {
     const { containers, setup } = bed;
     const options = optionsOf(spec);
     const { primary } = options;
@@ -94,7 +98,8 @@ export class StackSystem {
       redact: stack.redact,
       startCopy: () => this.#copy.start(),
     };
-    this.#copy = new FreshCopy(context, (own) => startStack(stack, spec, own));
+    this.#copy = new FreshCopy(context, startCopy);
+    this.volumes = new Volumes(bed, stack, spec.seed, context);
     this.#servers = new StackServers(bed, this.#watch, { ...context, stack, spec, deployment });
     this.#clients = new ExternalClients(bed, this.#watch, this.#servers);
   }
@@ -145,9 +150,12 @@ export class StackSystem {
       audit: async (name: string) => {
         if (name === "divergence-at-end")
           await watchStability(bed, this.#spec, this.#context.signal);
-        await reportFindings(bed, this.#stack, this.#doubts());
+        await reportFindings(bed, this.#stack, this.#doubts(), this.volumes.isUsed);
       },
-      withoutDevices: NO_DEVICES,
+      containers: containerFaults(bed, this.#stack, this.volumes),
+      ...(this.volumes.isUsed
+        ? { cutPower: (...nodes: readonly string[]) => this.volumes.cutPower(nodes) }
+        : { withoutDevices: NO_DEVICES }),
       clients: () => this.#addresses,
       tunnel: (site: SiteName, to: Address) => this.#servers.tunnel(site, to),
       teardown: () => this.teardown(this.#context.spare),
@@ -161,8 +169,12 @@ export class StackSystem {
     this.#clients.close();
     const bed = this.#bed;
     const left = await this.#copy.stop();
-    if (spare === undefined) return [...left, ...(await bed.teardown())];
-    spare.parked = { finished: bed.containers.finished, teardown: () => bed.teardown() };
+    // Later runs get ordinary volumes, which are faster.
+    if (spare === undefined || this.volumes.isUsed)
+      return [...left, ...(await bed.teardown()), ...(await this.volumes.close())];
+    const { all, finished } = bed.containers;
+    const withoutVolume = all.flatMap(({ node, hasVolume }) => (hasVolume ? [] : node.name));
+    spare.parked = { finished, withoutVolume, teardown: () => bed.teardown() };
     PARKED.set(spare.parked, bed);
     await bed.park();
     return left;
@@ -179,6 +191,7 @@ export class StackSystem {
     const fromUs = bed.now();
     let baselineAt = fromUs;
     const phase: Workload["phase"] = async (name) => {
+      if (name === "calm") await this.volumes.sync();
       await load.phase(name);
       if (name === "calm") baselineAt = bed.now();
       if (name !== "fault") return;
@@ -315,70 +328,4 @@ export class StackSystem {
       return { host, alive, derived, right: null, runs, suspended: runs && !this.#isServed() };
     });
   }
-}
-
-/**
- * Starts a throwaway copy of a stack. Returns once the stack is healthy. If it throws, it leaves
- * nothing behind.
- */
-export async function startStack(
-  stack: Stack,
-  spec: SystemSpec,
-  context: StartContext,
-): Promise<Rig> {
-  const { env, runDir, signal, onProgress = () => undefined } = context;
-  if ((context.hostCommand ?? context.dataDir ?? context.port) !== undefined) {
-    const message = "a compose file does not support --host-command, --data or --port";
-    throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave them out." });
-  }
-  refuseDiskFaults(context);
-  validateRun(stack, spec, { targets: [] });
-  await PROTOCOLS.get(optionsOf(spec).client?.scheme ?? "")?.load?.();
-  const control = await freeAddress();
-  makeFolder(runDir);
-  signal?.throwIfAborted();
-  const topology = topologyOf(stack, spec);
-  const clients = Object.values(CLIENT_NODES).filter((name) => topology.sites?.[name]);
-  const { startMs, copyMB } = optionsOf(spec);
-  const nodes = { deployment: stack, topology, geography: spec, clients };
-  const parked = PARKED.get(context.spare?.parked ?? {});
-  const bed = new ContainerBed({ ...nodes, startMs, copyMB, runDir, env, control }, parked);
-  if (context.spare !== undefined) context.spare.parked = null;
-  const system = new StackSystem(bed, stack, spec, context);
-  // The teardown ends the Docker commands, and the broken bed ends the waits.
-  const interrupt = (): void => {
-    bed.breakBy(signal?.reason);
-    void system.teardown();
-  };
-  signal?.addEventListener("abort", interrupt);
-  try {
-    if (parked === undefined) {
-      const deadline = await bringUp(bed, onProgress);
-      if (context.isKept === true) bed.containers.followLogs(runDir);
-      await system.untilReady(deadline + (await untilJobsEnd(bed, stack, onProgress)));
-    } else {
-      parked.throwIfBroken();
-      await bed.links.applyDistances();
-      await system.untilReady(bed.now() + 1_000 * startMs);
-    }
-    await bed.links.calibrate();
-    if (bed.idle === null && context.isKept !== true) await bed.measureIdle();
-    bed.throwIfBroken();
-    return system.toRig(spec.seed);
-  } catch (error: unknown) {
-    for (const name of await system.teardown()) onProgress(`could not remove ${name}`);
-    bed.throwIfBroken();
-    throw error;
-  } finally {
-    signal?.removeEventListener("abort", interrupt);
-  }
-}
-
-/** For the control server of a live cluster. */
-async function freeAddress(): Promise<Address> {
-  const server = createServer().listen(0, "127.0.0.1");
-  await once(server, "listening");
-  const { address, port } = server.address() as AddressInfo;
-  await once(server.close(), "close");
-  return { address, port };
 }

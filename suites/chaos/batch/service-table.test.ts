@@ -3,6 +3,7 @@
  * and a stack is the file's running services. These tests use scripted outcomes to check when cells
  * share a stack, the table's verdict, and how it is drawn.
  */
+import { join } from "node:path";
 import t from "tap";
 import type { Task } from "../../../chaos/experiments/batch/plan-batch.ts";
 import { runTable } from "../../../chaos/experiments/batch/run-table.ts";
@@ -16,6 +17,7 @@ import { renderReport } from "../../../reports/html/report.ts";
 import { renderSummary } from "../../../reports/text/results.ts";
 
 const SCREEN = { width: 80, colour: false, isTty: false, program: "faultline" };
+const RUNS = t.testdir();
 const OUTCOMES = {
   pass: [],
   idle: [{ name: "exercised", verdict: "unknown", why: "not exercised" }],
@@ -26,6 +28,8 @@ const OUTCOMES = {
   cold: [{ name: "baseline", verdict: "unknown", why: "too few probes succeeded" }],
   stalled: [{ name: "durability", verdict: "fail", code: "writes-stalled", why: "" }],
   broken: [],
+  "no disk": [],
+  crashed: [],
 } as const satisfies Record<string, readonly CheckResult[]>;
 type Outcome = keyof typeof OUTCOMES;
 
@@ -33,18 +37,24 @@ function verdictOf(scenario: string, outcome: Outcome): VerdictDocument {
   const calls = [{ from: "clients-a", to: "<db>", isExercised: true, roundTrips: 2 }];
   const tested = { exercised: ["crash-host of db"], checked: ["lost writes"], summary: "" };
   const checks: readonly CheckResult[] = OUTCOMES[outcome];
+  const crash = { service: "app", count: 2, status: 1, lines: ["Error: <gone>"] };
+  const crashes = outcome === "crashed" ? [crash] : [];
+  const code = outcome === "no disk" ? "NO_VOLUME_DISK" : "NO_DOCKER";
   return {
     ...NOTHING_JUDGED,
     ...{ schema: 1, scenario, seed: 1, bed: "containers", level: 0, proxy: "", commit: "c" },
-    verdict: outcome === "broken" ? outcome : (checks[0]?.verdict ?? "pass"),
+    verdict:
+      outcome === "broken" || outcome === "no disk" ? "broken" : (checks[0]?.verdict ?? "pass"),
     checks: [...checks, { name: "convergence", verdict: "pass", why: "" }],
     lost: { acknowledged: outcome === "lost" || outcome === "stalled" ? 270 : 0, oldestMs: null },
-    system: { name: "shop", calls, failures: [{ status: "502", count: 1_118 }] },
+    system: { name: "shop", calls, failures: [{ status: "502", count: 1_118 }], crashes },
     ...(outcome === "pass" ? { tested } : {}),
     ...(outcome === "starved" ? { starved: "the machine was starved" } : {}),
     ...(outcome === "cold" ? {} : { rate: 4 }),
     replay: `npx --no-install faultline run ${scenario} --system c.yml`,
-    broken: outcome === "broken" ? { code: "NO_DOCKER", message: "no engine", hint: "" } : null,
+    broken: /broken|no disk/.test(outcome)
+      ? { code, message: "no engine", hint: "Use sudo." }
+      : null,
   };
 }
 
@@ -70,7 +80,7 @@ async function run(cells: Record<string, Outcome[]>, workload = "http://app/") {
         const verdict = verdictOf(name, outcomes.shift() ?? "broken");
         return {
           verdict,
-          folder: "",
+          folder: join(RUNS, "one"),
           isInterrupted: false,
           covered: { us: 0, steps: 0, marks: {} },
         };
@@ -194,4 +204,22 @@ await t.test("findings come first, worst first, and the table fits 80 columns", 
   const page = renderReport(summary.runs);
   t.match(page, /270 acknowledged writes lost[\s\S]*Services against faults[\s\S]*Who called whom/);
   t.notMatch(page, "<db>");
+});
+
+await t.test("a cell without its disks is not run, and the others decide", async (t) => {
+  const summary = await run({ "crash/db": ["pass"], "power/db": ["no disk"] });
+  t.match(summary, { verdict: "pass", counts: { pass: 1, skipped: 1, broken: 0 } });
+  const text = renderSummary(summary, SCREEN);
+  t.match(text, /\nservice +replace +reboot +power +full\ndb +- +- +not run +-\n/);
+  t.match(text, "Not run (power/db): no engine. Use sudo.");
+  t.equal((await run({ "power/db": ["no disk"] })).verdict, "unknown", "unless it is the only one");
+});
+
+await t.test("a crash that recovers is a finding in a cell that passes", async (t) => {
+  const summary = await run({ "crash/db": ["crashed"] });
+  t.equal(summary.verdict, "pass");
+  const text = renderSummary(summary, SCREEN);
+  t.match(text, /^FINDING {2}crash\/db: app crashed 2 times with status 1, and recovered\n/);
+  t.match(text, /\| Error: <gone>\n[\s\S]*\n crashed +app\n/);
+  t.match(renderReport(summary.runs), /Error: &#?\w+;gone&#?\w+;/);
 });

@@ -86,7 +86,7 @@ await t.test("each mistake gets one clear message", { skip }, async (t) => {
     "invalid.yml": "services:\n  app: { image: x, port: 80 }\n",
     "bad-env.yml": "services:\n  app: { image: x, env_file: bad.env }\n",
     "bad.env": 'TOKEN="hunter2-unterminated\n',
-    "disk.yaml": "steps: [{ atMs: 0, fault: cut-power, forMs: 1s, secondAfterMs: 1s }]\n",
+    "disk.yaml": "steps: [{ atMs: 0, fault: break-disk, on: db, how: stall, forMs: 1s }]\n",
     "step.yaml": "name: step\nsteps: [{ atMs: 0, fault: kill-host, on: bd }]\n",
   });
   const http = "--workload http://web/";
@@ -106,7 +106,10 @@ await t.test("each mistake gets one clear message", { skip }, async (t) => {
     [`${RUN} --workload postgres://me:hunter2@db`, /client: must hold no password/],
     [`${RUN} --option primary=db`, /needs a client/],
     [`run step.yaml --system ./compose.yml ${http}`, /no process "bd": use app-1, app-2, db, web/],
-    [`run disk.yaml --system ./compose.yml ${http}`, /cut-power needs a block device/],
+    [`run disk.yaml --system ./compose.yml ${http}`, /break-disk, which needs a disk in each/],
+    [`run --system ./compose.yml ${http} --columns quik`, /no column "quik".*Use quick/],
+    [`run step.yaml --system ./compose.yml ${http} --columns cut`, /--columns is for the table/],
+    [`run crash/db --system ./compose.yml ${http} --columns cut`, /no cell is left/],
     [`limits --system ./compose.yml ${http}`, /needs a service at site b/],
     [`limits --system ./compose.yml ${http} --site a=db --site b=db`, /db cannot be at two sites/],
     ["limits --system etcd --site b=a", /--site is for a compose file/],

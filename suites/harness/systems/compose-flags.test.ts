@@ -88,11 +88,13 @@ await t.test("a link is listed, and may be named from either end", { skip }, asy
   const { faults, links } = JSON.parse(out) as Record<string, unknown>;
   t.same(links, ["cache>web/peer", "clients-a>cache/lan", "clients-a>web/lan"]);
   t.match(JSON.stringify(faults), /"delay-link".*"kill-host"/);
-  t.notMatch(JSON.stringify(faults), /"(cut-power|break-disk|crash-guest|kill-quorum)"/);
+  t.match(JSON.stringify(faults), /"break-disk".*"cut-power".*"replace-host"/);
+  t.notMatch(JSON.stringify(faults), /"(blank-disk|lose-flushes|crash-guest|kill-quorum)"/);
 
   const listed = (await inProject(dir, `list ${SYSTEM}`)).out;
   t.match(listed, /^Cells.*\n {2}restart\/cache +cache is restarted\n/);
-  t.match(listed, /\n {2}delay\/web +web is 50 ms away\n\nFaults:/);
+  t.match(listed, /\n {2}delay\/web +web is 50 ms away\n {2}replace\/cache /);
+  t.match(listed, /\n {2}reboot\/all .*\n[\s\S]*\n {2}full\/web .*\n\nFaults:/);
   t.notMatch(listed, /level2|Guests/);
 
   const stack = await readStack("compose.yml,--without=shipper,--without=tap", dir, process.env);

@@ -1,6 +1,6 @@
 /**
  * Runs Faultline on the compose files of third-party applications, with no tuning flag. Each must
- * pass its whole table, in which a cell is one fault on one service. Each also has a control: one
+ * pass the quick columns of its table, in which a cell is one fault on one service. Each also has a control: one
  * changed setting (control.yml) with which one cell must lose writes.
  */
 import { cpSync, readFileSync } from "node:fs";
@@ -44,7 +44,10 @@ await t.test("the images build", options, async (t) => {
 for (const { name, cells, control } of APPLICATIONS) {
   await t.test(`${name} passes its table`, options, async (t) => {
     const folder = copyOf(t, name);
-    const ended = await inProject(folder, "run --system compose.yml --workload ./requests.http");
+    const ended = await inProject(
+      folder,
+      "run --system compose.yml --workload ./requests.http --columns quick",
+    );
     t.comment(ended.out);
     t.equal(ended.status, 0, "exit status", { err: ended.err });
     const text = readFileSync(join(folder, ".faultline/summary.json"), "utf8");

@@ -1,4 +1,4 @@
-/** Time and memory of the whole service table. Needs a Docker engine, and Linux for the memory. */
+/** Time and memory of the quick columns of the service table. Needs a Docker engine, and Linux for the memory. */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -60,14 +60,17 @@ function composeFile(count: number, isLossy: boolean): string {
   });
 }
 
-/** Runs the whole table, with its HTML report, on a shop and its stores. */
+/** Runs the quick columns, with its HTML report, on a shop and its stores. */
 export async function runShopTable(services: number, isLossy: boolean) {
   const cwd = mkdtempSync(join(tmpdir(), "faultline-bench-"));
   try {
     writeFileSync(join(cwd, "compose.yml"), composeFile(services, isLossy));
     writeFileSync(join(cwd, "shop.cjs"), SHOP);
     writeFileSync(join(cwd, "requests.http"), REQUESTS);
-    const words = "run --system compose.yml --workload ./requests.http --reporter html".split(" ");
+    const words =
+      "run --system compose.yml --workload ./requests.http --columns quick --reporter html".split(
+        " ",
+      );
     const args = [PEAK, join(packageRoot(), "harness/cli/bin.js"), ...words];
     const env = { NODE_OPTIONS: undefined };
     const { stdout, stderr, durationMs } = await execa(process.execPath, args, {

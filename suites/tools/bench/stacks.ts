@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { median } from "simple-statistics";
 import { readStack, type Stack } from "../../../harness/systems/stack/file/stack.ts";
-import { startStack } from "../../../harness/systems/stack/system.ts";
+import { startStack } from "../../../harness/systems/stack/start.ts";
 import type { Bench } from "./bench.ts";
 import { atMost, MB_PER_MIB } from "./compose.ts";
 import { fact, type Row } from "./row.ts";

@@ -12,7 +12,7 @@ import type { ProcessExit } from "../../../rig/rig.ts";
 import { noProcess } from "../../../rig/targets.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { pause } from "../../process/deadline.ts";
-import type { ContainerNode } from "../deployment.ts";
+import { Container, INSPECTED } from "./container.ts";
 import { crashContainer } from "./crash.ts";
 import { PROJECT_LABEL } from "./leftovers.ts";
 import { followLog } from "./logs.ts";
@@ -22,8 +22,6 @@ import { type StampedLine, sampleOf, stampedLinesOf } from "./saved-log.ts";
 const SETTLE_MS = 30_000;
 const CHECK_EVERY_MS = 500;
 const CHECK_WITHIN_MS = 30_000;
-/** Docker's default for a health check. */
-const INTERVAL_MS = 30_000;
 const IDLE_WITHIN_MS = 3_000;
 /** Time for a Docker command to take effect on a busy machine. */
 const COMMAND_MS = 1_000;
@@ -32,52 +30,6 @@ const LOG_LINES = "20000";
 const KILLED = 137;
 /** Longer than any grace period of a fault, which sends the SIGKILL itself. */
 const STOP_WITHIN_S = "3600";
-
-export class Container {
-  readonly node: ContainerNode;
-  readonly name: string;
-  isRunning = false;
-  isPaused = false;
-  /** The status of its last exit. Null until it has exited. */
-  status: number | null = null;
-  /** It has done its work: it exited with 0 before any fault. */
-  isFinished = false;
-  isKilled = false;
-  /** How many times it has started. */
-  lives = 0;
-  /** Docker restarts it after a crash. */
-  isRestarted = false;
-  /** Docker also restarts it after an exit with status 0, which `on-failure` does not. */
-  isRestartedAfterSuccess = false;
-  /** A fault has crashed it, and only Docker may start it. */
-  isLeftToDocker = false;
-  /** When it last started during this run, by `performance.now`. */
-  restartedAt: number | null = null;
-  crashesSinceFault = 0;
-  /** Its health check, from the file or the image. */
-  check: readonly string[] | null = null;
-  health: "unknown" | "healthy" | "unhealthy" = "unknown";
-  /** When `doubt` last reset its health to `unknown`, by `performance.now`. */
-  doubtedAt = 0;
-  /** From the end of one of Docker's health checks to the start of the next. */
-  intervalMs = INTERVAL_MS;
-  /** When the last command in it ended, by `performance.now`. Null while one runs. */
-  idleSince: number | null = 0;
-  /** Our own commands in it that have not ended. Docker reports their start too late. */
-  commands = 0;
-  /** A pause is about to begin, so none of our commands may start. */
-  isPausing = false;
-
-  constructor(node: ContainerNode, project: RunProject) {
-    this.node = node;
-    this.name = project.containerOf(node.name);
-  }
-
-  /** Its restart policy applies to its last exit. */
-  get isRestartDue(): boolean {
-    return this.status === 0 ? this.isRestartedAfterSuccess : this.isRestarted;
-  }
-}
 
 interface Observer {
   onExit(exit: ProcessExit & { readonly isCrash?: boolean }): void;
@@ -128,19 +80,9 @@ export class Containers {
     createInterface({ input: events.stdout })
       .on("line", (line) => this.#take(JSON.parse(line) as DockerEvent))
       .on("close", () => this.#break("the Docker engine stopped reporting events"));
-    const format = '[{{json .Config}},"{{.HostConfig.RestartPolicy.Name}}"]';
     const names = this.all.map(({ name }) => name);
-    const lines = (await project.docker("inspect", "--format", format, ...names)).split("\n");
-    for (const [index, container] of this.all.entries()) {
-      type Inspected = [{ Healthcheck?: { Test?: string[]; Interval?: number } | null }, string];
-      const [config, policy] = JSON.parse(lines[index] ?? "") as Inspected;
-      const [kind, ...words] = config.Healthcheck?.Test ?? [];
-      if (kind === "CMD") container.check = words;
-      if (kind === "CMD-SHELL") container.check = ["/bin/sh", "-c", ...words];
-      container.intervalMs = (config.Healthcheck?.Interval ?? 0) / 1e6 || INTERVAL_MS;
-      container.isRestarted = policy !== "" && policy !== "no";
-      container.isRestartedAfterSuccess = container.isRestarted && policy !== "on-failure";
-    }
+    const lines = (await project.docker("inspect", "--format", INSPECTED, ...names)).split("\n");
+    for (const [index, container] of this.all.entries()) container.configure(lines[index] ?? "");
   }
 
   /** Ends the start-up. From now on, exits are recorded for the verdict. */
@@ -353,6 +295,7 @@ export class Containers {
       return;
     }
     if (action === "die") this.#takeExit(container, Number(attributes.exitCode));
+    if (action === "kill") container.signals += 1;
     if (action === "pause" || action === "unpause") container.isPaused = action === "pause";
     if (action.startsWith("exec_create")) container.idleSince = null;
     if (action === "exec_die" || action === "start") container.idleSince = performance.now();
@@ -376,9 +319,10 @@ export class Containers {
     if (isCrash) this.crashes.push(node.name);
     container.crashesSinceFault += Number(isCrash);
     const how = status === KILLED ? { status: null, signal: "SIGKILL" } : { status, signal: null };
-    const exit = { ...how, process: node.name, expected: isKilled || isCrash };
+    const isCovered = isCrash || (!isKilled && container.diskFaults > 0);
+    const exit = { ...how, process: node.name, expected: isKilled || isCovered };
     this.exits.push(exit);
-    this.#observer.onExit(isCrash ? { ...exit, isCrash } : exit);
+    this.#observer.onExit(isCovered ? { ...exit, isCrash: true } : exit);
   }
 
   #break(why: string): void {

@@ -29,6 +29,21 @@ export interface Rewriting {
   /** The nodes of the clients. The first is the gateway. */
   readonly clients: readonly string[];
   readonly copies: readonly Copy[];
+  readonly devices?: readonly DeviceVolume[];
+}
+
+/** A volume that is the ext4 file system on a block device. */
+export interface DeviceVolume {
+  /** Its key under `volumes`. */
+  readonly name: string;
+  readonly device: string;
+  /** Set if it replaces an anonymous volume of the file or the image. */
+  readonly replaces?: { readonly node: string; readonly target: string } | undefined;
+}
+
+/** The options with which Docker's `local` driver mounts a device. */
+export function deviceOptions(device: string): Readonly<Record<string, string>> {
+  return { type: "ext4", o: "noatime", device };
 }
 
 /** The only network on which a port can be published. Only the gateway is on it. */
@@ -67,8 +82,13 @@ export function hasFixedAddress({ config }: ContainerNode): boolean {
   return Object.values(config.networks).some((network) => network?.ipv4_address !== undefined);
 }
 
+/** The host names of a node on one of its networks. */
+export function aliasesOn(network: string, { aliases, config }: ContainerNode): readonly string[] {
+  return [...new Set([...aliases, ...(config.networks[network]?.aliases ?? [])])];
+}
+
 export function rewrite(rewriting: Rewriting): Fields {
-  const { project, clients, copies } = rewriting;
+  const { project, clients, copies, devices = [] } = rewriting;
   const { nodes, config } = project.deployment;
   const held = nodes.filter(({ networks }) => networks.length > 0);
   const used = [...new Set(held.flatMap(({ networks }) => networks))];
@@ -91,7 +111,10 @@ export function rewrite(rewriting: Rewriting): Fields {
       ...Object.fromEntries(used.map((name) => [name, networkOf(name, config, held)])),
       [DOOR]: IPV4_ONLY,
     },
-    volumes: Object.fromEntries(volumes.map((name) => [name, {}])),
+    volumes: Object.fromEntries([
+      ...volumes.map((name) => [name, {}] as const),
+      ...devices.map(({ name, device }) => [name, { driver_opts: deviceOptions(device) }] as const),
+    ]),
     secrets: mapValues(config.secrets, (entry) => without(entry, ["name"])),
     configs: mapValues(config.configs, (entry) => without(entry, ["name"])),
   };
@@ -125,7 +148,7 @@ function builtOf({ build }: ServiceConfig, name: string, project: Rewriting["pro
   };
 }
 
-function serviceOf(node: ContainerNode, { project, copies }: Rewriting): Fields {
+function serviceOf(node: ContainerNode, { project, copies, devices = [] }: Rewriting): Fields {
   const { deployment } = project;
   const { config } = node;
   const owner = networkOwner(deployment, node);
@@ -141,6 +164,12 @@ function serviceOf(node: ContainerNode, { project, copies }: Rewriting): Fields 
     const volume = { nocopy: true };
     return { type: "volume", source: copy.name, target, read_only: isReadOnly, volume };
   };
+  const added = devices.flatMap(({ name, replaces }) =>
+    replaces?.node === node.name ? { type: "volume", source: name, target: replaces.target } : [],
+  );
+  const kept = config.volumes.filter(
+    (mount) => !added.some(({ target }) => target === mount.target),
+  );
   return {
     ...without(config, DROPPED),
     ...(builder === undefined ? {} : builtOf(builder, node.name, project)),
@@ -152,7 +181,7 @@ function serviceOf(node: ContainerNode, { project, copies }: Rewriting): Fields 
       needed.map((node) => [node.name, config.depends_on[node.service]]),
     ),
     deploy: without(config.deploy ?? {}, ["replicas", "mode", "labels"]),
-    volumes: config.volumes.map(mountOf),
+    volumes: [...kept.map(mountOf), ...added],
     sysctls: sysctlsOf(config, false),
     logging: LOGGING,
   };
@@ -181,8 +210,8 @@ function nodeHolder(node: ContainerNode, rewriting: Rewriting): Fields {
       MOVED.flatMap((field) => (field in config ? [[field, config[field]]] : [])),
     ),
     sysctls: sysctlsOf(config, true),
-    networks: mapValues(config.networks, (network) => ({
-      aliases: [...new Set([...node.aliases, ...(network?.aliases ?? [])])],
+    networks: mapValues(config.networks, (network, name) => ({
+      aliases: aliasesOn(name, node),
       ipv4_address: network?.ipv4_address,
     })),
   };

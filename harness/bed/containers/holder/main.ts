@@ -23,6 +23,7 @@ import { createEmbeddedServer } from "../../proxy/embedded/server.ts";
 import {
   activity,
   addresses,
+  connectionsTo,
   isHeld,
   knock,
   listeningPorts,
@@ -110,6 +111,7 @@ function serve(socket: Socket): void {
     takeKnocks: () => knocks.splice(0),
     ping,
     isHeld,
+    connectionsTo,
     tryPort,
     unrouted,
   };

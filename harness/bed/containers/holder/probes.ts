@@ -16,6 +16,8 @@ const CONNECT_MS = 2_000;
 const REPLY_MS = 30_000;
 /** A listening socket in /proc/net/tcp: its address and port in hexadecimal. */
 const LISTENER = /^ *\d+: (\w+):(\w{4}) \w+:0000 0A /gm;
+/** The remote address of a socket in state ESTABLISHED, FIN_WAIT1, CLOSE_WAIT, LAST_ACK or CLOSING. */
+const CONNECTED = /^ *\d+: \w+:\w{4} (\w+):\w{4} 0[1489B] /gm;
 /** 127.0.0.0/8, also mapped to IPv6, and ::1. */
 const LOOPBACK = /^(0{16}FFFF0000)?\w{6}7F$|^0{24}01000000$/;
 
@@ -49,6 +51,14 @@ export function listeningPorts(): readonly number[] {
     LOOPBACK.test(address) ? [] : Number.parseInt(port, 16),
   );
   return [...new Set(ports)].sort((left, right) => left - right);
+}
+
+export function connectionsTo(peers: readonly string[]): number {
+  const hexadecimal = peers.map((peer) =>
+    Buffer.from(peer.split(".").map(Number)).reverse().toString("hex").toUpperCase(),
+  );
+  const sockets = [...["tcp", "tcp6"].map(table).join("").matchAll(CONNECTED)];
+  return sockets.filter(([, remote = ""]) => hexadecimal.includes(remote.slice(-8))).length;
 }
 
 async function withSocket<Value>(

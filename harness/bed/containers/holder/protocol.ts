@@ -34,6 +34,8 @@ export interface HolderCalls {
   ping(address: string, count: number): Promise<readonly number[]>;
   /** Whether that holder's proxy accepts a connection and then holds a ping back for this long. */
   isHeld(address: string, ms: number): Promise<boolean>;
+  /** Counts the TCP connections with these IPv4 addresses that the peer still regards as open. */
+  connectionsTo(addresses: readonly string[]): number;
   /** Null if the port accepts a connection, and otherwise the error's code. */
   tryPort(to: Address): Promise<string | null>;
 }

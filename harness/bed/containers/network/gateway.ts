@@ -28,10 +28,12 @@ export class Gateway {
     return socket;
   }
 
-  /** A loopback address that leads to `to`, for libraries that open their own sockets. */
-  forward(holder: string, to: Address): Promise<Address> {
-    const key = `${holder} ${to.address}:${to.port}`;
-    const known = this.#forwards.get(key) ?? this.#listen(holder, to);
+  /**
+   * A loopback address for libraries that open their own sockets. Each key has one.
+   * @param dial opens the onward connection of each
+   */
+  forward(key: string, dial: () => Socket): Promise<Address> {
+    const known = this.#forwards.get(key) ?? this.#listen(dial);
     this.#forwards.set(key, known);
     return known;
   }
@@ -42,10 +44,10 @@ export class Gateway {
     for (const socket of this.#sockets) socket.destroy();
   }
 
-  async #listen(holder: string, to: Address): Promise<Address> {
+  async #listen(dial: () => Socket): Promise<Address> {
     if (this.isClosed) throw new Error("the containers have stopped");
     const server = createServer({ noDelay: true }, (socket) => {
-      const onward = this.dial(holder, to);
+      const onward = dial();
       this.#track(socket).pipe(onward).pipe(socket);
       socket.on("close", () => onward.destroy());
       onward.on("close", () => socket.destroySoon());

@@ -8,6 +8,7 @@ import type { BirpcReturn } from "birpc";
 import type { CutKind, LinkDelay } from "../../../rig/rig.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
 import { connectRpc } from "../../compose/rpc.ts";
+import { pause } from "../../process/deadline.ts";
 import { createProxyLinks, type ProxyLinks } from "../../proxy/proxy-links.ts";
 import { type HarnessCalls, type HolderCalls, PORTS } from "../holder/protocol.ts";
 import type { Gateway } from "./gateway.ts";
@@ -19,16 +20,23 @@ import {
   lossRules,
   type Route,
   redirectRules,
+  resetRules,
+  routeRules,
 } from "./rules.ts";
 
 /** The delay of the bytes from a peer, and of the bytes to it. */
 type Delays = readonly [from: LinkDelay, to: LinkDelay];
+
+/** A closed socket repeats its FIN at growing intervals, which start at 200 ms. */
+const FORGET_WITHIN_MS = 10_000;
+const FORGET_POLL_MS = 100;
 
 export class Holder {
   readonly name: string;
   readonly calls: BirpcReturn<HolderCalls, HarnessCalls>;
   /** Its IP addresses in CIDR notation. */
   addresses: readonly string[] = [];
+  /** The routes between the present addresses. */
   routes: readonly Route[] = [];
   /** The ports on which the node has ever listened. */
   readonly ports = new Set<number>();
@@ -37,6 +45,9 @@ export class Holder {
     [];
   readonly #delays = new Map<string, Delays>();
   readonly #losses = new Map<string, number>();
+  /** Also those from before a change of address. A cut stops packets from an old address too. */
+  readonly #allRoutes: Route[] = [];
+  #cuts: ReadonlyMap<string, CutKind> = new Map();
   #links: ProxyLinks | null = null;
   #turn: Promise<unknown> = Promise.resolve();
 
@@ -58,23 +69,27 @@ export class Holder {
 
   /** Installs the rules. Call it before the node starts: older connections would bypass them. */
   async wire(all: readonly Holder[], mayGoOutside: boolean): Promise<void> {
-    const pairs = all.flatMap((peer) =>
-      peer === this
-        ? []
-        : sharedAddresses(this, peer).map((route) => ({ ...route, peer: peer.name })),
-    );
-    this.routes = pairs.map((pair, index) => ({
-      ...pair,
-      via: `127.77.${Math.floor(index / 250)}.${1 + (index % 250)}`,
-    }));
-    await this.#restore(baseRules(this.routes, mayGoOutside));
+    await this.#restore(baseRules(mayGoOutside) + routeRules(this.#updateRoutes(all)));
     // A service's `sysctls` can give it link-local addresses, also on a network without IPv6.
     await this.calls.blockIPv6().catch((cause: unknown) => this.#failRules(cause));
   }
 
+  /** After a holder has changed its addresses: adds rules and proxies for the new ones. */
+  rewire(all: readonly Holder[]): Promise<void> {
+    return this.#inTurn(async () => {
+      const added = this.#updateRoutes(all);
+      if (added.length === 0) return;
+      await this.#restore(routeRules(added) + cutRules(this.#allRoutes, this.#cuts));
+      if (this.#losses.size > 0) await this.#restore(lossRules(this.routes, this.#losses));
+      await this.#createProxies(added, [...this.ports], [...this.ports]);
+    });
+  }
+
   /** From now on every port of the node gets proxies. Returns the proxy's version. */
   async startProxy(isEmbedded: boolean): Promise<string> {
-    const api = await this.#gateway.forward(this.name, { address: "127.0.0.1", port: PORTS.api });
+    const api = await this.#gateway.forward(`proxy of ${this.name}`, () =>
+      this.#gateway.dial(this.name, { address: "127.0.0.1", port: PORTS.api }),
+    );
     this.#links = createProxyLinks(`http://${api.address}:${api.port}`);
     const version = await this.calls.watch(isEmbedded);
     await this.#inTurn(() => this.#addProxies([PORTS.echo]));
@@ -114,7 +129,26 @@ export class Holder {
 
   /** @param cuts by the peer whose packets are stopped */
   setCuts(cuts: ReadonlyMap<string, CutKind>): Promise<void> {
-    return this.#restore(cutRules(this.routes, cuts));
+    this.#cuts = cuts;
+    return this.#restore(cutRules(this.#allRoutes, cuts));
+  }
+
+  /**
+   * Destroys the connections that the dead node has left, without a FIN or reset to their peers.
+   * Its links must be cut.
+   * @returns how many are left
+   */
+  async forgetConnections(): Promise<number> {
+    const deadline = performance.now() + FORGET_WITHIN_MS;
+    await this.#restore(resetRules(this.#allRoutes));
+    const peers = this.#allRoutes.map(({ from }) => from);
+    let left = await this.calls.connectionsTo(peers);
+    while (left > 0 && performance.now() < deadline) {
+      await pause(FORGET_POLL_MS);
+      left = await this.calls.connectionsTo(peers);
+    }
+    await this.#restore(resetRules([]));
+    return left;
   }
 
   async counters(): Promise<Counters> {
@@ -123,12 +157,40 @@ export class Holder {
     return new Map([...countersIn(saved), ["blocked unrouted", unrouted]]);
   }
 
+  /** Returns the routes that are new. */
+  #updateRoutes(all: readonly Holder[]): readonly Route[] {
+    const known = this.#allRoutes;
+    const before = known.length;
+    const routeOf = (peer: string, { from, to }: Pick<Route, "from" | "to">): Route => {
+      const old = known.find((route) => route.from === from && route.to === to);
+      if (old !== undefined) return old;
+      const via = `127.77.${Math.floor(known.length / 250)}.${1 + (known.length % 250)}`;
+      const route = { peer, from, to, via };
+      known.push(route);
+      return route;
+    };
+    this.routes = all
+      .filter((peer) => peer !== this)
+      .flatMap((peer) => sharedAddresses(this, peer).map((ends) => routeOf(peer.name, ends)));
+    return known.slice(before);
+  }
+
   async #addProxies(listening: readonly number[]): Promise<void> {
     const taken = new Set(this.#proxies.map(({ listen }) => listen));
     const isOwn = (port: number): boolean => taken.has(port) || port === PORTS.gateway;
     const ports = listening.filter((port) => !this.ports.has(port) && !isOwn(port));
-    let listen = Math.max(PORTS.firstProxy, ...taken);
-    const added = this.routes.flatMap((route) =>
+    await this.#createProxies(this.routes, ports, listening);
+    for (const port of ports) this.ports.add(port);
+  }
+
+  /** @param listening the ports that a proxy cannot take */
+  async #createProxies(
+    routes: readonly Route[],
+    ports: readonly number[],
+    listening: readonly number[],
+  ): Promise<void> {
+    let listen = Math.max(PORTS.firstProxy, ...this.#proxies.map((proxy) => proxy.listen));
+    const added = routes.flatMap((route) =>
       ports.map((port) => {
         for (listen += 1; listening.includes(listen); ) listen += 1;
         return { name: `p${listen}`, peer: route.peer, route, port, listen };
@@ -146,7 +208,6 @@ export class Holder {
     this.#proxies.push(...added);
     await this.#applyDelays(added);
     await this.#restore(redirectRules(added));
-    for (const port of ports) this.ports.add(port);
   }
 
   async #applyDelays(proxies: readonly { name: string; peer: string }[]): Promise<void> {

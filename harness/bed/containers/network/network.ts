@@ -61,6 +61,14 @@ export class HolderNetwork {
     return versions[0] ?? "";
   }
 
+  /** Call it once the holder of this node has other addresses. */
+  async rewire(node: string): Promise<void> {
+    const moved = this.holderOf(node);
+    moved.addresses = await moved.calls.addresses();
+    const holders = [...this.#holders.values()];
+    await Promise.all(holders.map((holder) => holder.rewire(holders)));
+  }
+
   holderOf(name: string): Holder {
     const node = this.#deployment.nodes.find((node) => node.name === name);
     const holder = this.#holders.get(node ? networkOwner(this.#deployment, node).name : name);
@@ -80,7 +88,9 @@ export class HolderNetwork {
   }
 
   forward(from: string, to: string, port: number): Promise<Address> {
-    return this.#gateway.forward(...this.#way(from, to, port));
+    // Throws now for an unknown name. Each connection looks the address up again, as it may change.
+    this.#way(from, to, port);
+    return this.#gateway.forward(`${from}>${to}:${port}`, () => this.dial(from, to, port));
   }
 
   /** Null if the port accepts a connection. */

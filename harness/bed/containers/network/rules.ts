@@ -32,55 +32,75 @@ function table(name: string, lines: readonly string[]): string {
   return [`*${name}`, ...lines, "COMMIT", ""].join("\n");
 }
 
-export function baseRules(routes: readonly Route[], mayGoOutside: boolean): string {
-  const nat = routes.flatMap(({ from, to, via }) => [
-    `-A OUTPUT -d ${via} -j DNAT --to-destination ${to}`,
-    `-A POSTROUTING -m conntrack --ctorigdst ${via} -j SNAT --to-source ${from}`,
-  ]);
-  const proxied = routes.map(
-    ({ peer, from }) =>
-      `-A PROXIED -s ${from} -m conntrack ! --ctorigdstport ${PORTS.echo} ${counted("proxied", peer)}`,
-  );
-  // A sender sets PSH on the last packet of what it has written.
-  const messages = routes.flatMap(({ peer, from }) =>
-    Object.entries({ call: "ORIGINAL", reply: "REPLY" }).map(
-      ([what, way]) =>
-        `-A INPUT -s ${from} -p tcp --tcp-flags PSH PSH -m conntrack --ctdir ${way} ! --ctorigdstport ${PORTS.echo} ${counted(what, peer)}`,
-    ),
-  );
-  const others = routes.flatMap(({ peer, from }) => [
-    // The sender repeats its SYN, and by then the port has a proxy.
-    `-A INPUT -s ${from} -p tcp --syn ${LISTENS} -j DROP`,
-    `-A INPUT -s ${from} ${ESTABLISHED} ${counted("direct", peer)}`,
-    `-A INPUT -s ${from} -p udp ${counted("udp", peer)}`,
-    `-A INPUT -s ${from} -j ACCEPT`,
-  ]);
+/** Chains that `routeRules` and the faults fill. */
+const CHAINS = ["CUT", "MESSAGES", "LOSS", "PROXIED", "PEERS", "RESET", "INSIDE"];
+
+/** The rules that name no peer. */
+export function baseRules(mayGoOutside: boolean): string {
   // An internal network alone would still let a node reach the Docker host.
-  const inside = ["127.0.0.0/8", "224.0.0.0/3", ...routes.flatMap(({ from, to }) => [from, to])];
   const outgoing = [
     "-A OUTPUT -m conntrack ! --ctstate NEW -j ACCEPT",
     "-A OUTPUT -o lo -j ACCEPT",
-    ...[...new Set(inside)].map((address) => `-A OUTPUT -d ${address} -j ACCEPT`),
+    "-A OUTPUT -d 127.0.0.0/8 -j ACCEPT",
+    "-A OUTPUT -d 224.0.0.0/3 -j ACCEPT",
+    "-A OUTPUT -j INSIDE",
     `-A OUTPUT ${counted("blocked", OUTSIDE)} -j REJECT`,
   ];
-  const filter = [
-    ":CUT - [0:0]",
-    ":LOSS - [0:0]",
-    ":PROXIED - [0:0]",
+  return table("filter", [
+    ...CHAINS.map((chain) => `:${chain} - [0:0]`),
     "-A INPUT -i lo -j ACCEPT",
     "-A INPUT -j CUT",
-    ...messages,
+    "-A INPUT -j MESSAGES",
     "-A INPUT -j LOSS",
     "-A INPUT -p tcp --syn -m conntrack --ctstate DNAT -j PROXIED",
     "-A INPUT -m conntrack --ctstate DNAT,RELATED,INVALID -j ACCEPT",
     "-A INPUT -m conntrack --ctdir REPLY -j ACCEPT",
     `-A INPUT -p udp --dport ${PORTS.echo} -j ACCEPT`,
-    ...proxied,
-    ...others,
+    "-A INPUT -j PEERS",
     `-A INPUT ${ESTABLISHED} ${counted("direct", OUTSIDE)}`,
+    "-A OUTPUT -j RESET",
     ...(mayGoOutside ? [] : outgoing),
-  ];
+  ]);
+}
+
+/** Adds routes. The rules and counters of earlier ones stay. */
+export function routeRules(routes: readonly Route[]): string {
+  const nat = routes.flatMap(({ from, to, via }) => [
+    `-A OUTPUT -d ${via} -j DNAT --to-destination ${to}`,
+    `-A POSTROUTING -m conntrack --ctorigdst ${via} -j SNAT --to-source ${from}`,
+  ]);
+  const filter = routes.flatMap(({ peer, from, to }) => {
+    const ends = `-s ${from} -d ${to}`;
+    const isNoEcho = `! --ctorigdstport ${PORTS.echo}`;
+    // A sender sets PSH on the last packet of what it has written.
+    const messages = Object.entries({ call: "ORIGINAL", reply: "REPLY" }).map(
+      ([what, way]) =>
+        `-A MESSAGES ${ends} -p tcp --tcp-flags PSH PSH -m conntrack --ctdir ${way} ${isNoEcho} ${counted(what, peer)}`,
+    );
+    return [
+      ...messages,
+      `-A PROXIED ${ends} -m conntrack ${isNoEcho} ${counted("proxied", peer)}`,
+      // The sender repeats its SYN, and by then the port has a proxy.
+      `-A PEERS -s ${from} -p tcp --syn ${LISTENS} -j DROP`,
+      `-A PEERS -s ${from} ${ESTABLISHED} ${counted("direct", peer)}`,
+      `-A PEERS -s ${from} -p udp ${counted("udp", peer)}`,
+      `-A PEERS -s ${from} -j ACCEPT`,
+      `-A INSIDE -d ${from} -j ACCEPT`,
+      `-A INSIDE -d ${to} -j ACCEPT`,
+    ];
+  });
   return table("nat", nat) + table("filter", filter);
+}
+
+/**
+ * Answers each TCP packet for these peers with a local reset, and does not send it. A closed socket
+ * is then destroyed when it sends its FIN, of which the peer learns nothing. No routes: no resets.
+ */
+export function resetRules(routes: readonly Route[]): string {
+  const rules = routes.map(
+    ({ from }) => `-A RESET -d ${from} -p tcp -j REJECT --reject-with tcp-reset`,
+  );
+  return table("filter", [":RESET - [0:0]", ...rules]);
 }
 
 /** A port without a listener is not redirected, so that it still refuses connections. */

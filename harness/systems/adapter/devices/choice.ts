@@ -45,7 +45,8 @@ export function chooseStorage(
   }
 }
 
-function requireDevices(env: DeviceNeeds["env"], purpose: string): void {
+/** @throws HarnessError SERVER_NOT_FOUND */
+export function requireDevices(env: DeviceNeeds["env"], purpose: string): void {
   requireMountTools(env, purpose);
   if (!`${realpathSync(tmpdir())}/`.startsWith("/dev/shm/")) return;
   const message = `missing for ${purpose}: a temporary folder outside /dev/shm`;

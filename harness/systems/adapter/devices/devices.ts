@@ -181,14 +181,24 @@ export class Devices {
     const writing = names
       .flatMap((name) => (this.#tearsSectors && bed.alive(name) && this.#disks.get(name)) || [])
       .filter(({ fault }) => fault.kind === "none");
-    if (writing.length > 0)
-      await Promise.race([pause(AIM_MS), ...writing.map((disk) => disk.aim())]);
-    // The other nodes are about to write the same record.
-    if (writing.length > 1) await pause(LAST_FLUSH_MS / 2);
-    await Promise.all(disks.map((disk) => disk.hold()));
-    await pause(LAST_FLUSH_MS);
+    await holdLastFlush(disks, writing);
     // The signals go first, or a node could see I/O errors. It ends only once its disk is gone.
     const [at] = await Promise.all([bed.kill(...names), ...disks.map((disk) => disk.cut())]);
     return at;
   }
+}
+
+/**
+ * Begins a power loss: no flush of these disks completes until they are cut.
+ * @param writing those that first wait for a write that can be torn
+ */
+export async function holdLastFlush(
+  disks: readonly NodeDisk[],
+  writing: readonly NodeDisk[],
+): Promise<void> {
+  if (writing.length > 0) await Promise.race([pause(AIM_MS), ...writing.map((disk) => disk.aim())]);
+  // The other nodes are about to write the same record.
+  if (writing.length > 1) await pause(LAST_FLUSH_MS / 2);
+  await Promise.all(disks.map((disk) => disk.hold()));
+  await pause(LAST_FLUSH_MS);
 }

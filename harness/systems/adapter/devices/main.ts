@@ -21,14 +21,14 @@ import { VolatileDisk } from "./volatile-disk.ts";
 const DISK_BYTES = 8 * 2 ** 30;
 const INSTALL = 'cp -dR --preserve=mode,timestamps "$0/." . && chown -hR --reference=. .';
 /** Nodes join the mount namespace but not the PID namespace, so they need the machine's /proc. */
-const HOLD_MOUNT = `mount --bind .. "$0"
+const HOLD_MOUNT = `mount --bind "$1" "$0"
   umount -l /proc
   read -r pid rest </proc/self/stat
   echo "holder $pid"
   exec sleep infinity`;
 
 const setup = JSON.parse(process.argv[2] ?? "") as DiskSetup;
-const { mountPoint, seed, isUnprivileged, tearSeed } = setup;
+const { mountPoint, seed, isUnprivileged, isBare, tearSeed } = setup;
 const send = (message: DiskMessage): void =>
   void process.stdout.write(`${JSON.stringify(message)}\n`);
 
@@ -44,6 +44,7 @@ let fault: DiskFault = { kind: "none" };
 let sandbox: Sandbox | null = null;
 /** The mounted file system. Blocking calls on it would deadlock, since this process serves it. */
 let volume = "";
+const dataFolder = (): string => (isBare ? volume : join(volume, "data"));
 const names = new UnsyncedNames(setup.names);
 const random = forkRandom(tearSeed ?? 0, `torn writes of ${basename(mountPoint)}`);
 /** What the last power loss tore, and the files that it has yet to tear. */
@@ -57,10 +58,10 @@ async function mount(): Promise<number> {
   if (loss !== null) {
     const torn = [...loss.torn];
     for (const it of loss.files) {
-      const what = await tearTail(join(volume, "data"), it, random);
+      const what = await tearTail(dataFolder(), it, random);
       if (what !== null) torn.push(what);
     }
-    torn.push(...(await names.undo(volume)));
+    if (!isBare) torn.push(...(await names.undo(volume)));
     if (torn.length > 0) send({ torn });
     loss = null;
   }
@@ -72,7 +73,7 @@ async function mount(): Promise<number> {
 async function tear(): Promise<void> {
   const [kept, lost] = setup.isJournaled ? disk.tear(random) : [0, 0];
   disk.beginPowerLoss();
-  const files = disk.hasFailed ? [] : await cachedFiles(join(volume, "data")).catch(() => []);
+  const files = disk.hasFailed ? [] : await cachedFiles(dataFolder()).catch(() => []);
   names.take(files);
   loss = { torn: kept > 0 ? [`kept ${kept} of ${kept + lost} unflushed sectors`] : [], files };
 }
@@ -83,8 +84,9 @@ function startHolder(): Promise<number> {
       device: disk,
       path: process.env["PATH"] ?? "",
       install: ["sh", "-ec", INSTALL, seed],
-      command: ["sh", "-ec", HOLD_MOUNT, mountPoint],
+      command: ["sh", "-ec", HOLD_MOUNT, mountPoint, isBare ? "." : ".."],
       isUnprivileged,
+      isBare,
       keepsPrivileges: true,
       onMounted: () => undefined,
       onOutput(line) {

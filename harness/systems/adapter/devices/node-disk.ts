@@ -20,7 +20,7 @@ import {
 } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { DATA_DIR, INSTALLED } from "../../../../node/block/sandbox-script.ts";
+import { DATA_DIR, INSTALLED, LOOP_LINK } from "../../../../node/block/sandbox-script.ts";
 import { withSyncRelay } from "../../../../node/block/sync-relay.ts";
 import { type Child, lastLines, spawnChild, waitForEnd } from "../../../bed/process/child.ts";
 import { within } from "../../../bed/process/deadline.ts";
@@ -42,6 +42,7 @@ export interface DiskOptions {
   /** The node's folder. Its files are put on the disk, and again on a blank one. */
   readonly dir: string;
   readonly isUnprivileged: boolean;
+  readonly isBare?: DiskSetup["isBare"];
   readonly tearSeed: DiskSetup["tearSeed"];
   readonly relaysNames: boolean;
   readonly onTorn: (changes: readonly string[]) => void;
@@ -77,6 +78,7 @@ export class NodeDisk {
       mountPoint,
       seed: `${mountPoint}.seed`,
       isUnprivileged,
+      isBare: options.isBare ?? false,
       tearSeed,
       isJournaled: mounterHere() === "loop",
       names: this.#names,
@@ -127,6 +129,12 @@ export class NodeDisk {
     if (this.#needsRemount) await this.cut();
     const holder = await this.#holder;
     return this.whileWorking(() => act(holder));
+  }
+
+  /** The mounted file system of a bare disk, and its device. Both paths change with each `cut`. */
+  async paths(): Promise<{ readonly folder: string; readonly device: string }> {
+    const root = `/proc/${await this.#holder}/root`;
+    return { folder: root + this.#mountPoint, device: root + LOOP_LINK };
   }
 
   settleNames(): void {

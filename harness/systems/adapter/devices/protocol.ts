@@ -12,6 +12,8 @@ export interface DiskSetup {
   /** The files that a new file system starts with. */
   readonly seed: string;
   readonly isUnprivileged: boolean;
+  /** The data is in the root of the file system, which starts empty, as Docker needs it. */
+  readonly isBare: boolean;
   /** Decides which unflushed writes a power loss keeps. Null: none. */
   readonly tearSeed: number | null;
   /** The file system has a journal, so it recovers from torn sectors. */

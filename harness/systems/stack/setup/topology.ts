@@ -3,7 +3,7 @@
  * they cannot support. A node is one container. Two nodes have a link if they share a network.
  */
 import { networkOwner } from "../../../bed/containers/deployment.ts";
-import type { DeviceNeeds, PlannedRun } from "../../../rig/definition.ts";
+import type { PlannedRun } from "../../../rig/definition.ts";
 import type { LinkName, SiteName, SystemSpec, Topology } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import {
@@ -155,16 +155,4 @@ export function refuseProxyAsPrimary(
       `Give --option primary=${behind[0] ?? "<service>"}, or primary=${node.name} if it holds the data.`,
     );
   }
-}
-
-/** A stack has no block devices, so no disk fault can hit it. */
-export const NO_DEVICES = {
-  why: "a compose file's volumes are on the engine's own disk",
-  hint: "Use restart-host for a crash, or an adapter for a power loss.",
-};
-
-/** @throws HarnessError BAD_SCENARIO */
-export function refuseDiskFaults({ diskFaults: [fault] = [] }: DeviceNeeds): void {
-  if (fault === undefined) return;
-  refuse(`${fault} needs a block device: ${NO_DEVICES.why}`, NO_DEVICES.hint);
 }

@@ -1,0 +1,37 @@
+/**
+ * The controls of suites/e2e/stacks/cells.test.ts, and what takes longer there. A cell is one fault
+ * on one service of a compose file.
+ */
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import type { RunSummary } from "../../reports/ci/summary.ts";
+import { runNotes, skipWithoutVolumeDisks as skip } from "../support/notes-stack.ts";
+
+const options = { skip, timeout: 900_000 };
+t.setTimeout(3 * options.timeout);
+
+await t.test("a correct stack passes the four columns", options, async (t) => {
+  const dir = t.testdir();
+  const { status, out } = await runNotes(dir, "none", "--columns replace,reboot,power,full");
+  t.equal(status, 0, "exit status", { out });
+  const text = readFileSync(join(dir, ".faultline/summary.json"), "utf8");
+  const { runs, skipped } = JSON.parse(text) as RunSummary;
+  const passed = runs.map(({ verdict }) => verdict.scenario);
+  for (const cell of ["replace/store", "reboot/all", "power/store", "full/store"])
+    t.ok(passed.includes(cell), cell);
+  t.match(skipped, [{ why: "app has no volume" }, { why: "app has no volume" }]);
+});
+
+await t.test("a failed replacement names its cause", options, async (t) => {
+  const ran = await runNotes(t.testdir(), "resolves-once", "replace/store --deadline 15s");
+  t.match(ran, { status: 1, out: /cause +the address\. Passed alone: the silence, the length/ });
+});
+
+await t.test("a crash that recovers is a finding, and passes", options, async (t) => {
+  const ran = await runNotes(t.testdir(), "crashes", "restart/store delay/store");
+  t.match(ran, {
+    status: 0,
+    out: /^FINDING {2}restart\/store: app crashed.*\n.*log of app:\n.*the store is gone/,
+  });
+});
