@@ -69,6 +69,7 @@ const PROGRAMS = {
   "machine-worker": "node/io/machine-worker.js",
   workload: "harness/workload/main.js",
   holder: "harness/bed/containers/holder/main.js",
+  proxy: "harness/bed/proxy/embedded/main.js",
 };
 
 /** The harness's entry points. They share chunks, so that a process has one copy of each class. */
@@ -99,17 +100,27 @@ const LICENSES = "bin/LICENSES";
 const BUNDLED = new Set([
   LICENSES,
   ...["js", "script", BYTECODE].map((extension) => `bin/host.${extension}`),
+  "bin/agent.script",
   ...Object.keys(PROGRAMS).map((name) => `bin/${name}.js`),
 ]);
 const PACKAGE = /^node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/;
+
+/** For a package that ships no license text, such as toxiproxy-node-client. */
+function declaredLicense(folder) {
+  const { license, author } = JSON.parse(readFileSync(join(ROOT, folder, "package.json"), "utf8"));
+  if (typeof license !== "string" || typeof author !== "string")
+    throw new Error(`${folder} names no license`);
+  return `By ${author}, under the ${license} license: https://spdx.org/licenses/${license}.html\n`;
+}
 
 /** Writes the licenses of the bundled packages, which must ship with their code. */
 function writeLicenses(inputs) {
   const folders = new Set(inputs.flatMap((path) => PACKAGE.exec(path)?.[0] ?? []));
   const texts = [...folders].sort().map((folder) => {
     const file = readdirSync(join(ROOT, folder)).find((name) => /^licen[cs]e/i.test(name));
-    if (file === undefined) throw new Error(`${folder} names no license`);
-    return `${folder.replace("node_modules/", "")}\n\n${readFileSync(join(ROOT, folder, file), "utf8")}`;
+    const text =
+      file === undefined ? declaredLicense(folder) : readFileSync(join(ROOT, folder, file), "utf8");
+    return `${folder.replace("node_modules/", "")}\n\n${text}`;
   });
   writeFileSync(join(DIST, LICENSES), texts.join("\n---\n\n"));
 }
@@ -183,6 +194,14 @@ async function bundleHost() {
   return metafile.inputs;
 }
 
+/** The agent of bed `ssh` is sent to a site as text, and runs there without a file. */
+async function bundleAgent() {
+  const entryPoints = inDist({ agent: "harness/bed/ssh/agent/main.js" });
+  const outdir = join(DIST, "bin");
+  const { metafile } = await build({ ...FOR_NODE, ...AS_SCRIPT, entryPoints, outdir });
+  return metafile.inputs;
+}
+
 async function bundlePrograms() {
   const { metafile } = await build({
     ...FOR_NODE,
@@ -195,7 +214,7 @@ async function bundlePrograms() {
 }
 
 async function bundle() {
-  const parts = [bundleHost, bundlePrograms, bundleHarness, bundleConsole];
+  const parts = [bundleHost, bundleAgent, bundlePrograms, bundleHarness, bundleConsole];
   const inputs = await Promise.all(parts.map((part) => part()));
   writeLicenses(inputs.flatMap(Object.keys));
 }

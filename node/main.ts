@@ -12,6 +12,7 @@ import { parseArgs } from "node:util";
 import { setFlagsFromString } from "node:v8";
 import { InvariantViolation } from "./core/invariant.ts";
 import { EARLY_JIT, flagsFor } from "./core/jit-flags.ts";
+import { shiftClock } from "./io/clock.ts";
 import { serveControl } from "./io/control-server.ts";
 import { codeOf, EndProcess } from "./io/end-process.ts";
 import type { Self } from "./io/handshake-server.ts";
@@ -23,7 +24,7 @@ import { createReporter, type Reporter } from "./io/reporter.ts";
 import type { RunningRole } from "./io/running-process.ts";
 import { runSwitch } from "./io/switch-process.ts";
 import type { ProcessFile } from "./ports/process-file.ts";
-import { EXIT, type ExitName } from "./wire/control.ts";
+import { CLOCK_OFFSET_VARIABLE, EXIT, type ExitName } from "./wire/control.ts";
 
 /**
  * Frames that carry a block are allocated from slabs of this size. A separate buffer for each would
@@ -148,6 +149,7 @@ async function start(): Promise<void> {
 }
 
 Buffer.poolSize = SLAB_BYTES;
+shiftClock(Number(process.env[CLOCK_OFFSET_VARIABLE] ?? 0));
 process.on("uncaughtException", fatal);
 process.on("SIGTERM", () => endAsked("SIGTERM"));
 process.on("SIGINT", () => endAsked("SIGINT"));

@@ -9,7 +9,7 @@ import { CHECKERS } from "../../harness/check/registry.ts";
 import { isFields } from "../../harness/record/parse.ts";
 import type { ClusterSpec } from "../../harness/rig/rig.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
-import { requireLoaded, systemOf } from "../../harness/systems/registry.ts";
+import { bedsOf, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf, requireGuestLoaded } from "../../harness/systems/vm/guests/registry.ts";
 import { indexOfVm } from "../../harness/systems/vm/vm-view.ts";
 import { WORKLOADS } from "../../harness/workload/registry.ts";
@@ -158,7 +158,7 @@ const scenarioSchema = v.pipe(
   }),
   v.transform((given) => ({
     ...given,
-    beds: given.beds ?? BEDS.filter((bed) => bed in systemOf(given).start),
+    beds: given.beds ?? bedsOf(systemOf(given)),
     setsDeadline: given.deadlineMs !== undefined,
     deadlineMs: given.deadlineMs ?? DEADLINE_MS,
     listsChecks: given.checks !== undefined,

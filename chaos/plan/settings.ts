@@ -69,6 +69,12 @@ export const SETTINGS = {
     choices: BEDS,
     isBesidePlan: true,
   },
+  ssh: {
+    flag: "--ssh <sites>",
+    help: "use your own sites: b=ops@ams1,third=ops@par1",
+    schema: v.string(),
+    isBesidePlan: true,
+  },
   system: {
     flag: "--system <name|file>",
     help: "system to test (see `list`), an adapter or a compose file",

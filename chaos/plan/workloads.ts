@@ -51,6 +51,7 @@ const CLIENTS = {
   local: { clients: 8, thinkMs: 5, probePeriodMs: 2 },
   compose: { clients: 8, thinkMs: 5, probePeriodMs: 2 },
   containers: { clients: 8, thinkMs: 5, probePeriodMs: 2 },
+  ssh: { clients: 8, thinkMs: 5, probePeriodMs: 2 },
   sim: { clients: 4, thinkMs: 100, probePeriodMs: 10 },
 } as const satisfies Record<BedName, object>;
 

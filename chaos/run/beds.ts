@@ -17,14 +17,16 @@ import type { StartBed } from "./run.ts";
 
 export function bedStarter(
   bed: BedName,
-  given: Pick<StartContext, "env" | "hostCommand" | "mayBreakDisks" | "spare">,
+  given: Pick<StartContext, "env" | "hostCommand" | "ssh" | "mayBreakDisks" | "spare">,
 ): StartBed {
   return (spec, { plan, ...run }) => {
     const { probePeriodMs } = plan.workload;
     // A random plan only needs stalls. A written one gets the proxy that can recover as TCP does.
     const isLossy = plan.steps.some((step) => "lossPercent" in step && (step.lossPercent ?? 0) > 0);
     const env =
-      bed === "local" && isLossy && !plan.swarm ? preferringEmbedded(given.env) : given.env;
+      (bed === "local" || bed === "ssh") && isLossy && !plan.swarm
+        ? preferringEmbedded(given.env)
+        : given.env;
     const hasJumps = plan.steps.some((step) => nameOfStep(step) === "jump-clock");
     const clockJumps = hasJumps ? (plan.swarm ? "wanted" : "needed") : undefined;
     const needs = { ...diskNeedsOf(plan), clockJumps } as const;

@@ -1,14 +1,14 @@
 /**
- * The test beds and their traits. A bed is the environment of a run: local processes, the simulator
- * or containers. Other code asks for a trait and never compares a bed's name.
+ * The test beds and their traits. A bed is the environment of a run: local processes, the simulator,
+ * containers or the user's own sites. Other code asks for a trait and never compares a bed's name.
  */
 
-export const BEDS = ["local", "sim", "compose", "containers"] as const;
+export const BEDS = ["local", "sim", "compose", "containers", "ssh"] as const;
 export type BedName = (typeof BEDS)[number];
 
 interface Traits {
   readonly clock: "real" | "virtual";
-  readonly processes: "children" | "objects" | "containers" | "services";
+  readonly processes: "children" | "objects" | "containers" | "services" | "sites";
 }
 
 const TRAITS: Readonly<Record<string, Traits>> = {
@@ -16,6 +16,7 @@ const TRAITS: Readonly<Record<string, Traits>> = {
   sim: { clock: "virtual", processes: "objects" },
   compose: { clock: "real", processes: "containers" },
   containers: { clock: "real", processes: "services" },
+  ssh: { clock: "real", processes: "sites" },
 } satisfies Record<BedName, Traits>;
 
 /** Time is virtual: a run is exact, repeats from its seed, and can share the machine. */
@@ -31,6 +32,11 @@ export function usesContainers(bed: string | undefined): boolean {
 /** The nodes are child processes of this harness. */
 export function usesChildProcesses(bed: string): boolean {
   return TRAITS[bed]?.processes === "children";
+}
+
+/** The nodes run on the user's own machines, and the distance between them is real. */
+export function usesRealSites(bed: string | undefined): boolean {
+  return TRAITS[bed ?? ""]?.processes === "sites";
 }
 
 /** The nodes are the services of a compose file, and the harness runs on this machine. */

@@ -79,6 +79,12 @@ interface HarnessEvents {
   };
   /** The machine withheld CPU time during the fault phase. */
   starved: { why: string };
+  /** An estimate of what the nodes of a site must add to their clock to get the controller's. */
+  "site-clock": { site: string; nodes: readonly string[]; offsetUs: number; errorUs: number };
+  /** The real link between two sites carried nothing, and no fault was the cause. */
+  "link-silent": { sites: readonly string[]; fromAtUs: number; forUs: number };
+  /** The most memory that the agent of a site held. */
+  agent: { site: string; peakBytes: number };
   "not-converged": { converge: string; hosts: string };
   "not-redundant": { hosts: string };
   "not-reached": { step: number; name: string; after: string | null };

@@ -234,6 +234,8 @@ export interface StartContext {
   readonly signal?: AbortSignal | undefined;
   /** Replaces the built host program. */
   readonly hostCommand?: readonly string[] | undefined;
+  /** The value of `--ssh`. */
+  readonly ssh?: string | undefined;
   /** The cluster stays up for a user, with the `--data` and `--port` of `faultline up`. */
   readonly isKept?: boolean;
   readonly dataDir?: string | undefined;

@@ -89,6 +89,10 @@ export const HARNESS_ERRORS = {
     meaning: "a service's volumes cannot be put on a simulated disk, or cannot lose power alone",
     todo: "follow the hint; in a table, the cell is not run and the others decide",
   },
+  SITE_FAILED: {
+    meaning: "a site of `--ssh` cannot be used, or was lost during the run",
+    todo: "follow the hint; `faultline doctor --ssh` checks [the sites](../guides/two-sites.md)",
+  },
   NO_QUEUE: {
     meaning:
       "the server named by `--queue` is unreachable or refuses requests, or BullMQ is not installed",

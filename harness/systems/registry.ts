@@ -6,7 +6,7 @@
  */
 
 import { resolve } from "node:path";
-import { BEDS, type BedName, isSimulated } from "../record/beds.ts";
+import { BEDS, type BedName, isSimulated, usesRealSites } from "../record/beds.ts";
 import type {
   StartContext,
   StartSystem,
@@ -145,8 +145,9 @@ export function systemOf({ system = pair.name }: Pick<ClusterSpec, "system">): S
   });
 }
 
+/** The beds that need no other machine. `--ssh` is tried wherever `local` is. */
 export function bedsOf({ start }: SystemDefinition): BedName[] {
-  return BEDS.filter((bed) => bed in start);
+  return BEDS.filter((bed) => bed in start && !usesRealSites(bed));
 }
 
 /**

@@ -7,6 +7,9 @@
 import type { HardwareFaults } from "../core/faults/hardware.ts";
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 
+/** Microseconds that a process at another site adds to its clock, to get the harness's. */
+export const CLOCK_OFFSET_VARIABLE = "FAULTLINE_CLOCK_OFFSET_US";
+
 /**
  * An event from a process. `atUs` is on the machine's monotonic clock (process.hrtime). `seq`
  * counts from 1.

@@ -90,13 +90,21 @@ function latencyOf(asked: readonly Asked[], { sweep, objectives }: Findings): Te
 function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
   const first = asked[0]?.point;
   if (first?.bandwidth === undefined)
-    return { value: "not measured", detail: "Add --rate and --bandwidth, in bed sim or local." };
+    return {
+      value: "not measured",
+      detail:
+        sweep.sites === undefined
+          ? "Add --rate and --bandwidth, in bed sim or local."
+          : "Add --rate to count what the load needs.",
+    };
   const { link } = first.bandwidth;
   const value = eachLevel(asked, ({ bandwidth }) =>
     bandwidth === undefined ? "not measured" : describeBitRate(bandwidth.needed),
   );
   const load = first.openLoop === undefined ? "one client without pauses" : "the load";
   const needed = `needed by ${load}${levelsOf(asked, sweep)}, with overhead`;
+  if (sweep.sites !== undefined)
+    return { value, detail: `${needed}. Compare it with the bulk rate.` };
   if (link === null) return { value, detail: `${needed}. The link has no limit (--bandwidth).` };
   const has = `${needed}, of the link's ${describeBitRate(link)}`;
   if (utilisationOf(first) === null) return { value, detail: `${has}. Add --rate to check it.` };

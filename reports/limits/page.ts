@@ -6,7 +6,7 @@
 import { isSimulated } from "../../harness/record/beds.ts";
 import { chart } from "../html/chart.ts";
 import { page } from "../html/page.ts";
-import { cards, header, note, section, table } from "../html/parts.ts";
+import { cards, command, header, note, section, table } from "../html/parts.ts";
 import { type Content, type Html, html } from "../html/template.ts";
 import type { Fact } from "../model/fact.ts";
 import { describeAsGiven, describeDistance, describeFit, describeSetup } from "./answer.ts";
@@ -19,6 +19,7 @@ import { drPanel } from "./dr-chart.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
 import { fourAnswersOf, TONES } from "./four-answers.ts";
 import { siteLossOf } from "./site-loss-table.ts";
+import { siteFactsOf } from "./sites.ts";
 import { type Assumption, askedRtt, type Sweep, subjectOf } from "./sweep.ts";
 import { describeTime } from "./units.ts";
 import { warningsOf } from "./warnings.ts";
@@ -48,13 +49,20 @@ function originOf({ system, guest, conditions, bed, startedAt }: Sweep): string 
 function notMeasured(sweep: Sweep): readonly string[] {
   const link = sweep.isImpaired === true ? "" : "jitter, packet loss, ";
   const isLoaded = sweep.measurements.some(({ openLoop }) => openLoop !== undefined);
-  return [
+  const emulated = [
     isSimulated(sweep.bed)
       ? "Your hardware: this is a simulation with modelled disks, and processors cost no time."
       : "Your hardware: both sites shared one machine's processors and disk.",
     sweep.link === undefined
       ? `A real network: ${link}congestion and rerouting.`
       : `The link outside of the ${describeTime(sweep.link.spanMs)} that were pinged, and its other traffic.`,
+  ];
+  const real = [
+    "The link at other times of day, and rare losses. Record those with ping, for --ping.",
+    "Other work on the machines of the other sites: only site a is watched for overload.",
+  ];
+  return [
+    ...(sweep.sites === undefined ? emulated : real),
     ...(sweep.request === undefined
       ? ["Whole requests: each sequential write or query adds its own delay (--request)."]
       : []),
@@ -98,7 +106,7 @@ export function renderLimitsPage(findings: Findings): string {
     answers.length > 0 && html`<div class="answers">${cards(answers)}</div>`,
     cards(curves.map((curve) => cardOf(curve, findings))),
     warnings.length > 0 && list([...warnings.slice(0, WARNINGS_MAX), ...more], "callout unknown"),
-    chartOf(findings),
+    sweep.sites === undefined ? chartOf(findings) : sitesOf(sweep, sweep.sites.simulate),
     curves.some(({ decision, limit }) => decision?.answer === "yes" && limit !== null) &&
       note("The chart marks the likeliest limit. The answer gives a more cautious one."),
     loss !== null && section(loss.title, table(loss.head, loss.rows)),
@@ -110,6 +118,16 @@ export function renderLimitsPage(findings: Findings): string {
     html`<details><summary>All measurements</summary>${list(hidden)}${detailsOf(findings)}</details>`,
   ];
   return page(TITLE, html`<div class="sheet">${sheet}</div>`);
+}
+
+/** Takes the place of the chart, which would have a single distance. */
+function sitesOf(sweep: Sweep, simulate: string): Html {
+  const facts = siteFactsOf(sweep).map((fact) => assumption({ ...fact, isDefault: false }));
+  return section(
+    "Your sites",
+    html`<p class="assumptions">${facts}</p>`,
+    command("Simulate", simulate),
+  );
 }
 
 function assumption(assumed: Assumption): Html {

@@ -158,6 +158,13 @@ export const sweepSchema = v.object({
   flushes: v.optional(v.array(v.object({ p50Ms: amount, p99Ms: amount }))),
   dataBytes: v.optional(amount),
   link: v.optional(linkHistorySchema),
+  /** What was measured of the user's own sites, and the command that simulates them. */
+  sites: v.optional(
+    v.object({
+      facts: v.array(v.object({ name: v.string(), value: v.string() })),
+      simulate: v.string(),
+    }),
+  ),
   measurements: v.array(measurementSchema),
   /** Each level on the link as it was in its worst stretch. */
   stretchMeasurements: v.optional(v.array(measurementSchema)),

@@ -2,6 +2,7 @@
  * Renders the results of `faultline limits` for the terminal: the answer, then the tables of each
  * protection level.
  */
+
 import { plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
 import { describeFit, describeSetup } from "./answer.ts";
@@ -11,6 +12,7 @@ import type { Curve, Findings, Point } from "./curves.ts";
 import { answerOf, reasonsOf } from "./direct-answer.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
 import { fourAnswersOf } from "./four-answers.ts";
+import { siteFactsOf } from "./sites.ts";
 import { subjectOf } from "./sweep.ts";
 import { warningsOf } from "./warnings.ts";
 
@@ -32,6 +34,12 @@ export function renderLimits(findings: Findings, screen: Screen): string {
       screen,
     ),
     paragraph(findings.sweep.understood ?? ""),
+    findings.sweep.sites === undefined
+      ? ""
+      : `Your sites\n${labelled(
+          siteFactsOf(findings.sweep).map(({ name, value }) => [`  ${name}`, value]),
+          screen,
+        )}`,
     warningsOf(findings)
       .map((warning) => paint("yellow", paragraph(warning)))
       .join("\n"),

@@ -35,10 +35,18 @@ import {
   writeReports,
 } from "../../experiments/limits/folder.ts";
 import { withLink } from "../../experiments/limits/ping/link.ts";
+import {
+  describeSites,
+  requireSiteQuestion,
+  surveyFor,
+  withSites,
+} from "../../experiments/limits/real-sites.ts";
 import { runSweep } from "../../experiments/limits/run-sweep.ts";
+import type { Settings } from "../../experiments/limits/settings.ts";
 import { objectivesOf, requireMeasured, settingsOf } from "../../experiments/limits/settings.ts";
 import type { WorkloadChoice } from "../../experiments/limits/workload-requests.ts";
 import type { BedName } from "../../plan/choices.ts";
+import { bedWith } from "../../plan/real-sites.ts";
 import { planOf, workloadOfSuite } from "../../run/suite/options.ts";
 import { reportFailure } from "../shared/failure.ts";
 import { progressTo } from "../shared/progress.ts";
@@ -75,6 +83,9 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   if (isDrawn) await writeReports(folder, findings, shell.cwd);
   else saveSweep(folder, sweep);
   const redraw = `To draw it: ${FAULTLINE} limits --from ${quoted(shortPath(folder, shell.cwd))}\n`;
+  const simulate =
+    sweep.sites &&
+    `To repeat the question in the simulator:\n${plainText(sweep.sites.simulate)}\n\n`;
   const paths = (["chart", "csv", "page"] as const).map(
     (name) => `${name.padEnd(6)} ${shortPath(join(folder, SWEEP_FILES[name]), shell.cwd)}\n`,
   );
@@ -84,7 +95,7 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   shell.out(
     options.json
       ? `${JSON.stringify(documentOf(findings, folder, shell.cwd), null, 2)}\n`
-      : `${report}\n${commands}${isDrawn ? paths.join("") : redraw}`,
+      : `${report}\n${commands}${simulate ?? ""}${isDrawn ? paths.join("") : redraw}`,
   );
   if (failure !== null) return reportFailure(failure, shell);
   if (shell.signal.aborted) return STATUS.interrupted;
@@ -103,21 +114,17 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
       : await loadSystem(options.system, shell.cwd, shell.env);
   const guest = await loadGuest(options.guest, shell.cwd);
   const { seed = 1 } = options;
-  const bed = bedFor({ system }, options.bed ?? "local");
-  const { flags, cautions, understood, history, stretch } = withLink(options, shell.cwd);
-  const workload = await workloadFrom({ ...options, system, guest }, bed, shell.cwd);
-  const settings = { ...settingsOf({ ...flags, system, guest }, workload, shell.cwd), stretch };
-  settings.description.assumptions = assumptionsOf(options, settings, bed);
-  if (history !== undefined)
-    settings.description.link = { ...history, timeoutMs: settings.timeoutMs };
-  settings.description.cautions?.push(...cautions);
-  if (understood !== undefined) settings.description.understood = understood;
-  starterOf({ system, guest }, bed);
+  const bed = bedFor({ system }, bedWith(options.ssh, options.bed) ?? "local");
+  const onProgress = progressTo(shell, { isQuiet: options.json });
+  const { settings, flags, workload, news } = await prepare(
+    options,
+    { system, guest, bed, onProgress },
+    shell,
+  );
   const commit = commitOf(shell.packageRoot);
   const startedAt = new Date().toISOString();
   const origin = { bed, seed, commit, startedAt, environment: factsOfMachine() };
   const folder = newFolder(origin, resolve(shell.cwd, options.out));
-  const onProgress = progressTo(shell, { isQuiet: options.json });
   const { env, signal } = shell;
   let commands = "";
   const onFailed = (runDir: string, replay: string): void => {
@@ -133,10 +140,55 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
     if (settings.isSearch && !isSimulated(bed)) reasonsOf(findings).forEach(onProgress);
   };
   printWorkloadNotes(workload?.name, shell);
-  if (understood !== undefined) onProgress(plainText([understood, ...cautions].join(" ")));
+  if (news !== "") onProgress(plainText(news));
   const run = { settings, origin, folder, env, signal, onProgress, onFailed, onAnswer };
-  const swept = await runSweep({ ...run, replayOf: (spec) => pointReplay(flags, spec) });
+  const swept = await runSweep({
+    ...run,
+    ssh: options.ssh,
+    replayOf: (spec) => pointReplay(flags, spec),
+  });
   return { ...swept, folder, commands, printed };
+}
+
+interface Prepared {
+  readonly settings: Settings;
+  /** What a point's replay command repeats. */
+  readonly flags: SweepFlags;
+  readonly workload: WorkloadChoice | undefined;
+  /** What is known of the link before the first point. Empty if only flags describe it. */
+  readonly news: string;
+}
+
+/** Checks the flags, and only then measures the sites of `--ssh`. */
+async function prepare(
+  options: LimitsOptions,
+  run: Pick<SweepFlags, "system" | "guest"> & { bed: BedName; onProgress: (line: string) => void },
+  shell: Shell,
+): Promise<Prepared> {
+  const { system, guest, bed } = run;
+  const { ssh } = options;
+  if (ssh !== undefined) requireSiteQuestion(ssh, options);
+  const { flags, cautions, understood, history, stretch } = withLink(options, shell.cwd);
+  const workload = await workloadFrom({ ...options, system, guest }, bed, shell.cwd);
+  const settingsWith = (given: SweepFlags): Settings => {
+    const settings = { ...settingsOf({ ...given, system, guest }, workload, shell.cwd), stretch };
+    settings.description.assumptions = assumptionsOf(options, settings, bed);
+    return settings;
+  };
+  const settings = settingsWith(ssh === undefined ? flags : { ...flags, rtt: "0" });
+  starterOf({ system, guest }, bed);
+  if (ssh !== undefined) {
+    run.onProgress("measuring the sites");
+    const survey = await surveyFor(ssh, resolve(shell.cwd, options.out), shell);
+    const measured = describeSites(settingsWith(withSites(flags, survey)), survey, flags);
+    return { settings: measured, flags, workload, news: "" };
+  }
+  if (history !== undefined)
+    settings.description.link = { ...history, timeoutMs: settings.timeoutMs };
+  settings.description.cautions?.push(...cautions);
+  if (understood === undefined) return { settings, flags, workload, news: "" };
+  settings.description.understood = understood;
+  return { settings, flags, workload, news: [understood, ...cautions].join(" ") };
 }
 
 /** @throws HarnessError BAD_SCENARIO if the workload does not fit the system, guest or bed */

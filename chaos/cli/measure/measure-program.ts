@@ -1,7 +1,17 @@
 /** Options and help of `faultline limits` and `compare`. */
+
 import { type Command, Option } from "@commander-js/extra-typings";
+import { usesRealSites } from "../../../harness/record/beds.ts";
 import { BEDS } from "../../plan/choices.ts";
-import { addOption, GUEST, OPTION, SITE, SITE_FLAGS, SYSTEM } from "../shared/setting-options.ts";
+import {
+  addOption,
+  GUEST,
+  OPTION,
+  SITE,
+  SITE_FLAGS,
+  SSH,
+  SYSTEM,
+} from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
 import {
   JSON_ONLY,
@@ -24,6 +34,7 @@ Examples:
     --request "12 writes, 3 reads, 40ms" --objective "request p99 < 200ms"
   faultline limits --ping ping.txt --bandwidth 200Mbit --request "10 writes" \\
     --rate 100 --value-bytes 8KiB --flush fio.txt --data-size 2TB
+  faultline limits --ssh b=ops@ams1,third=ops@par1 --request "12 writes"
   faultline limits --distance 0..600mi --objective "write p99 < 15ms"
   faultline limits --distance 0,100,250km --loss 0.1% --bed sim
   faultline limits --system postgres --rtt 0..20ms
@@ -40,6 +51,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
     .option("--distance <range>", "one, a list or a range: 365km (default: 0..600mi)")
     .option("--rtt <range>", "the same as round trips: 0..20ms")
     .option("--ping <file>", "output of ping, mtr or fping between your sites")
+    .option(...SSH)
     .option("--points <n>", "evenly spaced distances, instead of a search")
     .option("--request <text>", 'one request: "12 writes, 3 reads, 40ms"')
     .option("--workload <name|file|url>", "time its operations as the requests")
@@ -110,7 +122,11 @@ export function addCompare(program: Command, shell: Shell, end: End): void {
     .option("--for <time>", "heal it after this time (default: never)", parseDuration)
     .option("--runs <n>", "runs of each system", parseTimes, 5)
     .option("--seed <n>", "seed of the first run", parseSeed, 1)
-    .addOption(new Option("--bed <bed>", "test bed").choices(BEDS).default("local" as const))
+    .addOption(
+      new Option("--bed <bed>", "test bed")
+        .choices(BEDS.filter((bed) => !usesRealSites(bed)))
+        .default("local" as const),
+    )
     .option(...SITE_FLAGS.distance)
     .option(...SITE_FLAGS.rtt)
     .option(...GUEST)

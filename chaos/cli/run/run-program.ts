@@ -61,6 +61,7 @@ Examples:
   faultline run level3/kill-active --workload register --rate 200
   faultline run ./my-scenario.yaml --seed 7 --json
   faultline run 'level2/*' --max-downtime 2s --reporter junit:junit.xml
+  faultline run 'splitsite/*' --ssh b=ops@ams1,third=ops@par1
   faultline run --all --bed sim --baseline last/summary.json
 ${EXIT_HELP}`;
 

@@ -37,7 +37,7 @@ const FLAGS: Readonly<Record<string, Groups>> = {
   run: RUNS,
   sim: RUNS,
   limits: {
-    "Link:": "distance rtt ping route-factor jitter loss bandwidth quorum-rtt",
+    "Link:": "distance rtt ping ssh route-factor jitter loss bandwidth quorum-rtt",
     "Application:": "objective request workload workload-option rate boot-ms",
     "System:": `${UNDER_TEST} with-dr ${TIMEOUTS}`,
   },

@@ -9,6 +9,7 @@ import { parseFlag } from "./values.ts";
 type Options = Readonly<Record<string, string>>;
 
 export const SYSTEM = [SETTINGS.system.flag, SETTINGS.system.help] as const;
+export const SSH = [SETTINGS.ssh.flag, SETTINGS.ssh.help] as const;
 export const GUEST = [SETTINGS.guest.flag, SETTINGS.guest.help] as const;
 export const OPTION = [SETTINGS.option.flag, SETTINGS.option.help, addOption] as const;
 

@@ -53,6 +53,7 @@ export function addStartCommands(program: Command, shell: Shell, end: End): void
     .command("doctor")
     .description("Check prerequisites and timing noise.")
     .option("--out <dir>", "folder for run folders, which must be writable", OUT_FOLDER)
+    .option("--ssh <sites>", "check your own sites instead: b=ops@ams1,third=ops@par1")
     .option(...JSON_ONLY)
     .addHelpText("after", "\nExit status:\n  0 ready   3 a prerequisite is missing")
     .action(async (options) => {

@@ -3,10 +3,12 @@
  * function through which `run`, `replay`, `shrink` and `compare` start the plan's test bed and get
  * a verdict.
  */
+
 import { resolve } from "node:path";
-import { usesContainers } from "../../../harness/record/beds.ts";
+import { usesContainers, usesRealSites } from "../../../harness/record/beds.ts";
 import { factsOfMachine } from "../../../harness/record/origin.ts";
 import type { StartContext } from "../../../harness/rig/definition.ts";
+import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { RunSettings } from "../../plan/settings.ts";
 import { bedStarter } from "../../run/beds.ts";
@@ -14,7 +16,7 @@ import { type RunOptions, type RunOutcome, runScenario } from "../../run/run.ts"
 import type { Place } from "./types.ts";
 
 export interface PlanRunsAsked
-  extends Pick<RunSettings, "hostCommand">,
+  extends Pick<RunSettings, "hostCommand" | "ssh">,
     Pick<RunOptions, "lastRoundAt"> {
   /** Folder for run folders. */
   readonly out: string;
@@ -33,7 +35,14 @@ export type RunPlan = (
 export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
   const environment = factsOfMachine();
   return async (plan, { spare, ...how }) => {
-    const given = { env: place.env, hostCommand: asked.hostCommand, spare };
+    const { hostCommand, ssh } = asked;
+    if (usesRealSites(plan.bed) && ssh === undefined) {
+      throw new UsageError(
+        "this run needs your own sites, which a record does not name",
+        "Repeat it with faultline run <scenario> --plan <run>/plan.json --ssh <sites>.",
+      );
+    }
+    const given = { env: place.env, hostCommand, ssh, spare };
     const options: RunOptions = {
       startBed: bedStarter(plan.bed, given),
       runRoot: resolve(place.cwd, asked.out),

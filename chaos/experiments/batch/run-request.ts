@@ -4,10 +4,12 @@
  */
 
 import { resolve } from "node:path";
+import { roundTripsOf, surveySites } from "../../../harness/bed/ssh/survey.ts";
 import { isSimulated, usesChildProcesses, usesServices } from "../../../harness/record/beds.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import type { SystemFlags } from "../../../harness/rig/definition.ts";
 import { CLUSTER_CORES, coreSets } from "../../../harness/support/core-sets.ts";
+import { nearestFolder } from "../../../harness/support/nearest-folder.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import {
   expandSystemFlags,
@@ -23,6 +25,7 @@ import { cellsOf, columnsIn } from "../../plan/cells.ts";
 import { readDataFile } from "../../plan/data-file.ts";
 import { requireFittingWorkload } from "../../plan/load.ts";
 import { type Plan, parsePlan } from "../../plan/plan.ts";
+import { bedWith, requireRunnableOnSites } from "../../plan/real-sites.ts";
 import { givenIn, type RunSettings, wordsOf } from "../../plan/settings.ts";
 import { type Baseline, rateOfBaseline } from "./baseline.ts";
 import { loadSelection, type Selection } from "./plan-batch.ts";
@@ -32,6 +35,7 @@ import {
   isBesidePlan,
   NotRunnable,
   prepareRuns,
+  type RunsAsked,
   refuseWithoutDevices,
   type ScenarioRuns,
 } from "./scenario-runs.ts";
@@ -115,23 +119,16 @@ export async function readRequest(
     : isOne && name === patterns[0] && options.shard === undefined;
   if (isCampaign(options)) refuseInCampaign(options, isSingle);
   refuseConflicts(options, isSingle);
+  refuseBesideSsh(options);
   const commit = commitOf(place.packageRoot);
   const isSimulating = options.command === "sim" && "sim" in systemOf(options).start;
-  const bed = options.bed ?? (isSimulating ? "sim" : undefined);
+  const bed = bedWith(options.ssh, options.bed) ?? (isSimulating ? "sim" : undefined);
   const words = isTable ? { typed: typedWords(typed, flags) } : {};
   const file = options.baseline;
   const baseline = file === undefined ? null : readIntactSummary(resolve(place.cwd, file));
   const baselineRate = rateOfBaseline(baseline);
   const settings = { ...options, ...words, baselineRate, bed, commit, isLean: isCampaign(options) };
-  const prepare = (scenarioName: string): ScenarioRuns =>
-    prepareRuns({ ...settings, name: scenarioName }, place);
-  const loadMany = (): Selection =>
-    isTable ? loadCells(names, prepare) : loadSelection(names, settings, place);
-  const selection = isSingle ? { scenarios: [prepare(name)], skipped: [] } : loadMany();
-  for (const scenario of selection.scenarios) {
-    if (isSingle || isTable) refuseJobs(scenario, options);
-    refuseOutsideLocal(scenario, options);
-  }
+  const selection = await select(names, settings, { isSingle, isTable }, place);
   return { ...selection, isSingle, isTable, named: patterns, commit, baseline, options };
 }
 
@@ -163,6 +160,53 @@ function loadCells(names: readonly string[], prepare: (name: string) => Scenario
     }
   }
   return { scenarios, skipped };
+}
+
+/** The sites of `--ssh` are measured last, so that a mistake on the command line logs in nowhere. */
+async function select(
+  names: readonly string[],
+  settings: RunFlags & Omit<RunsAsked, "name">,
+  kind: { readonly isSingle: boolean; readonly isTable: boolean },
+  place: Place,
+): Promise<Selection> {
+  const { isSingle, isTable } = kind;
+  const prepare = (name: string): ScenarioRuns => prepareRuns({ ...settings, name }, place);
+  const loadMany = (): Selection =>
+    isTable ? loadCells(names, prepare) : loadSelection(names, settings, place);
+  const selection = isSingle ? { scenarios: names.map(prepare), skipped: [] } : loadMany();
+  for (const scenario of selection.scenarios) {
+    if (isSingle || isTable) refuseJobs(scenario, settings);
+    refuseOutsideLocal(scenario, settings);
+  }
+  const { ssh, out, roundTrips } = settings;
+  if (ssh === undefined || roundTrips !== undefined || selection.scenarios.length === 0)
+    return selection;
+  const localDir = nearestFolder(resolve(place.cwd, out));
+  const survey = await surveySites(ssh, "links", { ...place, localDir });
+  return select(names, { ...settings, roundTrips: roundTripsOf(survey) }, kind, place);
+}
+
+function refuseBesideSsh({
+  ssh,
+  command,
+  queue,
+  jobs = 1,
+  hostCommand,
+  keepCluster,
+}: RunFlags): void {
+  const others = {
+    sim: command === "sim",
+    "--queue": queue !== undefined,
+    "--jobs": jobs > 1,
+    "--host-command": hostCommand !== undefined,
+    "--keep-cluster": keepCluster === true,
+  };
+  const [other] = Object.entries(others).find(([, isGiven]) => isGiven) ?? [];
+  if (ssh === undefined || other === undefined) return;
+  throw new UsageError(
+    `--ssh cannot be combined with ${other}`,
+    "Your sites run one cluster of Faultline's own hosts at a time, and remove it afterwards.",
+  );
 }
 
 /**
@@ -258,7 +302,8 @@ export function readPlan(
 ): Plan {
   const path = resolve(place.cwd, given);
   const plan = parsePlan(readDataFile(path), given);
-  const { seed, bed } = options;
+  const { seed, ssh } = options;
+  const bed = bedWith(ssh, options.bed);
   if (plan.scenario !== name) {
     throw new UsageError(
       `${given} is a plan of ${plan.scenario}, not of ${name}`,
@@ -293,6 +338,7 @@ export function readPlan(
     );
   }
   requireFittingWorkload(plan);
+  if (ssh !== undefined) requireRunnableOnSites(plan, ssh);
   if (options.queue === undefined) refuseWithoutDevices(plan, place);
   return applyGates(plan, options);
 }

@@ -7,10 +7,12 @@
 
 import { resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
+import type { RoundTrips } from "../../../harness/bed/ssh/survey.ts";
 import {
   isSimulated,
   usesChildProcesses,
   usesContainers,
+  usesRealSites,
   usesServices,
 } from "../../../harness/record/beds.ts";
 import { cellOf, usesDisks } from "../../../harness/record/cells.ts";
@@ -28,6 +30,7 @@ import type { BedName } from "../../plan/choices.ts";
 import { UnfitWorkload } from "../../plan/load.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
 import { rateOf, withOpenRate } from "../../plan/rate.ts";
+import { onSites, requireRunnableOnSites } from "../../plan/real-sites.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
 import { fieldsOf, givenIn, type RunSettings, wordsOf } from "../../plan/settings.ts";
 import { type Level, parseSystem, type SystemChoice } from "../../plan/system.ts";
@@ -53,6 +56,8 @@ export interface RunsAsked extends RunSettings, PlanRunsAsked {
   readonly queue?: string | true | undefined;
   /** The rate of requests in the run of `--baseline`. It applies unless another is given. */
   readonly baselineRate?: number | undefined;
+  /** Of the sites of `--ssh`, once they are measured. */
+  readonly roundTrips?: RoundTrips | undefined;
   /** The flags of the settings, as the user typed them. */
   readonly typed?: readonly string[];
 }
@@ -90,8 +95,9 @@ export class NotRunnable extends UsageError {
 /** @throws UsageError, HarnessError BAD_SCENARIO */
 export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   const { cwd } = place;
-  const plans = plansOf(asked, cwd);
-  refuseUnfitWorkload(plans);
+  const written = plansOf(asked, cwd);
+  refuseUnfitWorkload(written);
+  const plans = fittedToSites(written, asked);
   if (asked.queue === undefined && !isSimulated(plans.bed))
     refuseWithoutDevices(plans.planFor(1), place);
   const runPlan = planRunner(asked, place);
@@ -114,6 +120,15 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
       return asked.isLean === true && isSimulated(plan.bed) ? runLean(run) : run(true);
     },
   };
+}
+
+/** @throws NotRunnable */
+function fittedToSites(plans: Plans, { ssh, roundTrips }: RunsAsked): Plans {
+  if (ssh === undefined) return plans;
+  const planFor = (seed: number): Plan =>
+    roundTrips === undefined ? plans.planFor(seed) : onSites(plans.planFor(seed), roundTrips);
+  orNotRunnable(plans.name, () => requireRunnableOnSites(planFor(1), ssh));
+  return { ...plans, planFor };
 }
 
 function refuseUnfitWorkload({ name, planFor }: Pick<ScenarioRuns, "name" | "planFor">): void {
@@ -248,10 +263,10 @@ function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined
   const chosen = asked && bedFor({ system }, asked);
   const hint = `Use --bed ${guestBeds.join(" or --bed ")}.`;
   if (chosen !== undefined) orNotRunnable(name, () => requireGuestBed({ guest }, chosen), hint);
-  // A scenario that is written for child processes runs in containers too.
+  // A scenario that is written for child processes runs in containers and at real sites too.
+  const isLikeLocal = usesContainers(chosen) || usesRealSites(chosen);
   const isListed = beds.some(
-    (bed) =>
-      bedFor({ system }, bed) === chosen || (usesContainers(chosen) && usesChildProcesses(bed)),
+    (bed) => bedFor({ system }, bed) === chosen || (isLikeLocal && usesChildProcesses(bed)),
   );
   if (chosen !== undefined && isListed && chosen in systemOf({ system }).start) return chosen;
   throw new NotRunnable(
@@ -312,9 +327,11 @@ export function replayCommand(asked: RunsAsked, plan: Plan, folder: string, cwd:
         ]
       : [],
   );
-  const settings = givenIn({ ...asked, ...Object.fromEntries(files), bed }).filter(
-    (setting) => !isStored || isBesidePlan(setting),
-  );
+  const settings = givenIn({
+    ...asked,
+    ...Object.fromEntries(files),
+    bed: usesRealSites(bed) ? undefined : bed,
+  }).filter((setting) => !isStored || isBesidePlan(setting));
   const words = ["run", asked.name, "--seed", String(seed), ...settings.flatMap(wordsOf)];
   if (isStored) words.push("--plan", `${shortPath(folder, cwd)}/plan.json`);
   return [FAULTLINE, ...words.map(quoted)].join(" ");

@@ -6,7 +6,9 @@
  * simulator, local processes or containers). Any other result is "undecided", with a `Doubt` that
  * gives the reason.
  */
+
 import { median, min } from "simple-statistics";
+import { usesRealSites } from "../../../harness/record/beds.ts";
 import { type BedError, errorOfBed } from "../../../reports/limits/bed-error.ts";
 import { resyncTimesOf, utilisationOf } from "../../../reports/limits/capacity.ts";
 import { type Answer, DOUBTS, type Doubt, type Judgement } from "../../../reports/limits/curves.ts";
@@ -119,7 +121,8 @@ export function judge(point: Measurement, objective: Objective, bed: string): Ju
   const slowed = (value: number, factor: number): number =>
     ownMs + (value - ownMs) * factor ** sign;
   const { tooLow, tooHigh } = metric.kind === "downtime" ? DOWNTIME_ERROR : errorOfBed(bed);
-  const atBest = (value: number): number => slowed(value, 1 / (1 + tooHigh));
+  const atBest = (value: number): number =>
+    slowed(value, 1 / Math.max(1 + tooHigh, relayFactorOf(point, bed)));
   const atWorst = (value: number): number => slowed(value, 1 / (1 - tooLow));
   if (!isMet(atBest(estimate.low))) {
     const doubt = doubtOfNo(point, objective);
@@ -139,6 +142,14 @@ export function judge(point: Measurement, objective: Objective, bed: string): Ju
     isMet(slowed(estimate.high, factor) + moreMs);
   const doubt = metric.kind === "downtime" ? null : doubtOfYes(point, objective, isMetAt);
   return doubt === null ? { ...judged, answer: "yes", why: null } : undecided(doubt);
+}
+
+/**
+ * How much longer the relay makes a round trip between real sites. On a short link that exceeds the
+ * bed's usual error, and must not cause a no.
+ */
+function relayFactorOf(point: Measurement, bed: string): number {
+  return usesRealSites(bed) && point.setRttMs > 0 ? measuredRtt(point) / point.setRttMs : 1;
 }
 
 /**

@@ -30,11 +30,16 @@ const ZEROS = Buffer.alloc(CHUNK);
 
 /** The command that measures only this distance and level again. */
 export function pointReplay(typed: SweepFlags, spec: ClusterSpec): string {
-  const { option = {}, workloadOption = {}, system, ...rest } = typed;
-  const words = ["--rtt", `${spec.dr ?? 2 * spec.linkDelayMs}ms`];
+  const words = typed.ssh === undefined ? ["--rtt", `${spec.dr ?? 2 * spec.linkDelayMs}ms`] : [];
   if (systemOf(spec).vms !== undefined) words.push("--level", String(spec.level));
   if (spec.dr !== undefined) words.push("--with-dr");
-  if (system !== undefined) words.push(...systemWords(system));
+  return POINT_REPLAY + [...words, ...questionWords(typed)].map(quoted).join(" ");
+}
+
+/** The flags as typed, without those that select points or outputs. */
+export function questionWords(typed: SweepFlags): readonly string[] {
+  const { option = {}, workloadOption = {}, system, ...rest } = typed;
+  const words = system === undefined ? [] : [...systemWords(system)];
   for (const entry of Object.entries(option)) words.push("--option", entry.join("="));
   for (const entry of Object.entries(workloadOption))
     words.push("--workload-option", entry.join("="));
@@ -42,7 +47,7 @@ export function pointReplay(typed: SweepFlags, spec: ClusterSpec): string {
     if (NOT_REPEATED.has(name)) continue;
     for (const value of [values ?? []].flat()) words.push(flagOf(name), String(value));
   }
-  return POINT_REPLAY + words.map(quoted).join(" ");
+  return words;
 }
 
 /** Stores simulated disks as sparse files, under the names that real hosts use. */

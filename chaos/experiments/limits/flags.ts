@@ -109,6 +109,7 @@ export type SweepFlags = { readonly [Name in Flag | (typeof SITE_FLAGS)[number]]
   readonly workload?: string | undefined;
   readonly workloadOption?: Readonly<Record<string, string>> | undefined;
   readonly ping?: string;
+  readonly ssh?: string | undefined;
   readonly flush?: readonly string[] | undefined;
   /** In milliseconds. */
   readonly timeLimit?: number | undefined;

@@ -78,6 +78,7 @@ export interface Settings {
     | "flushes"
     | "dataBytes"
     | "link"
+    | "sites"
   >;
 }
 

@@ -33,6 +33,8 @@ function spanOf({ topology }: Rig): string {
 
 export interface Context {
   readonly env: Readonly<Record<string, string | undefined>>;
+  /** The value of `--ssh`. */
+  readonly ssh?: string | undefined;
   readonly signal: AbortSignal;
   /** Receives the lines of a cluster's start. */
   readonly onProgress: (line: string) => void;
@@ -42,11 +44,11 @@ export interface Context {
 
 export async function startTestbed(
   plan: Plan,
-  { env, ...context }: Context & { readonly runDir: string },
+  { env, ssh, ...context }: Context & { readonly runDir: string },
 ): Promise<Testbed> {
   const { bed, topology, scenario } = plan;
   if (isSimulated(bed)) return simulatedTestbed(plan, context.runDir);
-  return testbedOf(await bedStarter(bed, { env })(topology, { ...context, scenario, plan }));
+  return testbedOf(await bedStarter(bed, { env, ssh })(topology, { ...context, scenario, plan }));
 }
 
 export async function simulatedTestbed(plan: Plan, runDir: string): Promise<Testbed> {

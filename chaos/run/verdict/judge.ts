@@ -18,6 +18,7 @@ import { checkersFor, gatesOf } from "./registry.ts";
 import { starvationIn, unlessStarved } from "./starved.ts";
 import { checkSystem } from "./system.ts";
 import { testedBy } from "./tested.ts";
+import { unlessInterrupted } from "./unplanned-outage.ts";
 
 export function judge(evidence: Evidence): Judged {
   const judged = judgeByVm(evidence);
@@ -34,7 +35,7 @@ function judgeOneVm(evidence: Evidence): Judged {
   for (const it of checkersFor(facts))
     checks.push(
       ...runGuarded(it.name, () => it.check({ ...facts, ofSystem, earlier: checks })).map((check) =>
-        unlessStarved(check, facts.events),
+        unlessInterrupted(unlessStarved(check, facts.events), facts),
       ),
     );
   const gates = gatesOf(facts, checks);

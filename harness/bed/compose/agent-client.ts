@@ -93,10 +93,10 @@ export class AgentClient {
   }
 }
 
-/** One incarnation of a process in another container. */
-class AgentChild implements Child {
+/** One incarnation of a process that an agent runs, in another container or at another site. */
+export class AgentChild implements Child {
   readonly name: string;
-  /** The process has no PID in this container's namespace. */
+  /** The process has no PID in the controller's namespace. */
   readonly pid = Number.NaN;
   readonly stdin = new PassThrough();
   readonly stdout = new PassThrough();

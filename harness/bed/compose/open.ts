@@ -94,7 +94,7 @@ async function startLinks(bed: RealBed, isKept: boolean, readyMs: number): Promi
     watch.isOn = false;
     return [];
   };
-  bed.useProxy({ process: null, links, ready, stop });
+  bed.useProxy({ process: null, links, stop });
   void (async () => {
     // While Toxiproxy is down the call fails; the next round tries again.
     for (; watch.isOn; await pause(PROXY_WATCH_MS)) await links.restore().catch(() => undefined);

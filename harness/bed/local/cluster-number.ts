@@ -22,7 +22,7 @@ import { clusterOfProxy, proxyPrefix } from "./link-names.ts";
 const PORT_CLASHES_MAX = 8;
 const LOCALHOST = "127.0.0.1";
 /** Used where a Redis listens on port 6379 of all addresses. */
-const SPARE_CLIENT_PORT = 7_379;
+export const SPARE_CLIENT_PORT = 7_379;
 
 export interface ClusterNumber {
   readonly plan: AddressPlan;
@@ -117,7 +117,7 @@ async function removeDeadProxies(url: string): Promise<void> {
   }
 }
 
-async function firstTaken(endpoints: readonly Endpoint[]): Promise<Endpoint | null> {
+export async function firstTaken(endpoints: readonly Endpoint[]): Promise<Endpoint | null> {
   const bound = await Promise.all(endpoints.map(bind));
   await Promise.all(bound.filter((server) => server !== null).map(close));
   const index = bound.indexOf(null);
@@ -125,7 +125,7 @@ async function firstTaken(endpoints: readonly Endpoint[]): Promise<Endpoint | nu
 }
 
 /** Returns null if the address is in use. */
-function bind({ address, port }: Endpoint): Promise<Server | null> {
+export function bind({ address, port }: Endpoint): Promise<Server | null> {
   return new Promise((resolve, reject) => {
     const server = createServer((socket) => socket.destroy());
     server.once("error", (cause: NodeJS.ErrnoException) => {

@@ -11,7 +11,7 @@ import type { Carried } from "../../rig/bed.ts";
 import type { Geography, LinkDelay } from "../../rig/rig.ts";
 import { distanceOf } from "../../rig/sites.ts";
 import { type Delays, type Link, type LinkHost, LinkTable, NO_DELAY } from "../proxy/link-table.ts";
-import type { ProxyLink, ProxyLinks } from "../proxy/proxy-links.ts";
+import type { LinkControl, ProxyLink } from "../proxy/proxy-links.ts";
 import type { AddressPlan, LinkPlan } from "./address-plan.ts";
 import { proxyNameOf } from "./link-names.ts";
 import { onlyGreets, type ProbeResult, probeLink } from "./link-probe.ts";
@@ -29,6 +29,14 @@ const RETRY_MS = 100;
 
 type Planned = Link<LinkPlan>;
 
+/** Tests a link from the machine of the node that opens it. */
+export interface Prober {
+  probe(link: LinkPlan["listen"], silentAfterMs: number): Promise<ProbeResult>;
+  roundTrips(link: LinkPlan["listen"], count: number): Promise<readonly number[]>;
+}
+
+const FROM_THIS_MACHINE: Prober = { probe: probeLink, roundTrips: measureRoundTrips };
+
 export class LocalLinks extends LinkTable<LinkPlan> {
   /** Calibration's ping. A system whose nodes do not speak WebSocket replaces it. */
   pinger: (link: LinkPlan["listen"], count: number) => Promise<readonly number[]> =
@@ -37,17 +45,20 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   idlePorts: readonly number[] = [];
   /** Called when a link with loops changes. A system that asked for loops replaces it. */
   tellLoopOwners: () => Promise<void> = () => Promise.resolve();
-  readonly #proxy: () => ProxyLinks;
+  readonly #prober: Prober;
+  readonly #proxy: () => LinkControl;
   /** Round trip in ms of each link that replied before its fault. Silence then proves the fault. */
   readonly #answered = new Map<Planned, number>();
 
   constructor(
     plan: AddressPlan,
     geography: Geography,
-    bed: LinkHost & { proxy: () => ProxyLinks },
+    bed: LinkHost & { proxy: () => LinkControl },
+    prober = FROM_THIS_MACHINE,
   ) {
     super(plan.links, geography, bed, (link, at) => distanceOf(link, plan.topology, at));
     this.#proxy = bed.proxy;
+    this.#prober = prober;
   }
 
   /** The links as the proxy must create them. */
@@ -66,7 +77,7 @@ export class LocalLinks extends LinkTable<LinkPlan> {
   }
 
   roundTrips(id: string, count: number): Promise<readonly number[]> {
-    return measureRoundTrips(this.of(id).name.listen, count);
+    return this.#prober.roundTrips(this.of(id).name.listen, count);
   }
 
   carried(id: string): Promise<Carried | null> {
@@ -90,7 +101,7 @@ export class LocalLinks extends LinkTable<LinkPlan> {
       if (this.#isIdle(link)) return;
       const patience = Math.max(WHOLE_WITHIN_MS, silentAfterMs(link));
       const begin = performance.now();
-      const result = await probeLink(link.name.listen, patience);
+      const result = await this.#prober.probe(link.name.listen, patience);
       if (result === "answered") this.#answered.set(link, performance.now() - begin);
       else this.#answered.delete(link);
     });
@@ -127,7 +138,7 @@ export class LocalLinks extends LinkTable<LinkPlan> {
     const patience = isSilenceProof ? SILENT_AFTER_MS + 2 * link.ownMs : silentAfterMs(link);
     while (link.added === added) {
       const begin = performance.now();
-      const result = await probeLink(link.name.listen, patience);
+      const result = await this.#prober.probe(link.name.listen, patience);
       const isLate = result === "answered" && performance.now() - begin >= leastMs;
       if (link.added === added && (isLate || (result === "silent" && isSilenceProof))) {
         link.delayed += 1;
@@ -158,7 +169,7 @@ export class LocalLinks extends LinkTable<LinkPlan> {
         link.stopped += early;
         this.bed.wake();
       }, earlyMs);
-      const result = await probeLink(link.name.listen, patience);
+      const result = await this.#prober.probe(link.name.listen, patience);
       clearTimeout(timer);
       if (link.cut === cut) link.stopped += Number(proofs.includes(result)) - early;
       this.bed.wake();

@@ -1,12 +1,14 @@
 /**
  * A test bed of real processes whose links run through a proxy, so that the harness can kill and
- * pause nodes and cut links. A `Platform` says where the processes run: on this machine (`open.ts`)
- * or in containers (`compose/open.ts`). The system under test supplies a `Launcher` to `bringUp`.
+ * pause nodes and cut links. A `Platform` says where the processes run: on this machine (`open.ts`),
+ * in containers (`compose/open.ts`) or at the user's sites (`ssh/open.ts`). The system under test
+ * supplies a `Launcher` to `bringUp`.
  */
 
 import { existsSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { invariant } from "../../../node/core/invariant.ts";
+import type { DiskSummary } from "../../check/disk/disk-summary.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Bed, Carried, RealFacilities } from "../../rig/bed.ts";
 import type { Geography, ProcessExit } from "../../rig/rig.ts";
@@ -15,9 +17,10 @@ import { HarnessError } from "../../support/errors.ts";
 import { lastLines } from "../process/child.ts";
 import { nameOfExit } from "../process/ready.ts";
 import type { Supervisor } from "../process/supervisor.ts";
+import type { LinkControl } from "../proxy/proxy-links.ts";
 import type { SpawnedProxy } from "../proxy/proxy-server.ts";
 import type { AddressPlan, Members } from "./address-plan.ts";
-import { LocalLinks } from "./local-links.ts";
+import { LocalLinks, type Prober } from "./local-links.ts";
 import { ProcessTable } from "./process-table.ts";
 import { RealTime } from "./real-time.ts";
 
@@ -43,7 +46,20 @@ export interface BedSetup {
   readonly onProgress?: (line: string) => void;
   /** Aborts finding or building the proxy. Later stages run to completion. */
   readonly signal?: AbortSignal | undefined;
+  /** For bed `ssh`: the value of `--ssh`, and what the sites must hold. */
+  readonly remote?:
+    | { readonly ssh: string; readonly guestFile: string; readonly volumeBlocks: number }
+    | undefined;
 }
+
+/** Disk files that lie on other machines, by their host and their path in its process file. */
+export interface RemoteDisks {
+  /** Null if the file is missing. */
+  summarize(host: string, path: string): Promise<DiskSummary | null>;
+  remove(host: string, path: string): Promise<void>;
+}
+
+type UsedProxy = Pick<SpawnedProxy, "process" | "stop"> & { readonly links: LinkControl };
 
 /** How a system starts its nodes. */
 export interface Launcher {
@@ -55,13 +71,16 @@ export interface Launcher {
   restart(name: string): Promise<void>;
 }
 
-/** What differs between this machine and containers. */
+/** What differs between this machine, containers and other machines. */
 export interface Platform {
   readonly plan: AddressPlan;
   readonly supervisor: Supervisor;
   /** Where the nodes find their configuration. Default: the bed's private folder. */
   readonly configDir?: string;
   readonly dataDirOf: (node: string) => string;
+  /** Default: links are tested from this machine. */
+  readonly prober?: Prober;
+  readonly remoteDisks?: RemoteDisks;
   logFileOf(node: string): string;
   /** Starts the proxy, the links and every node. */
   bringUp(bed: RealBed, launcher: Launcher): Promise<void>;
@@ -78,7 +97,7 @@ export class RealBed extends RealTime implements Bed {
   proxy = "";
   readonly #closers: (() => void)[] = [];
   #launcher: Launcher | null = null;
-  #server: SpawnedProxy | null = null;
+  #server: UsedProxy | null = null;
 
   constructor(platform: Platform, { runDir, geography }: BedSetup) {
     super();
@@ -87,14 +106,15 @@ export class RealBed extends RealTime implements Bed {
     this.platform = platform;
     this.plan = plan;
     this.processes = new ProcessTable(supervisor, (exit) => this.report("exit", { ...exit }));
-    this.links = new LocalLinks(plan, geography, {
+    const host = {
       proxy: () => {
         invariant(this.#server !== null, "the proxy is started before it is used");
         return this.#server.links;
       },
       now: () => this.now(),
       wake: () => this.log.wake(),
-    });
+    };
+    this.links = new LocalLinks(plan, geography, host, platform.prober);
     this.real = {
       runDir,
       privateDir: join(runDir, ".private"),
@@ -124,7 +144,7 @@ export class RealBed extends RealTime implements Bed {
   }
 
   /** Takes ownership of the proxy. If it exits before the teardown, the run is broken. */
-  useProxy(proxy: SpawnedProxy): void {
+  useProxy(proxy: UsedProxy): void {
     this.#server = proxy;
     const server = proxy.process;
     if (server === null) return;

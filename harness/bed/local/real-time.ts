@@ -19,7 +19,10 @@ export interface RunClock {
 
 export abstract class RealTime {
   abstract readonly links: LinkTable;
-  readonly clock: RunClock = { startUs: machineUs(), now: () => machineUs() - this.clock.startUs };
+  readonly clock: RunClock = {
+    startUs: monotonicUs(),
+    now: () => monotonicUs() - this.clock.startUs,
+  };
   readonly log = new EventLog();
   /** The teardown, once it has begun. It resolves to what could not be removed. */
   protected ending: Promise<readonly string[]> | null = null;
@@ -126,6 +129,6 @@ class EventLog {
 }
 
 /** The monotonic clock that all processes share, in microseconds. Exact for 285 years. */
-function machineUs(): number {
+export function monotonicUs(): number {
   return Number(process.hrtime.bigint() / 1_000n);
 }

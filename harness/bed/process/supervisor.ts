@@ -14,7 +14,7 @@ export interface Launch {
 }
 
 export interface Supervisor {
-  readonly bed: "local" | "compose";
+  readonly bed: "local" | "compose" | "ssh";
   spawn(launch: Launch): Promise<Child>;
   /** SIGSTOP. Calls `onBegin` just before the signal, and returns once the process has stopped. */
   pause(child: Child, onBegin: () => void): Promise<StandStill>;

@@ -71,6 +71,12 @@ export interface ProxyLinks {
   remove(): Promise<void>;
 }
 
+/** What faults and measurements need of the links, once they exist. */
+export type LinkControl = Pick<
+  ProxyLinks,
+  "cut" | "mend" | "delay" | "carried" | "takeLargestBurst"
+>;
+
 /**
  * @param url of the server's API
  * @param logFile log of a server that the harness started, for error hints. Omit for an external

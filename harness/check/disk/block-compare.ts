@@ -12,6 +12,7 @@ import type { Divergence } from "../../record/types.ts";
 import { blockSum } from "./block-sum.ts";
 import {
   BLOCK_BYTES,
+  type BlockContents,
   type DiskBytes,
   readBytes,
   type VmImage,
@@ -178,26 +179,28 @@ interface Block {
 function readBlock(
   side: Side,
   sums: Buffer,
-  data: Buffer,
+  contentsOf: (index: number) => BlockContents,
   { index, lba }: { readonly index: number; readonly lba: number },
 ): Block {
   const sum = partOf(sums, index, index + 1);
-  const bytes = data.subarray(BLOCK_BYTES * index, BLOCK_BYTES * (index + 1));
+  const contents = contentsOf(index);
+  const { bytes } = contents;
   if (isUnwritten(sum)) {
     const bad = bytes.equals(ZERO_BLOCK) ? null : "data without a checksum entry";
     return { isWritten: false, bytes: ZERO_BLOCK, bad };
   }
-  return { isWritten: true, bytes, bad: badnessOf(side, sum, bytes, lba) };
+  return { isWritten: true, bytes, bad: badnessOf(side, sum, contents, lba) };
 }
 
-function badnessOf(side: Side, sum: Buffer, bytes: Buffer, lba: number): string | null {
+function badnessOf(side: Side, sum: Buffer, contents: BlockContents, lba: number): string | null {
   if (sum.readUInt32LE(12) !== crc32(sum.subarray(0, 12)) || sum.readUInt16LE(10) !== 1) {
     return "the checksum entry is corrupt";
   }
   if (sum.readUInt32LE(4) !== lba || sum.readUInt16LE(8) !== side.volume.volume) {
     return `the checksum entry belongs to block ${sum.readUInt32LE(4)} of volume ${sum.readUInt16LE(8)}`;
   }
-  if (sum.readUInt32LE(0) !== blockSum(bytes)) return "the checksum does not match the bytes";
+  if (sum.readUInt32LE(0) !== (contents.sum ?? blockSum(contents.bytes)))
+    return "the checksum does not match the bytes";
   return null;
 }
 
@@ -205,8 +208,16 @@ function readSums({ disk, volume }: CopySide, first: number, count: number): Buf
   return readBytes(disk, volume.sums + SUM_BYTES * first, SUM_BYTES * count);
 }
 
-function readData({ disk, volume }: CopySide, first: number, count: number): Buffer {
-  return readBytes(disk, volume.data + BLOCK_BYTES * first, BLOCK_BYTES * count);
+function readData(
+  { disk, volume }: CopySide,
+  first: number,
+  count: number,
+): (index: number) => BlockContents {
+  const offset = volume.data + BLOCK_BYTES * first;
+  if (disk.digestAt !== undefined)
+    return (index) => disk.digestAt?.(offset + BLOCK_BYTES * index) ?? { bytes: ZERO_BLOCK };
+  const data = readBytes(disk, offset, BLOCK_BYTES * count);
+  return (index) => ({ bytes: data.subarray(BLOCK_BYTES * index, BLOCK_BYTES * (index + 1)) });
 }
 
 function partOf(sums: Buffer, from: number, to: number): Buffer {

@@ -23,6 +23,15 @@ export interface DiskBytes {
   readonly size: number;
   /** Exactly `length` bytes; those past the end are zero. */
   read(offset: number, length: number): Uint8Array;
+  /** Replaces `read` for the data blocks of a disk at another site. Null: a block of zeros. */
+  digestAt?(offset: number): BlockContents | null;
+}
+
+export interface BlockContents {
+  /** The block, or a hash that stands for it in a comparison. */
+  readonly bytes: Buffer;
+  /** Given with a hash: the `blockSum` of the block. */
+  readonly sum?: number;
 }
 
 export const NO_BYTES: DiskBytes = { size: 0, read: (_offset, length) => new Uint8Array(length) };

@@ -7,7 +7,9 @@ import { topologyOf } from "../../bed/local/address-plan.ts";
 import type { SystemDefinition } from "../../rig/definition.ts";
 import { timingOf } from "../../rig/sites.ts";
 import { nativeFindings } from "../vm/guests/native/findings.ts";
+import { acrossClocks } from "./checks/across-clocks.ts";
 import { checkPair } from "./checks/registry.ts";
+import { siteFindings } from "./checks/site-findings.ts";
 import { pairMembersOf } from "./members.ts";
 import { randomPlan } from "./random/plan.ts";
 import { listedMarks } from "./sim/marks.ts";
@@ -25,9 +27,15 @@ export const pair: SystemDefinition = {
       (await import("./real/start-real.ts")).startLocal(spec, context),
     compose: async (spec, context) =>
       (await import("./real/start-real.ts")).startCompose(spec, context),
+    ssh: async (spec, context) =>
+      (await import("./real/start-real.ts")).startOnSites(spec, context),
   },
-  check: nativeFindings,
-  vms: { failureTimeoutMs: (spec) => timingOf(spec).silence, check: checkPair, states: pairStates },
+  check: (record) => nativeFindings(record) ?? siteFindings(record),
+  vms: {
+    failureTimeoutMs: (spec) => timingOf(spec).silence,
+    check: (record) => acrossClocks(record, checkPair),
+    states: pairStates,
+  },
   random: { plan: randomPlan, coveragePoints: listedMarks },
   contenders: {
     level2: (step) => ({ level: 2, steps: [step] }),

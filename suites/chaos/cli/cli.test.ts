@@ -20,7 +20,8 @@ import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import t from "tap";
 import { progressTo } from "../../../chaos/cli/shared/progress.ts";
-import { type Finding, judgeCores } from "../../../chaos/cli/start/doctor/diagnose.ts";
+import { judgeCores } from "../../../chaos/cli/start/doctor/diagnose.ts";
+import type { Finding } from "../../../chaos/cli/start/doctor/finding.ts";
 import { commandHere, inShell } from "./here.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");

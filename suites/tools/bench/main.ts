@@ -25,6 +25,7 @@ import { answerTime, planning } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
 import { publishedBugs } from "./published-bugs.ts";
 import { falseAlarms, knownBugs } from "./random-plans.ts";
+import { realSites } from "./real-sites.ts";
 import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
 import { resyncRate } from "./resync-rate.ts";
 import { type Row, unmeasured } from "./row.ts";
@@ -78,6 +79,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "The linearizability checker",
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
+  "real-sites": { title: "Your own sites, `ssh`", measure: realSites },
   compose: { title: "The compose cluster", measure: compose },
   stacks: { title: "Your own compose file", measure: stacks },
   "service-table": { title: "The table of services and faults", measure: serviceTable },

@@ -30,5 +30,6 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   simulator: { rows: /^random plans/ },
   checker: { rows: /^check / },
   stacks: { rows: /added|^Memory/ },
+  "real-sites": { rows: /./ },
   compose: { rows: /built images|^Memory/ },
 };

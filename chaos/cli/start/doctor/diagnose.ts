@@ -4,23 +4,26 @@
  * files it writes.
  */
 
-import { accessSync, constants, existsSync } from "node:fs";
+import { accessSync, constants } from "node:fs";
 import { createServer } from "node:net";
 import { cpus, loadavg } from "node:os";
-import { dirname, resolve } from "node:path";
+import { resolve } from "node:path";
 import { findLibfaketime } from "../../../../harness/bed/process/libfaketime.ts";
 import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
 import { findOnPath, locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
 import type { StartContext } from "../../../../harness/rig/definition.ts";
 import { HarnessError, messageOf } from "../../../../harness/support/errors.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
+import { nearestFolder } from "../../../../harness/support/nearest-folder.ts";
 import { availableResources } from "../../../../harness/support/resources.ts";
 import { installedVersion } from "../../../../harness/systems/adapter/programs.ts";
 import { SYSTEMS } from "../../../../harness/systems/registry.ts";
 import { accelerator, QEMU } from "../../../../harness/systems/vm/guests/image/qemu.ts";
 import { painter, wrap } from "../../../../reports/support/screen.ts";
 import { type Shell, STATUS } from "../../shared/shell.ts";
+import type { Finding } from "./finding.ts";
 import { measureFlush, measureLoop, measureProxy, type Times } from "./measure.ts";
+import { diagnoseSites } from "./sites.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
 
@@ -29,15 +32,6 @@ const CORES_MIN = 2;
 const MEMORY_MIN_MIB = 1_024;
 /** A sample of the loopback addresses that runs use. The check binds any free port on it. */
 const ALIAS = "127.250.101.201";
-
-export interface Finding {
-  readonly name: string;
-  /** `warn`: runs work, but their timings may be unreliable. */
-  readonly state: "ok" | "warn" | "missing";
-  readonly found: string;
-  /** What to do; null: nothing. */
-  readonly hint: string | null;
-}
 
 /** @param folder where runs will be written */
 export async function diagnose(folder: string, env: Env): Promise<readonly Finding[]> {
@@ -122,15 +116,8 @@ function checkMemory(memoryMiB: number): Finding {
   return judged("memory", `${memoryMiB} MiB`, memoryMiB < MEMORY_MIN_MIB ? hint : null);
 }
 
-/** The folder, or its nearest ancestor that exists. */
-function nearestOf(folder: string): string {
-  let nearest = folder;
-  while (!existsSync(nearest)) nearest = dirname(nearest);
-  return nearest;
-}
-
 function checkFolder(folder: string): Finding {
-  const nearest = nearestOf(folder);
+  const nearest = nearestFolder(folder);
   try {
     accessSync(nearest, constants.W_OK | constants.X_OK);
     return { name: "run folder", state: "ok", found: folder, hint: null };
@@ -165,7 +152,7 @@ function failed(name: string, error: unknown, hint: string): Finding {
 async function flushFinding(folder: string): Promise<Finding> {
   const name = "fdatasync";
   try {
-    const times = await measureFlush(nearestOf(folder));
+    const times = await measureFlush(nearestFolder(folder));
     const isSlow = times.p95 > LIMITS.flushP95;
     const hint = "This disk inflates write latency. Choose a faster one with --out.";
     return judged(name, `4 KiB: ${textOf(times)}`, isSlow ? hint : null);
@@ -247,10 +234,14 @@ async function find(name: string, user: string, look: () => Promise<string>): Pr
 
 /** @returns the exit status: 0 when nothing is missing, else 3 */
 export async function doctorCommand(
-  options: { readonly json: boolean; readonly out: string },
+  options: { readonly json: boolean; readonly out: string; readonly ssh?: string },
   shell: Shell,
 ): Promise<number> {
-  const findings = await diagnose(resolve(shell.cwd, options.out), shell.env);
+  const folder = resolve(shell.cwd, options.out);
+  const findings =
+    options.ssh === undefined
+      ? await diagnose(folder, shell.env)
+      : await diagnoseSites(options.ssh, folder, shell);
   const isReady = findings.every(({ state }) => state !== "missing");
   if (options.json) shell.out(`${JSON.stringify({ schema: 1, isReady, findings }, null, 2)}\n`);
   else shell.out(render(findings, isReady, shell));

@@ -76,7 +76,7 @@ export function withLink(flags: SweepFlags, cwd: string): Linked {
 }
 
 /** The user's own jitter and loss take precedence. */
-function flagsOf(times: Distribution, lossShare: number, flags: SweepFlags): SweepFlags {
+export function flagsOf(times: Distribution, lossShare: number, flags: SweepFlags): SweepFlags {
   // The jitter is uniform in each direction. The factor gives the round trip the measured
   // deviation.
   const variation = [

@@ -119,7 +119,7 @@ async function replaceFile(path: string, image: string | null): Promise<number> 
   return changed;
 }
 
-function diskOf({ files, bed }: Nodes, host: string, vm: string | undefined): string {
+export function diskOf({ files, bed }: Nodes, host: string, vm: string | undefined): string {
   const first = files.disks.get(host);
   if (first === undefined) throw noHost(host, bed.plan.topology);
   return diskFileOf(first, vm);

@@ -21,11 +21,13 @@ import { vmsOf } from "../../vm/vms.ts";
 import { drStatusOf } from "../dr/dr-status.ts";
 import { hasWantedRedundancy } from "../pair-state.ts";
 import { REQUEST_DEADLINE_MS, realDisksOf, realHardwareOf } from "./real-hardware.ts";
+import { remoteDisksOf } from "./remote-disks.ts";
 
 export type RealPairRig = PairRig & RealRig;
 
 export function realRigOf(nodes: Nodes, spec: ClusterSpec, options: RealOptions): RealPairRig {
   const { bed } = nodes;
+  const { remoteDisks } = bed.platform;
   const ask = (host: string, request: Asked): ReturnType<Nodes["ask"]> => {
     bed.throwIfBroken();
     requireAlive(bed, host);
@@ -58,6 +60,7 @@ export function realRigOf(nodes: Nodes, spec: ClusterSpec, options: RealOptions)
   const rig: RealPairRig = createRig(bed, {
     ...realSystemOf(nodes, { ...options, spec }),
     ...realDisksOf(nodes),
+    ...(remoteDisks && remoteDisksOf(nodes, remoteDisks)),
     real: bed.real,
     hardware: realHardwareOf(nodes),
     machines: machinesOf(vmName(0)),

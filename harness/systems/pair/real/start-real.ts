@@ -1,7 +1,7 @@
 /**
- * Starts a pair of real processes, on this machine (`startLocal`) or in containers
- * (`startCompose`). Both return a rig, the object through which faults and the scenario runner
- * control the pair. The pair may not be redundant yet at that point.
+ * Starts a pair of real processes, on this machine (`startLocal`), in containers (`startCompose`)
+ * or at the user's sites (`startOnSites`). Each returns a rig, the object through which faults and
+ * the scenario runner control the pair. The pair may not be redundant yet at that point.
  */
 
 import { join } from "node:path";
@@ -55,6 +55,18 @@ export async function startCompose(spec: ClusterSpec, options: RealOptions): Pro
     await rig.teardown();
     throw error;
   }
+}
+
+/** @throws HarnessError as `startLocal`; SITE_FAILED */
+export async function startOnSites(
+  spec: ClusterSpec,
+  given: RealOptions & Pick<StartContext, "ssh">,
+): Promise<RealPairRig> {
+  const { ssh } = given;
+  const { volumeBlocks } = spec;
+  const remote = ssh === undefined ? undefined : { ssh, guestFile: wasmOf(spec), volumeBlocks };
+  const options = { ...given, remote };
+  return realRigOf(await startPairNodes("ssh", spec, options), spec, options);
 }
 
 function startPairNodes(bed: RealBedName, spec: ClusterSpec, options: RealOptions): Promise<Nodes> {

@@ -8,6 +8,6 @@ import type { GuestDefinition } from "./guest.ts";
 export const kv: GuestDefinition = {
   name: "kv",
   summary: "a key-value store that speaks the Redis protocol (the default)",
-  beds: ["local", "sim", "compose"],
+  beds: ["local", "sim", "compose", "ssh"],
   wasm: () => builtFile("node/guests/kv.wasm"),
 };

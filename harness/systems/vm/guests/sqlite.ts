@@ -13,7 +13,7 @@ const MINIMUM = { memoryPages: 32, volumeBlocks: 64 } as const;
 export const sqlite: GuestDefinition = {
   name: "sqlite",
   summary: 'SQLite 3.50 in WebAssembly; reach it with redis-cli SQL "..."',
-  beds: ["local", "sim", "compose"],
+  beds: ["local", "sim", "compose", "ssh"],
   wasm: () => builtFile("node/guests/sqlite.wasm"),
   client: { dialect: "sqlite" },
   probePeriodMs: 10,

@@ -15,7 +15,7 @@ export function recordedGuest(path: string): GuestDefinition {
     name: basename(path),
     summary: path,
     // Containers cannot read the file.
-    beds: ["local", "sim"],
+    beds: ["local", "sim", "ssh"],
     wasm: () => path,
   };
 }

@@ -20,7 +20,7 @@ export function recordedNative(name: string): GuestDefinition {
     summary: name,
     beds: ["local"],
     whyNotElsewhere:
-      "a native program needs a real kernel, and mounts that containers do not allow",
+      "a native program needs a real kernel, and mounts that containers do not allow, and --ssh has no root",
     defaults: {
       // The largest volume. It is thin, so only written blocks take space.
       volumeBlocks: VOLUME_BLOCKS_MAX,

@@ -1,0 +1,43 @@
+/** `faultline doctor --ssh`: checks the set-up of the user's sites, and starts no cluster. */
+import { surveySites } from "../../../../harness/bed/ssh/survey.ts";
+import { HarnessError } from "../../../../harness/support/errors.ts";
+import { nearestFolder } from "../../../../harness/support/nearest-folder.ts";
+import { factsOf } from "../../../experiments/limits/site-facts.ts";
+import type { Shell } from "../../shared/shell.ts";
+import type { Finding } from "./finding.ts";
+
+const NO_THIRD: Finding = {
+  name: "site third",
+  state: "warn",
+  found: "not given",
+  hint: "A site loss needs a quorum service at a third site. Add third=<user@host>.",
+};
+
+/** @throws UsageError */
+export async function diagnoseSites(
+  ssh: string,
+  folder: string,
+  { env, signal }: Shell,
+): Promise<readonly Finding[]> {
+  try {
+    const survey = await surveySites(ssh, "setup", {
+      env,
+      signal,
+      localDir: nearestFolder(folder),
+    });
+    const findings = factsOf(survey).map(({ name, value, caution }): Finding => {
+      return {
+        name,
+        state: caution === undefined ? "ok" : "warn",
+        found: value,
+        hint: caution ?? null,
+      };
+    });
+    return survey.sites.some(({ site }) => site.name === "third")
+      ? findings
+      : [...findings, NO_THIRD];
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    return [{ name: "sites", state: "missing", found: error.message, hint: error.hint }];
+  }
+}

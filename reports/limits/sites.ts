@@ -1,0 +1,15 @@
+/** What a sweep on the user's own sites (`--ssh`) found out about them. */
+import { measuredRtt, type Sweep } from "./sweep.ts";
+import { describeTime } from "./units.ts";
+
+export type SiteFact = NonNullable<Sweep["sites"]>["facts"][number];
+
+/** The stored facts, and what the test's own relay added to the link. */
+export function siteFactsOf({ sites, measurements }: Sweep): readonly SiteFact[] {
+  const facts = sites?.facts ?? [];
+  const excessesMs = measurements.map((point) => measuredRtt(point) - point.setRttMs);
+  if (excessesMs.length === 0) return facts;
+  const added = describeTime(Math.max(0, Math.min(...excessesMs)));
+  const value = `adds ${added} to each round trip, with the proxy; the latencies include it`;
+  return [...facts, { name: "relay", value }];
+}
