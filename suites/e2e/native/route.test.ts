@@ -148,14 +148,15 @@ await t.test("faults on a client's links act on its connection", needsMount(), a
     return (await client.ask()).writtenAtMs - sentAtMs;
   };
   const isRequestPrompt = async (): Promise<boolean> => (await requestMs()) < delayMs / 2;
-  const lan = { on: "s1", channels: ["lan" as const] };
   await t.resolves(waitFor(isRequestPrompt), "control: a healthy link does not delay a request");
 
-  // Without the other links to the switches, there is no detour and the VM cannot move.
-  const otherSite = await cluster.inject({ fault: "refuse-link", on: "s2" });
+  // The VM would move to a standby that reaches a switch, so the standby reaches none.
+  await cluster.inject({ fault: "refuse-link", on: "b", channels: ["lan"] });
+  const detour = await cluster.inject({ fault: "refuse-link", on: "a>s2/lan" });
   const delay = await cluster.inject({
     fault: "delay-link",
-    ...lan,
+    on: "s1",
+    channels: ["lan"],
     way: "out",
     latencyMs: delayMs,
   });
@@ -167,7 +168,7 @@ await t.test("faults on a client's links act on its connection", needsMount(), a
 
   for (const fault of ["jam-link", "blackhole-link", "refuse-link"] as const) {
     await client.ask();
-    const cut = await cluster.inject({ fault, ...lan });
+    const cut = await cluster.inject({ fault, on: "a>s1/lan" });
     const asking = client.ask();
     await cluster.run(100);
     const healedAtMs = monotonicMs();
@@ -175,7 +176,7 @@ await t.test("faults on a client's links act on its connection", needsMount(), a
     t.ok((await asking).writtenAtMs > healedAtMs, `${fault} holds the request until it is healed`);
   }
 
-  await otherSite.heal();
+  await detour.heal();
   const farClient = await served(t, cluster, 1);
   await cluster.inject({ fault: "jam-link", on: "a>s2/lan" });
   await cluster.inject({ fault: "delay-link", on: "s1>s2/trunk", latencyMs: 50 });
