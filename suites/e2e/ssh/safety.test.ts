@@ -45,7 +45,7 @@ await t.test("runs that end badly", { skip: skipWithoutSites, timeout: 600_000 }
     t.same(
       open
         .filter((endpoint) => !endpoint.startsWith("127."))
-        .map((endpoint) => endpoint.split(":").at(-1))
+        .map((endpoint) => endpoint.split(":").at(-1) ?? "")
         .sort(),
       ["2222", "7443"],
     );
