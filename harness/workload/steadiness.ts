@@ -7,7 +7,7 @@
  * service is steady when:
  * - the latest probes succeeded, apart from as many failures as the baseline had;
  * - their latency is flat, so no queue is building up or draining;
- * - no later probe has waited longer than they did;
+ * - no later probe has waited longer than they did, or was served much faster than all of them;
  * - after a relapse (service came back and failed again), enough succeeded to rule out luck.
  *
  * The client calls `sent` for each probe, and the returned function when that probe ends.
@@ -121,7 +121,11 @@ export class SteadinessMeter {
     const hasRelapsed = (this.#outages ?? 0) > 1;
     if (hasRelapsed && this.#probesSince < PROBES_AFTER_RELAPSE) return false;
     const drift = Math.abs(latencyOf(last) - (latencies[0] ?? 0));
-    const isLevel = drift <= Math.max(LEVEL_NOISE_US, LEVEL_SHARE * (last.sentAt - first.sentAt));
+    const toleranceUs = Math.max(LEVEL_NOISE_US, LEVEL_SHARE * (last.sentAt - first.sentAt));
+    // A probe that hangs keeps later replies out of the window, which then shows an earlier state.
+    const newest = this.#open.findLast(({ isServed }) => isServed);
+    const gainUs = newest === undefined ? 0 : Math.min(...latencies) - latencyOf(newest);
+    const isLevel = Math.max(drift, gainUs) <= toleranceUs;
     const waitedUs = now - (this.#open[0]?.sentAt ?? now);
     return isLevel && waitedUs <= Math.max(...latencies) + this.periodUs;
   }

@@ -4,12 +4,6 @@
  * (harness/workload/steadiness.ts). The probe is a client that writes at a fixed rate.
  *
  * `budget: "inside"` means that the plan's faults are ones that the system promises to survive.
- *
- * span of consecutive replies => Replies must continue for this long: a client that sends again has
- * read the previous reply.
- *
- * restart also includes => A restart may take this multiple of the first warm-up, because it also
- * starts the process and recovers its data.
  */
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
@@ -24,12 +18,12 @@ import { patienceUs } from "./spans.ts";
 
 /** How long the measurement waits for a last reply, even after the deadline. */
 const LAST_REPLY_WITHIN_US = 2_000_000;
-/** A span of consecutive replies. A client that sends again has read the previous reply. */
+/** Replies must continue for this long: a client that sends again has read the previous reply. */
 const REPLYING_FOR_US = 20_000;
 /** A recovery that misses its deadline is measured for this long, so the user can allow for it. */
 const LATE_MAX_US = 20_000_000;
 
-/** A restart also includes the start of the process, and recovers its data. */
+/** A restart may take this multiple of the first warm-up, since it also recovers the data. */
 const RESTART_FACTOR = 1.5;
 
 export interface RecoveryRun {

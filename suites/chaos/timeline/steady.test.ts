@@ -58,6 +58,25 @@ await t.test("an application that recovers after the deadline fails", async (t) 
   t.match(late, { verdict: "fail", why: /not served steadily within 20 s/ });
 });
 
+await t.test(
+  "slow replies are not steady while later probes overtake one that hangs",
+  async (t) => {
+    const periodUs = 140_000;
+    const slowUs = 1_300_000;
+    /** Five slow probes, one that hangs, and one that takes `lastUs`. */
+    const isSteadyWith = (lastUs: number): boolean => {
+      const meter = new SteadinessMeter(periodUs);
+      for (const slot of [0, 1, 2, 3, 4])
+        meter.sent(slot * periodUs)(true, slot * periodUs + slowUs);
+      meter.sent(5 * periodUs);
+      meter.sent(6 * periodUs)(true, 6 * periodUs + lastUs);
+      return meter.status(6 * periodUs + slowUs).isSteady;
+    };
+    t.notOk(isSteadyWith(150_000));
+    t.ok(isSteadyWith(slowUs), "control: a reply that is only out of order");
+  },
+);
+
 await t.test("at a low rate, a few lucky replies after a relapse are no recovery", async (t) => {
   const periodUs = 200_000;
   /** @param probes those after the baseline: `+` is served, and `-` fails */
