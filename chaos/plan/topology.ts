@@ -1,8 +1,6 @@
 /**
  * Validates a cluster's options and turns them into a `ClusterSpec`. One schema serves a scenario's
  * `topology`, the command-line flags and `startCluster`.
- *
- * Compose file cannot leave => A Compose file cannot omit a flag conditionally, so it passes `off`.
  */
 
 import { isDeepStrictEqual } from "node:util";
@@ -152,7 +150,7 @@ export function parseClusterSpec(options: object, run: Run): ClusterSpec {
     ),
     resolveSites(),
   );
-  // A Compose file cannot leave a flag out.
+  // A Compose file cannot omit a flag conditionally, so it passes `off`.
   const isDrOff = "dr" in options && options.dr === "off";
   const given = { preferred: "a", switches, ...options, ...(isDrOff ? { dr: undefined } : {}) };
   return clusterSpec(

@@ -4,9 +4,6 @@
  * Durations scale with the system's failover time: `brief` ends well before a failover, `long`
  * outlasts it, `span` may do either, and `shareOf` picks between two percentages of it. `chance`
  * takes a probability in thousandths. An entry that a list repeats is picked more often.
- *
- * family that is missing => The faults of each family. Not every system supports all of them. A
- * family that is not listed applies only to Faultline's own hosts.
  */
 
 import type { Family } from "../../harness/rig/profiles.ts";
@@ -161,7 +158,10 @@ function damage(how: string): DrawFault {
   };
 }
 
-/** Not every system supports each of these. A family that is missing needs Faultline's hosts. */
+/**
+ * The faults of each family. Not every system supports all of them. A family that is not listed
+ * applies only to Faultline's own hosts.
+ */
 export const FAULTS_BY_FAMILY: Readonly<Partial<Record<Family, readonly DrawFault[]>>> = {
   kill: [restart, stop],
   pause: [onHost("pause-host"), jumpClock],

@@ -5,9 +5,6 @@
  *
  * A round is either a recipe, a fixed sequence of faults from `system-rounds.ts`, or one fault that
  * a second may join. An offer is a fault of the profile that the system supports.
- *
- * recipe has only one form => A recipe uses one variant of each fault. Each seed adds two variants,
- * in rotation.
  */
 
 import type { CustomFault } from "../../harness/rig/custom-fault.ts";
@@ -196,7 +193,7 @@ function drawRounds(
     round,
     ...singles.splice(0, 1),
   ]);
-  // A recipe has only one form of its faults. Seeds take the others in turn, two at a time.
+  // A recipe uses one variant of each fault. Each seed adds two variants, in rotation.
   const forms = intact.filter((offer) => used.some(({ fault }) => fault === offer.fault));
   const due = [0, 1].flatMap((next) => forms[Math.abs(2 * seed + next) % forms.length] ?? []);
   rounds.push(...singles, ...due.map((offer) => roundOf(offer, isAllowed, choices)));

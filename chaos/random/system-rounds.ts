@@ -1,9 +1,6 @@
 /**
  * Sequences of faults that expose the classic bugs of replicated servers. Every random plan has
  * each one that its system and profile allow.
- *
- * slight delay leaves => Cut the power as a node compacts its log. Until then a slight delay keeps
- * the load at speed.
  */
 
 import {
@@ -78,7 +75,7 @@ export const RECIPES: readonly Recipe[] = [
       afterRecovery(crash(choices, "all"), shareOf(choices, 10, 30)),
     ],
   },
-  // A slight delay leaves the load at full speed, until a node compacts its log.
+  // Cut the power as a node compacts its log. Until then a slight delay keeps the load at speed.
   {
     draw(choices) {
       const forMs = shareOf(choices, 125, 175);

@@ -2,9 +2,6 @@
  * Starts a plan's system on a test bed: the simulator, local processes or containers. `bedStarter`
  * derives from the plan's steps what the bed must provide: block devices for disk faults, clocks
  * that can jump, or a proxy that models packet loss.
- *
- * random plan only needs stalls => For packet loss, a written plan gets the proxy that models TCP.
- * Stalls do for a random one.
  */
 import { preferringEmbedded } from "../../harness/bed/proxy/find-proxy.ts";
 import type { DeviceNeeds, StartContext } from "../../harness/rig/definition.ts";
@@ -21,7 +18,8 @@ export function bedStarter(
 ): StartBed {
   return (spec, { plan, ...run }) => {
     const { probePeriodMs } = plan.workload;
-    // A random plan only needs stalls. A written one gets the proxy that can recover as TCP does.
+    // For packet loss, a written plan gets the proxy that models TCP. A random plan (`swarm`) only
+    // needs stalls.
     const isLossy = plan.steps.some((step) => "lossPercent" in step && (step.lossPercent ?? 0) > 0);
     const env =
       (bed === "local" || bed === "ssh") && isLossy && !plan.swarm

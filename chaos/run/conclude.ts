@@ -2,9 +2,6 @@
  * Turns an ended run into its verdict. `conclude` runs the checkers on a complete run's record, and
  * classifies an incomplete one as interrupted, failed by the system, or `broken` by the harness. A
  * `Rig` is the harness's handle on the cluster.
- *
- * simulated core runs => Simulated nodes run in this process. Their assertions are findings, not
- * harness errors.
  */
 
 import { existsSync, statfsSync } from "node:fs";
@@ -123,7 +120,7 @@ function spaceFailure(folder: string): HarnessError | null {
   });
 }
 
-/** A simulated core runs in this process. Its violations are findings, not harness errors. */
+/** Simulated nodes run in this process. Their assertions are findings, not harness errors. */
 function isCoreInvariant(failure: unknown, { bed }: Plan): failure is Error {
   return isSimulated(bed) && failure instanceof Error && failure.name === "InvariantViolation";
 }

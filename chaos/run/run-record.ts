@@ -1,9 +1,6 @@
 /**
  * Writes a run's record: the folder with its plan, environment, events and verdict. Callers open it
  * before the run, `follow` the cluster's events, and `close` it with the verdict.
- *
- * record that writes no files => A record that writes no files, for simulated runs, which keep the
- * history in memory.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
@@ -86,7 +83,7 @@ function hideSecretsInLogs(folder: string): void {
   }
 }
 
-/** A record that writes no files, for beds that keep the history in memory. */
+/** A record that writes no files, for simulated runs, which keep the history in memory. */
 export function unwrittenRecord(): RunRecord {
   let source: () => readonly RunEvent[] = () => [];
   const added: RunEvent[] = [];

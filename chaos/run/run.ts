@@ -4,9 +4,6 @@
  *
  * The bed is the test environment: the simulator, local processes or containers. Starting it yields
  * a rig, the handle through which the harness observes the cluster and injects faults.
- *
- * command that can be pasted => Builds the shell command that replays the run, from its folder and
- * its plan as it was run.
  */
 import { type FaultTally, tallyFaults } from "../../harness/check/fault-tally.ts";
 import type { Micros, VerdictDocument } from "../../harness/record/types.ts";
@@ -48,7 +45,7 @@ export interface RunOptions {
   readonly commit: string;
   /** Facts of the machine, for `environment.json`. */
   readonly environment: Readonly<Record<string, unknown>>;
-  /** A command that can be pasted, by the run's folder and its plan as it was run. */
+  /** Builds the shell command that replays the run, from its folder and its plan as it was run. */
   readonly replayOf: (folder: string, plan: Plan) => string;
   /** Holds the system after the run, if the bed leaves it running for the next. */
   readonly spare?: Spare | undefined;

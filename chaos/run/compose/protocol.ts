@@ -2,9 +2,6 @@
  * The RPC interface between the user's process (the caller) and the harness, for `--bed compose`.
  * There the harness runs as a worker in the `controller` container, so that it shares the hosts'
  * clock and volumes even where Docker runs in a VM.
- *
- * worker does one job => The calls that the worker serves. A worker does one job: a run, one
- * measurement of a parameter sweep, or a cluster for a test suite.
  */
 import type { PackedFile } from "../../../harness/bed/compose/packed-files.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
@@ -19,7 +16,10 @@ import type { ClusterOptions } from "../suite/options.ts";
 /** The methods of `Cluster` that take and return plain data. */
 export type PlainMethod = "load" | "run" | "operate" | "audit" | "finish" | "close";
 
-/** A worker does one job: a run, a point of a sweep, or a suite's cluster. */
+/**
+ * The calls that the worker serves. A worker does one job: a run, one measurement of a parameter
+ * sweep, or a cluster for a test suite.
+ */
 export interface WorkerCalls<PointJob = never, PointResult = unknown> {
   run(plan: Plan, by: { readonly commit: string; readonly replay: string }): Promise<RunOutcome>;
   measure(job: PointJob): Promise<PointResult>;

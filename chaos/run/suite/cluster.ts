@@ -2,9 +2,6 @@
  * The `Cluster` that `startCluster` returns to a user's test suite. The suite starts the load,
  * injects faults and calls `finish`, which applies the same checks as a scenario run. Each method
  * delegates to a `ScriptedSession` and its rig, the harness's handle on the cluster.
- *
- * command that moves the VM => Timeout for an operator command. It allows for a VM boot, but not
- * the guest's boot delay.
  */
 import { resolve } from "node:path";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
@@ -118,7 +115,10 @@ export interface Cluster<Fault extends string = never> {
 }
 
 const WAIT_MS = 20_000;
-/** A command that moves the VM takes a boot, the guest's own aside. Unit: microseconds. */
+/**
+ * Timeout for an operator command. It allows for a VM boot, but not the guest's boot delay. Unit:
+ * microseconds.
+ */
 const ANSWER_WITHIN_US = 10_000_000;
 type Env = Readonly<Record<string, string | undefined>>;
 

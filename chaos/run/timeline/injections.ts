@@ -3,9 +3,6 @@
  * proof: evidence of whether the fault took effect (`hasBitten`). Scenarios, suites, sweeps and
  * live clusters all use this class, and nothing else records those events. It acts through the rig,
  * the harness's handle on the cluster.
- *
- * real link fault is proven => Outside the simulator, a short link fault lasts until a probe has
- * confirmed its effect.
  */
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import type { InjectionFields } from "../../../harness/record/event-fields.ts";
@@ -175,7 +172,7 @@ export class Injections {
     }
   }
 
-  /** A real link fault is proven by probes, so a very short one lasts until they have a result. */
+  /** Outside the simulator, a short link fault lasts until a probe has confirmed its effect. */
   async #healWhenProven(entry: Entry): Promise<void> {
     const { step, active, at } = entry;
     const fields = faultOf(nameOfStep(step))?.fields ?? {};

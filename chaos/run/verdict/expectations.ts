@@ -1,12 +1,6 @@
 /**
  * Checks a scenario's `expect` section against the run's record: the number of boots, the alerts,
  * the kind of resync and so on. `checkExpectations` combines them into the check `expectations`.
- *
- * copy that must not boot must => A forbidden boot is a failure even if a fault missed its intended
- * moment.
- *
- * fault that missed its resync => Checks that a fault hit during a resync or a lockstep join. One
- * that missed proves nothing, so the result is `unknown` and its effects are not a failure.
  */
 import { isAnnouncement } from "../../../harness/check/events.ts";
 import { redundantAfter } from "../../../harness/check/recovery/stages.ts";
@@ -66,7 +60,7 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
   ];
   const idle = mustNotBoot.map((step) => judgeIdle(faults[step - 1], step, events));
   const missed = instants.find(isDoubtful);
-  // A copy that must not boot must not, whenever the fault came.
+  // A forbidden boot is a failure even if a fault missed its intended moment.
   if (missed !== undefined) return [{ name, ...(idle.find(isFailed) ?? missed) }];
   const found: readonly Found[] = [
     ...count("boots", boots, () => bootsIn(events, first.at)),
@@ -195,7 +189,10 @@ function judgeIdle(fault: SeenFault | undefined, step: number, events: readonly 
 const RESYNC = { what: "resync", inside: ["started", "progress"] } as const;
 const JOIN = { what: "lockstep", inside: ["joining"] } as const;
 
-/** A fault that missed its resync or join proves nothing, so its effects are not a failure. */
+/**
+ * Checks that a fault hit during a resync or a lockstep join. One that missed proves nothing, so
+ * the result is `unknown` and its effects are not a failure.
+ */
 function judgeInstant(
   fault: SeenFault | undefined,
   step: number,

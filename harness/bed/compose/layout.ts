@@ -1,9 +1,6 @@
 /**
  * The names, paths and addresses that docker-compose.yml and the Dockerfile define, for the test
  * bed `compose`. It maps the harness's process names (`a`, `q1`, `s1`) to Compose services.
- *
- * container has one address => A container has one address, so the second replication link needs a
- * port of its own.
  */
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -16,7 +13,7 @@ export const HEALTH_FILE = "/tmp/healthy";
 export const PROXY_API: Endpoint = { address: "toxiproxy", port: 8474 };
 
 const FIRST_PROXY_PORT = 7_100;
-/** A container has one address, so the second mirror link needs a port of its own. */
+/** A container has one address, so the second replication link needs a port of its own. */
 const SECOND_ALINK_PORT = 7_012;
 const SERVICES: Readonly<Record<string, string>> = {
   a: "host-a",

@@ -4,10 +4,6 @@
  * in that node's container.
  *
  * A kept cluster (`isKept`) stays up for a user instead of ending with a run.
- *
- * kept cluster outlives => A kept cluster outlives the controller, and rejoins containers that
- * Docker restarts.
- * @throws HarnessError BAD_SCENARIO for a host that has no container
  */
 import { lookup } from "node:dns/promises";
 import { join } from "node:path";
@@ -32,7 +28,7 @@ const CONTAINERS_WITHIN_MS = 5_000;
 type Agents = ReadonlyMap<string, AgentClient>;
 
 /**
- * A kept cluster outlives the controller, and takes back containers that Docker restarts.
+ * A kept cluster outlives the controller, and rejoins containers that Docker restarts.
  * @throws HarnessError BAD_SCENARIO for a host that has no container
  */
 export async function openComposeBed(setup: BedSetup): Promise<RealBed> {

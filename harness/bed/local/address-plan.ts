@@ -11,9 +11,6 @@
  *
  * Ports are the same on every host, as on real machines. They are below 32768, outside the
  * ephemeral range.
- *
- * further proxy with a link => A loop: an extra proxy with the same delays and cuts as a link. Its
- * owner, a node, connects to itself through it, so that this traffic gets the link's faults too.
  */
 
 import type { Endpoint } from "../../../node/ports/process-file.ts";
@@ -71,7 +68,10 @@ export function topologyOf({ vms, routes, clientRoutes, ...nodes }: Members): To
   };
 }
 
-/** A further proxy with a link's delays and cuts, through which its owner connects to itself. */
+/**
+ * A loop: an extra proxy with the same delays and cuts as a link. Its owner, a node, connects to
+ * itself through it, so that this traffic gets the link's faults too.
+ */
 interface LoopPlan {
   readonly owner: string;
   readonly listen: Endpoint;

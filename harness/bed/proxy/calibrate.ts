@@ -1,9 +1,6 @@
 /**
  * Finds the delay to set in the proxy so that a link has a wanted round-trip time. The proxy adds
  * overhead of its own, so `calibrate` measures with pings and corrects the setting.
- *
- * greater excess comes => The largest correction. A greater excess comes from a busy machine, not
- * from the proxy.
  */
 import { median } from "simple-statistics";
 
@@ -13,7 +10,10 @@ export interface Adjustable {
   measure(count: number): Promise<readonly number[]>;
 }
 
-/** A greater excess comes from a busy machine, and correcting it would shorten the link. */
+/**
+ * The largest correction. A greater excess comes from a busy machine, not from the proxy, and
+ * correcting it would shorten the link.
+ */
 const CORRECTION_MAX_MS = 2;
 /** For the same reason, a median counts only this far above the fastest ping. */
 const ABOVE_FASTEST_MAX_MS = 0.6;

@@ -2,9 +2,6 @@
  * The state of each network link outside the simulator: its base latency (its distance), and the
  * cuts and delays that faults add. A subclass applies that state to proxies or firewalls, and
  * proves each fault, which means collecting evidence that it took effect.
- *
- * fault replaces `cut` => One link. Each fault sets a new `cut` or `added` object, so a background
- * proof can tell by identity that its fault has ended.
  */
 import type { Micros } from "../../record/types.ts";
 import type { CutKind, Direction, Geography, LinkDelay, LinkName } from "../../rig/rig.ts";
@@ -20,7 +17,10 @@ export interface Delays {
   readonly backward: LinkDelay;
 }
 
-/** A fault replaces `cut` or `added`, so a proof runs for as long as it finds the same object. */
+/**
+ * One link. Each fault sets a new `cut` or `added` object, so a background proof can tell by
+ * identity that its fault has ended.
+ */
 export interface Link<Name extends LinkName = LinkName> {
   readonly name: Name;
   /** The one-way delay of the distance alone, without faults. */

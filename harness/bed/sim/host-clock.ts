@@ -2,11 +2,6 @@
  * Gives each simulated host imperfect clocks: a monotonic clock with a random offset and drift, and
  * a wall clock that is wrong by seconds. Clock faults apply on top. The run clock is the true
  * simulated time.
- *
- * host's own clocks => A host's own clocks. Their zero and their rate differ from the run clock's.
- *
- * frame to a switch as => Converts a frame's `intakeAtUs` from the host's clock to the run clock,
- * for the checks.
  */
 import type { ClockError, ClockFault } from "../../../node/core/faults/hardware.ts";
 import { SkewedClock } from "../../../node/core/faults/skewed-clock.ts";
@@ -16,7 +11,7 @@ import type { Instant } from "../../../node/core/units.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Draws } from "./draws.ts";
 
-/** A host's own clocks: another zero than the run's, and another speed. */
+/** A host's own clocks. Their zero and their rate differ from the run clock's. */
 export interface HostClock {
   /** Unit: milliseconds on this clock. */
   read(at: Micros): Instant;
@@ -78,7 +73,7 @@ export function drawHostClock(
   };
 }
 
-/** A frame to a switch as the bed judges it: the host's clock is not the run's. */
+/** Converts a frame's `intakeAtUs` from the host's clock to the run clock, for the checks. */
 export function onRunClock(clock: HostClock, frame: ToSwitch): ToSwitch {
   if (frame.kind !== "data") return frame;
   const { kind, vm, vmBoot, gen, session, position, what, bytes } = frame;

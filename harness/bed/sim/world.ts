@@ -2,9 +2,6 @@
  * `World` is the context that all simulated components share: the seed, the virtual clock and the
  * event log. This file also defines a simulated node (`SimProcess`), and wraps protocol frames as
  * parcels, the form in which simulated links carry them.
- *
- * frame as it travels => Wraps a frame for a link: serialized as between real processes if
- * `isEncoded`, else as is.
  */
 
 import { EXIT } from "../../../node/wire/control.ts";
@@ -107,7 +104,7 @@ export function drawsOf(world: World, purpose: string): Draws {
   return forkDraws(world.seed, purpose);
 }
 
-/** A frame as it travels: through the codec, as between real processes, or as it is. */
+/** Wraps a frame for a link: serialized as between real processes if `isEncoded`, else as is. */
 export function parcelOf<Frame extends object>(
   world: World,
   frame: Frame,

@@ -2,9 +2,6 @@
  * Diagnoses a group of lost writes (`causeOfLoss`). A history can support four causes: the writes
  * were not replicated, not stored, not synced to disk, or only in memory. Each function checks
  * every claim of the explanation that it returns, and returns null if another cause fits as well.
- *
- * process serves on between => When the fault's target exited. A process keeps serving between the
- * kill command and its exit.
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros } from "../../record/types.ts";
@@ -134,7 +131,9 @@ function hits({ target, isWide }: FaultPeriod, node: string | undefined): boolea
   return isWide || node === undefined || target === node;
 }
 
-/** A process serves on between the command that ends it and its exit. */
+/**
+ * When the fault's target exited. A process keeps serving between the kill command and its exit.
+ */
 function endOfTarget(fault: FaultPeriod, { events }: Loss): Micros {
   if (fault.effect !== "crash" && fault.effect !== "power") return fault.at;
   const targets = fault.target.split(/[ ,]+/);

@@ -2,10 +2,6 @@
  * Splits a disaster-recovery run into epochs: the periods in which one site ran the application.
  * `splitEpochs` assigns each operation to the epoch that served it. The rest reads the replication
  * lag that the system reported.
- *
- * switch resets its clients => Assigns operations to epochs by time. The switch that routes clients
- * to the active site resets their connections when the epoch changes, so an operation between two
- * changes ran in one epoch.
  */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent } from "../../record/types.ts";
@@ -37,7 +33,10 @@ interface Route {
   readonly epoch: number;
 }
 
-/** A switch resets its clients when it changes epochs, which tells where each operation ran. */
+/**
+ * Assigns operations to epochs by time. The switch that routes clients to the active site resets
+ * their connections when the epoch changes, so an operation between two changes ran in one epoch.
+ */
 export function splitEpochs(operations: readonly Operation[], events: readonly RunEvent[]): Epochs {
   const epochs = promotionsIn(events);
   const { routes, problems } = routesIn(epochs.size === 0 ? [] : events);

@@ -5,9 +5,6 @@
  * Each node joins the network namespace of a holder: a sidecar container that injects network
  * faults. One holder, the gateway, publishes the port through which the harness reaches all of
  * them.
- *
- * build under a tag => Tags the build for this run. A context such as `service:base` is renamed to
- * its node.
  */
 import { join } from "node:path";
 import {
@@ -134,7 +131,7 @@ function networkOf(name: string, config: Config, nodes: readonly ContainerNode[]
   };
 }
 
-/** A build under a tag of the run. A context such as `service:base` names a node there. */
+/** Tags the build for this run. A context such as `service:base` is renamed to its node. */
 function builtOf({ build }: ServiceConfig, name: string, project: Rewriting["project"]): Fields {
   const { nodes, config } = project.deployment;
   const contexts = mapValues(build?.additional_contexts ?? {}, (context) => {

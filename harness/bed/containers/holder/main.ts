@@ -4,12 +4,6 @@
  *
  * It runs Toxiproxy and iptables as the harness instructs (`protocol.ts`), and decides nothing
  * itself. The gateway holder also forwards the harness's connections to the other holders.
- *
- * connection to a new listener => Time between scans for new listeners. Connections to one wait
- * until it has a proxy.
- *
- * refusal makes a caller => Blocks IPv6. Outgoing traffic is rejected, so that a caller falls back
- * to IPv4 at once.
  */
 import { execFile, spawn } from "node:child_process";
 import type { EventEmitter } from "node:events";
@@ -37,12 +31,12 @@ import { type HarnessCalls, type HolderCalls, PORTS, type Preamble, SOCKETS } fr
 const [name = "", role] = process.argv.slice(2);
 const SERVER = { allowHalfOpen: true, noDelay: true } as const;
 const PREAMBLE_BYTES_MAX = 1_024;
-/** A connection to a new listener waits until the harness has made its proxy. */
+/** Time between scans for new listeners. Connections to one wait until it has a proxy. */
 const SCAN_MS = 100;
 /** The share of a core that scans may use. The pause that ensures it is at most `REST_MAX_MS`. */
 const SCAN_SHARE = 0.03;
 const REST_MAX_MS = 600;
-/** A refusal makes a caller fall back to IPv4 at once. */
+/** Blocks IPv6. Outgoing traffic is rejected, so that a caller falls back to IPv4 at once. */
 const NO_IPV6 = `*filter
 -A INPUT ! -i lo -j DROP
 -A OUTPUT ! -o lo -p tcp -j REJECT --reject-with tcp-reset
