@@ -1,7 +1,8 @@
 /**
  * Faults that cut links. A probe here is a test message or connection that the harness sends over a
  * link to prove the cut. A toxic is Toxiproxy's term for a rule that disturbs a connection. The
- * A-links are the hosts' two replication links, and `mgmt` is a third path for heartbeats.
+ * A-links are the hosts' two replication links, and `mgmt` is a third path for heartbeats. A cut
+ * refuses connections, drops bytes (`blackhole`), or holds them until the heal (`jam`).
  */
 import * as v from "valibot";
 import { HarnessError } from "../../harness/support/errors.ts";

@@ -15,8 +15,8 @@ import { defineRequest, NO_ARGS, STEP_FIELDS } from "./request.ts";
 import { statusOf } from "./status.ts";
 
 /**
- * Moves the VM between a pool (Level 1) and a pair. Answers at once. The cluster then stops, and
- * comes back with its data under the same name and addresses.
+ * Moves the VM between a shared-storage pool (Level 1) and a mirrored pair. Answers at once. The
+ * cluster then stops, and comes back with its data under the same name and addresses.
  */
 const restartAtLevel = defineRequest(
   v.strictObject({ level: clusterLevelSchema }),

@@ -99,7 +99,7 @@ interface VmContext extends Pick<LiveContext, "dataDir"> {
   readonly pool: Capacity | undefined;
 }
 
-/** The status of one VM on a pair, or in a pool. */
+/** The status of one VM on a mirrored pair of hosts, or in a pool of hosts with shared storage. */
 function vmStatusOf(rig: RealRig, { vm, level, pool, dataDir }: VmContext): VmStatus {
   const hosts = rig.hosts();
   // A paused host cannot report that it has lost the VM.

@@ -101,9 +101,10 @@ export function onGuest(
 }
 
 /**
- * Adapts a built-in scenario's expectations to a guest that is a native program. The downtime limit
- * is dropped, because it leaves no time for the program's own recovery. If the active host loses
- * its disk or LAN, such a program is rebooted on the peer, not moved live.
+ * Adapts a built-in scenario's expectations to a native guest: an ordinary program, such as
+ * PostgreSQL, in place of a WebAssembly module. The downtime limit is dropped, because it leaves no
+ * time for the program's own recovery. If the active host loses its disk or LAN, such a program is
+ * rebooted on the peer, not moved live.
  */
 function ofNative({ expect, steps }: Scenario): Scenario["expect"] {
   const { interruptionMaxMs: _limit, ...untimed } = expect;

@@ -56,7 +56,10 @@ export const gatesSchema = v.strictObject({
 });
 
 const ofOneVm = v.strictObject({
-  /** Boots of the VM that are announced after the first fault. */
+  /**
+   * Boots of the VM that a host announces to the switches, as ready for clients, after the first
+   * fault.
+   */
   boots: v.optional(countOrRange),
   /** Hosts that start to serve without their peer after the first fault. */
   alone: v.optional(countOrRange),

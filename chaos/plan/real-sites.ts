@@ -1,6 +1,7 @@
 /**
- * Fits a plan to the user's own sites (bed `ssh`): what cannot run there is refused, and the
- * measured round trips replace the scenario's distances.
+ * Fits a plan, a scenario with its seed applied, to the user's own sites (the test bed `ssh`).
+ * Plans that cannot run there are refused, including all random ones (`swarm`). The measured round
+ * trips replace the scenario's distances.
  */
 import { placeOf } from "../../harness/bed/ssh/layout.ts";
 import { readSites } from "../../harness/bed/ssh/sites.ts";

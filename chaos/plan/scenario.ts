@@ -106,7 +106,10 @@ export const scenarioFields = v.strictObject({
   clients: v.nullish(clientsSchema, {}),
   /** Length of the baseline phase. The default depends on the workload. */
   calmMs: v.optional(spanSchema),
-  /** As in random plans: skip steps without a target, and allow faults that have no effect. */
+  /**
+   * As in random plans, which are named `swarm/<profile>`: skip steps without a target, and allow
+   * faults that have no effect.
+   */
   swarm: v.optional(v.boolean(), false),
   steps: scenarioStepsSchemaOf(FAULTS),
   converge: v.optional(convergeSchema),

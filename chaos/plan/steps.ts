@@ -46,7 +46,10 @@ const rangeOf = (bound: Quantity) =>
 const drawnSpan = valueOrMapping(spanSchema, rangeOf(spanSchema));
 const drawnPercent = valueOrMapping(percent, rangeOf(percent));
 
-/** Events that a step can wait for; see docs/reference/scenarios.md. */
+/**
+ * Events that a step can wait for. `calm` is the end of the baseline phase. See
+ * docs/reference/scenarios.md.
+ */
 const AFTER = [
   "calm",
   "injected",

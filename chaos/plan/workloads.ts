@@ -76,7 +76,10 @@ interface Target {
   readonly guest?: string | undefined;
 }
 
-/** Other servers and native guests have caches, pools and timers that need the full times. */
+/**
+ * Other servers and native guests (ordinary programs in the VM) have caches, pools and timers that
+ * need the full times.
+ */
 function isRealWasm(of: Target): boolean {
   return !isSimulated(of.bed) && hostedGuestOf(of)?.wasm !== undefined;
 }

@@ -4,7 +4,9 @@
  * starts once the system has recovered from the last, and its faults may overlap.
  *
  * A round is either a recipe, a fixed sequence of faults from `system-rounds.ts`, or one fault that
- * a second may join. An offer is a fault of the profile that the system supports.
+ * a second may join. An offer is a fault of the profile that the system supports. The scenario is
+ * named `swarm/<profile>`. The profile `calm` has no faults, and `calmMs` is the length of the
+ * baseline phase.
  */
 
 import type { CustomFault } from "../../harness/rig/custom-fault.ts";

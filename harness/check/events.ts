@@ -55,7 +55,7 @@ export function faultsOf(events: readonly RunEvent[]): readonly FaultInstant[] {
     .sort((left, right) => left.at - right.at);
 }
 
-/** A host has announced that it runs the VM. */
+/** A host has announced to the network switches that it runs the VM, to get its clients. */
 export function isAnnouncement({ source, what, state }: RunEvent): boolean {
   return nameOf(source, "host") !== null && what === "vm" && state === "announced";
 }

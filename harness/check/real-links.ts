@@ -1,7 +1,7 @@
 /**
  * The check `real-links`, of a run on the user's own sites: no link between them fell silent by
- * itself (event `link-silent`). The agents watch these links beside the proxies, so a fault of the
- * plan is never the cause.
+ * itself (event `link-silent`). The harness watches these links on connections that bypass its
+ * fault-injecting proxies, so a fault of the plan is never the cause.
  */
 import { eventsNamed } from "../record/events.ts";
 import type { CheckResult, RunEvent } from "../record/types.ts";

@@ -1,7 +1,8 @@
 /**
- * Allows for the clocks of several machines. The nodes at another site stamp their events with an
- * estimate of the controller's clock, which the bed takes at the start and at the end of a run
- * (event `site-clock`). A check counts only if its verdict holds across the estimates' errors.
+ * Accounts for clock error when a run spans several machines (`--ssh`). The nodes at another site
+ * stamp their events with an estimate of the harness's clock. The offset is measured at the start
+ * and at the end of a run (event `site-clock`). A check counts only if its verdict holds across the
+ * estimates' errors.
  */
 import { eventsNamed } from "../record/events.ts";
 import type { CheckResult, RunEvent } from "../record/types.ts";

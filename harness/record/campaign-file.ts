@@ -20,7 +20,7 @@ const failureSchema = v.strictObject({
 
 const stateSchema = v.strictObject({
   schema: v.literal(1),
-  /** A profile's name without `swarm/`, or a scenario's name. */
+  /** A profile's name without its prefix `swarm/`, or a scenario's name. */
   profile: v.string(),
   level: v.optional(v.picklist([0, 1, 2, 3]), 2),
   /** Absent for simulated random plans with no settings but the level, guest and workload. */

@@ -1,4 +1,7 @@
-/** The parts of a verdict that only a run on a compose file has. types.ts exports them too. */
+/**
+ * The parts of a verdict that only a run on a stack has: the services of a user's compose file.
+ * types.ts exports them too.
+ */
 
 /** A link between two services, or from the clients, that carried traffic before the faults. */
 export interface Call {

@@ -131,7 +131,10 @@ export interface Stages {
   readonly detectMs: number | null;
   readonly arbitrateMs: number | null;
   readonly startMs: number | null;
-  /** A native guest's `startMs` consists of these. An image has `osBootMs` in place of `mountMs`. */
+  /**
+   * These make up `startMs` for a native guest, an ordinary program on the mirrored disk. An image
+   * has `osBootMs` in place of `mountMs`.
+   */
   readonly loadMs?: number | null;
   readonly mountMs?: number | null;
   readonly osBootMs?: number | null;
@@ -312,7 +315,7 @@ export interface VerdictDocument {
   readonly quotes?: readonly Quote[];
   /** Only in the summary of a service table. */
   readonly intermittent?: Intermittent;
-  /** Only in the summary of a failed `replace` cell. */
+  /** Only in the summary of a failed run that replaced a Compose service (`replace/<service>`). */
   readonly parts?: readonly PartResult[];
   /** Which proxy ran: `toxiproxy 2.12.0`, `none (sim)`. */
   readonly proxy: string;

@@ -212,7 +212,7 @@ export interface HostView {
   readonly derived: string | null;
   /** What it may do without its peer, as persisted (docs/internals/protocol/authority.md). */
   readonly right: string | null;
-  /** The VM runs here: its last announcement was not withdrawn. */
+  /** The VM runs here: this host has announced it to the switches, and not withdrawn that. */
   readonly runs: boolean;
   /** The VM runs here but accepts no input, because its host may not serve at the moment. */
   readonly suspended: boolean;

@@ -1,3 +1,4 @@
+/** Finds an existing folder to use in place of an output folder that has not been created yet. */
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 

@@ -18,7 +18,7 @@ export const BLOCKS_PER_EXTENT = 64;
 
 /** 1 GiB: the largest volume that a WebAssembly guest holds in memory. */
 export const SMALL_BLOCKS_MAX = 262_144;
-/** 16 GiB, and one extent for a native guest's label. */
+/** 16 GiB, and one extent for the label on the volume of a native (non-WebAssembly) guest. */
 export const VOLUME_BLOCKS_MAX = 16 * SMALL_BLOCKS_MAX + BLOCKS_PER_EXTENT;
 /** Maximum volumes per VM. A superblock has room for 37 with the longest names. */
 export const VOLUMES_MAX = 32;

@@ -1,6 +1,7 @@
 /**
  * Builds the configuration of the state machine that runs one VM's failover protocol on a host.
  * `configOf` derives it from the process file, the JSON configuration that the host starts with.
+ * Its field `native` is set if the VM runs an ordinary program instead of a WebAssembly module.
  */
 import { createHash } from "node:crypto";
 import { readFileSync } from "node:fs";

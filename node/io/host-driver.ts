@@ -55,7 +55,7 @@ export interface HostDriver {
 export function createHostDriver(options: HostDriverOptions): HostDriver {
   const { core, disk, clock } = options;
   const lan = new LanBatching<HostInput>(
-    // A native guest's requests do not pass the host, so there is nothing to batch.
+    // Requests to a native guest (an ordinary program) bypass the host: nothing to batch.
     () => options.machine.native === undefined && (!disk.isIdle || !options.machine.isIdle),
     (effect) => perform(effect, options, loop),
   );

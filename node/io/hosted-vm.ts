@@ -3,6 +3,8 @@
  * its core (the protocol state machine) and the driver that performs the core's I/O.
  * host-process.ts calls `hostVm` once for each VM, and starts the drivers when its addresses are
  * bound.
+ *
+ * The guest is a WebAssembly module, or native: an ordinary program on the mirrored volume.
  */
 
 import type { Reservations } from "../core/admission/reservations.ts";

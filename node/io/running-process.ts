@@ -1,7 +1,7 @@
 /**
  * The interface between node/main.ts and the role that a process plays: host, quorum service,
- * switch or pool member. A role starts from `RoleOptions` and returns a `RunningRole`, which serves
- * the harness's requests on the control channel.
+ * switch or member of a shared-storage pool. A role starts from `RoleOptions` and returns a
+ * `RunningRole`, which serves the harness's requests on the control channel.
  */
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 import type { ProcessFile } from "../ports/process-file.ts";

@@ -90,6 +90,7 @@ const RESERVE_BYTES = 256 * 1024;
 interface Parts {
   readonly devices: Devices;
   guest: GuestExports;
+  /** Disaster recovery's access to the volumes. It also keeps the guest off on a replica. */
   readonly site: SiteDevice;
   readonly memory: GuestMemory;
   readonly outbox: Outbox;
@@ -216,6 +217,7 @@ function takeBootLine(devices: Devices): Pick<MachineResult, "bootLine"> | null 
 function stateOf({ exec, time, timerAt, blocks, nic }: Devices): RestoredMachine {
   const { written: lastWrite, flushes } = blocks.registers();
   const { sessions } = nic.copy();
+  // Output that clients have not yet acknowledged. The restored machine may have to resend it.
   const outputs = untaken(sessions, { cause: exec, barrier: flushes });
   const receives = sessions.map((session) => ({
     session: session.id,
@@ -319,6 +321,7 @@ function perform(entry: Entry, parts: Parts): void {
       break;
     }
     case "sent-through":
+      // The client has accepted all output below `position`, so the NIC can free those bytes.
       nic.sentThrough(entry.session, entry.position);
       return;
     case "seed":
@@ -341,6 +344,7 @@ function perform(entry: Entry, parts: Parts): void {
     default:
       unreachable(entry);
   }
+  // Tells the guest that the entry's input is complete, so it can write, flush and reply.
   guest.settled?.();
   for (const session of nic.takeDropped()) guest.session_reset(session);
 }

@@ -1,6 +1,10 @@
 /**
- * Builds the table in the HTML report of `faultline limits` that compares Level 2, Level 3 and an
- * asynchronous copy: their typical latency, and the downtime and lost writes when a site fails.
+ * Builds the table in the HTML report of `faultline limits` that compares three ways to survive the
+ * loss of a site: a mirrored disk (Level 2), lockstep (Level 3) and an asynchronous copy for
+ * disaster recovery (`dr`). It shows their typical latency, downtime and lost writes.
+ *
+ * The sweep is the whole experiment. A point is its measurements at one distance, and a curve is
+ * the points of one level.
  */
 import { describeAsGiven } from "./answer.ts";
 import { nearestFirst } from "./columns.ts";
@@ -35,6 +39,7 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     const place = asked === null ? `, at ${describeAsGiven(point.setRttMs, sweep)}` : "";
     return [name + place, ...cellsOf(point)];
   };
+  // A native guest, an ordinary program such as PostgreSQL, can only run at Level 2.
   const isNative = sweep.guest?.isNative === true;
   const advice = sweep.canDr === true ? " (add --with-dr)" : "";
   const levels = (isNative ? ([2] as const) : ([2, 3] as const)).map((level) =>

@@ -1,4 +1,7 @@
-/** What a sweep on the user's own sites (`--ssh`) found out about them. */
+/**
+ * Lists the measured properties of the user's own sites, such as round trips and flush times, for
+ * the reports of `faultline limits --ssh`. A `Sweep` is that command's stored result.
+ */
 import { measuredRtt, type Sweep } from "./sweep.ts";
 import { describeTime } from "./units.ts";
 

@@ -118,7 +118,10 @@ export const sweepSchema = v.object({
   commit: v.string(),
   environment: v.record(v.string(), v.unknown()),
   startedAt: v.optional(v.string()),
-  /** What the pair's VM runs. A native program has no Level 3 and no recovery site. */
+  /**
+   * What the pair's VM runs. A native guest, an ordinary program such as PostgreSQL, has no Level 3
+   * and no recovery site.
+   */
   guest: v.optional(v.object({ name: v.string(), isNative: v.boolean() })),
   /** `--with-dr` would be accepted. */
   canDr: v.optional(v.boolean()),

@@ -5,7 +5,8 @@
  * In the hosts' events, a `page` is the persisted protocol state, and its `right` is what the host
  * may do without its peer. A `gen` (generation) is a period in which those rights do not change. A
  * `claim` asks the quorum service for permission to continue standalone, and the `holder` is the
- * host that got it. A switch forwards clients to the active host.
+ * host that got it. A switch forwards clients to the active host. An `announce` is a host's message
+ * to a switch that it runs the VM.
  */
 import { nameOf } from "../../harness/check/events.ts";
 import { INVARIANT_STATUS } from "../../harness/check/invariants.ts";

@@ -1,4 +1,7 @@
-/** The calls that each fault makes to the in-memory fake cluster. */
+/**
+ * The calls that each fault makes to the in-memory fake cluster. `a>b/alink0` is a replication link
+ * that host a opens to host b. The cut `jam` holds a link's bytes until `mend` heals it.
+ */
 import type { BuiltInFault, FaultSpec } from "../../chaos/faults/registry.ts";
 import type { Wrongs } from "./fake-parts.ts";
 

@@ -1,6 +1,6 @@
 /**
  * Drives the web console in Chromium against live clusters. The tests click its actions on a pair
- * of hosts, on several VMs, on a split brain, on a pool and on a recovery site.
+ * of hosts, on several VMs, on a split brain, on a shared-storage pool and on a recovery site.
  */
 import { join } from "node:path";
 import t from "tap";

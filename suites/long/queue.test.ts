@@ -1,7 +1,8 @@
 /**
  * A campaign is a simulation of many seeds. With `--queue`, a coordinator (`faultline sim`) hands
  * ranges of seeds to workers through a Redis server. These tests cover what happens when the
- * coordinator, the server or the workers misbehave.
+ * coordinator, the server or the workers misbehave. They use the profile `calm`, whose plans have
+ * no faults.
  */
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";

@@ -1,4 +1,7 @@
-/** The commands of docs/guides/two-sites.md, on sites in namespaces. */
+/**
+ * Runs the `--ssh` commands of docs/guides/two-sites.md end to end. Namespaces on this machine
+ * stand in for the remote sites (support/sites.ts).
+ */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";

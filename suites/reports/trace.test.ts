@@ -1,7 +1,8 @@
 /**
  * Tests the event table of `faultline trace`. It shows every event once, in time order, in columns
  * that no text can break, and says what it omits. A hand-built run, with errors added, is rendered
- * for an 80-column terminal and a pipe.
+ * for an 80-column terminal and a pipe. In that run, a VM is `announced` when its host asks the
+ * switch for its clients, and `alink0` is a replication link.
  */
 import t from "tap";
 import { asRunEvent } from "../../harness/record/events.ts";

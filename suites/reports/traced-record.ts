@@ -1,6 +1,7 @@
 /**
- * A record of a pair whose host b is killed at 1000 ms, whose A-link is cut at 2000 ms, and in
- * which a rule breaks: every column has something to show.
+ * A record of a pair whose host b is killed at 1000 ms, whose replication link `alink0` is cut at
+ * 2000 ms, and in which a rule breaks: every column has something to show. A host announces the VM
+ * to the switch s1 to get its clients.
  */
 import { asRunEvent } from "../../harness/record/events.ts";
 import type { HistoryLine, RunEvent } from "../../harness/record/types.ts";

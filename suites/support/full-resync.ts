@@ -1,6 +1,7 @@
 /**
  * Times a full resync between two sites while the guest writes at a steady rate. The caller starts
- * a pair from `twoSiteSpec` on any bed, and tears it down.
+ * a pair from `twoSiteSpec` on any bed, and tears it down. The `calm` writes are the baseline, made
+ * before the resync.
  */
 import { randomBytes } from "node:crypto";
 import { parseSites } from "../../chaos/plan/sites.ts";

@@ -1,4 +1,8 @@
-/** Runs cells on the sample stack of suites/e2e/stacks/files/cells, with one of its bugs. */
+/**
+ * Runs `faultline run` on the sample notes application in suites/e2e/stacks/files/cells, with one
+ * of its deliberate bugs switched on. A test names the cells to run. A cell is one fault on one
+ * Compose service, written `<fault>/<service>`.
+ */
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { packageRoot } from "../../harness/support/package-paths.ts";

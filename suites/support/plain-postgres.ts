@@ -1,4 +1,7 @@
-/** The guest's PostgreSQL on this machine's own file system, and its command-line clients. */
+/**
+ * Runs PostgreSQL on this machine's own file system, with its command-line clients. It is set up as
+ * when it is a native guest: a program that a host runs on the mirrored disk.
+ */
 import { chownSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,6 +1,7 @@
 /**
- * Three sites in namespaces (sites/with-sites), for the tests and the benchmark of `--ssh`. They
- * skip without root or sshd, unless FAULTLINE_REQUIRE_TOOLS is set.
+ * Emulates three sites in Linux namespaces (sites/with-sites), for the tests and the benchmark of
+ * `--ssh`. Commands run at site a, and log in to the machines ams1 and par1. The tests skip without
+ * root or sshd, unless FAULTLINE_REQUIRE_TOOLS is set.
  */
 import { once } from "node:events";
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";

@@ -1,4 +1,7 @@
-/** Renders a live cluster for the terminal: the banner of `up`, and the output of `status`. */
+/**
+ * Renders a live cluster for the terminal: the banner of `up`, and the output of `status`.
+ * `status.pool` is set if the hosts restart VMs from shared storage instead of mirroring them.
+ */
 import type { DrStatus } from "../../../harness/record/dr.ts";
 import { protectionLevelOf } from "../../../harness/record/level.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";

@@ -1,4 +1,7 @@
-/** Options and help of the commands that run tests: `run`, `sim`, `suite`, `merge` and `worker`. */
+/**
+ * Options and help of the commands that run tests: `run`, `sim`, `suite`, `merge` and `worker`. A
+ * scenario named `swarm/<profile>` is a random fault plan, generated from the seed.
+ */
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
 import { escapeLines } from "../../../harness/support/input/escape.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";

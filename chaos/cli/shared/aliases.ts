@@ -35,7 +35,7 @@ export const ALIASES: readonly Alias[] = [
   // These two act as `--distance`, and give bare numbers their unit.
   { commands: ["limits"], released: "--miles <range>" },
   { commands: ["limits"], released: "--km <range>" },
-  // Stands for the scenario argument `swarm/<profile>`.
+  // Stands for the scenario argument `swarm/<profile>`, which selects random plans.
   { commands: ["sim"], released: "--profile <profile>", choices: [...PROFILES, "pool"] },
 ];
 

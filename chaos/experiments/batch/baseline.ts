@@ -60,8 +60,8 @@ export async function compareWithBaseline(
 }
 
 /**
- * The rate of requests of the baseline's passing runs, the lowest if they differ. Cells on simulated
- * disks do not count, because they choose their own.
+ * The rate of requests of the baseline's passing runs, the lowest if they differ. Cells (one fault
+ * on one Compose service) on simulated disks do not count, because they choose their own.
  */
 export function rateOfBaseline(baseline: Baseline | null): number | undefined {
   const rates = (baseline?.runs ?? [])

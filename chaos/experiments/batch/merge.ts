@@ -47,7 +47,8 @@ export function mergeShards(paths: readonly string[], cwd: string): Results {
     runs: inRunOrder(parts.flatMap(({ runs }) => runs)),
     tests: parts.flatMap(({ tests }) => tests),
     campaign,
-    // Each shard lists the scenarios that cannot run, but only its own cells of a table.
+    // Each shard lists the scenarios that cannot run, but only its own cells: the pairs of fault
+    // and service in a compose file's table.
     skipped: [...new Map(skipped.map((note) => [note.scenario, note])).values()],
     problems: [...unreadable, ...problems, ...inherited, ...coverageProblems(campaign)],
     baseline: joinComparisons(parts.flatMap(({ baseline }) => baseline ?? [])),

@@ -114,7 +114,7 @@ async function runMany(request: RunRequest, context: RunContext): Promise<RunRes
   const table = isShared ? await runTable(tasks, { ...context, onResult, named }) : null;
   const all =
     table?.runs ?? (await (runElsewhere ?? runBatch)(tasks, { jobs, clusters, onResult }, context));
-  // A queue's workers find out only in the run that a cell does not apply.
+  // A queue's workers find out only in the run that a fault does not apply to a Compose service.
   const skipOf = ({ verdict }: RunEntry): Skip | null =>
     request.isTable && !request.isSingle ? skipOfError(verdict.broken) : null;
   const runs = all.filter((run) => skipOf(run) === null);

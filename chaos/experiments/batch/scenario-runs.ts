@@ -2,7 +2,8 @@
  * Binds one scenario to the options of a command line. `prepareRuns` checks that they fit and
  * returns `planFor`, which makes every random choice from a seed, and `run`, which runs such a
  * plan. A profile (`swarm/<name>`) generates random plans in place of a scenario. The test bed is
- * where a plan runs: the simulator, local processes or containers.
+ * where a plan runs: the simulator, local processes or containers. A cell is a generated scenario
+ * with one fault on one service of a compose file.
  */
 
 import { resolve } from "node:path";

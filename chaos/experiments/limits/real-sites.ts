@@ -1,6 +1,7 @@
 /**
- * `faultline limits --ssh`: asks the question of the user's own sites. They cannot be moved, so the
- * sweep has one distance, and what flags otherwise describe is measured.
+ * Adapts `faultline limits` to the user's own sites (`--ssh`). The command normally sweeps over
+ * emulated distances to find where latency objectives fail. Real sites have one distance, so a
+ * survey measures their links and disks, and its results replace flags such as `--rtt`.
  */
 import { median, quantile } from "simple-statistics";
 import { readSites } from "../../../harness/bed/ssh/sites.ts";

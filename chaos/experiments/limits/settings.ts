@@ -89,6 +89,7 @@ export interface Settings {
 export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd = "."): Settings {
   const flags = withTimeoutOption(given);
   const routeFactor = read("routeFactor", flags.routeFactor ?? String(ROUTE_FACTOR.default));
+  // A native guest is an ordinary program, such as PostgreSQL. It cannot run in lockstep.
   const isNative = guestOf(flags).program !== undefined;
   const levels = (flags.level ?? (isNative ? "2" : "2,3"))
     .split(",")

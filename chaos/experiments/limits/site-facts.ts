@@ -1,4 +1,7 @@
-/** Puts a survey of the user's sites into words, for `limits --ssh` and `doctor --ssh`. */
+/**
+ * Puts a survey of the user's sites into words, for `limits --ssh` and `doctor --ssh`. The survey
+ * has measured their round trips, flush times and bandwidth.
+ */
 import { quantile } from "simple-statistics";
 import type { SiteFacts, Survey } from "../../../harness/bed/ssh/survey.ts";
 import type { SiteFact } from "../../../reports/limits/sites.ts";

@@ -40,7 +40,10 @@ export function queueName(build: string, lane: Lane): string {
   return lane.system === keyOf(undefined) && !lane.isReal ? build : `${build}-${laneName(lane)}`;
 }
 
-/** The lane for a profile of random plans: the pool's for `pool`, otherwise the pair's. */
+/**
+ * The lane for a profile of random plans: that of the shared-storage pool for `pool`, otherwise
+ * that of the mirrored pair.
+ */
 export function laneOfProfile(profile: string): Lane {
   return { system: keyOf(profile === "pool" ? profile : undefined), isReal: false };
 }

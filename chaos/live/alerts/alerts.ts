@@ -67,6 +67,7 @@ function drAlerts({ dr }: ClusterStatus, cure: string | null): readonly ClusterA
   return [{ code: "dr-copy-stale", details: [detail], hint: restore }];
 }
 
+/** For a pool, whose hosts restart each other's VMs from shared storage and need room to do so. */
 function poolAlerts({ pool }: ClusterStatus, cure: string | null): readonly ClusterAlert[] {
   if (pool === undefined || pool.tolerates >= pool.required) return [];
   const details = ["the pool tolerates fewer host failures than required"];

@@ -89,6 +89,7 @@ function redundancyFact({ vms = [] }: ClusterStatus): Fact {
   };
 }
 
+/** How many host failures a pool tolerates. Its hosts restart VMs from shared storage. */
 function poolFacts({ pool }: ClusterStatus): readonly Fact[] {
   if (pool === undefined) return [];
   const { tolerates, required } = pool;

@@ -1,7 +1,8 @@
 /**
  * Builds the web console's picture of each site and its nodes, with their states and buttons.
  * `sitesOf` is for Faultline's own hosts, switches and quorum services. `systemSites` is for an
- * external system without VMs, such as etcd.
+ * external system without VMs, such as etcd. The hosts of a `pool` share one storage, so they have
+ * no disk buttons.
  */
 
 import { RECOVERY_HOST } from "../../../harness/record/dr.ts";

@@ -1,6 +1,7 @@
 /**
  * Builds each VM's row in the web console: its state, addresses and buttons. A host's `derived` is
- * the state that it last reported. `simplex` means that it serves without its peer.
+ * the state that it last reported. `simplex` means that it serves without its peer. In a `pool`,
+ * hosts restart VMs from shared storage, in order of priority.
  */
 
 import { clientCommandOf, type GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";

@@ -102,7 +102,9 @@ function count(what: string, expected: Expectations["boots"], measure: () => num
   return [{ verdict: found >= min && found <= max ? "pass" : "fail", why }];
 }
 
-/** Boots first announced after the first fault. */
+/**
+ * Boots that a host first announced to the switches, as ready for clients, after the first fault.
+ */
 function bootsIn(events: readonly RunEvent[], since: Micros): number {
   const boots = (isMeant: (at: Micros) => boolean): ReadonlySet<unknown> =>
     new Set(

@@ -1,7 +1,7 @@
 /**
  * Computes, once for each VM, what several checkers and the verdict's figures share: the parsed
  * operations, the lost writes and the recovery times. `judge.ts` passes these `Facts` to every
- * checker.
+ * checker. Figures named `calm…` come from the baseline phase, before any fault.
  */
 import { durabilityOf } from "../../../harness/check/durability/durability.ts";
 import { checkWrites } from "../../../harness/check/durability/read-back.ts";

@@ -1,4 +1,7 @@
-/** Checks that a plan's steps ran and took effect, and that the system converged after them. */
+/**
+ * Checks that a plan's steps ran and took effect, and that the system converged after them. A
+ * random plan (`swarm`) may skip steps, and its faults need not take effect.
+ */
 import type { Operation } from "../../../harness/check/operations.ts";
 import { notJudged } from "../../../harness/check/verdict.ts";
 import { counted } from "../../../harness/check/wording.ts";

@@ -111,7 +111,8 @@ function localSupervisor(number: ClusterNumber, env: LocalSetup["env"]): Supervi
     pause: (child, onBegin) => standStill(child, { env, onBegin }),
     isPaused: ({ pid }) => isStopped(pid),
     async release() {
-      // The kernel ends a native guest's processes just after their host.
+      // The kernel ends the processes of a native guest (a program such as PostgreSQL that a host
+      // runs) just after that host.
       const end = performance.now() + RELEASE_MS;
       const { address, port } = number.plan.reservation;
       const isBusy = (): boolean =>

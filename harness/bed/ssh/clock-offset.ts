@@ -1,4 +1,7 @@
-/** Estimates how far a site's monotonic clock is from the controller's (Cristian's algorithm). */
+/**
+ * Estimates how far a remote site's monotonic clock is from that of the controller, the harness on
+ * this machine (Cristian's algorithm). The offset puts all events of an `--ssh` run on one clock.
+ */
 import { monotonicUs } from "../local/real-time.ts";
 import type { SiteSession } from "./session.ts";
 

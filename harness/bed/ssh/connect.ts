@@ -1,6 +1,7 @@
 /**
- * Brings the sites to the point where they can reach each other: an agent with a folder at each,
- * and one port that admits only the key made here. A run and a survey both begin with it.
+ * Connects the sites of `--ssh` to each other. `connectSites` starts an agent, the harness's remote
+ * program, at each site. The agent makes a folder, and opens one port that admits only the key made
+ * here. Both a run and a survey (a measurement of the sites) begin this way.
  */
 import { randomBytes } from "node:crypto";
 import { messageOf } from "../../support/errors.ts";

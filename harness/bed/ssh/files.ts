@@ -1,4 +1,7 @@
-/** Copies a run's programs and configuration to a site, and its logs back. */
+/**
+ * Copies an `--ssh` run's programs and configuration to a site, and its logs back. Files travel in
+ * compressed parts, as calls to the agent: the harness's program at that site.
+ */
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";

@@ -1,6 +1,7 @@
 /**
- * Places a cluster's nodes at the sites, and plans its addresses. Every site uses the same loopback
- * plan (local/address-plan.ts), and a link between two sites gets a relay behind its proxy:
+ * Places a cluster's nodes at the sites of `--ssh`, and plans its addresses. Every site uses the
+ * same loopback plan (local/address-plan.ts), and a link between two sites gets a relay behind its
+ * proxy. The relay is a pair of agents, the harness's programs at the two sites:
  *
  *     node → proxy → agent ══ TLS, to the site's one port ══ agent → node
  */

@@ -1,7 +1,8 @@
 /**
- * Starts Node at a site, through the system's `ssh` or at site a directly. The remote command is a
- * fixed loader that reads the agent's code from stdin, so nothing is installed, and no text of the
- * user reaches a shell except the validated path of Node (sites.ts).
+ * Starts Node at a site of `--ssh`, to run the agent: the harness's program there. Site a is this
+ * machine and needs no login. The others are reached through the system's `ssh`. The remote command
+ * is a fixed loader that reads the agent's code from stdin, so nothing is installed, and no text of
+ * the user reaches a shell except the validated path of Node (sites.ts).
  */
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import { execa } from "execa";

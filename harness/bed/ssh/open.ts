@@ -1,7 +1,8 @@
 /**
  * Opens the test bed `ssh`, which runs each node at its site on the user's own machines. The
- * controller and the clients stay at site a, so the history has one clock. The distance is real:
- * the plan's only sizes the timeouts, and the proxies add nothing but faults.
+ * harness (the controller) and the clients stay on this machine, site a, so the history has one
+ * clock. The distance is real, so the distance in the plan only sizes the timeouts, and the proxies
+ * add nothing but faults.
  */
 import { basename, join } from "node:path";
 import { BLOCK_SIZE } from "../../../node/core/units.ts";

@@ -1,7 +1,8 @@
 /**
- * The calls between the controller, which is the harness at site a, and the agent at each site.
- * They travel as JSON lines on the agent's stdin and stdout. File names have no folder: an agent
- * uses only the one that it made.
+ * The RPC interface of an `--ssh` run. The controller is the harness on this machine, site a. It
+ * calls an agent at each site, which manages that site's files, processes and connections. Calls
+ * travel as JSON lines on the agent's stdin and stdout. File names have no folder: an agent uses
+ * only the one that it made.
  */
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import type { DiskSummary } from "../../check/disk/disk-summary.ts";

@@ -1,6 +1,7 @@
 /**
- * The controller's connection to the agent of one site. `SiteSession.open` logs in, checks the
- * platform and starts the agent. Every error of a session names its site.
+ * The connection from the harness (the controller) to its agent, the program that acts for it at
+ * one site of `--ssh`. `SiteSession.open` logs in, checks the platform and starts the agent. Every
+ * error of a session names its site.
  */
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";

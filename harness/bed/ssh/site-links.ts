@@ -1,6 +1,7 @@
 /**
- * Sends each fault and probe of a link to the site whose node opens that link, where its proxy
- * runs. From site a, a probe would measure the way there too, and could not see a refusal.
+ * Injects link faults in an `--ssh` run, and sends the probes: test connections that show whether a
+ * fault took effect. Both go to the site whose node opens the link, where its proxy runs. A probe
+ * from this machine would also measure the path to that site, and could not see a refusal.
  */
 import { invariant } from "../../../node/core/invariant.ts";
 import type { Endpoint } from "../../../node/ports/process-file.ts";

@@ -1,4 +1,7 @@
-/** Starts, kills and pauses the nodes through the agents of their sites. */
+/**
+ * Starts, kills and pauses the nodes of an `--ssh` run. Each request goes to the agent, the
+ * harness's program at the node's site, which reports the node's output and exit.
+ */
 import { readFileSync } from "node:fs";
 import { basename, isAbsolute } from "node:path";
 import { CLOCK_OFFSET_VARIABLE } from "../../../node/wire/control.ts";

@@ -1,6 +1,6 @@
 /**
- * Records what the real sites did to a run, apart from its plan: how well their clocks are known,
- * when a link between them carried nothing, and whether a disk filled up.
+ * Records the conditions at the sites of an `--ssh` run that no planned fault caused: how well
+ * their clocks are known, when a link between them carried nothing, and whether a disk filled up.
  */
 import type { RealBed } from "../local/real-bed.ts";
 import { type ClockOffset, estimateOffset } from "./clock-offset.ts";

@@ -1,6 +1,7 @@
 /**
- * Checks the user's sites and measures them as they are, without starting a cluster. `run` sizes
- * its timeouts from the result, and `limits` and `doctor` print it.
+ * Checks the user's sites (`--ssh`) and measures their round trips, flush times and bandwidth,
+ * without starting a cluster. `run` sizes its timeouts from the result, and `limits` and `doctor`
+ * print it.
  */
 import { quantile } from "simple-statistics";
 import { type ClockOffset, estimateOffset } from "./clock-offset.ts";

@@ -1,7 +1,7 @@
 /**
  * Lets disks at two sites be compared without copying them. A summary holds a disk's metadata as it
  * is, and only hashes of its data blocks. They are computed from the stored bytes, so the audit
- * still does not trust the checksums that a host wrote.
+ * (the block-by-block comparison) still does not trust the checksums that a host wrote.
  */
 import { createHash } from "node:crypto";
 import { setImmediate } from "node:timers/promises";

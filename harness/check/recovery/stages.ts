@@ -1,4 +1,10 @@
-/** Derives the stages of a failover and the time to redundancy from the hosts' events. */
+/**
+ * Derives the stages of a failover and the time to redundancy from the hosts' events.
+ *
+ * In a pair of hosts, the survivor needs a grant from the quorum service. In a pool, whose hosts
+ * restart VMs from shared storage, it needs a fencing token from that storage (event `token`).
+ * Either way it then announces the VM: it tells the network switches to send it the clients.
+ */
 import { eventsNamed } from "../../record/events.ts";
 import type { Micros, RunEvent, Stages } from "../../record/types.ts";
 import { type FaultInstant, isAnnouncement, nameOf } from "../events.ts";
@@ -34,9 +40,9 @@ export function recoveryEvents(events: readonly RunEvent[]): readonly RunEvent[]
 /**
  * Splits a gap in service into consecutive stages. `detect` ends when the survivor suspects its
  * peer or sends a claim to the quorum service. `arbitrate` ends when it has persisted that it is
- * standalone (a `page` event with `right: "sole"`). `start` ends when it announces the VM, and
- * `serve` at the first acknowledgement. A stage is null if either boundary is missing, as when only
- * the standby died.
+ * standalone (a `page` event with `right: "sole"`), or in a pool when its token is granted. `start`
+ * ends when it announces the VM, and `serve` at the first acknowledgement. A stage is null if
+ * either boundary is missing, as when only the standby died.
  */
 export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEvent[]): Stages {
   const window = events
@@ -68,7 +74,10 @@ export function stagesOf(gap: Gap, fault: FaultInstant, events: readonly RunEven
   };
 }
 
-/** The parts of a native guest's start. Empty for any other guest. */
+/**
+ * The parts of the start of a native guest: an ordinary program or VM image on the mirrored disk.
+ * Empty for a WebAssembly guest.
+ */
 function bootStagesOf(
   own: readonly RunEvent[],
   decided: Micros | null,
@@ -115,7 +124,10 @@ export function redundantAfter(fault: FaultInstant, events: readonly RunEvent[])
   return isLost !== true && isDuplex() ? 0 : null;
 }
 
-/** As `redundantAfter`, for a pool: until every host is a member and the VM runs. */
+/**
+ * As `redundantAfter`, for a pool: until every host is a member (holds a storage lease) and the VM
+ * runs.
+ */
 function poolRedundantAfter(fault: FaultInstant, sorted: readonly RunEvent[]): number | null {
   const states = new Map<string, string | null>();
   let active: string | null = null;

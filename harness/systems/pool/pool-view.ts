@@ -1,6 +1,7 @@
 /**
- * Derives a pool's health from its hosts' events, reading each event once. Simulated and real pools
- * use it to report whether they are redundant. The planner is the code that places VMs on hosts.
+ * Derives the health of a pool, whose hosts restart each other's VMs from shared storage. It reads
+ * each of their events once. Simulated and real pools use it to report whether they are redundant.
+ * The planner is the code that places VMs on hosts.
  */
 
 import { STORAGE } from "../../../node/core/pool/contract.ts";

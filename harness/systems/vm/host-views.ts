@@ -14,8 +14,8 @@ interface LastReport {
   runs: boolean;
   suspended: boolean;
   /**
-   * When this host last announced that it runs the VM, as a sequence number across all hosts; 0 if
-   * it never did.
+   * When this host last announced to the switches that it runs the VM, as a sequence number across
+   * all hosts; 0 if it never did.
    */
   announced: number;
 }

@@ -1,6 +1,6 @@
 /**
  * Resolves a fault's target, such as `active` or `standby`, from where the hosts report that the
- * VMs run. The pair and the pool spread `placementOf` into their `System`.
+ * VMs run. The mirrored pair and the shared-storage pool spread `placementOf` into their `System`.
  */
 import type { Bed } from "../../rig/bed.ts";
 import type { System, Topology } from "../../rig/system.ts";

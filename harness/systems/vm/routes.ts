@@ -1,6 +1,7 @@
 /**
- * Helpers with which the pair and the pool list their links. A route is one link: the node that
- * dials, the node that listens, and a channel (the kind of link) that fixes its network and port.
+ * Helpers with which the mirrored pair and the shared-storage pool list their links. A route is one
+ * link: the node that dials, the node that listens, and a channel (the kind of link) that fixes its
+ * network and port.
  */
 import type { Route } from "../../bed/local/address-plan.ts";
 import type { ClusterSpec } from "../../rig/rig.ts";

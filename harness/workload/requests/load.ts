@@ -32,7 +32,7 @@ const LAG_MS = 10_000;
 
 export interface RequestSetting {
   readonly clock: Clock;
-  /** Where the proof and the read-back connect. */
+  /** The endpoint for `prove` and `readBack`. */
   readonly target: Endpoint;
   /** Separates the listings of several VMs or sites. */
   readonly prefix?: string;
@@ -40,7 +40,7 @@ export interface RequestSetting {
   readonly timeoutMs?: number | undefined;
 }
 
-/** What outlives a run, for as long as its deployment does. */
+/** State that later runs reuse if they get the same deployment: the same servers and data. */
 interface Known {
   readonly application: Application;
   /** How many rows of a listing one write has. Null until `prove` has run. */
@@ -80,7 +80,8 @@ export class RequestLoad {
   }
 
   /**
-   * Waits until a write is acknowledged. On a new deployment it also proves the file.
+   * Waits until a write is acknowledged. On a new deployment it also tests that the file's read
+   * finds that write, and finds no id that was never written.
    * @throws HarnessError BAD_REQUESTS with the exchange; WORKLOAD_FAILED if nothing is served
    */
   async prove(readyMs: number): Promise<void> {
@@ -115,7 +116,11 @@ export class RequestLoad {
     });
   }
 
-  /** Records only the final answers, so that an interrupted drain shows no loss. */
+  /**
+   * Looks for every acknowledged write, and waits up to `drainMs` for the application's queues to
+   * deliver missing ones. Only the final answers are recorded, so an interrupted wait shows no
+   * loss.
+   */
   async readBack(slot: Slot, onProgress: (line: string) => void = () => undefined): Promise<void> {
     const { read, isListing } = this.#reader.application.file;
     if (read === undefined) return;
@@ -153,6 +158,7 @@ export class RequestLoad {
     for (const sender of this.#senders) sender.close();
   }
 
+  /** Repeats an id once for each time that the listing shows its write, to expose duplicates. */
   #copiesOf(id: number, rows: number): readonly string[] {
     const copies = Math.max(Math.sign(rows), Math.floor(rows / (this.#known.rowsPerWrite ?? 1)));
     return Array<string>(copies).fill(String(id));
@@ -167,7 +173,7 @@ export class RequestLoad {
     return {
       application,
       via,
-      // A time that the user chose may be that of a slow pipeline, which needs it without a fault.
+      // A `drainMs` set by the user may mean a slow pipeline, so it also applies without a fault.
       lagMs: this.#drainMs === DRAIN_MS ? LAG_MS : this.#drainMs,
       now: () => clock.now() / 1_000,
       pause: (ms) => clock.until(isClosed, clock.now() + ms * 1_000),
@@ -176,6 +182,7 @@ export class RequestLoad {
     };
   }
 
+  /** Runs `use` on a fresh copy of the system, to tell a listing's size limit from a hang. */
   readonly #withCopy: WithCopy = async (use) => {
     const { target } = this.#setting;
     const copy = await target.deployment?.startCopy?.();
@@ -191,6 +198,7 @@ export class RequestLoad {
   };
 }
 
+/** Adds an operation whose result is already known to the history. */
 function record(slot: Slot, choice: Choice, ending: Ending): void {
   const close = (): void => undefined;
   const invoke: SystemSession["invoke"] = (_method, _args, done) => done(ending);

@@ -31,7 +31,7 @@ export const RETRY_MS = 500;
 const DRAINS_MAX = 12;
 /** Between rounds of reads. It doubles, since most queues are only a moment behind. */
 const PAUSE_MS = { first: 50, max: 1_000 } as const;
-/** Few enough for an application with a small pool. */
+/** Few enough for an application with a small connection pool. */
 const IN_FLIGHT = 8;
 /** An error quotes this much of a reply. */
 const BODY_MAX = 120;

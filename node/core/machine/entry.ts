@@ -138,7 +138,10 @@ export interface MachineResult {
   readonly bootLine?: string;
   /** One for each `dr` entry of the run. */
   readonly replies?: readonly CopyReply[];
-  /** A native program is still starting, so the host does not announce the VM yet. */
+  /**
+   * The guest is an ordinary program that is still starting, so the host does not yet ask the
+   * switches for the VM's clients.
+   */
   readonly isStarting?: boolean;
 }
 

@@ -1,6 +1,7 @@
 /**
- * Decides where a pool's VMs restart, and how many host failures the pool tolerates. Memory is the
- * only resource, and a running VM is never moved or stopped to make room.
+ * Decides where a pool's VMs restart, and how many host failures the pool tolerates. A pool is a
+ * group of hosts with shared storage. Memory is the only resource, and a running VM is never moved
+ * or stopped to make room.
  *
  * The functions are pure, so every host reaches the same plan from the same state. Hosts call
  * `nextStart` and `failuresTolerated`. The harness calls `admit` before it starts a pool.

@@ -1,7 +1,8 @@
 /**
- * Decides which stopped VM a pool host claims. `PoolHost` calls `nextClaim` with each reply of the
- * storage. There is no leader: every member runs the planner on that same state, and VMs start one
- * at a time, so the members reach the same plan.
+ * Decides which stopped VM a host claims in a pool, a group of hosts that restart each other's VMs
+ * from shared storage. `PoolHost` calls `nextClaim` with each reply of the storage. There is no
+ * leader: every member runs the planner on that same state, and VMs start one at a time, so the
+ * members reach the same plan.
  */
 import type { HostId, VmId } from "../identity.ts";
 import type { Instant } from "../units.ts";

@@ -1,6 +1,7 @@
 /**
- * The timeouts of a pool (docs/internals/protocol/pool.md). Hosts and the storage each call
- * `poolTiming` with the configured failure timeout, from which all others follow.
+ * The timeouts of a pool, whose hosts restart VMs from shared storage
+ * (docs/internals/protocol/pool.md). Hosts and the storage each call `poolTiming` with the
+ * configured failure timeout, from which all others follow.
  */
 import type { Milliseconds } from "../units.ts";
 

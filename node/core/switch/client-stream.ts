@@ -1,10 +1,10 @@
 /**
  * The client → VM half of a session (one client connection through the switch), which works like a
  * TCP send buffer. The switch forwards bytes to the followed host: the one that it believes runs
- * the VM. It buffers them until that host acknowledges them with a `rack` (receive acknowledgement)
- * frame, so that it can retransmit them after a failover. As with SYN and FIN, `open` and `fin`
- * each occupy one position of the stream. switch.ts calls these functions for each event of a
- * client.
+ * the VM, going by the hosts' announcements. It buffers them until that host acknowledges them with
+ * a `rack` (receive acknowledgement) frame, so that it can retransmit them after a failover. As
+ * with SYN and FIN, `open` and `fin` each occupy one position of the stream. switch.ts calls these
+ * functions for each event of a client.
  */
 
 import { sameBoot } from "../identity.ts";

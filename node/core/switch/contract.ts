@@ -93,7 +93,8 @@ export type SwitchEvent = {
   /** The client's socket accepted the `write-client` or `end-client` with this `upTo`. */
   | { readonly kind: "client-drained"; readonly session: SessionId; readonly upTo: Position }
   /**
-   * A native guest's reply reached a client. Its bytes do not pass this core, which counts them.
+   * A reply of a native guest, an ordinary program such as PostgreSQL, reached a client. Its bytes
+   * do not pass this core, which counts them.
    */
   | { readonly kind: "forwarded"; readonly output: HostOutput }
   /** The event loop turn that emitted `want-turn` has ended. */

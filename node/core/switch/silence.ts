@@ -1,9 +1,12 @@
 /**
- * The switch's failure detection. An open connection does not prove liveness, so the switch sends
- * heartbeats on every link, measures silence in its own ticks and stops using silent paths
- * (rule LAN4). switch.ts calls `tickHeartbeats` on each tick, and the `on...` functions when frames
- * arrive from a host or over the trunk, the link to the other site's switch. Rule numbers refer to
- * docs/internals/protocol.
+ * Failure detection in the switch, the process that forwards clients to the host that runs the VM.
+ * An open connection does not prove liveness, so the switch sends heartbeats on every link,
+ * measures silence in its own ticks and stops using silent paths (rule LAN4). switch.ts calls
+ * `tickHeartbeats` on each tick, and the `on...` functions when frames arrive from a host or over
+ * the trunk, the link to the other site's switch. Rule numbers refer to docs/internals/protocol.
+ *
+ * A host claims a VM's clients with an announcement, much like gratuitous ARP. The switch picks one
+ * announcing host, the `followed` one, and disregards announcements from a silent path.
  */
 import {
   LAN_HEARTBEAT_US,

@@ -1,8 +1,9 @@
 /**
- * The protocol on the trunk, the link between two sites' switches. Each switch reports the hosts on
- * its direct links and relays frames to and from them, so a site still reaches a host whose link to
- * it has failed. switch.ts calls in with the trunk's events and with every frame of a client
- * session. Rule numbers refer to docs/internals/protocol.
+ * The protocol on the trunk, the link between two sites' switches. Each switch passes on the
+ * announcements ("I run this VM") of the hosts on its direct links. It also relays frames to and
+ * from them, so a site still reaches a host whose link to it has failed. switch.ts calls in with
+ * the trunk's events and with every frame of a client session. Rule numbers refer to
+ * docs/internals/protocol.
  */
 
 import { unreachable } from "../invariant.ts";

@@ -69,7 +69,10 @@ export class Vm {
   readonly received = new Map<SessionId, Position>();
   /** Recently ended sessions, oldest first, for which a switch may repeat a request. */
   readonly ended = new Set<SessionId>();
-  /** The generation in the last announcement. Null asks for a new announcement. */
+  /**
+   * The generation in the last announcement, which tells the switches that this host runs the VM.
+   * Null asks for a new announcement.
+   */
   announcedGen: Generation | null = null;
   /** Replaces the host's data generation while the VM uses the peer's disk. */
   redirectGen: Generation | null = null;

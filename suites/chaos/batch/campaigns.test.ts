@@ -1,6 +1,7 @@
 /**
  * Campaigns (runs over many seeds) through `run` and `sim`. Both commands share time limits,
- * `--resume` and settings, and refuse flags that they cannot honour.
+ * `--resume` and settings, and refuse flags that they cannot honour. Most tests use `swarm/calm`,
+ * the random plan without faults.
  */
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,7 +1,8 @@
 /**
  * `faultline sim` runs a campaign: one random fault plan per seed. It prints its totals, stops at a
  * failure, can be interrupted and resumed, and lists the coverage points (rare branches, `marks`)
- * that it missed. suites/tools/mutants tests campaigns that fail on deliberate bugs.
+ * that it missed. suites/tools/mutants tests campaigns that fail on deliberate bugs. The profile
+ * `calm` generates plans without faults.
  */
 import { existsSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,7 +1,8 @@
 /**
  * Every fault breaks what it names, and reports whether it took effect (`hasBitten`). Healing is
  * idempotent, even after a partial injection. Each fault runs against an in-memory fake of the rig
- * (the harness's handle on a cluster), then in the simulator.
+ * (the harness's handle on a cluster), then in the simulator. `jam-link` holds a link's bytes until
+ * the heal, and `a>b/alink0` is a replication link from host a to host b.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,7 +1,8 @@
 /**
  * A plan is a scenario with its random ranges resolved by a seed. The same scenario and seed always
  * give the same plan, and an invalid file is refused with the location of each error. The inputs
- * are the shipped scenarios, and copies of one with a line changed.
+ * are the shipped scenarios, and copies of one with a line changed. Link targets, such as the
+ * replication link `a>b/alink1`, are tried with `jam-link`, a fault that holds bytes back.
  */
 import { readFileSync } from "node:fs";
 import t from "tap";

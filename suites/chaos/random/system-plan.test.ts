@@ -1,7 +1,8 @@
 /**
  * Random fault plans for `--system`, such as etcd or a user's adapter (a module that starts and
  * queries a server). Plans use only the faults that the system supports and tolerates. They are
- * inspected as data, and none is run.
+ * inspected as data, and none is run. `swarm/<profile>` names a generator of such plans, and `pool`
+ * is Faultline's own shared-storage cluster.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,6 +1,8 @@
 /**
  * Shrinking reduces a failing plan until no step can be removed, and runs no plan twice. The result
- * can be written as a scenario. No cluster runs here: a predicate decides which plans fail.
+ * can be written as a scenario. No cluster runs here: a predicate decides which plans fail. `swarm`
+ * marks a random plan, `calm` is the baseline phase before the first fault, and `alink` selects the
+ * replication links.
  */
 import fc from "fast-check";
 import t from "tap";

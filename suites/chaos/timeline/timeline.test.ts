@@ -4,6 +4,11 @@
  * verdict. The scenarios run on an in-memory fake cluster, which `Wrongs` makes misbehave in one
  * way per test. With `budget: outside`, a scenario's faults exceed what the system promises to
  * tolerate.
+ *
+ * In the steps, `calm` is the baseline phase before the first fault, and `duplex` means redundant.
+ * `jam-link` holds a link's bytes until the heal. `a>b/alink0` is the first replication link, which
+ * host a opens to host b. `swarm: true` applies the rules of random plans: a step may be skipped or
+ * have no effect.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

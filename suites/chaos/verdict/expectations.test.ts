@@ -1,6 +1,7 @@
 /**
  * A scenario's `expect` section is evaluated correctly against what the run recorded. Each test
- * builds a few events and figures by hand, with the first fault at 100 µs.
+ * builds a few events and figures by hand, with the first fault at 100 µs. `calmGapMs` is the
+ * longest gap between replies before that fault.
  */
 import t from "tap";
 import {

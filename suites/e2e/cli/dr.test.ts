@@ -1,4 +1,4 @@
-/** The tour of docs/guides/pool-and-dr.md, on real processes. */
+/** Runs the disaster-recovery tour of docs/guides/pool-and-dr.md on real processes. */
 
 import { readFileSync } from "node:fs";
 import t from "tap";

@@ -2,6 +2,8 @@
  * The `local` test bed runs a cluster as processes on this machine. It injects faults with evidence
  * that they took effect, reports why a process failed to start, and always cleans up. Fake
  * processes (fixtures/fake-process.js) stand in for the nodes, behind the real Toxiproxy.
+ * `a>b/alink0` and `a>b/alink1` are the hosts' replication links, and `calm` is the load's baseline
+ * phase.
  */
 import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { join } from "node:path";

@@ -3,6 +3,7 @@
  * address, forwards them straight to it. These tests check that route on real processes: it closes
  * when the host's lease expires, the switch fences no host, and link faults act on it. Every time
  * limit here is a lower bound or an order of events, so a busy machine cannot fail a test.
+ * `jam-link` holds a link's bytes until the heal.
  */
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { connect } from "node:net";

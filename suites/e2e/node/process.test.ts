@@ -1,6 +1,7 @@
 /**
  * Host, quorum service and switch keep their contract with their parent process, and work together.
- * They run on loopback without proxies, and the test acts as harness and client.
+ * They run on loopback without proxies, and the test acts as harness and client. The switch serves
+ * clients only once a host has announced to it that it runs the VM.
  */
 
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";

@@ -113,7 +113,7 @@ export async function smallCluster(t: Test): Promise<SmallCluster> {
 type Base = Pick<HostFile, "schema" | "cluster" | "secretFile" | "control" | "logFile">;
 type Links = Readonly<Record<"alink0" | "alink1" | "mgmt" | "quorum" | "lan", Endpoint>>;
 
-/** The lower host dials the A-links, the higher one mgmt. */
+/** The lower host dials the replication links (A-links), the higher one mgmt. */
 function hostFile(name: "a" | "b", base: Base, links: Links, diskFile: string): HostFile {
   const isLower = name === "a";
   const path = (id: "alink0" | "alink1" | "mgmt"): HostFile["paths"][number] => {

@@ -1,6 +1,7 @@
 /**
  * Neither clients with a large backlog nor vanished clients lock the others out of the VM. The
  * tests use a link within this process, and a small cluster of real processes (small-cluster.ts).
+ * That cluster serves once the switch has accepted a host's announcement that it runs the VM.
  */
 import { readFileSync } from "node:fs";
 import { connect } from "node:net";

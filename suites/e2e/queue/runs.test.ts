@@ -1,6 +1,6 @@
 /**
  * `run --queue` sends runs through Redis to workers that offer the run's system. The results must
- * equal those of a local run.
+ * equal those of a local run. `swarm/calm` is the random plan without faults.
  */
 import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,4 +1,8 @@
-/** `faultline run --ssh` gives true verdicts on sites that share no files and no clock. */
+/**
+ * `faultline run --ssh` gives true verdicts on sites that share no files and no clock. The sites
+ * are namespaces on this machine (support/sites.ts). The check `one-runner` fails if two hosts
+ * serve the VM at once, and `divergence` if their disks differ unnoticed.
+ */
 import t from "tap";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import { waitFor } from "../../support/command.ts";

@@ -1,4 +1,7 @@
-/** A run of `--ssh` refuses strangers, and leaves nothing behind however it ends. */
+/**
+ * A run with `--ssh` refuses connections that lack its key, and leaves no process or file at a site
+ * however it ends. The remote sites, ams1 and par1, are namespaces on this machine.
+ */
 import t from "tap";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";

@@ -1,4 +1,7 @@
-/** Scenarios for the tests of `--ssh`, with a light load and timeouts that a busy machine keeps. */
+/**
+ * Starts scenarios for the tests of `--ssh` and reads their results. The load is light, and the
+ * timeouts are long enough for a busy machine.
+ */
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts";

@@ -1,7 +1,7 @@
 /**
  * The workload process runs the clients of a test. It keeps its contract with the harness: input
  * file, stdin, stdout, exit status and a complete history. It runs against a fake of the VM's
- * key-value store (the guest).
+ * key-value store (the guest). `calm` is the load's baseline phase, before the faults.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { readFileSync, writeFileSync } from "node:fs";

@@ -1,7 +1,8 @@
 /**
  * Tests the checkers of the pool (protection Level 1): hosts that restart each other's VMs from
  * shared storage. Each test builds a run's events by hand, and expects a failure if they break a
- * guarantee: one instance of each VM, fencing by token, or a bounded time to restart.
+ * guarantee: one instance of each VM, fencing by token, or a bounded time to restart. The fault
+ * `jam-link` holds a link's bytes until it is healed.
  */
 import t from "tap";
 import { disruptionOf } from "../../../chaos/faults/registry.ts";

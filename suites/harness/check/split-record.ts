@@ -1,7 +1,7 @@
 /**
  * Records of a split brain. Host a goes standalone at 100 ms and host b at 110 ms, and each site's
- * switch follows its own host. The hosts reconnect at 300 ms, and both sides are read back from 400
- * ms. The options introduce faults.
+ * switch sends clients to its own host, which has announced that it runs the VM. The hosts
+ * reconnect at 300 ms, and both sides are read back from 400 ms. The options introduce faults.
  */
 import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
 

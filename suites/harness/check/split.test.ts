@@ -5,7 +5,8 @@
  *
  * A side is one host's history while both are standalone (`right: "sole"`). A `page` event means
  * that a host persisted its metadata. Each site's clients reach a host through their own switch, s1
- * or s2. The audit is the final comparison of the two disks.
+ * or s2. The audit is the final comparison of the two disks. `checkOneRunner` checks that two hosts
+ * never serve the VM at once.
  */
 import t from "tap";
 import { auditFields, auditOf } from "../../../harness/check/disk/audit-event.ts";

@@ -8,7 +8,8 @@
  * failover between quorum services, and a service that needs confirmation after a restart.
  *
  * A `rig` is the handle that controls a simulated cluster. The probe is a client that writes at a
- * fixed rate, so its acknowledged writes show whether a site is served.
+ * fixed rate, so its acknowledged writes show whether a site is served. The cut `jam` holds a
+ * link's bytes and delivers them after the heal.
  */
 
 import t, { type Test } from "tap";

@@ -1,4 +1,11 @@
-/** On several machines, a check is `unknown` if the clocks' error or a real outage decides it. */
+/**
+ * With `--ssh`, the hosts run on several machines whose clock offsets are only estimates. A check
+ * must be `unknown` if the error of those estimates, or an unplanned network outage, could have
+ * decided it. The tests build the events by hand.
+ *
+ * The check `one-runner` fails if a host accepts client input after its peer was allowed to run
+ * standalone, so it compares times from two machines.
+ */
 import t from "tap";
 import { planOf } from "../../../chaos/run/suite/options.ts";
 import { unlessInterrupted } from "../../../chaos/run/verdict/unplanned-outage.ts";
@@ -10,12 +17,16 @@ import { pair } from "../../../harness/systems/pair/definition.ts";
 const plan = planOf({ seed: 1 });
 const GRANTED_AT = 1_000_000;
 
+/** An estimate of site b's clock offset, good to 3 ms. A run takes one at each end. */
 function clock(offsetUs: number): RunEvent {
   const fields = { site: "b", nodes: ["b", "s2"], offsetUs, errorUs: 3_000 };
   return { at: 0, source: "harness", what: "site-clock", ...fields };
 }
 
-/** Host b accepts input, and a quorum service at site a lets host a run standalone. */
+/**
+ * The verdict if host b accepts input `lateUs` after a quorum service at site a has let host a run
+ * standalone. The switch reports the time of that input as `maxIntakeAtUs`.
+ */
 function oneRunner(lateUs: number, clocks: readonly RunEvent[]): string | undefined {
   const output = { host: "b", boot: "x", gen: "old", n: 1, maxIntakeAtUs: GRANTED_AT + lateUs };
   const events: RunEvent[] = [

@@ -1,4 +1,7 @@
-/** An audit of two disks' summaries finds what an audit of the disks finds, without their data. */
+/**
+ * Disks at remote sites are compared through summaries: their metadata and a hash of each data
+ * block. That comparison (the audit) must find exactly what it finds on the disks themselves.
+ */
 import fc from "fast-check";
 import t from "tap";
 import type { DiskBytes } from "../../../harness/check/disk/disk-image.ts";

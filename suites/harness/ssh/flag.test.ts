@@ -1,4 +1,7 @@
-/** `--ssh` takes no text that a shell would interpret, and what it cannot run is refused. */
+/**
+ * Tests the parsing of `--ssh`, which names the user's remote sites. It accepts no text that a
+ * shell would interpret, and runs that the sites cannot support are refused before any login.
+ */
 import t from "tap";
 import { type RunFlags, readRequest } from "../../../chaos/experiments/batch/run-request.ts";
 import { requireSiteQuestion } from "../../../chaos/experiments/limits/real-sites.ts";

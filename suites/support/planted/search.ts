@@ -1,4 +1,7 @@
-/** Runs the finder's one command, for the long test and the benchmark. */
+/**
+ * Searches for a deliberate bug with random fault plans (`run swarm/everything`), for the long test
+ * and the benchmark.
+ */
 import { chmodSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import type { CampaignSummary } from "../../../reports/model/campaign.ts";

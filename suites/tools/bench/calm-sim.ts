@@ -1,5 +1,5 @@
 /**
- * A simulated pair under the reference workload to which nothing happens: `calm-sim.js <seed>
+ * Simulates a calm run: a pair under the reference workload, without faults. `calm-sim.js <seed>
  * <seconds> <level>` prints a line for everything that must not happen then. Exit status 3 when the
  * pair does not come up.
  */

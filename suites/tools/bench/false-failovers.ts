@@ -1,6 +1,7 @@
 /**
- * Nothing is broken, and nothing may be suspected, claimed or booted: minutes of real time beside
- * two busy loops with nothing being spawned, and hours of simulated time.
+ * Looks for false failovers in calm runs, which have no faults. No host may suspect its peer, claim
+ * the VM or boot it. The runs cover minutes of real time, beside two busy loops and with nothing
+ * being spawned, and hours of simulated time.
  */
 import { type ChildProcess, spawn } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";

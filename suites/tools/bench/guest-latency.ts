@@ -1,7 +1,7 @@
 /**
- * What the guest notices of a full resync: the same cluster under the reference workload,
- * undisturbed and while its standby gets a blank disk filled, in turns, so that the machine's other
- * load meets both.
+ * Measures how much a full resync slows the VM's application. One cluster under the reference
+ * workload alternates between undisturbed (`calm`) windows and resyncs of a blank standby disk, so
+ * that the machine's other load affects both alike.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";

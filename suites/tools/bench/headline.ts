@@ -1,6 +1,6 @@
 /**
  * The README's table: crashes and hangs of the active host, in turns and under one load. Each
- * system takes all its faults in one cluster. Needs what the group `native` needs.
+ * system takes all its faults in one cluster. Needs the same tools as native.ts.
  */
 import { type ClusterOptions, startCluster, type Verdict } from "../../../chaos/index.ts";
 import { summarize } from "../../../harness/check/stats.ts";

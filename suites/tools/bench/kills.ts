@@ -1,7 +1,8 @@
 /**
  * SIGKILL after SIGKILL in one cluster that lives on under the reference workload: the active host,
  * the standby, and again; each returns and the pair is whole before the next one dies. The clients
- * delete what they have read back in the calm between two kills, so the guest's keys are bounded.
+ * delete what they have read back in the fault-free (`calm`) period between two kills, so the
+ * guest's keys are bounded.
  */
 import { mkdtempSync, rmSync } from "node:fs";
 import { cpus, tmpdir } from "node:os";

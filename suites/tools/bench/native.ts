@@ -1,4 +1,7 @@
-/** PostgreSQL and Redis as native guests. Needs root, pgbench, psql and the mount tools. */
+/**
+ * Benchmarks PostgreSQL and Redis as native guests: ordinary programs that the active host runs on
+ * the mirrored disk. Needs root, pgbench, psql and the mount tools.
+ */
 import { statSync } from "node:fs";
 import { join } from "node:path";
 import { type Cluster, type ClusterOptions, startCluster } from "../../../chaos/index.ts";

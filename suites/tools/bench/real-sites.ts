@@ -1,4 +1,7 @@
-/** Bed `ssh` on sites in namespaces, 5 ms apart, against bed `local` at that round trip. */
+/**
+ * Benchmarks the overhead of `--ssh`. It runs `faultline limits` on sites emulated in namespaces,
+ * with a round trip of 5 ms, and compares that with local processes at the same round trip.
+ */
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { median } from "simple-statistics";

@@ -1,6 +1,7 @@
 /**
- * Runs plans against a mutant until one fails, once from each first seed, and prints the results as
- * JSON. Usage: node seek.js <plans at most> <level> <profile or ""> <first seed>...
+ * Runs plans against a mutant (a deliberate bug) until one fails, once from each first seed, and
+ * prints the results as JSON. `swarm/<profile>` is a random plan; other names are scenarios.
+ * Usage: node seek.js <plans at most> <level> <profile or ""> <first seed>...
  */
 import type { Level } from "../../../chaos/plan/system.ts";
 import { failureOf, planOf } from "./one-plan.ts";

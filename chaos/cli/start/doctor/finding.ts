@@ -1,4 +1,4 @@
-/** One line of `faultline doctor`. */
+/** The result of one prerequisite check, which `faultline doctor` prints as one line. */
 export interface Finding {
   readonly name: string;
   /** `warn`: runs work, but their timings may be unreliable. */

@@ -1,4 +1,7 @@
-/** The run's folder at a site. The agent reads and writes no file outside it. */
+/**
+ * The file operations of the agent, the program that the harness starts at each site of an `--ssh`
+ * run. The agent makes one temporary folder for the run, and reads and writes no file outside it.
+ */
 import { spawn } from "node:child_process";
 import { randomBytes } from "node:crypto";
 import {

@@ -1,6 +1,7 @@
 /**
- * Measures the real link between two agents. These connections bypass the proxies, so no fault of a
- * plan affects them.
+ * Measures the round trip, bandwidth and outages of the real link between two sites of an `--ssh`
+ * run. Both ends run in an agent, the harness's program at a site. These connections bypass the
+ * proxies, so no fault of a plan affects them.
  */
 import { randomBytes } from "node:crypto";
 import type { Socket } from "node:net";

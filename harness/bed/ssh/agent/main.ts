@@ -1,7 +1,7 @@
 /**
- * The agent: the one program that the controller starts at a site. It runs from memory, takes calls
- * on stdin (../protocol.ts), and owns the site's folder, processes and port. When stdin ends or
- * falls silent, it removes them all.
+ * The agent: the one program that the controller (the harness on the user's machine) starts at each
+ * site of an `--ssh` run. It runs from memory, takes calls on stdin (../protocol.ts), and owns the
+ * site's folder, processes and port. When stdin ends or falls silent, it removes them all.
  */
 import { connectRpc } from "../../compose/rpc.ts";
 import { monotonicUs } from "../../local/real-time.ts";

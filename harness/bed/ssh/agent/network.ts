@@ -1,6 +1,7 @@
 /**
- * The agent's part of the links between sites. Its one port leads only to the channels that the
- * controller has exposed. Each connection of a node gets a TCP connection of its own, so that one
+ * Relays connections between the sites of an `--ssh` run. This code runs in the agent, the
+ * harness's program at each site. The agent's one port leads only to channels: named listeners that
+ * the harness has exposed. Each connection of a node gets a TCP connection of its own, so that one
  * link's lost packet delays no other.
  */
 import { once } from "node:events";

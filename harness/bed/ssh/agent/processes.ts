@@ -1,6 +1,8 @@
 /**
- * The nodes and the proxy at a site. The agent signals only processes that it started. Each of them
- * also ends by itself if the agent is killed, as they do under the harness in bed `local`.
+ * Starts, kills and pauses the nodes and the fault-injecting proxy at one site of an `--ssh` run.
+ * This code runs in the agent, the harness's program at that site. It signals only processes that
+ * it started. Each of them also ends by itself if the agent is killed, as they do under the harness
+ * in bed `local`.
  */
 import { rmSync } from "node:fs";
 import type { Server } from "node:net";

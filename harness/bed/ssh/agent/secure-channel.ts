@@ -1,7 +1,8 @@
 /**
- * The only connections that cross the real network, apart from SSH. They use TLS 1.3 with a
- * pre-shared key that the controller makes for one run, so each end proves that it has the key. The
- * key's identity names the channel that the caller wants. It is visible, but cannot be altered.
+ * Opens the connections between the sites of an `--ssh` run. Apart from SSH, no others cross the
+ * real network. They use TLS 1.3 with a pre-shared key that the harness makes for one run, so each
+ * end proves that it has the key. The key's identity names the channel that the caller wants. It is
+ * visible, but cannot be altered.
  */
 import { once } from "node:events";
 import { connect, createServer, type Server, type TLSSocket } from "node:tls";

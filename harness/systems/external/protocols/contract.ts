@@ -48,7 +48,10 @@ export interface Digest {
   readonly hash: string;
 }
 
-/** One client for a compose file, a native guest and an adapter. See docs/guides/extending.md. */
+/**
+ * One client serves a server in a compose file, in the protected VM or behind an adapter. See
+ * docs/guides/extending.md.
+ */
 export interface ProtocolClient {
   /** The scheme of its URLs: lower-case letters, digits and `-`. */
   readonly name: string;

@@ -1,6 +1,8 @@
 /**
- * Repeats the pair's checks with the clocks of other sites at the ends of their errors. A result
- * that depends on them becomes `unknown`. A run on one machine is checked once.
+ * Keeps clock error from deciding a verdict when the pair's hosts run on several machines
+ * (`--ssh`). `acrossClocks` repeats each check with the remote sites' timestamps shifted by their
+ * largest possible error, both ways. A result that changes becomes `unknown`. A run on one machine
+ * is checked once.
  */
 import { extremeTimings, unlessClocksDecide } from "../../../check/site-clocks.ts";
 import type { CheckResult } from "../../../record/types.ts";

@@ -1,13 +1,18 @@
 /**
- * The invariants on durable disk contents: peer-current, no-silent-divergence, intent-first,
- * cleared-when-equal, maps-joined, dirty-before-ack, epoch-order and applied-true. A block that is
- * partly written, or has contents that no guest wrote, is torn and must have its intent bit set.
+ * The invariants on the durable contents of a mirrored pair's two disks. Functions are named after
+ * the invariants of docs/internals/protocol/invariants.md: `peerCurrent` checks peer-current. A
+ * block that is partly written, or has contents that no guest wrote, is torn and must have its
+ * intent bit set.
  *
  * The simulator calls these checks, which return the violation or null. The ledger (ledger.ts)
  * knows every write of the guest. An epoch is the writes between two guest flushes. An intent bit
  * marks an extent with writes in flight, and a "cold" extent has it cleared. The dirty map marks
  * blocks that the peer lacks. The page is a host's persisted metadata, in which the right `sole`
  * means standalone. P16, P17 and P20 are rules in docs/internals/protocol/storage.md.
+ *
+ * A host's `image` is its durable disk contents, and `sum` a block's checksum. A block's versions
+ * number the guest's writes to it. A boot is one run of the VM, from its start to its end. A disk
+ * `isUntrusted` from when a fault damages or replaces it until it is resynced.
  */
 
 import { BLOCKS_PER_EXTENT } from "../../../../node/core/units.ts";
@@ -240,8 +245,8 @@ function laterThan(lost: GuestVersion, host: HostView, ledger: Ledger): GuestVer
 }
 
 /**
- * The disk has every write that its applied record counts, because only later ones are resent
- * (P17).
+ * A disk's applied record counts the writes of a boot that it holds. The disk must have them all,
+ * because only later ones are resent (P17).
  * @param landed blocks that may have reverted; with `isApplied`, the record itself is new
  */
 export function appliedTrue(

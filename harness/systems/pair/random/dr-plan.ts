@@ -1,7 +1,8 @@
 /**
  * Generates a random plan for the profile `dr` (disaster recovery). It has up to three rounds,
  * which alternately fail over to the recovery site and fail back, among faults of the WAN and the
- * hosts. plan.ts calls `planDr`. Chances are per mille.
+ * hosts. plan.ts calls `planDr`. Chances are per mille. The trigger `calm` is the end of the
+ * baseline phase.
  */
 
 import type { RandomRequest } from "../../../rig/definition.ts";

@@ -10,6 +10,7 @@ import type { DrawnStep } from "./episode.ts";
 /** From the last injection to the heal, without the guest's boot time. */
 const STAY_MS = { min: 5_000, max: 6_000 } as const;
 
+/** A host's links: replication (`alink`), spare heartbeats, the quorum service, and clients. */
 const EVERY_CHANNEL = ["alink", "mgmt", "quorum", "lan"] as const;
 /** The sets of links that a fault may hit. A repeated entry is more likely. */
 const CHANNELS = [

@@ -2,7 +2,8 @@
  * Generates a random plan for the pair, as plain data, from a seed and a profile. A profile gives
  * the chance of each family (kind) of faults. The seed selects which families are enabled, their
  * order and their targets. This is swarm testing: omitting some families lets the others reach
- * deeper states. All faults are then healed, and the pair must recover within a deadline.
+ * deeper states. All faults are then healed, and the pair must recover within a deadline. The
+ * profile `calm` has no faults, and `calmMs` is the length of the baseline phase.
  */
 import type { RandomRequest } from "../../../rig/definition.ts";
 import { FAMILIES, type Family, PROFILE_TABLE, type ProfileName } from "../../../rig/profiles.ts";

@@ -74,7 +74,10 @@ function hostFile(name: string, base: FileBase, context: FileContext): HostFile 
   };
 }
 
-/** The program listens on its host's own address, so the two hosts can use one port. */
+/**
+ * Configures a native guest: an ordinary program, such as PostgreSQL, that a host runs. It listens
+ * on its host's own address, so the two hosts can use one port.
+ */
 function nativeOf(
   name: string,
   base: FileBase,

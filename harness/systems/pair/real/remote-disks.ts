@@ -1,6 +1,8 @@
 /**
- * The disks of a pair whose hosts run at other sites. An audit compares their summaries, which it
- * fetches while the hosts are quiesced. Faults that edit a disk's bytes are refused before a run.
+ * Gives the harness access to a pair's disks when its hosts run on other machines (`--ssh`). The
+ * audit, which checks that the disks agree, compares summaries: their metadata and block hashes. It
+ * fetches them while the hosts are quiesced. Faults that edit a disk's bytes are refused before a
+ * run.
  */
 import { invariant } from "../../../../node/core/invariant.ts";
 import { blankDisk } from "../../../bed/local/file-disk.ts";

@@ -3,6 +3,11 @@
  * which provides their environment and network, calls `start` and `restart`. `Nodes` then attaches
  * to the process's control channel, copies its events into the run's log, and sends it the
  * harness's requests with `ask`.
+ *
+ * A switch forwards clients to the active host. If the VM runs a native guest, an ordinary program
+ * such as PostgreSQL, the switch forwards straight to that program and bypasses the links' proxies.
+ * So that link faults still apply, a link then has loops: extra proxies with the same faults. A
+ * loop's owner is the switch that sends the traffic through it and back to itself.
  */
 
 import { join } from "node:path";
@@ -168,9 +173,9 @@ export class Nodes implements Launcher {
   }
 
   /**
-   * Tells a switch which links have neither delay nor fault, so that a native guest's traffic need
-   * not pass their proxies (see guest-route.ts). A frozen switch reads the request when it resumes.
-   * One that is down gets it after its restart.
+   * Tells a switch which links have neither delay nor fault, so that a native guest's traffic can
+   * skip their loops (see guest-route.ts). A frozen switch reads the request when it resumes. One
+   * that is down gets it after its restart.
    */
   async #sendClearLinks(name: string): Promise<void> {
     const request = { kind: "clear-links", links: this.bed.links.clearLinks() } as const;
@@ -188,6 +193,7 @@ export class Nodes implements Launcher {
   #takeEvent(child: Child, source: string, { atUs, what, fields }: ControlEvent): void {
     const { isKept, periodic } = this.options;
     const { clock, log, processes } = this.bed;
+    // `outputs` is a switch's running count of the replies from a host, which the checkers read.
     if (isKept && what === "outputs") return;
     if (what === "hardware") {
       this.hardware.take(child, fields);

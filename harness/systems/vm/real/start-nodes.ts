@@ -1,7 +1,8 @@
 /**
- * Starts Faultline's own hosts, services and switches, on this machine or in containers. The pair
- * and the pool describe their nodes in a `Deployment` and call `startNodes`. It opens the test bed,
- * which provides the processes' environment and a network that faults can break.
+ * Starts Faultline's own hosts, services and switches, on this machine or in containers. The
+ * mirrored pair and the shared-storage pool describe their nodes in a `Deployment` and call
+ * `startNodes`. It opens the test bed, which provides the processes' environment and a network that
+ * faults can break.
  */
 
 import { availableParallelism } from "node:os";

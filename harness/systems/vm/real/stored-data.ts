@@ -39,7 +39,10 @@ export function storedVmCount(folder: string): number {
   return Math.max(1, ...numbers.map(Number));
 }
 
-/** A native guest's volume keeps the size that it was created with, which was 1 GiB in 0.3.0. */
+/**
+ * The volume of a native guest, an ordinary program such as PostgreSQL, keeps the size that it was
+ * created with, which was 1 GiB in 0.3.0.
+ */
 export function storedVolume(folder: string, choice: GuestChoice): { volumeBlocks?: number } {
   if (guestOf(choice).program === undefined) return {};
   const disks = storedFilesIn(folder).filter((path) => path.endsWith(".disk"));
@@ -48,7 +51,8 @@ export function storedVolume(folder: string, choice: GuestChoice): { volumeBlock
 }
 
 /**
- * A pair and a pool use different files, and would start empty beside each other's data.
+ * A mirrored pair and a shared-storage pool use different files, and would start empty beside each
+ * other's data.
  *
  * @param owners the processes that have a disk in the cluster to start
  * @throws HarnessError BAD_DISK

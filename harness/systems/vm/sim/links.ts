@@ -1,6 +1,7 @@
 /**
- * Creates the simulated links of a pair or pool, and joins hosts to the switches that forward their
- * clients. `linkMaker` gives each link its delay and a random stream of its own.
+ * Creates the simulated links of a mirrored pair or a shared-storage pool, and joins hosts to the
+ * switches that forward their clients. `linkMaker` gives each link its delay and a random stream of
+ * its own.
  */
 
 import type { FromSwitch, ToSwitch } from "../../../../node/core/switch/frames.ts";

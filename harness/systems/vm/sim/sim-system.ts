@@ -1,7 +1,7 @@
 /**
- * The methods that the pair and the pool share in the simulator: finding the active host,
- * connecting clients, starting the workload, and quiescing for an audit. Each spreads `simSystemOf`
- * into the object that faults and the scenario runner use.
+ * The methods that the mirrored pair and the shared-storage pool both use in the simulator: finding
+ * the active host, connecting clients, starting the workload, and quiescing for an audit. Each
+ * spreads `simSystemOf` into the object that faults and the scenario runner use.
  */
 
 import { invariant } from "../../../../node/core/invariant.ts";

@@ -9,7 +9,7 @@
  *
  * Either way the host then persists the right `sole`, which means standalone. It closes its session
  * first, so that it never acknowledges a peer that it is replacing (rule P8). Rule numbers refer to
- * docs/internals/protocol.
+ * docs/internals/protocol. `host.shadow` is the standby's running copy of the VM in lockstep.
  */
 
 import type { DiskOp } from "../../disk/ops.ts";

@@ -185,7 +185,7 @@ function continueAfterPage(host: HostState, next: AfterPage): void {
       host.mismatch.setPeerCopy("trusted");
       host.handshake.schedule(host.now);
       endChoice(host, "own", "this host continues");
-      // Announce the new generation before releasing output that the peer lacks.
+      // Tell the switches the new generation before releasing output that the peer lacks.
       if (host.vm.kind === "running") announceIfDue(host, host.vm);
       endLockstep(host, "this host is standalone");
       takeOverFromMemory(host);

@@ -130,6 +130,7 @@ function dispatch(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): 
 type MachineEvent = Extract<HostEvent, { readonly kind: `machine-${string}` }>;
 
 function onMachineEvent(host: HostState, event: MachineEvent): void {
+  // The shadow is the standby's running copy of the VM in lockstep.
   const { shadow } = host;
   switch (event.kind) {
     case "machine-ready":

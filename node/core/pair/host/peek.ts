@@ -36,6 +36,7 @@ export interface LockstepPeek {
   readonly last: number;
 }
 
+/** In lockstep, the active host runs `vm` and the standby runs a copy of it, `shadow`. */
 function lockstepOf({ vm, shadow }: HostState): LockstepPeek | null {
   if (shadow !== null) {
     const { vmBoot: boot, last } = shadow.vm;

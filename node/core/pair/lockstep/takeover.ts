@@ -7,9 +7,9 @@
  *   session, its sender takes the VM back.
  *
  * A machine is one host's instance of the VM, and the standby's is the shadow. The term rises with
- * each move, so that the network switches follow the new host. A host may go standalone (`sole`) if
- * a quorum service agrees (`open`) or it was `elected` in advance, but not if it has `ceded` to its
- * peer. Rule numbers refer to docs/internals/protocol.
+ * each move, so that the network switches follow the new host when it announces the VM to them. A
+ * host may go standalone (`sole`) if a quorum service agrees (`open`) or it was `elected` in
+ * advance, but not if it has `ceded` to its peer. Rule numbers refer to docs/internals/protocol.
  */
 
 import type { MachineOutput } from "../../machine/entry.ts";

@@ -10,6 +10,10 @@
  * - `ceded`: it has agreed not to continue without its peer.
  * - `sole`: it is standalone.
  * - `none`: its copy is blank or cannot be trusted.
+ *
+ * The session is the connection to the peer, and its `verdict` is what their handshake decided.
+ * Level 2 mirrors the disk. Level 3 adds lockstep: the standby executes the same input on its own
+ * instance of the VM, `host.shadow`.
  */
 
 import { type CopyState, type Right, UNPROTECTED } from "../../disk/page.ts";

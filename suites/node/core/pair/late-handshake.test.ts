@@ -11,7 +11,8 @@
  * - Level 2 mirrors the disk, and Level 3 also runs the VM on both hosts in lockstep. A trap is a
  *   crash of the guest.
  * - The page is a host's persisted metadata.
- * - `alink0` and `alink1` are the replication links. A hello starts or answers a handshake.
+ * - `alink0` and `alink1` are the replication links. A jammed link holds frames and delivers them
+ * late. A hello starts or answers a handshake.
  * - Duplex means redundant.
  */
 import t from "tap";

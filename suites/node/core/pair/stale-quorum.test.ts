@@ -231,7 +231,7 @@ await t.test("the peer dies while the pair is armed only to raise its generation
 await t.test("a switch that ignored an earlier announcement does not make the pair rearm", (t) => {
   // There are two sites, and `a`'s link to the remote switch is slower than the path through the
   // other switch.
-  // 1. `b` returns, and the pair announces two generations in quick succession.
+  // 1. `b` returns, and the pair announces two generations to the switch in quick succession.
   // 2. The switch gets the newer one first, and ignores the older.
   // Regression: the pair rearmed for a higher number, which announced two generations again, for
   // ever.

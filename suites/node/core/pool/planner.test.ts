@@ -1,6 +1,7 @@
 /**
- * The planner decides where a pool restarts VMs, and how many host failures it tolerates. On random
- * small pools it must agree with an exhaustive search over all failures and placements.
+ * The planner decides where a pool (hosts with shared storage) restarts VMs, and how many host
+ * failures it tolerates. On random small pools it must agree with an exhaustive search over all
+ * failures and placements.
  */
 import fc from "fast-check";
 import t from "tap";

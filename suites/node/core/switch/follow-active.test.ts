@@ -1,7 +1,7 @@
 /**
  * The switch routes clients to the only host that runs the VM, whichever it followed (sent clients
- * to) before. No session continues on the other side of a split brain. The switch is real
- * (support/real-switch.ts).
+ * to) before. No session continues on the other side of a split brain. Hosts tell it that they run
+ * the VM with an announcement. The switch is real (support/real-switch.ts).
  *
  * The tests script two hosts, `a` and `b`, on a virtual clock in milliseconds (support/world.ts).
  * `a` normally runs the VM first.

@@ -5,8 +5,8 @@
  *
  * A session is one client connection, and its home is the switch that accepted it. A switch starts
  * each new path with `positions`, which lists its sessions under a higher route number. `s1 < rack
- * 113 6` tells switch s1 that the VM has the session's bytes below position 6. Rule numbers refer
- * to docs/internals/protocol.
+ * 113 6` tells switch s1 that the VM has the session's bytes below position 6. With `announce`, the
+ * host tells a switch that it runs the VM. Rule numbers refer to docs/internals/protocol.
  */
 import t from "tap";
 import type { VmBoot } from "../../../../node/core/identity.ts";

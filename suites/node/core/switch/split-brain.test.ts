@@ -69,8 +69,8 @@ await t.test("a request is executed although the other side has acknowledged it"
 });
 
 await t.test("late output from the discarded copy reaches no client", (t) => {
-  // 1. Both hosts go standalone, and `b`'s link is jammed. 2. An operator keeps `a`, whose
-  // generation gets a higher number. 3. The jam is released.
+  // 1. Both hosts go standalone, and `b`'s link is jammed: it holds frames back. 2. An operator
+  // keeps `a`, whose generation gets a higher number. 3. The jam is released.
   // Bug: `b`'s generation was taken for a common ancestor.
   const { found, wanted } = play(`
     a up

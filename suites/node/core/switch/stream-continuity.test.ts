@@ -3,7 +3,8 @@
  * tests use two network switches with a link between them (the trunk), an active host in the
  * scripted world, and a real virtual NIC. Frames wait until the schedule delivers them. The host is
  * connected only to s2, and the client to s1. The last two tests are scripts, whose notation is in
- * support/switch-script.ts.
+ * support/switch-script.ts. There, `a announces 2a 1c` tells a switch that host a runs boot 1c of
+ * the VM in generation 2a.
  */
 
 import t from "tap";

@@ -1,9 +1,11 @@
 /**
- * Holds the beds' links against real packets. Needs root, cc, iproute2, iptables and PostgreSQL.
+ * Compares the test beds' emulated links with real packets. Needs root, cc, iproute2, iptables and
+ * PostgreSQL.
  *
- * A cell makes single writes, one after another, and every 12 in a row are one request. Each write
- * is corrected by the difference between the link's ping and the round trip that was asked for. A
- * bed's own offset is its request p50 on a reference link, and is replaced by that of the packets.
+ * A cell is one combination of system, test bed, round trip and packet loss. It makes single
+ * writes, one after another, and every 12 in a row are one request. Each write is corrected by the
+ * difference between the link's ping and the round trip that was asked for. A bed's own offset is
+ * its request p50 on a reference link, and is replaced by that of the packets.
  */
 import { quantile, sum } from "simple-statistics";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";

@@ -1,6 +1,7 @@
 /**
- * Holds the planner's bandwidth and resync time against real packets, and times its whole question.
- * Needs root, cc, iproute2 and iptables.
+ * Compares the bandwidth and resync time that `faultline limits` predicts with real packets, and
+ * times the whole prediction. A cell is one measurement on one link (cell.ts). Needs root, cc,
+ * iproute2 and iptables.
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,6 @@
 /**
- * Measures one cell of the accuracy table, and prints its `Measurement`.
+ * Measures one cell of the accuracy table: one system on one test bed, at a given round trip and
+ * packet loss. It prints the `Measurement`.
  * Usage: unshare --net --mount node cell.js <Cell as JSON> <built packet-link.c> <empty folder>
  */
 import { execFileSync } from "node:child_process";

@@ -1,4 +1,6 @@
-/** Runs `cell.ts` in namespaces of its own. */
+/**
+ * Runs one measurement of the link-accuracy benchmark (a cell, `cell.ts`) in its own namespaces.
+ */
 import { chmodSync, mkdirSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";

@@ -1,4 +1,7 @@
-/** What a power failure leaves, and what is made of it at the next start. */
+/**
+ * Mutants (deliberate bugs) in what a power failure leaves on disk, and in how the next start
+ * recovers it. `swarm/disk` names the random plans with disk faults.
+ */
 import type { Mutation } from "./mutation.ts";
 
 export const DISK_MUTATIONS: readonly Mutation[] = [

@@ -1,6 +1,6 @@
 /**
  * Mutants of lockstep: when output is released, what the standby keeps, and when each host writes
- * its own copy.
+ * its own copy. A mutant is a deliberate bug, and `shadow` is the standby's running copy of the VM.
  */
 import type { Mutation } from "./mutation.ts";
 

@@ -1,4 +1,4 @@
-/** Fencing and restart bugs of a Level 1 pool. */
+/** Deliberate fencing and restart bugs in a pool, whose hosts restart VMs from shared storage. */
 import type { Mutation } from "./mutation.ts";
 
 export const POOL_MUTATIONS: readonly Mutation[] = [

@@ -2,6 +2,9 @@
  * Turns a user's disk image (`--guest ./server.qcow2`) into a guest, the application of a protected
  * VM. QEMU boots it from the mirrored volume. ../registry.ts calls `loadImageGuest` to run one, and
  * `recordedImage` to check a stored run.
+ *
+ * An image is a special case of a native guest (../native), which is an ordinary program that the
+ * active host runs on that volume. Here the program is QEMU.
  */
 import { basename } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -39,7 +42,10 @@ export function isImageFile(path: string): boolean {
   return /\.(qcow2|raw|img)$/i.test(path);
 }
 
-/** Enough to check the record of a run. The file is not read, and may no longer exist. */
+/**
+ * The part of the definition that checking a stored run needs. The file is not read, and may no
+ * longer exist.
+ */
 export function recordedImage(path: string): GuestDefinition {
   const native = recordedNative(basename(path));
   return {

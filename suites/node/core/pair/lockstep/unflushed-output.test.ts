@@ -39,7 +39,8 @@ await t.test("a takeover releases no reply before its write is durable", async (
     }
     if (toSwitch.kind !== "announce") return;
     wasBehind ||= !isDurable(firstWrite + REQUESTS - 1);
-    // `b` announces the takeover. Reply as the switch would: the client has none of the replies.
+    // `b` announces the takeover to the switch. Reply as the switch would: the client has none of
+    // the replies.
     const { vm, vmBoot, term } = toSwitch.announcement;
     const sessions = [
       { session: 1, delivered: firstWrite, freed: world.inputAt, received: world.inputAt },
