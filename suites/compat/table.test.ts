@@ -50,4 +50,13 @@ await t.test("the table's summary serves as a baseline, and shows a slower cell"
   t.match(await compareWithBaseline(slower, baseline), {
     regressions: [{ scenario: "restart/db", why: /downtime rose/ }],
   });
+  const later = slower.map((run) => ({
+    ...run,
+    verdict: { ...run.verdict, scenario: "power/db" },
+  }));
+  t.match(
+    await compareWithBaseline(later, baseline),
+    { unmatched: ["power/db"], regressions: { length: 0 } },
+    "a cell that the release did not have is new",
+  );
 });
