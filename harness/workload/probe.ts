@@ -8,7 +8,7 @@ import type { ProbeStatus } from "../rig/client.ts";
 import type { Clock, SystemSession } from "../rig/connection.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
 import type { Backlog } from "./backlog.ts";
-import type { Choice } from "./choice.ts";
+import { type Choice, outcomeOf } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 import { type Loop, type Seat, startTimetable } from "./loops.ts";
 import { createSlotPool } from "./recorder.ts";
@@ -54,6 +54,14 @@ const HELD_BACK: SystemSession = {
   close: () => undefined,
 };
 
+/**
+ * A store that the load has filled is right to refuse a write, so that refusal counts as service.
+ * The check `recovery` still requires an acknowledged write after each fault.
+ */
+function isServed(ending: Ending): boolean {
+  return ending.kind === "ok" || outcomeOf(ending) === "full";
+}
+
 /** The probe sends nothing until one of its connections has opened. */
 export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   const { seat, periodUs, backlog, choose, late, ended } = options;
@@ -78,7 +86,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
       const now = clock.now();
       if (choice.f === "write" && ending.kind !== "fail") live.push(choice.key);
       if (ending.kind === "ok") replies += 1;
-      measure(ending.kind === "ok", now);
+      measure(isServed(ending), now);
       if (isAdmitted) backlog?.ended(ending, now);
       if (backlog !== undefined && meter.status(now).isSteady) backlog.clear();
       ended?.(ending);

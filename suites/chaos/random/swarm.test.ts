@@ -126,6 +126,13 @@ await t.test("a seed's verdict does not depend on the speed of this machine", as
   t.ok(hours > 0, "somebody asked");
 });
 
+await t.test("a guest that the load has filled still counts as serving", async (t) => {
+  // Busy clients fill this plan's small volume, and the guest then refuses about a third of the writes.
+  const drawn = plan("everything", 300);
+  t.match(drawn.topology, { volumeBlocks: 48 });
+  await passes(t, drawn, "refusals for lack of memory");
+});
+
 for (const [level, seeds] of [
   [2, 16],
   [3, 8],
