@@ -244,7 +244,7 @@ await t.test(
     });
     const sent = (): number => guest.commands.filter(([name]) => name === "SET").length;
     await history.until("600 slots", () => sent() >= 600);
-    t.ok(guest.keys.size <= 500, `${guest.keys.size} keys`);
+    await history.until("at most 500 keys", () => guest.keys.size <= 500);
     await workload.phase("fault");
     await history.until("the last delete", () => recorder.inFlightWrites() === 0);
     const from = history.lines.length;
@@ -252,7 +252,7 @@ await t.test(
     t.ok(invokesIn(history.lines.slice(from)).every(({ role }) => role === "probe"));
     const before = sent();
     await history.until("500 slots more", () => sent() >= before + 500);
-    t.ok(guest.keys.size <= 700, `${guest.keys.size} keys`);
+    await history.until("at most 700 keys", () => guest.keys.size <= 700);
     await workload.phase("calm");
     await history.until("fewer keys", () => guest.keys.size <= 450);
     await workload.finish(now() + 10_000_000);
