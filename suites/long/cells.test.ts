@@ -1,6 +1,7 @@
 /**
- * The controls of suites/e2e/stacks/cells.test.ts, and what takes longer there. A cell is one fault
- * on one service of a compose file.
+ * Runs the faults `replace`, `reboot`, `power` and `full` on a small compose application, with and
+ * without planted bugs. A cell is one fault on one service. These cases are too slow for CI, which
+ * runs only those of suites/e2e/stacks/cells.test.ts.
  */
 import { readFileSync } from "node:fs";
 import { join } from "node:path";

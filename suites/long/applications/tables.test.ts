@@ -1,24 +1,26 @@
 /**
  * Runs Faultline on the compose files of third-party applications, with no tuning flag. Each must
- * pass the quick columns of its table, in which a cell is one fault on one service. Each also has a control: one
+ * pass its whole table, in which a cell is one fault on one service. Each also has a control: one
  * changed setting (control.yml) with which one cell must lose writes.
  */
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import t, { type Test } from "tap";
+import { QUICK_FAULTS, SLOW_FAULTS } from "../../../harness/record/cells.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { docker, skipWithoutDocker } from "../../support/docker.ts";
 import { inProject, latestVerdict } from "../../support/stacks.ts";
 
 const FOLDER = "suites/long/applications";
 const IMAGES = ["postgres", "mariadb", "rabbitmq", "miniflux", "wordpress", "gitea", "celery"];
+/** `cells` counts the cells of the five quick columns, which every service has. */
 const APPLICATIONS = [
   { name: "miniflux", cells: 10, control: "crash/db" },
   { name: "wordpress", cells: 10, control: "crash/db" },
   { name: "gitea", cells: 10, control: "crash/db" },
   { name: "celery", cells: 15, control: "restart/worker" },
 ];
-const TIMEOUT_MS = 1_200_000;
+const TIMEOUT_MS = 1_800_000;
 
 const archive = process.env["FAULTLINE_APPLICATIONS"];
 const skip = skipWithoutDocker || (archive === undefined && "needs .ci/fetch-applications");
@@ -44,16 +46,16 @@ await t.test("the images build", options, async (t) => {
 for (const { name, cells, control } of APPLICATIONS) {
   await t.test(`${name} passes its table`, options, async (t) => {
     const folder = copyOf(t, name);
-    const ended = await inProject(
-      folder,
-      "run --system compose.yml --workload ./requests.http --columns quick",
-    );
+    const ended = await inProject(folder, "run --system compose.yml --workload ./requests.http");
     t.comment(ended.out);
     t.equal(ended.status, 0, "exit status", { err: ended.err });
     const text = readFileSync(join(folder, ".faultline/summary.json"), "utf8");
     const { runs } = JSON.parse(text) as RunSummary;
     const passed = runs.filter(({ verdict }) => verdict.verdict === "pass");
-    t.equal(new Set(passed.map(({ verdict }) => verdict.scenario)).size, cells, "cells that pass");
+    const names = [...new Set(passed.map(({ verdict }) => verdict.scenario))];
+    const inColumn = (fault: string) => names.filter((cell) => cell.startsWith(`${fault}/`));
+    t.equal(QUICK_FAULTS.flatMap(inColumn).length, cells, "quick cells that pass");
+    for (const fault of SLOW_FAULTS) t.not(inColumn(fault).length, 0, `${fault} passes somewhere`);
   });
 
   await t.test(`${name} loses writes in ${control} with its control`, options, async (t) => {
