@@ -45,6 +45,7 @@ const base = {
   logFile: path,
 };
 
+/** In milliseconds, except the ratio `rateBound`. `Timing` in node/core/timing.ts explains each. */
 const timing = v.object({
   beat: span,
   lease: span,
@@ -111,9 +112,13 @@ const vm = v.object({
   preferred: name,
   /** The host on which `protect` was requested, or null. */
   protect: v.nullable(name),
+  /** Without a quorum service: only the preferred host continues alone, or either one does. */
   peerLoss: v.picklist(["preferred", "continue"]),
+  /** In lockstep, output waits until the standby has the input, or until both results match. */
   release: v.picklist(["received", "compared"]),
+  /** What happens when the two VMs in lockstep diverge. */
   mismatch: v.picklist(["keep-active", "stop"]),
+  /** 2 mirrors the disk. 3 also runs the VM in lockstep on both hosts. */
   level: v.picklist([2, 3]),
   bootDelayMs: count,
   policy: v.optional(
@@ -142,6 +147,7 @@ const ONE_END = "must have exactly one of listen and dial";
 const hostPath = v.pipe(
   v.object({
     id: name,
+    /** A dedicated replication link (everRun's A-link), or the management network. */
     role: v.picklist(["alink", "mgmt"]),
     peer: name,
     listen: v.nullable(endpoint),

@@ -1,4 +1,7 @@
-/** Several VMs on a simulated pair: isolation, commands, checks and input errors. */
+/**
+ * Several VMs on a simulated pair of hosts: isolation, commands, checks and input errors. At Level 3
+ * a VM runs in lockstep, as one "machine" on each host. `duplex` means that both copies are in sync.
+ */
 
 import t from "tap";
 import { vmFieldsOf } from "../../../chaos/live/up.ts";
@@ -18,10 +21,11 @@ import { historyEntries } from "../../../reports/trace/history-rows.ts";
 import { passes } from "../passes.ts";
 import { command, planOf, settle, startPair, statesOf } from "./support.ts";
 
+/** No reboot, no host that goes standalone, no reset client session and no failed operation. */
 const UNDISTURBED = { boots: 0, alone: 0, resets: 0, unserved: 0, maxDowntimeMs: 50 };
 const KILL = { atMs: 0, fault: "kill-host", on: "a" };
 
-await t.test("one VM's crash, hang or resync leaves the other alone", async (t) => {
+await t.test("one VM's crash, hang or resync does not disturb the other", async (t) => {
   for (const [vm2, step, expected] of [
     [{}, { fault: "crash-guest" }, { boots: 1, resync: "delta" }],
     [{ level: 3 }, { fault: "pause-machine", forMs: 1_500 }, { alone: 1 }],
@@ -84,6 +88,7 @@ await t.test("each VM is checked and reported on its own", async (t) => {
     historyEntries(lines, Infinity, vm).filter(({ what }) => what === "interrupted");
   t.equal(stalls("vm2").length, stalls("vm1").length + 1, "the trace shows one VM's downtime");
   const judged = (history: Iterable<HistoryLine>) => judge(evidenceOf(plan, [...history], events));
+  // Pretend that one acknowledged key of vm2 was missing when it was read back.
   const reads = lines.flatMap((it) =>
     it.type === "invoke" && it.f === "read" && it.key === "vm2.p5" ? it.op : [],
   );

@@ -3,6 +3,9 @@
  * (the host's protocol metadata, see disk/page.ts), the checksums and bitmaps, reports damage, and
  * persists the new start. A disk that returns after a failure is loaded the same way. Rule numbers
  * refer to docs/internals/protocol.
+ *
+ * The level is the kind of protection: 2 mirrors the disk, and 3 also runs the VM in lockstep. A
+ * `hold` in the page records that the host waits for an operator's decision.
  */
 
 import type { DiskContents } from "../../disk/ops.ts";
@@ -39,7 +42,8 @@ export function start(host: HostState, event: EventOf<"start">): void {
   const found = disk.lostEntries > 0 ? quarantine(host, stored) : stored;
   host.protection.resume(found);
   loadCopy(host, disk);
-  // Until the hosts reconnect, assume that the restart may have damaged this copy.
+  // After two VMs in lockstep diverged, the copy of the host that restarts first is trusted less,
+  // since the restart may have damaged it. The page stores that host as `worn`.
   if (found.hold?.kind === "mismatch")
     host.mismatch.setFirstRestarted(found.hold.worn ?? host.config.host);
   const page: Page = {
@@ -49,7 +53,8 @@ export function start(host: HostState, event: EventOf<"start">): void {
     lastStartId: found.startId,
   };
 
-  // An inconsistent copy is never a source, and a host without a peer has nothing to compare with.
+  // Accepting a torn block gives it a new checksum instead of a repair. An inconsistent copy is
+  // never a source, and a host without a peer has nothing to compare with.
   const hasNoPeer = config.dr?.site === "recovery" || found.protection === UNPROTECTED;
   const acceptsTorn = found.copy === "inconsistent" || (hasNoPeer && !host.corrupt.torn.isCorrupt);
   const ops = acceptsTorn ? [...acceptTornBlocks(host)] : [];
@@ -97,11 +102,13 @@ function loadCopy(host: HostState, disk: DiskContents): void {
   host.checksums.load(disk.sums);
   host.corrupt.load(disk.corrupt);
   host.corrupt.loadTorn(disk.torn);
+  // A crash can tear a write, but neither erases a block nor follows a clean shutdown.
   const isErased = disk.corrupt.some(({ sum, data }) => sum !== null && isBlank(data));
   host.corrupt.torn.isCorrupt = isErased || disk.isClean === true;
   host.corrupt.torn.waitUntil = host.now + host.config.timing.stepTimeout;
   host.intents.load(disk.intents, host.now);
   host.dirty.load(disk.dirty);
+  // `applied` is the last write of the VM's current boot that reached this disk.
   if (disk.applied !== null && disk.applied.boot === disk.page?.vmBoot?.id)
     host.writer.startFrom(disk.applied.number);
 }
