@@ -5,8 +5,12 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { median } from "simple-statistics";
+import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
+import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
+import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
+import { answerAt, answerOf } from "../../../reports/limits/direct-answer.ts";
 import { measuredRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import type { Bench } from "./bench.ts";
 import { atMost } from "./compose.ts";
@@ -22,28 +26,39 @@ export async function realSites(bench: Bench): Promise<readonly Row[]> {
   if (skipWithoutSites !== false) throw new Error(skipWithoutSites);
   const sites = await Sites.start();
   const latest = join(sites.cwd, ".faultline/limits/latest");
-  const limits = async (...flags: readonly string[]): Promise<[Sweep, number | undefined]> => {
+  const limits = async (...flags: readonly string[]): Promise<Sweep> => {
     bench.say(`real-sites: limits ${flags.join(" ")}`);
-    const { exitCode } = await sites.start("faultline", "limits", ...flags).ended;
-    return [JSON.parse(readFileSync(join(latest, "sweep.json"), "utf8")) as Sweep, exitCode];
+    const { exitCode, stderr } = await sites.start("faultline", "limits", ...flags).ended;
+    // After any other status, `latest` may still be the sweep before this one.
+    if (exitCode !== EXIT_STATUS.pass && exitCode !== EXIT_STATUS.unknown)
+      throw new Error(`limits ended with status ${exitCode}: ${stderr}`);
+    return JSON.parse(readFileSync(join(latest, "sweep.json"), "utf8")) as Sweep;
   };
   try {
     const began = performance.now();
-    const [, status] = await limits("--ssh", SSH, ...QUESTION);
-    const seconds = status === 0 ? (performance.now() - began) / 1_000 : Infinity;
+    const asked = await limits("--ssh", SSH, ...QUESTION);
+    const seconds = (performance.now() - began) / 1_000;
     const agentBytes = largestAgentIn(join(latest, "points"));
-    const [real] = await limits("--ssh", SSH, ...WRITES);
-    const [local] = await limits("--rtt", `${RTT_MS}ms`, "--quorum-rtt", "20ms", ...WRITES);
+    const real = await limits("--ssh", SSH, ...WRITES);
+    const local = await limits("--rtt", `${RTT_MS}ms`, "--quorum-rtt", "20ms", ...WRITES);
     const addedMs = median(real.measurements.map(measuredRtt)) - RTT_MS;
     return [
       ...real.levels.map((level) => compareWrites(level, real, local)),
       fact("Relay and proxy add to a round trip, ms", addedMs.toFixed(2)),
       atMost('`limits --request "12 writes"` at both levels, seconds', seconds, 90),
+      answerRow(asked),
       atMost("Peak memory of the largest agent, MB", agentBytes / 1e6, 100),
     ];
   } finally {
     await sites.stop();
   }
+}
+
+/** A quick "undecided" is no answer. */
+function answerRow(sweep: Sweep): Row {
+  const findings = findingsOf(sweep, objectivesOf(sweep.objectives));
+  const isMet = findings.curves.every((curve) => answerAt(curve) !== "undecided");
+  return fact("Its answer", answerOf(findings), { target: "yes or no", isMet });
 }
 
 function compareWrites(level: number, real: Sweep, local: Sweep): Row {
