@@ -3,7 +3,7 @@
  * compared with real packets. The figures are the extremes of the accuracy benchmark
  * (docs/internals/measurements.md), and a test keeps the two in step.
  */
-import { isSimulated } from "../../harness/record/beds.ts";
+import { isSimulated, usesRealSites } from "../../harness/record/beds.ts";
 
 /** The largest underestimate and overestimate, as fractions of the true value. */
 export interface BedError {
@@ -12,7 +12,10 @@ export interface BedError {
 }
 
 const SIMULATED: BedError = { tooLow: 0.22, tooHigh: 0.15 };
-/** Measured in bed `local`. The other real beds delay their links in the same way. */
+/**
+ * Measured in bed `local`. Containers delay their links in the same way. The user's own sites have
+ * no measured error, and get this one as a margin.
+ */
 const REAL: BedError = { tooLow: 0.19, tooHigh: 0.33 };
 
 export function errorOfBed(bed: string): BedError {
@@ -21,5 +24,6 @@ export function errorOfBed(bed: string): BedError {
 
 export function describeError(bed: string): string {
   const { tooLow, tooHigh } = errorOfBed(bed);
-  return `up to ${Math.round(100 * tooLow)} % too low or ${Math.round(100 * tooHigh)} % too high`;
+  const range = `up to ${Math.round(100 * tooLow)} % too low or ${Math.round(100 * tooHigh)} % too high`;
+  return usesRealSites(bed) ? `assumed to be that of bed local, ${range}` : range;
 }

@@ -109,6 +109,8 @@ const measurementSchema = v.object({
   incomplete: v.nullable(v.string()),
   /** `incomplete` is about a check without a verdict, which says nothing against the system. */
   isUnchecked: v.optional(v.boolean()),
+  /** Warnings of the times in which a link between the user's own sites carried nothing. */
+  outages: v.optional(v.array(v.string())),
   /** Safety checks that failed. */
   violations: v.array(v.string()),
 });

@@ -50,7 +50,7 @@ function ofTime({ sweep }: Findings): readonly string[] {
 function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly string[] {
   const { setRttMs, overload, incomplete, falseFailovers, requestMs } = point;
   const where = `${subjectOf(level, sweep)} at ${describeDistance(setRttMs, sweep)}`;
-  const warnings: string[] = [];
+  const warnings = (point.outages ?? []).map((outage) => `${where}: ${outage}`);
   if (incomplete !== null) warnings.push(`${where}: ${incomplete}.`);
   if (falseFailovers > 0) {
     warnings.push(

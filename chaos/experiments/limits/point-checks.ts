@@ -5,7 +5,7 @@
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
-import { isSimulated } from "../../../harness/record/beds.ts";
+import { isSimulated, usesRealSites } from "../../../harness/record/beds.ts";
 import type { CheckResult, HistoryLine, VerdictDocument } from "../../../harness/record/types.ts";
 import { has } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -34,6 +34,7 @@ export function addFigures(
   const isMoot = ({ name, verdict }: CheckResult): boolean =>
     plan.steps.length === 0 && verdict === "unknown" && AFTER_FAULT.includes(name);
   for (const check of checks) if (!isMoot(check)) addCheck(point, check);
+  if (usesRealSites(rig.bed)) point.outages = [...(run.system?.warnings ?? [])];
   const isViolated = checks.some(
     ({ name, verdict }) => name === "invariants" && verdict === "fail",
   );
