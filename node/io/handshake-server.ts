@@ -4,8 +4,9 @@
  * 16 by default), 4 KiB and one second. When the slots are full, a new connection evicts the
  * oldest, so idle connections cannot lock out a peer.
  */
+import { lookup } from "node:dns/promises";
 import { createServer, type IncomingMessage } from "node:http";
-import type { Server, Socket } from "node:net";
+import { isIP, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
 import type { Endpoint } from "../ports/process-file.ts";
@@ -145,14 +146,24 @@ function checkHello(text: string, { self, admit }: HandshakeServerOptions): Pars
   return admitted.ok ? hello : admitted;
 }
 
+/**
+ * On a dual-stack Docker network a service's name resolves to its IPv6 address first, but published
+ * ports lead to its IPv4 address. A name without one is left to `listen`.
+ */
+async function preferIPv4(name: string): Promise<string> {
+  const found = await lookup(name, 4).catch(() => null);
+  return found?.address ?? name;
+}
+
 /** @throws EndProcess addressTaken */
-export function bind(server: Server, { address, port }: Endpoint): Promise<void> {
+export async function bind(server: Server, { address, port }: Endpoint): Promise<void> {
+  const host = isIP(address) === 0 ? await preferIPv4(address) : address;
   return new Promise((resolve, reject) => {
     server.once("error", (error) => {
       const message = `cannot bind ${address}:${port}: ${codeOf(error)}`;
       reject(new EndProcess("addressTaken", message, error));
     });
-    server.listen({ host: address, port, backlog: BACKLOG }, () => {
+    server.listen({ host, port, backlog: BACKLOG }, () => {
       server.removeAllListeners("error");
       resolve();
     });
