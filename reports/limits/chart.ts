@@ -77,7 +77,8 @@ export function panel(of: Panel): Plot.PlotOptions {
   const { metric, bound } = of.objective;
   const data = sweep.levels.flatMap((level) => seriesOf(sweep, level, metric));
   const xMax = 1.05 * Math.max(10, askedRtt(sweep) ?? 0, ...data.map(({ rtt }) => rtt));
-  const yMax = 1.2 * Math.max(bound, ...data.map(({ value }) => value));
+  // Two lines of labels must fit above the objective, also on a phone.
+  const yMax = Math.max(1.4 * bound, ...data.map(({ value }) => 1.2 * value));
   const perMs = distanceOfRtt(1, sweep);
   const axis = { labelAnchor: "center", labelArrow: "none" } as const;
   return {
