@@ -48,7 +48,7 @@ function render(shrunk: ShrunkRun, { outScreen }: Shell): string {
     `${paint("bold", "SHRUNK")}  ${head}`,
     "",
     ...rows("fails", reason.join(", ")),
-    ...(reproduced === undefined
+    ...(reproduced === undefined || reproduced.of === 0
       ? []
       : rows("reproduces", `in ${reproduced.failed} of ${counted(reproduced.of, "run")}`)),
     ...plan.steps.flatMap((step, index) => rows(`step ${index + 1}`, describeStep(step))),
