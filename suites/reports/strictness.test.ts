@@ -21,6 +21,11 @@ await t.test("only an undone name is stricter than ext4", async (t) => {
   t.same(strictnessOfTears([TORN]), []);
 });
 
+await t.test("one of several undone names is not given as the cause", async (t) => {
+  t.match(strictnessOfTears([UNDONE, TORN, UNDONE]), [/Any of 2 undone names may be the cause/]);
+  t.notMatch(strictnessOfTears([UNDONE, TORN]), [/Any of/]);
+});
+
 await t.test("a failure says so alone and in a search, and a pass does not", async (t) => {
   const folder = t.testdir();
   const system = { name: "store", strictness: strictnessOfTears([UNDONE]) };

@@ -84,8 +84,12 @@ export function strictnessOfTears(
     changes.filter((change) => change.startsWith(UNDONE)).map((change) => `${process} ${change}`),
   );
   if (undone.length === 0) return [];
+  const others =
+    undone.length === 1
+      ? ""
+      : ` Any of ${counted(undone.length, "undone name")} may be the cause; see the "torn" events in events.ndjson.`;
   return [
-    `The simulated disk is stricter than ext4: the disk of ${undone.at(-1)}. POSIX allows that, but on ext4 any later fsync would have kept the name. If the failure goes away with --option tornWrites=data, the server misses an fsync of a folder.`,
+    `The simulated disk is stricter than ext4: the disk of ${undone.at(-1)}. POSIX allows that, but on ext4 any later fsync would have kept the name. If the failure goes away with --option tornWrites=data, the server misses an fsync of a folder.${others}`,
   ];
 }
 
