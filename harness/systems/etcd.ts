@@ -6,6 +6,8 @@ import { etcd as protocol } from "./external/protocols/etcd.ts";
 const CLIENT_PORT = 7_479;
 const PEER_PORT = 7_480;
 const MEMBERS = ["a", "b", "c"];
+/** The default of etcd. A member that lags by more log entries receives a snapshot. */
+const CATCH_UP_ENTRIES = 5_000;
 
 const DEFRAGMENT_MS = 5_000;
 /** Requests queue up, so the member is still defragmenting when the first reply has arrived. */
@@ -44,6 +46,7 @@ export const etcd: Adapter = {
     electionMs: 1_000,
     preVote: ["on", "off"],
     members: ["3", "1"],
+    catchUpEntries: CATCH_UP_ENTRIES,
   },
   faults: [crashInDefrag],
   tolerates: { overlap: true },
@@ -72,6 +75,7 @@ export const etcd: Adapter = {
 
 function commandOf(node: AdapterNode, { nodes, options }: AdapterCluster): readonly string[] {
   const peerUrl = ({ advertised }: AdapterNode): string => `http://${advertised}:${PEER_PORT}`;
+  const entries = options["catchUpEntries"] ?? CATCH_UP_ENTRIES;
   return [
     // Before 3.5, etcd starts on Arm only with this variable.
     ...(process.arch === "arm64" ? ["env", "ETCD_UNSUPPORTED_ARCH=arm64"] : []),
@@ -87,5 +91,7 @@ function commandOf(node: AdapterNode, { nodes, options }: AdapterCluster): reado
     `--election-timeout=${options["electionMs"]}`,
     // The default since 3.5. Without it a returning member forces an election.
     `--pre-vote=${options["preVote"] !== "off"}`,
+    // Before 3.6, etcd refuses this flag.
+    ...(entries === CATCH_UP_ENTRIES ? [] : [`--snapshot-catchup-entries=${entries}`]),
   ];
 }

@@ -23,6 +23,11 @@ const CURRENT_NATS = ["nats-server", "2.15.3", "2.15.3"] as const;
 /** In the order of the page's rows. */
 const EXPECTED: readonly Expected[] = [
   { finding: LOST, versions: ["etcd", "3.4.16", "3.4.23"] },
+  {
+    finding: { name: "divergence", verdict: "fail", why: /^c has diverged/ },
+    versions: ["etcd", "3.7.5", "3.7.5"],
+    tier: "long",
+  },
   { finding: LOST },
   { finding: { name: "durability", verdict: "pass", why: /^violated as expected/ } },
   { finding: LOST },
