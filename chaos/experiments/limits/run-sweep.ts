@@ -239,7 +239,8 @@ class Sweeper {
     const isFinal = isUsable(first) || first.violations.length > 0;
     const isFutile = this.#futileRepeats >= FUTILE_REPEATS_MAX || !this.#clock.hasTimeForPoint();
     if (isFinal || isFutile) return first;
-    const second = await this.#add("measurements", spec, method, "the machine was busy, so again");
+    const again = `repeating (${first.overload.join(", ")})`;
+    const second = await this.#add("measurements", spec, method, again);
     this.#futileRepeats = second !== null && isUsable(second) ? 0 : this.#futileRepeats + 1;
     return second ?? first;
   }

@@ -86,11 +86,14 @@ export function nativeKills(bench: Bench): Promise<readonly Row[]> {
 async function slopes(bench: Bench): Promise<readonly Row[]> {
   const rows: Row[] = [];
   for (const [guest, [wanted, within]] of Object.entries(SLOPES)) {
-    const size = `--points ${bench.count(2, 5)} --samples ${bench.count(100, 500)}`;
+    // An overloaded point is left out, and a slope needs two. In a shorter phase, two late timers
+    // would make a point overloaded.
+    const size = `--points ${bench.count(3, 5)} --samples 500`;
     const words = `limits --guest ${guest} --rtt 0..20ms ${size}`;
     bench.say(words);
     const { curves } = (await resultOf(words)) as { curves: readonly Curve[] };
-    const slope = curves[0]?.fit?.slope ?? Number.NaN;
+    const slope = curves[0]?.fit?.slope;
+    if (slope === undefined) throw new Error(`${words} left fewer than two usable points`);
     const goal = { target: `${wanted} ± ${within}`, isMet: Math.abs(slope - wanted) <= within };
     rows.push(fact(`\`${guest}\`: commit p50 against round trip, slope`, slope.toFixed(2), goal));
   }
