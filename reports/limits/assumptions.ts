@@ -11,11 +11,9 @@ const FIXED_IN_OLDER_SWEEPS: readonly Assumption[] = [
   { name: "flush", value: "the bed's own disk", flag: "--flush", isDefault: true },
 ];
 
-export function assumptionsOf({
-  assumptions = [...FIXED_IN_OLDER_SWEEPS],
-  bed,
-}: Sweep): Assumption[] {
-  const error = { name: `error of bed ${bed}`, value: describeError(bed), isDefault: false };
+export function assumptionsOf(sweep: Sweep): Assumption[] {
+  const { assumptions = FIXED_IN_OLDER_SWEEPS, bed } = sweep;
+  const error = { name: `error of bed ${bed}`, value: describeError(sweep), isDefault: false };
   return [...assumptions, error];
 }
 

@@ -59,7 +59,7 @@ function describeMargin(decision: Decision, { objectives, sweep }: Findings): st
   const gap = `${amount(Math.abs(margin * bound))} (${Math.abs(100 * margin).toFixed(0)}%)`;
   const side = estimate.value > bound ? "over" : "under";
   const figure = `${nameOf(metric)} is ${amount(estimate.value)}${interval}, ${gap} ${side} the ${amount(bound)} objective.`;
-  const error = doubt === "error" ? ` (${describeError(sweep.bed)})` : "";
+  const error = doubt === "error" ? ` (${describeError(sweep)})` : "";
   if (answer === "undecided") return `${figure} Undecided: ${why}${error}.`;
   return objectives.length === 1 || answer === "no"
     ? figure

@@ -9,7 +9,7 @@
 
 import { median, min } from "simple-statistics";
 import { usesRealSites } from "../../../harness/record/beds.ts";
-import { type BedError, errorOfBed } from "../../../reports/limits/bed-error.ts";
+import { type BedError, errorOfBed, isServerWithLoss } from "../../../reports/limits/bed-error.ts";
 import { resyncTimesOf, utilisationOf } from "../../../reports/limits/capacity.ts";
 import { type Answer, DOUBTS, type Doubt, type Judgement } from "../../../reports/limits/curves.ts";
 import { REQUIREMENTS } from "../../../reports/limits/limit.ts";
@@ -23,6 +23,11 @@ const DOWNTIME_ERROR: BedError = { tooLow: 0.1, tooHigh: 0.1 };
  * Linux's minimum TCP retransmission timeout, and the segments of a mirrored write and its reply.
  */
 const TIMER = { ms: 200, segments: 4 } as const;
+/**
+ * On real packets a server waits for that timer more often than in the model. This bounds the
+ * ratio in docs/internals/network-model.md with its sampling error.
+ */
+const MORE_TIMER_WAITS = 2;
 /**
  * On a long link, a lost packet can turn one round trip into three. A packet that a firewall drops
  * behind the delaying proxy is resent as on a LAN, and so costs less.
@@ -87,7 +92,7 @@ export function judgeBandwidth(point: Measurement, bed: string): readonly Judgem
   const { needed, link } = point.bandwidth;
   const why = `the load needs ${describeBitRate(needed)}, and the link has ${describeBitRate(link ?? 0)}`;
   if (used >= 1) return [ofRequirement(REQUIREMENTS.bandwidth, "no", why)];
-  if (used < 1 - errorOfBed(bed).tooLow)
+  if (used < 1 - errorOfBed(bed, [point]).tooLow)
     return [ofRequirement(REQUIREMENTS.bandwidth, "yes", null)];
   const close = ofRequirement(REQUIREMENTS.bandwidth, "undecided", `${why}; ${DOUBTS.error}`);
   return [{ ...close, doubt: "error" }];
@@ -120,7 +125,8 @@ export function judge(point: Measurement, objective: Objective, bed: string): Ju
   const ownMs = "percentile" in metric ? latenciesOf(metric.kind, point).ownMs : 0;
   const slowed = (value: number, factor: number): number =>
     ownMs + (value - ownMs) * factor ** sign;
-  const { tooLow, tooHigh } = metric.kind === "downtime" ? DOWNTIME_ERROR : errorOfBed(bed);
+  const { tooLow, tooHigh } =
+    metric.kind === "downtime" ? DOWNTIME_ERROR : errorOfBed(bed, [point]);
   const atBest = (value: number): number =>
     slowed(value, 1 / Math.max(1 + tooHigh, relayFactorOf(point, bed)));
   const atWorst = (value: number): number => slowed(value, 1 / (1 - tooLow));
@@ -180,7 +186,7 @@ function isLinkTooSlow({ resync, bandwidth }: Measurement, boundMs: number): boo
  */
 function doubtOfYes(
   point: Measurement,
-  { metric }: Objective,
+  { metric, bound }: Objective,
   isMetAt: (factor: number, moreMs?: number) => boolean,
 ): Doubt | null {
   const { setRttMs, inexactLoss, modelledLoss = 0 } = point;
@@ -192,6 +198,8 @@ function doubtOfYes(
   // Real TCP also waits for its timer when a retransmission is lost. The model rarely does.
   const { ms, ownMs } = latenciesOf(metric.kind, point);
   const trips = (median([...ms]) - ownMs) / setRttMs;
-  const isLikely = trips * TIMER.segments * (modelledLoss / 100) ** 2 > 1 - metric.percentile / 100;
+  const lostTwice = trips * TIMER.segments * (modelledLoss / 100) ** 2;
+  const slow = isServerWithLoss(point) ? ms.filter((time) => time > bound).length / ms.length : 0;
+  const isLikely = Math.max(lostTwice, MORE_TIMER_WAITS * slow) > 1 - metric.percentile / 100;
   return isLikely && !isMetAt(1, TIMER.ms) ? "tail" : null;
 }

@@ -105,7 +105,7 @@ function safeRtt(
   objectives: readonly Objective[],
   { bed }: Sweep,
 ): number {
-  const share = 1 - errorOfBed(bed).tooLow;
+  const share = 1 - errorOfBed(bed, measured).tooLow;
   const tightened = objectives.map((objective) => {
     const { metric, bound } = objective;
     if (metric.kind === "throughput") return { ...objective, bound: bound / share };

@@ -22,7 +22,7 @@ function isNear(value: number | null | undefined, expected: number): boolean {
 
 await t.test("bandwidth and resync times are within 10 % of calculated values", async (t) => {
   const flags = `${QUICK} --bandwidth 20Mbit --rate 20 --value-bytes 32KiB --data-size 100GB`;
-  const { point, curve } = await ask(t.testdir({}), flags, "--objective", "resync < 1d");
+  const { point, curve } = await ask(t.testdir({}), flags, "--objective", "resync < 28h");
   // A 32 KiB value is eight 4 KiB blocks, and touches nine with its header. Of every 16 records in
   // the store's log, 2 are its checkpoint of the two keys.
   const needed = 20 * 9 * 4_096 * (16 / 14) * HEADERS;
@@ -67,7 +67,7 @@ await t.test("an answer lists its assumptions, and marks the defaults", async (t
   );
   t.match(out, /\n {2}write size +100 bytes \(default; --value-bytes\)\n/);
   t.match(out, /\n {2}flush +2ms\n/);
-  t.match(out, /\n {2}error of bed sim +up to 22 % too low/);
+  t.match(out, /\n {2}error of bed sim +up to 26 % too low/);
   t.ok(out.split("\n").every(({ length }) => length <= 80));
 });
 

@@ -58,13 +58,13 @@ await t.test("a system that just misses its objective seldom gets a yes", async 
 
 await t.test("an answer inside the bed's measured error is undecided", async (t) => {
   // Writes take 7 ms.
-  const answers = ["6ms", "6.2ms", "8.9ms", "9ms"].map(
+  const answers = ["6ms", "6.2ms", "9.4ms", "9.5ms"].map(
     (bound) => decided({}, objectivesOf([`write p99 < ${bound}`])).answer,
   );
   t.same(answers, ["no", "undecided", "undecided", "yes"]);
   const close = objectivesOf(["write p99 < 8ms"]);
   const findings = findingsOf(sweepOf([point(5)], { rttsMs: [4] }), close);
-  t.match(reasonsOf(findings), [/measured error \(up to 22 % too low/]);
+  t.match(reasonsOf(findings), [/measured error \(up to 26 % too low/]);
   t.same(warningsOf(findings), [], "more samples cannot help");
   const requests = { ms: series(500).map((ms) => ms + 100), ownMs: 100, failed: 0 };
   const own = decided({ requests }, objectivesOf(["request p99 < 110ms"]));
@@ -74,16 +74,39 @@ await t.test("an answer inside the bed's measured error is undecided", async (t)
 await t.test("each bed's error covers the published accuracy table", async (t) => {
   const page = readFileSync("docs/internals/measurements.md", "utf8");
   const rows = page.split("\n").filter((line) => /^\| .*, \d+ ms, [\d.]+ % \|/.test(line));
-  for (const [bed, column] of [
-    ["sim", 3],
-    ["local", 4],
-  ] as const) {
-    const cells = rows.map((row) => row.split("|")[column]).join();
-    const errors = [...cells.matchAll(/\(([+-]?\d+) %\)/g)].map(
-      ([, percent]) => Number(percent) / 100,
+  const errors = rows.flatMap((row) => {
+    const [, name = "", , sim = "", local = ""] = row.split("|");
+    const modelledLoss = Number(/([\d.]+) %/.exec(name)?.[1]);
+    const level = name.includes("Level 2") ? 2 : 0;
+    const measured = point(5, { level, ...(modelledLoss > 0 && { modelledLoss }) });
+    return Object.entries({ sim, local }).flatMap(([bed, cell]) =>
+      [...cell.matchAll(/\(([+-]?\d+) %\)/g)].map(([, percent]) => {
+        return { name, bed, error: Number(percent) / 100, ...errorOfBed(bed, [measured]) };
+      }),
     );
-    t.same(errorOfBed(bed), { tooLow: -Math.min(...errors), tooHigh: Math.max(...errors) }, bed);
-  }
+  });
+  t.equal(errors.length, 54);
+  const uncovered = errors.filter(
+    ({ error, tooLow, tooHigh }) => error < -tooLow || error > tooHigh,
+  );
+  t.same(uncovered, []);
+});
+
+await t.test("a server on a link with packet loss needs a wider margin", async (t) => {
+  // Writes take 7 ms.
+  const answerOn = (more: Partial<Measurement>, objectives = P99) =>
+    decide(point(5, more), objectives, "local").answer;
+  const lossy = { level: 0, modelledLoss: 0.1 } as const;
+  t.equal(answerOn(lossy), "undecided");
+  t.equal(answerOn(lossy, objectivesOf(["write p99 < 19ms"])), "yes");
+  t.equal(answerOn({ level: 0 }), "yes", "not without loss");
+  t.equal(answerOn({ ...lossy, level: 2 }), "yes", "and the pair does not");
+  const withOneSlowIn = (count: number) => {
+    const writesMs = series(20_000, (index) => index % count === 0);
+    return answerOn({ ...lossy, writesMs }, objectivesOf(["write p99 < 50ms"]));
+  };
+  t.equal(withOneSlowIn(150), "undecided", "twice as many slow writes would miss the objective");
+  t.equal(withOneSlowIn(250), "yes");
 });
 
 await t.test("throughput has an undecided band on both sides of its bound", async (t) => {
@@ -202,7 +225,7 @@ await t.test("one distance gets a direct answer, and how far it holds", async (t
   const asked = { rttsMs: [4], unit: "km" } satisfies Partial<Sweep>;
   const findings = findingsOf(sweepOf([point(5), point(20)], asked), P99);
   t.equal(answerOf(findings), "272 km: yes");
-  t.match(reasonsOf(findings), [/8 ms \(53%\) under .* \d+ km, a measured round trip of 9.7 ms/]);
+  t.match(reasonsOf(findings), [/8 ms \(53%\) under .* \d+ km, a measured round trip of 9.1 ms/]);
   const slow = point(5, { level: 3, writesMs: series(500, () => true) });
   const both = sweepOf([point(5), slow], { ...asked, levels: [2, 3] });
   t.equal(answerOf(findingsOf(both, P99)), "272 km: yes at Level 2, no at Level 3");

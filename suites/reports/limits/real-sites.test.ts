@@ -16,6 +16,6 @@ await t.test("an unplanned outage gets a warning, even if the pair survived it",
 });
 
 await t.test("the error of bed ssh is not presented as measured", async (t) => {
-  t.match(describeError("ssh"), /^assumed to be that of bed local, up to/);
-  t.match(describeError("local"), /^up to/);
+  t.match(describeError(sweepOf([], { bed: "ssh" })), /^assumed to be that of bed local, up to/);
+  t.match(describeError(sweepOf([], { bed: "local" })), /^up to/);
 });
