@@ -4,6 +4,7 @@
  * benchmark has shown. A test checks that they cover the run in docs/internals/measurements.md.
  */
 import { isSimulated, usesRealSites } from "../../harness/record/beds.ts";
+import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { Measurement, Sweep } from "./sweep.ts";
 
 /** The largest underestimate and overestimate, as fractions of the true value. */
@@ -30,8 +31,8 @@ export function errorOfBed(bed: string, points: readonly Measurement[]): BedErro
   return points.some(isServerWithLoss) ? SERVER_WITH_LOSS : REAL;
 }
 
-export function isServerWithLoss({ level, modelledLoss }: Measurement): boolean {
-  return level === 0 && modelledLoss !== undefined;
+export function isServerWithLoss(point: Measurement): boolean {
+  return protectionLevelOf(point) === null && point.modelledLoss !== undefined;
 }
 
 export function describeError({ bed, measurements, stretchMeasurements = [] }: Sweep): string {
