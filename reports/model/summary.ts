@@ -139,7 +139,7 @@ function differences(document: VerdictDocument): readonly Fact[] {
 function failedRequests(document: VerdictDocument): readonly Fact[] {
   const total = sum(document.system?.failures?.map(({ count }) => count) ?? []);
   const detail = failuresOf(document)?.join(", ") ?? "";
-  return total === 0 ? [] : [{ label: "failed requests", value: whole(total), detail }];
+  return total === 0 ? [] : [{ label: "requests", value: `${whole(total)} failed`, detail }];
 }
 
 /** Marks a figure whose gate did not pass. */
