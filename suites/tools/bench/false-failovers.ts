@@ -105,7 +105,7 @@ async function inRealTime(bench: Bench, level: 2 | 3): Promise<readonly Row[]> {
 }
 
 async function inSimulatedTime(bench: Bench, level: 2 | 3): Promise<Row> {
-  const hours = bench.count(1 / 3, 3);
+  const hours = bench.isFull ? 30 : 1 / 3;
   const spells = Math.ceil((hours * 3_600) / SIM_SPELL_S);
   bench.say(`false failovers: ${hours.toFixed(1)} h of sim at Level ${level}`);
   const seen: string[] = [];
