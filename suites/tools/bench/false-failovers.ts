@@ -92,7 +92,7 @@ async function inRealTime(bench: Bench, level: 2 | 3): Promise<readonly Row[]> {
     return [
       failoverRow(
         `false failovers in \`local\`, reference workload, ${BUSY_LOOPS} busy loops`,
-        `${(until - from) / 1e6} s`,
+        `${Math.round((until - from) / 1e6)} s`,
         seen.flatMap(alarmLine),
       ),
       memoryRow("… host RSS", resident, "5 s sample"),
