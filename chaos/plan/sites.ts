@@ -11,7 +11,7 @@ import { shortestLease, shortestSilence } from "../../node/core/timing.ts";
 import { QUORUMS, RTT_MAX_MS, SWITCHES } from "./choices.ts";
 import { parseOptions } from "./problems.ts";
 
-const TIMEOUT_MAX_MS = 10_000;
+export const TIMEOUT_MAX_MS = 10_000;
 const SERVICES = { none: 0, one: 1, two: 2 } as const;
 
 const time = (max: number): Quantity => duration({ max, fractions: true });

@@ -9,7 +9,7 @@ import {
   rttOfMiles,
 } from "../../../harness/record/fibre.ts";
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
-import { readDuration } from "../../../harness/support/input/duration.ts";
+import { readDuration, readDurationWithUnit } from "../../../harness/support/input/duration.ts";
 import { readPerSecond } from "../../../harness/support/input/per-second.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 
@@ -23,6 +23,7 @@ type Units = Readonly<Record<string, number>>;
 type Reader = (text: string) => number | null;
 
 const MS: Reader = readDuration;
+const TIME_WITH_UNIT: Reader = (text) => (text === "0" ? 0 : readDurationWithUnit(text));
 const MILES: Reader = (text) => (/[a-z]/i.test(text) ? parseMiles(text) : readDuration(text));
 const KM: Reader = (text) => {
   const length = MILES(text);
@@ -90,6 +91,7 @@ const QUANTITIES = {
   samples: { example: "2000", min: 20, max: 200_000 },
   rate: { example: "200", min: 1, max: 10_000, unit: "/s", units: readPerSecond },
   bootMs: { example: "30s", max: 600_000, unit: "ms", units: MS },
+  baseLatency: { example: "4ms", max: 60_000, unit: "ms", units: TIME_WITH_UNIT },
   jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
   loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
   bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: RATES },

@@ -45,7 +45,7 @@ await t.test("every form of fio's output gives the same flush times", async (t) 
 await t.test("each site may have its own disk", async (t) => {
   const dir = t.testdir({ "fio.txt": TEXT });
   for (const given of [["a=1ms", "b=5ms"], ["a=1ms,b=5ms"], ["1ms", "B=0.005s"]])
-    t.same(flushTimesOf(given, dir), { a: [1], b: [5] });
+    t.has(flushTimesOf(given, dir), { a: [1], b: [5], maxMs: { a: 1, b: 5 } });
   t.match(flushTimesOf(["a=500us", "b=fio.txt"], dir), { a: [0.5], b: { length: 500 } });
 });
 

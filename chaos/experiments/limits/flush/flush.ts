@@ -15,6 +15,23 @@ import { type Percentiles, parseFio } from "./fio.ts";
 /** For each site, the milliseconds that successive flushes take. */
 export type FlushTimes = Readonly<Record<"a" | "b", readonly number[]>>;
 
+/** The flush times, and what their series cannot show. */
+export interface Flushes extends FlushTimes {
+  /** The slowest flush that each site's file reports. It may be too rare to be in the series. */
+  readonly maxMs: Readonly<Record<"a" | "b", number>>;
+  /** The site's file gives only a mean, so its slow flushes are unknown. */
+  readonly isMean: Readonly<Record<"a" | "b", boolean>>;
+  /** Whole sentences. */
+  readonly cautions: string[];
+}
+
+interface Disk {
+  readonly series: readonly number[];
+  readonly maxMs: number;
+  readonly isMean: boolean;
+  readonly cautions: readonly string[];
+}
+
 /** The hosts give up on a disk that takes longer. */
 const FLUSH_MAX_MS = 1_000;
 /** Enough to reach p99.9, and at three digits each they fit into one control request to a host. */
@@ -29,7 +46,7 @@ const FIO =
  * @param given each a time or a file, for both sites, or after `a=` or `b=` for one
  * @throws UsageError
  */
-export function flushTimesOf(given: readonly string[], cwd: string): FlushTimes {
+export function flushTimesOf(given: readonly string[], cwd: string): Flushes {
   const terms = given.flatMap((text) => text.split(/,\s*(?=(?:site-)?[ab]=)/i));
   const sources = new Map<string, string>();
   for (const term of terms) {
@@ -40,26 +57,33 @@ export function flushTimesOf(given: readonly string[], cwd: string): FlushTimes 
   }
   if (sources.size > 2) throw badFlag("--flush has three values for two sites", EXAMPLE);
   // A pipe can be read only once.
-  const times = new Map([...sources].map(([site, source]) => [site, timesOf(source, cwd)]));
-  const atSite = (site: string): readonly number[] => {
-    const own = times.get(site) ?? times.get("");
+  const disks = new Map([...sources].map(([site, source]) => [site, diskOf(source, cwd)]));
+  const atSite = (site: string): Disk => {
+    const own = disks.get(site) ?? disks.get("");
     if (own === undefined) throw badFlag(`--flush has no time for site ${site}`, EXAMPLE);
     return own;
   };
+  const first = atSite("a");
   const second = atSite("b");
   // Site b starts halfway through its series, so that both disks are not slow at the same moments.
-  const half = Math.floor(second.length / 2);
-  return { a: atSite("a"), b: [...second.slice(half), ...second.slice(0, half)] };
+  const half = Math.floor(second.series.length / 2);
+  return {
+    a: first.series,
+    b: [...second.series.slice(half), ...second.series.slice(0, half)],
+    maxMs: { a: first.maxMs, b: second.maxMs },
+    isMean: { a: first.isMean, b: second.isMean },
+    cautions: [...new Set([...first.cautions, ...second.cautions])],
+  };
 }
 
 export function summaryOf({ a, b }: FlushTimes): NonNullable<Sweep["flushes"]> {
   return [a, b].map((ms) => ({ p50Ms: quantile([...ms], 0.5), p99Ms: quantile([...ms], 0.99) }));
 }
 
-function timesOf(source: string, cwd: string): readonly number[] {
+function diskOf(source: string, cwd: string): Disk {
   const ms = readDurationWithUnit(source);
   if (ms !== null) {
-    if (ms > 0 && ms <= FLUSH_MAX_MS) return [ms];
+    if (ms > 0 && ms <= FLUSH_MAX_MS) return { series: [ms], maxMs: ms, isMean: false, cautions: [] };
     throw badFlag(`--flush must be over 0 and at most 1s, got ${JSON.stringify(source)}`, EXAMPLE);
   }
   const path = resolve(cwd, source);
@@ -68,6 +92,11 @@ function timesOf(source: string, cwd: string): readonly number[] {
   const percentiles = parseFio(read(path), (why) => {
     throw badFlag(`--flush ${source} ${why}`, `--flush fio.txt\nTo make it, run: ${FIO} > fio.txt`);
   });
+  const maxMs = percentiles.at(-1)?.ms ?? 0;
+  return { series: seriesOf(percentiles), maxMs, isMean: false, cautions: [] };
+}
+
+function seriesOf(percentiles: Percentiles): number[] {
   return Array.from({ length: SERIES_LENGTH }, (_, index) => {
     const percent = (100 * (((index * STRIDE) % SERIES_LENGTH) + 0.5)) / SERIES_LENGTH;
     return Number(Number(interpolate(percentiles, percent).toFixed(3)).toPrecision(3));
