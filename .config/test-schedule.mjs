@@ -10,14 +10,14 @@
 import { existsSync, readFileSync } from "node:fs";
 
 const REAL_TIME = [
-  /^(e2e|node\/io|harness\/(local|workload|adapter))\//,
-  /^(project\/package|reports\/(browser|limits\/page))\./,
+  /^(e2e|package|node\/io|harness\/(local|workload|adapter))\//,
+  /^reports\/limits\/page\./,
   /^long\/(?!simulated\/)/,
 ];
 
 /** These assert times, or that an address or a port stays unused. They hold every lane. */
 const UNDISTURBED = [
-  /^(long|node\/io|harness\/(local|workload)|e2e\/(local|node|proxy|failover))\//,
+  /^(long|node\/io|harness\/(local|workload)|e2e\/(local|node|proxy|failover|quick))\//,
   /^e2e\/(cli\/local|workload\/process)\./,
 ];
 

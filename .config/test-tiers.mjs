@@ -1,19 +1,10 @@
 /** Assigns every test file to one tier, and each tier to the command that runs it. */
 import { existsSync, readdirSync } from "node:fs";
 
-/** Paths below suites/ that start clusters, servers or a browser, or simulate many runs. */
+/** Folders below suites/ whose tests start clusters, servers or a browser, or simulate many runs. */
 const SLOW = [
-  /^e2e\/(?!failover\/quick\.|cli\/local\.)/,
-  /^chaos\/(compare|dr|limits|shrink|random|vms)\//,
-  /^chaos\/cli\/(baseline-guards|cli|sim|sqlite|workloads)\./,
-  /^chaos\/(batch\/(commands|campaigns)|grey-links|partial-outages|resync-rate|scenarios|faults\/hardware-faults|verdict\/gates)\./,
-  /^harness\/(adapter|systems)\//,
-  /^(harness\/sim\/(sim|sites)|chaos\/faults\/damage-disk|node\/machine\/kv-memory)\./,
-  /^harness\/workload\/requests\/verdicts\./,
-  /^node\/core\/pair\/operator\/commands\./,
-  /^reports\/(browser|limits\/page)\./,
-  /^tools\/(docs\/(readme|tutorial)|mutants\/(few|scripted))\./,
-  /^(project\/static-checks|node\/machine\/build-gate)\./,
+  ...["e2e", "harness/adapter", "harness/systems", "reports/limits", "tools/docs", "tools/mutants"],
+  ...["compare", "dr", "limits", "random", "shrink", "vms"].map((name) => `chaos/${name}`),
 ];
 
 const COMMANDS = {
@@ -28,8 +19,10 @@ const COMMANDS = {
 export function tierOf(file) {
   if (file.startsWith("long/applications/")) return "applications";
   if (file.startsWith("long/")) return "long";
-  if (file.startsWith("project/package.")) return "package";
-  return SLOW.some((pattern) => pattern.test(file)) ? "slow" : "quick";
+  if (file.startsWith("package/")) return "package";
+  if (file.includes("/quick/")) return "quick";
+  if (file.includes("/slow/")) return "slow";
+  return SLOW.some((folder) => file.startsWith(`${folder}/`)) ? "slow" : "quick";
 }
 
 /** Every tier with its command and files. `--slow` includes the quick tier, as does no flag. */

@@ -1,6 +1,6 @@
 /**
  * The command line in this process: a start of the command costs more than most of what it does.
- * Its own process has its own tests (cli.test.ts).
+ * Its own process has its own tests (../slow/cli.test.ts).
  */
 import { runProgram } from "../../../chaos/cli/program.ts";
 import type { Shell } from "../../../chaos/cli/shared/shell.ts";

@@ -1,4 +1,4 @@
-/** Runs the cases of suites/failover that quick.test.ts leaves out, on real processes. */
+/** Runs the cases of suites/failover that e2e/quick leaves out, on real processes. */
 import { QUICK, runOnProcesses } from "./on-processes.ts";
 
 await runOnProcesses(`^(?!${QUICK})`);

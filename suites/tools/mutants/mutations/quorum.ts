@@ -16,7 +16,7 @@ export const QUORUM_MUTATIONS: readonly Mutation[] = [
     rule: "P29",
     beyondPlans: {
       why: "The active host must lose its peer and its clients, but not the quorum service",
-      suite: "suites/chaos/grey-links.test.ts",
+      suite: "suites/chaos/slow/grey-links.test.ts",
     },
     edits: [{ file: PRE_VOTE, find: "!lan.hasMissedProbe || ", replace: "lan.silentFor >= 0 || " }],
   },

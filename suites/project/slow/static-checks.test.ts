@@ -11,8 +11,8 @@ import {
   marksOfUnfinishedWork,
   sourcesBelow,
   suppressionsWithoutReason,
-} from "./tidy.ts";
-import { CLEAN, fell, IMPORTS_PLANTED, plantTree, runIn } from "./trees.ts";
+} from "../tidy.ts";
+import { CLEAN, fell, IMPORTS_PLANTED, plantTree, runIn } from "../trees.ts";
 
 const CHECK = ".config/check.mjs";
 

@@ -3,10 +3,10 @@
  * failover. The tests run in the simulator, on a virtual clock.
  */
 import t, { type Test } from "tap";
-import { eventsNamed } from "../../harness/record/events.ts";
-import type { PairRig } from "../../harness/rig/rig.ts";
-import { startSim } from "../../harness/systems/pair/sim/start-sim.ts";
-import { limitLinks, timeFullResync, twoSiteSpec } from "../support/full-resync.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
+import type { PairRig } from "../../../harness/rig/rig.ts";
+import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
+import { limitLinks, timeFullResync, twoSiteSpec } from "../../support/full-resync.ts";
 
 async function startPair(t: Test, rttMs: number): Promise<PairRig> {
   const rig = await startSim(twoSiteSpec(rttMs, 1), { runDir: null, scenario: "resync-rate" });

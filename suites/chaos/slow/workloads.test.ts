@@ -7,7 +7,7 @@ import { allOperationsOf } from "../../../harness/check/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
 import { exampleIn } from "../../support/guide.ts";
-import { commandHere } from "./here.ts";
+import { commandHere } from "../cli/here.ts";
 
 const COUNTER = exampleIn("extending", 'name: "counter"');
 const LATEST = ".faultline/runs/latest";

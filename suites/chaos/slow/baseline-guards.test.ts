@@ -5,7 +5,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
-import { commandHere } from "./here.ts";
+import { commandHere } from "../cli/here.ts";
 
 const scenario = (slowMs: number) => `name: slow
 beds: [sim]

@@ -9,7 +9,7 @@ import type { AnyOperation } from "../../../harness/check/operations.ts";
 import { openTransactionChecker } from "../../../harness/check/transactions/open-transaction.ts";
 import type { Json, RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
-import { commandHere } from "./here.ts";
+import { commandHere } from "../cli/here.ts";
 
 t.setTimeout(HUNG_AFTER_MS);
 

@@ -4,8 +4,8 @@ import { join } from "node:path";
 import type { Browser, Page } from "playwright-core";
 import t, { type Test } from "tap";
 import { renderReport } from "../../reports/html/report.ts";
+import { RELEASED, storeStaleRead } from "../reports/sample-runs.ts";
 import { launchBrowser, NEEDS_BROWSER, openFile } from "../support/browser.ts";
-import { RELEASED, storeStaleRead } from "./sample-runs.ts";
 
 const MARKUP = `"'></title><u>&lt;`;
 const SCREENS = [

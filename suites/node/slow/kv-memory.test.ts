@@ -5,8 +5,8 @@
  * a client session and returns the reply.
  */
 import t from "tap";
-import { chanceFrom } from "./lives.ts";
-import { command, startRig, volumeAfter } from "./rig.ts";
+import { chanceFrom } from "../machine/lives.ts";
+import { command, startRig, volumeAfter } from "../machine/rig.ts";
 
 const OOM = "-OOM command not allowed when used memory > 'maxmemory'.\r\n";
 /** 4 MiB of memory and a volume of 64 MiB. */

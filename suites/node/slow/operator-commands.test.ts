@@ -16,7 +16,7 @@
  *   host's copy. `derived` is the state that operators see. Duplex means redundant.
  */
 import t, { type Test } from "tap";
-import type { OperatorCommand } from "../../../../../node/core/pair/contract/contract.ts";
+import type { OperatorCommand } from "../../../node/core/pair/contract/contract.ts";
 import {
   blocksOf,
   closeLink,
@@ -30,8 +30,8 @@ import {
   restart,
   startHost,
   statusOf,
-} from "../../support/world.ts";
-import { deliver } from "../../support/world-effects.ts";
+} from "../core/support/world.ts";
+import { deliver } from "../core/support/world-effects.ts";
 import {
   at,
   createWorld,
@@ -40,7 +40,7 @@ import {
   LINKS,
   runTo,
   type World,
-} from "../../support/world-state.ts";
+} from "../core/support/world-state.ts";
 
 /** The pair is armed, and `a` runs the VM from 194. Eleven inputs arrive from 400 to 900. */
 function pairWithWrites(): World {

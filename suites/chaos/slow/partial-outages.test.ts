@@ -3,9 +3,9 @@
  * or the shared storage of a Level 1 pool. Each case is a short simulated scenario.
  */
 import t from "tap";
-import { type Plan, planRun } from "../../chaos/plan/plan.ts";
-import { parseScenario } from "../../chaos/plan/scenario.ts";
-import { passes, verdictOf } from "./passes.ts";
+import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
+import { parseScenario } from "../../../chaos/plan/scenario.ts";
+import { passes, verdictOf } from "../passes.ts";
 
 function plan(fields: object): Plan {
   const text = JSON.stringify({ workload: "short", calmMs: 200, ...fields });

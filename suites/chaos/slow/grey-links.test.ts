@@ -4,9 +4,9 @@
  * A-links (`alink0`, `alink1`) carry replication, `mgmt` heartbeats and `lan` client traffic.
  */
 import t from "tap";
-import { type Plan, planRun } from "../../chaos/plan/plan.ts";
-import { parseScenario } from "../../chaos/plan/scenario.ts";
-import { passes, verdictOf } from "./passes.ts";
+import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
+import { parseScenario } from "../../../chaos/plan/scenario.ts";
+import { passes, verdictOf } from "../passes.ts";
 
 /**
  * Both hosts are tried as the active one, because the protocol is not symmetric: host a opens the

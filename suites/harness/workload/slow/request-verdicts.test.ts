@@ -10,7 +10,16 @@ import { gzipSync } from "node:zlib";
 import t, { type Test } from "tap";
 import { hideSecrets } from "../../../../harness/support/secrets.ts";
 import { brokenRules } from "../kept-history.ts";
-import { BY_NUMBER, fileOf, LOGIN, PASSWORD, proved, type Reply, Shop, shopWith } from "./shop.ts";
+import {
+  BY_NUMBER,
+  fileOf,
+  LOGIN,
+  PASSWORD,
+  proved,
+  type Reply,
+  Shop,
+  shopWith,
+} from "../requests/shop.ts";
 
 t.setTimeout(300_000);
 const LIST = "/orders";

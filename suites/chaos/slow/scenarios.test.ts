@@ -6,11 +6,11 @@ import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import t, { type Test } from "tap";
-import { loadScenario } from "../../chaos/plan/catalogue.ts";
-import { type Plan, type PlanOptions, planRun } from "../../chaos/plan/plan.ts";
-import { bedStarter } from "../../chaos/run/beds.ts";
-import { runScenario } from "../../chaos/run/run.ts";
-import type { VerdictDocument } from "../../harness/record/types.ts";
+import { loadScenario } from "../../../chaos/plan/catalogue.ts";
+import { type Plan, type PlanOptions, planRun } from "../../../chaos/plan/plan.ts";
+import { bedStarter } from "../../../chaos/run/beds.ts";
+import { runScenario } from "../../../chaos/run/run.ts";
+import type { VerdictDocument } from "../../../harness/record/types.ts";
 
 const ROOT = process.cwd();
 const out = mkdtempSync(join(tmpdir(), "faultline-scenarios-"));

@@ -23,7 +23,7 @@ import { progressTo } from "../../../chaos/cli/shared/progress.ts";
 import { judgeCores } from "../../../chaos/cli/start/doctor/diagnose.ts";
 import type { Finding } from "../../../chaos/cli/start/doctor/finding.ts";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
-import { commandHere, inShell } from "./here.ts";
+import { commandHere, inShell } from "../cli/here.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-cli-")));

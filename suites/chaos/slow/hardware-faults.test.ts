@@ -4,7 +4,7 @@
  */
 import t, { type Test } from "tap";
 import { type Cluster, startCluster } from "../../../chaos/index.ts";
-import { tourHardwareFaults } from "./hardware-tour.ts";
+import { tourHardwareFaults } from "../faults/hardware-tour.ts";
 
 const out = t.testdir();
 
