@@ -23,8 +23,16 @@ export function applyToRandomPlan(drawn: Plan, settings: RunSettings): Plan {
   return withLoad(plan, fieldsOf(settings, "load"));
 }
 
-/** A flag overrides the same gate of a stored plan, or its deadline. */
+/**
+ * A flag overrides the same gate of a stored plan, or its deadline.
+ * @throws HarnessError BAD_SCENARIO for a limit on divergence where there is no mirrored disk
+ */
 export function applyGates(given: Plan, settings: RunSettings): Plan {
+  if (settings.maxDivergence !== undefined && systemOf(given.topology).vms === undefined) {
+    throw new HarnessError("BAD_SCENARIO", "--max-divergence needs the pair's mirrored disks", {
+      hint: "Leave it out: the copies of other systems are compared only at the end of a run.",
+    });
+  }
   const plan = { ...given, deadlineMs: settings.deadline ?? given.deadlineMs };
   const gates = fieldsOf(settings, "gate");
   return Object.keys(gates).length === 0 ? plan : { ...plan, gates: { ...plan.gates, ...gates } };

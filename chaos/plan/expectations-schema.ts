@@ -11,6 +11,7 @@ import {
   valueOrMapping,
   wholeNumber,
 } from "../../harness/support/input/quantities.ts";
+import { blockCount } from "./block-count.ts";
 import type { BedName } from "./choices.ts";
 
 const count = wholeNumber();
@@ -53,6 +54,7 @@ export const gatesSchema = v.strictObject({
   maxWriteLatencyMs: v.exactOptional(limitMs),
   maxLostWrites: v.exactOptional(count),
   maxRpoMs: v.exactOptional(limitMs),
+  maxDivergenceBlocks: v.exactOptional(blockCount),
 });
 
 const ofOneVm = v.strictObject({
@@ -71,6 +73,7 @@ const ofOneVm = v.strictObject({
   maxWriteLatencyMs: v.optional(perBed(limitMs)),
   maxLostWrites: v.optional(perBed(count)),
   maxRpoMs: v.optional(perBed(limitMs)),
+  maxDivergenceBlocks: v.optional(perBed(blockCount)),
   /** Why the service is meant to stop. Exempts the scenario from gate flags. */
   intendedOutage: v.optional(v.pipe(v.string(), v.nonEmpty("must give the reason"))),
   /** Checks that must fail, in a scenario that shows a known weakness. */

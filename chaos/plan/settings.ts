@@ -15,6 +15,7 @@ import {
   wholeNumber,
 } from "../../harness/support/input/quantities.ts";
 import { systemWords } from "../../harness/support/system-flags.ts";
+import { blockCount } from "./block-count.ts";
 
 export interface Setting {
   /** The entry's key is this flag in camel case. */
@@ -183,6 +184,12 @@ export const SETTINGS = {
     help: "fail if an older write was lost",
     gate: "maxRpoMs",
     ...TIME_GATE,
+  },
+  maxDivergence: {
+    flag: "--max-divergence <blocks>",
+    help: "fail above this peak, such as 100 or 2MiB",
+    schema: blockCount,
+    gate: "maxDivergenceBlocks",
   },
   hostCommand: {
     flag: "--host-command <command>",

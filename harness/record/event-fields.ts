@@ -8,6 +8,7 @@
  * without its peer. `gen` and `n`: the id and number of a generation, a period in which those
  * rights do not change. `holder`: the host that a quorum service has allowed to run standalone.
  */
+import type { DivergenceSample } from "./divergence.ts";
 
 export interface EventFields
   extends HarnessEvents,
@@ -69,6 +70,7 @@ interface HarnessEvents {
   };
   asked: { op: string; on: string; keep: string | undefined };
   audit: AuditFields;
+  divergence: DivergenceSample;
   converged: {
     converge: string;
     hosts: string;

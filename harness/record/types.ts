@@ -9,6 +9,7 @@ import type { Intermittent, PartResult, StackFigures } from "./stack-types.ts";
 export type { Call, Crash, Intermittent, PartResult, StackFigures } from "./stack-types.ts";
 
 import type { CheckCode } from "./check-codes.ts";
+import type { DivergenceOverTime } from "./divergence.ts";
 import type { DrFigures } from "./dr.ts";
 
 export const RECORD_SCHEMA = 1;
@@ -172,6 +173,7 @@ export const GATE_NAMES = [
   "maxWriteLatencyMs",
   "maxLostWrites",
   "maxRpoMs",
+  "maxDivergenceBlocks",
 ] as const;
 export type GateName = (typeof GATE_NAMES)[number];
 
@@ -230,7 +232,8 @@ export interface Recovery {
   readonly writeLatencyMs?: FaultLatency;
 }
 
-export interface Divergence {
+/** The figures over time are absent where none were measured: servers, Level 1, older records. */
+export interface Divergence extends Partial<DivergenceOverTime> {
   /**
    * Set for a server under test, where the counts below are of keys, or of copies whose digests
    * differ. `knownBlocks` then counts those that only lag, and `silentBlocks` those that diverged.

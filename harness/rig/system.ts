@@ -7,6 +7,7 @@
 
 import type { OperatorCommand as HostCommand } from "../../node/core/pair/contract/contract.ts";
 import type { Checker } from "../check/checker.ts";
+import type { DivergenceSample } from "../record/divergence.ts";
 import type { DrStatus } from "../record/dr.ts";
 import type { Micros } from "../record/types.ts";
 import type { Hardware } from "./bed.ts";
@@ -36,6 +37,8 @@ export interface System {
   capacity?(): Capacity;
   /** Present with a recovery site. */
   readonly drStatus?: (() => DrStatus) | undefined;
+  /** For a pair of real processes: reports how far the copies are apart, now and at each change. */
+  readonly followDivergence?: (listener: (vm: string, sample: DivergenceSample) => void) => void;
   /** Whether clients got a reply after `at`. Absent where a serving system always replies. */
   hasRepliedSince?(at: Micros): boolean;
   /** How long the first start took from healthy to steady service. Null before the baseline. */

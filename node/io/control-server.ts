@@ -109,6 +109,7 @@ export function serveControl(options: ControlOptions): Promise<HandshakeServer> 
         closed: () => reporter.unfollow(follow),
       });
       reporter.follow(follow);
+      options.running()?.feedChecksums?.(follow);
     },
     refused: (why) => reporter.mark(`control refused: ${why}`),
   });

@@ -67,6 +67,10 @@ export async function runHost(options: RoleOptions<HostFile>): Promise<RunningRo
     },
     machine: (name) => find(name)?.machine,
     hardware,
+    feedChecksums(send) {
+      for (const { vm, core } of hosted)
+        core.sendTo((report) => send({ kind: "checksums", vm, report }));
+    },
     beforeExit() {
       for (const vm of hosted) vm.beforeExit();
     },

@@ -24,6 +24,7 @@ import {
   type MachineClientOptions,
 } from "./machine-client.ts";
 import { NativeClient } from "./native-client.ts";
+import { ReportingCore } from "./reporting-core.ts";
 import { RouteLeases } from "./route-leases.ts";
 import type { RoleOptions } from "./running-process.ts";
 import { createSaver } from "./saved-blocks.ts";
@@ -32,7 +33,7 @@ import { WanLinks } from "./wan-links.ts";
 export interface Hosted {
   readonly vm: string;
   readonly peer: string;
-  readonly core: HostCore;
+  readonly core: ReportingCore;
   readonly device: FileDevice;
   readonly disk: HostDisk;
   readonly machine: MachineClient;
@@ -54,7 +55,7 @@ export async function hostVm(vmFile: VmFile, options: HostingOptions): Promise<H
   const owner = { cluster: file.cluster, host: file.host, vm, volumes };
   const disk = await openHostDisk(device, owner, (page) => wasStoppedCleanly(diskFile, page));
   const config = { ...configOf(vmFile, file), reservations: options.reservations };
-  const core = withDisasterRecovery(createHost(config), config);
+  const core = new ReportingCore(withDisasterRecovery(createHost(config), config), config.volumes);
   const callbacks: Omit<MachineClientOptions, "wasm"> = {
     spec: { guest, memoryPages, volumes, isEachSummed: config.release === "compared" },
     ready: (vmBoot) => driver.dispatch({ kind: "machine-ready", vmBoot }),

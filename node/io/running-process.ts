@@ -5,6 +5,7 @@
  */
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";
 import type { ProcessFile } from "../ports/process-file.ts";
+import type { ControlChecksums } from "../wire/control.ts";
 import type { Self } from "./handshake-server.ts";
 import type { HostHardware } from "./host-hardware.ts";
 import type { MachineClient } from "./machine-client.ts";
@@ -24,6 +25,8 @@ export interface RoleOptions<File extends ProcessFile> {
 
 /** A running role, as the control channel sees it. */
 export interface RunningRole {
+  /** Sends the checksums of every disk, and then their changes. It replaces an earlier `send`. */
+  readonly feedChecksums?: (send: (message: ControlChecksums) => void) => void;
   status(vm?: string): Fields;
   /** Calls `done` once nothing of this process is in flight. Absent if there is nothing to drain. */
   quiesce?(done: (fields: Fields) => void): void;

@@ -6,6 +6,7 @@
 
 import type { HardwareFaults } from "../core/faults/hardware.ts";
 import type { OperatorCommand } from "../core/pair/contract/contract.ts";
+import type { ChecksumReport } from "../core/pair/host/checksum-feed.ts";
 
 /** Microseconds that a process at another site adds to its clock, to get the harness's. */
 export const CLOCK_OFFSET_VARIABLE = "FAULTLINE_CLOCK_OFFSET_US";
@@ -64,7 +65,14 @@ export interface ControlDone {
   readonly fields: Readonly<Record<string, unknown>>;
 }
 
-export type ControlMessage = ControlEvent | ControlDone;
+/** A host's block checksums. Unlike an event, it is neither logged nor kept for a late observer. */
+export interface ControlChecksums {
+  readonly kind: "checksums";
+  readonly vm: string;
+  readonly report: ChecksumReport;
+}
+
+export type ControlMessage = ControlChecksums | ControlEvent | ControlDone;
 
 /**
  * Exit statuses of Faultline processes. Any other status, or a signal that the harness did not

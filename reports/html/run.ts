@@ -93,7 +93,7 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
       : [
           details.damage.map((text) => callout("unknown", "Incomplete record", text)),
           conflictSection(details.conflicts),
-          timeCharts(details.timeline, details.traffic),
+          timeCharts(details.timeline, details.traffic, details.curve),
           hasLogs && events,
         ],
     view.recoveries.length > 0 && section("Faults", faultList(view.recoveries)),

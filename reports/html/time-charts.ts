@@ -3,12 +3,14 @@
  * with faults shaded. In a run of a compose file (`isStack`), its services take the place of hosts.
  */
 import * as Plot from "@observablehq/plot";
+import type { DivergenceCurve } from "../../harness/check/pair/divergence-curve.ts";
 import { clipped, ms, whole } from "../model/format.ts";
 import { stateView } from "../model/host-states.ts";
 import { groupBy } from "../model/lists.ts";
 import type { FaultSpan, HostSpan, Span, Timeline } from "../model/timeline.ts";
 import type { Interval, Traffic } from "../model/traffic.ts";
 import { chart, decades } from "./chart.ts";
+import { divergenceCharts } from "./divergence-charts.ts";
 import { legend, note, section } from "./parts.ts";
 import { type Content, type Html, html } from "./template.ts";
 
@@ -40,12 +42,18 @@ const CHARACTER_PIXELS = 6.5;
 const SERVICE_NAME_MAX = 12;
 const LANE_PIXELS = 38;
 
-export function timeCharts(recorded: Timeline, { intervals, intervalMs }: Traffic): Content {
+export function timeCharts(
+  recorded: Timeline,
+  { intervals, intervalMs }: Traffic,
+  curve: DivergenceCurve | null,
+): Content {
   const timeline = { ...recorded, end: Math.max(recorded.end, intervals.at(-1)?.to ?? 0) };
   if (timeline.states.length === 0 && intervals.length === 0) return null;
   return section(
     "Timeline",
     timeline.states.length > 0 && hostLanes(timeline),
+    curve !== null &&
+      divergenceCharts(curve, (width, options) => overTime(timeline, width, options)),
     serverLogs(timeline),
     intervals.length > 0 && [
       latency(timeline, intervals),
@@ -149,8 +157,13 @@ function hostLanes(timeline: Timeline): Html {
     },
   );
   const views = states.map(({ state }) => stateView(state));
+  // States of one kind, such as the two ends of a resync, share a colour and so an entry.
+  const kinds = [...groupBy(views, ({ colour }) => colour)].map(([colour, alike]) => ({
+    colour,
+    label: [...new Set(alike.map(({ label }) => label))].join(" or "),
+  }));
   return html`${legend([
-    ...new Map(views.map((view) => [view.label, view])).values(),
+    ...kinds,
     ...(states.some(({ runsVm }) => runsVm) ? [RUNS_VM] : []),
     { label: "fault active", colour: "color-mix(in srgb, var(--red) 20%, transparent)" },
     ...(timeline.leaders.length > 0 ? [LEADER] : []),

@@ -7,6 +7,10 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
+import {
+  type DivergenceCurve,
+  divergenceCurve,
+} from "../../harness/check/pair/divergence-curve.ts";
 import { usesServices } from "../../harness/record/beds.ts";
 import { concerns, linesOfVm } from "../../harness/record/by-vm.ts";
 import { eventLines, historyLines, type Truncation } from "../../harness/record/reader.ts";
@@ -31,6 +35,8 @@ export interface RunDetails {
   readonly vm: string | undefined;
   readonly timeline: Timeline;
   readonly traffic: Traffic;
+  /** Null if it was not measured. */
+  readonly curve: DivergenceCurve | null;
   readonly audits: readonly Audit[];
   readonly conflicts: readonly ConflictView[];
   /** Files that are missing or damaged. The other fields hold what precedes the damage. */
@@ -61,8 +67,14 @@ export function readDetails({ verdict, record }: ReportedRun): RunDetails {
       damage.add(describeDamage(error));
     }
   }
+  let curve: DivergenceCurve | null = null;
+  try {
+    curve = divergenceCurve(history(), events);
+  } catch (error: unknown) {
+    damage.add(describeDamage(error));
+  }
   const timeline = timelineOf(events, usesServices(verdict.bed));
-  return { vm, timeline, traffic, audits: auditsOf(events), conflicts, damage: [...damage] };
+  return { vm, timeline, traffic, curve, audits: auditsOf(events), conflicts, damage: [...damage] };
 }
 
 function* intactLines<Line>(

@@ -10,6 +10,7 @@ import { usesServices } from "../../harness/record/beds.ts";
 import { protectionLevelOf } from "../../harness/record/level.ts";
 import type { CheckResult, GateName, VerdictDocument } from "../../harness/record/types.ts";
 import { storedCommand } from "../../harness/support/command-line.ts";
+import { peakDivergence } from "./divergence.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
 import {
   causeAmong,
@@ -133,7 +134,13 @@ export function notJudgedOf(document: VerdictDocument): NonNullable<VerdictDocum
 
 function differences(document: VerdictDocument): readonly Fact[] {
   if (protectionLevelOf(document) === null) return hasCopies(document) ? [copies(document)] : [];
-  return document.level < 2 ? [] : [divergence(document)];
+  if (document.level < 2) return [];
+  const audit = divergence(document);
+  const peak = peakDivergence(document.divergence);
+  if (peak === null) return [audit];
+  const gated = withGateTone(peak, ["maxDivergenceBlocks"], document);
+  if (audit.tone !== undefined) return [gated, { ...audit, label: "disk audit" }];
+  return [{ ...gated, detail: `${gated.detail}; 0 undetected mismatches` }];
 }
 
 function failedRequests(document: VerdictDocument): readonly Fact[] {

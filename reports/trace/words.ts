@@ -36,6 +36,7 @@ const NOISE: ReadonlySet<string> = new Set([
   "mark",
   "log",
   "dr-lag",
+  "divergence",
   "health",
   "guest-exited",
   "guest-io",

@@ -12,6 +12,7 @@ import {
   isKeyValue,
   type Operation,
 } from "../../../harness/check/operations.ts";
+import { curveFigures, divergenceCurve } from "../../../harness/check/pair/divergence-curve.ts";
 import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import { checkRecovery } from "../../../harness/check/recovery/recovery.ts";
 import type { RunFacts } from "../../../harness/check/registry.ts";
@@ -107,7 +108,7 @@ export function factsOf(evidence: Evidence): Facts {
       recovery,
       availability: timed?.availability ?? null,
       operations: countOperations(all),
-      divergence: audit?.found?.divergence ?? NOTHING_JUDGED.divergence,
+      divergence: divergenceOf(evidence),
       ...(intendedOutage === undefined ? {} : { intendedOutage }),
       ...(overload === null ? {} : { overload }),
       ...(timed && {
@@ -116,6 +117,12 @@ export function factsOf(evidence: Evidence): Facts {
       }),
     },
   };
+}
+
+function divergenceOf({ audit, lines, events }: Evidence): Judged["divergence"] {
+  const audited = audit?.found?.divergence ?? NOTHING_JUDGED.divergence;
+  const curve = divergenceCurve(lines, events);
+  return curve === null ? audited : { ...audited, ...curveFigures(curve) };
 }
 
 export function vmRecordOf(evidence: Evidence, operations: readonly Operation[]): VmRecord {

@@ -1,6 +1,7 @@
 /** Gates: limits on a run's figures. A value that could not be measured never passes. */
 import { RESOLUTION_MAX_MS } from "../../../harness/check/recovery/recovery.ts";
 import { composeVerdict, notJudged } from "../../../harness/check/verdict.ts";
+import { counted } from "../../../harness/check/wording.ts";
 import {
   type CheckResult,
   GATE_NAMES,
@@ -10,14 +11,16 @@ import {
   type Recovery,
   type VerdictDocument,
 } from "../../../harness/record/types.ts";
+import { levelOf } from "../../../harness/systems/registry.ts";
 import { limitFor } from "../../plan/expectations-schema.ts";
 import type { Plan } from "../../plan/plan.ts";
 
 export type GatedFigures = Pick<
   VerdictDocument,
-  "recovery" | "availability" | "checks" | "lost" | "dr" | "splitBrain"
+  "recovery" | "availability" | "checks" | "lost" | "dr" | "splitBrain" | "divergence"
 >;
-type GatedPlan = Pick<Plan, "bed" | "expect" | "gates" | "converge">;
+type GatedPlan = Pick<Plan, "bed" | "expect" | "gates" | "converge"> &
+  Partial<Pick<Plan, "topology">>;
 
 /** The range in which the true value lies. */
 interface Bounds {
@@ -79,12 +82,15 @@ function compare(gate: GateName, figures: GatedFigures, limit: number): Compared
   if (gate === "minAvailability") return compareAvailability(figures.availability, limit);
   if (gate === "maxLostWrites") return compareLostWrites(figures, limit);
   if (gate === "maxRpoMs") return compareRpo(figures, limit);
+  if (gate === "maxDivergenceBlocks") return compareDivergence(figures, limit);
   return compareTime(gate, figures.recovery, limit);
 }
 
-function exemption(gate: GateName, { expect, converge }: GatedPlan): string | null {
+function exemption(gate: GateName, { expect, converge, topology }: GatedPlan): string | null {
   // An intended outage does not excuse lost data.
   if (gate === "maxLostWrites" || gate === "maxRpoMs") return null;
+  if (gate === "maxDivergenceBlocks")
+    return topology !== undefined && levelOf(topology) === 1 ? "Level 1 has only one copy" : null;
   if (expect.intendedOutage !== undefined) return "the outage is intended";
   const isAwaited = converge === "duplex" || converge === "redundant" || converge === "resolved";
   if (gate !== "maxRedundancyMs" || isAwaited) return null;
@@ -134,6 +140,14 @@ function compareLostWrites(figures: GatedFigures, limit: number): Compared {
     return { value: null, verdict: "unknown", why: `lost writes were not counted, limit ${limit}` };
   }
   const why = `${value} acknowledged writes lost, limit ${limit}`;
+  return { value, verdict: value <= limit ? "pass" : "fail", why };
+}
+
+function compareDivergence({ divergence }: GatedFigures, limit: number): Compared {
+  const { peakBlocks: value = null } = divergence;
+  const found = value === null ? "was not measured" : counted(value, "block");
+  const why = `peak divergence ${found}, limit ${counted(limit, "block")}`;
+  if (value === null) return { value, verdict: "unknown", why };
   return { value, verdict: value <= limit ? "pass" : "fail", why };
 }
 

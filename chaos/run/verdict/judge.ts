@@ -5,6 +5,7 @@
 
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
+import { worstCurveFigures } from "../../../harness/check/pair/divergence-curve.ts";
 import { quotesOf } from "../../../harness/check/quotes.ts";
 import { composeVerdict, runGuarded, splitSkipped } from "../../../harness/check/verdict.ts";
 import { concerns, linesOfVm, vmName } from "../../../harness/record/by-vm.ts";
@@ -146,6 +147,7 @@ function totalsOf(parts: readonly Part[]): Partial<Judged> {
       knownBlocks: sum(({ divergence }) => divergence.knownBlocks),
       silentBlocks: sum(({ divergence }) => divergence.silentBlocks),
       way: (["two", "one"] as const).find((way) => ways.includes(way)) ?? "none",
+      ...worstCurveFigures(parts.map(({ divergence }) => divergence)),
     },
     ...(gates.length === 0 ? {} : { gates }),
     ...(unavailableByDesign.length === 0 ? {} : { unavailableByDesign }),

@@ -83,12 +83,14 @@ function isCommon({ end }: Operation, from: Micros): boolean {
   return end.kind === "fail" || (end.kind === "ok" && end.at <= from);
 }
 
-function isChange({ f }: Operation): boolean {
+export function isChange({ f }: { readonly f: string }): boolean {
   return f === "write" || f === "append" || f === "cas" || f === "delete";
 }
 
+export type Served = Pick<Operation, "site" | "invokedAt" | "end">;
+
 /** The time of a successful reply, or else of the invocation. */
-function servedAt({ end, invokedAt }: Operation): Micros {
+function servedAt({ end, invokedAt }: Served): Micros {
   return end.kind === "ok" ? end.at : invokedAt;
 }
 
@@ -105,10 +107,10 @@ interface Followed {
 }
 
 /** The host that replied, according to the switch; null if unknown. */
-function servingHost(
-  operations: readonly Operation[],
+export function servingHost(
+  operations: readonly Served[],
   events: readonly RunEvent[],
-): (operation: Operation) => string | null {
+): (operation: Served) => string | null {
   const followed = new Map<string, readonly Followed[]>();
   const switches = new Set(events.flatMap(({ source }) => nameOf(source, "switch") ?? []));
   for (const name of switches) {
@@ -151,7 +153,7 @@ function followedBy(events: readonly RunEvent[]): readonly Followed[] {
 
 /** Matches sites to switches by name, or else by the order of their names. */
 function siteSwitches(
-  operations: readonly Operation[],
+  operations: readonly Served[],
   switches: readonly string[],
 ): (site: string | null) => string | undefined {
   const sites = new Set(operations.flatMap(({ site }) => site ?? []));

@@ -196,6 +196,7 @@ async function attach(t: Test, { control, cluster }: ProcessFile): Promise<Contr
   const done = new Map<number, (message: ControlDone) => void>();
   const watchers = new Set<() => void>();
   const take = (message: ControlMessage): void => {
+    if (message.kind === "checksums") return;
     if (message.kind === "done") {
       done.get(message.id)?.(message);
       return;

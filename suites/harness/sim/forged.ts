@@ -78,6 +78,7 @@ export function look(name: string, forged: Forged = {}): HostView {
     }),
   };
   const peek: HostPeek = {
+    checksumsOf: () => [],
     page,
     pageNext: page,
     right: page.right,

@@ -67,6 +67,7 @@ export function realRigOf(nodes: Nodes, spec: ClusterSpec, options: RealOptions)
     machinesOf,
     vmLevels: Object.fromEntries(vmsOf(spec).map(({ vm, level }) => [vm, level])),
     drStatus: spec.dr === undefined ? undefined : () => drStatusOf(bed, nodes.unlogged),
+    followDivergence: (listener) => nodes.divergence.follow(listener),
     isRedundant: (vm) => hasWantedRedundancy(rig, spec, vm),
     async operator(host, given, vm) {
       const at = bed.now();

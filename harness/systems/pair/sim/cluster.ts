@@ -27,12 +27,13 @@ import { vmName } from "../../../record/by-vm.ts";
 import type { ClusterSpec, LinkName, Topology } from "../../../rig/rig.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { noHost } from "../../../rig/targets.ts";
+import { DivergenceMeter } from "../../vm/divergence/meter.ts";
 import { joinSwitch, type LinkMaker, linkMaker, type Outlet } from "../../vm/sim/links.ts";
 import { SimSwitch, type TrunkLink } from "../../vm/sim/sim-switch.ts";
 import { type Vm, vmNamesOf, vmsOf, volumesOf } from "../../vm/vms.ts";
 import { UNWATCHED, type Watch } from "../invariants/watch.ts";
 import { drConfigOf, HOSTS, pairMembersOf, recoveryHostsOf } from "../members.ts";
-import type { MakeCore } from "./core.ts";
+import { type MakeCore, metered } from "./core.ts";
 import { joinWan } from "./host-ends.ts";
 import { groupHosts, groupLinks, type HostGroup, worldOfVm } from "./host-group.ts";
 import { SimHost } from "./sim-host.ts";
@@ -122,7 +123,7 @@ function buildVms(
   options: ClusterOptions &
     Pick<Cluster, "topology" | "timing"> & { readonly ready: (host: string) => void },
 ): readonly SimVm[] {
-  const { spec, topology, timing, factory, makeCore } = options;
+  const { spec, topology, timing, factory } = options;
   const reserved = new Map<string, Reservations>(
     HOSTS.map((name) => [name, new Reservations(spec.hardware?.[name] ?? {})]),
   );
@@ -131,7 +132,12 @@ function buildVms(
     const hosts = new Map<string, SimHost>();
     const pair = new Map<string, SimHost>();
     const watch = options.watchOf(world, pair);
-    for (const name of [...HOSTS, ...recoveryHostsOf(topology)]) {
+    const names = [...HOSTS, ...recoveryHostsOf(topology)];
+    const meter = new DivergenceMeter(names, (sample) =>
+      world.log.report("harness", "divergence", sample),
+    );
+    const makeCore = metered(options.makeCore, meter, () => world.clock.now());
+    for (const name of names) {
       const isPaired = topology.hosts.includes(name);
       const config = {
         ...configOf(world, { spec: { ...spec, ...vm }, topology, timing }, name),

@@ -9,10 +9,12 @@ import type {
   HostEffect,
   HostEvent,
 } from "../../../../node/core/pair/contract/contract.ts";
+import { ChecksumFeed } from "../../../../node/core/pair/host/checksum-feed.ts";
 import { createHost, type HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { Instant } from "../../../../node/core/units.ts";
 import type { HostClock } from "../../../bed/sim/host-clock.ts";
 import type { Micros } from "../../../record/types.ts";
+import type { DivergenceMeter } from "../../vm/divergence/meter.ts";
 import type { HostInput } from "../../vm/sim/host-input.ts";
 
 export type { HostCore as Core, HostInput };
@@ -36,3 +38,21 @@ export function stepAt(
 export type MakeCore = (config: HostConfig) => HostCore;
 
 export const makeCore: MakeCore = (config) => withDisasterRecovery(createHost(config), config);
+
+/** Makes cores that report each durable write to the meter at once. */
+export function metered(make: MakeCore, meter: DivergenceMeter, now: () => Micros): MakeCore {
+  return (config) => {
+    const core = make(config);
+    const feed = new ChecksumFeed(core.peek(), config.volumes, 0);
+    return {
+      peek: () => core.peek(),
+      step(event) {
+        const effects = core.step(event);
+        const report = feed.observe(event, effects);
+        if (report !== null) meter.take(config.host, report, now());
+        else if (event.kind === "tick") meter.sampleIfDue(now());
+        return effects;
+      },
+    };
+  };
+}

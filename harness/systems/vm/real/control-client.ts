@@ -6,7 +6,11 @@
 import { setTimeout } from "node:timers/promises";
 import { WebSocket } from "ws";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
-import type { ControlEvent, ControlRequest } from "../../../../node/wire/control.ts";
+import type {
+  ControlChecksums,
+  ControlEvent,
+  ControlRequest,
+} from "../../../../node/wire/control.ts";
 import { encodeHello, isSameSecret, parseHello } from "../../../../node/wire/hello.ts";
 import { within } from "../../../bed/process/deadline.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
@@ -23,6 +27,7 @@ export interface ControlOptions {
   readonly cluster: string;
   readonly secret: string;
   readonly onEvent: (event: ControlEvent) => void;
+  readonly onChecksums?: (message: ControlChecksums) => void;
   /** The channel closed or sent an invalid message. No callback follows. */
   readonly onLost: (why: string) => void;
 }
@@ -94,6 +99,8 @@ async function attachOnce(options: ControlOptions): Promise<ControlClient> {
       lose(message.why);
     } else if (message.value.kind === "event") {
       options.onEvent(message.value);
+    } else if (message.value.kind === "checksums") {
+      options.onChecksums?.(message.value);
     } else {
       waiting.get(message.value.id)?.resolve(message.value.fields);
       waiting.delete(message.value.id);

@@ -6,7 +6,18 @@ import type { Parsed } from "../../../record/parse.ts";
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
 const fields = v.record(v.string(), v.unknown());
 
+/** Checking each of thousands of numbers would cost more than comparing them. */
+const numbers = v.custom<readonly number[]>(Array.isArray);
+const report = v.object({
+  isStandalone: v.boolean(),
+  written: numbers,
+  range: v.nullable(
+    v.object({ volume: count, from: count, to: count, filled: numbers, isLast: v.boolean() }),
+  ),
+});
+
 const MessageSchema = v.variant("kind", [
+  v.object({ kind: v.literal("checksums"), vm: v.string(), report }),
   v.object({ kind: v.literal("event"), seq: count, atUs: count, what: v.string(), fields }),
   v.object({ kind: v.literal("done"), id: count, fields }),
 ]);

@@ -22,6 +22,7 @@ import { HarnessError } from "../../../support/errors.ts";
 import { createHostViews, type HostViews } from "../host-views.ts";
 import { type Asked, attachControl, type ControlClient } from "./control-client.ts";
 import { LocalHardware } from "./local-hardware.ts";
+import { RealDivergence } from "./real-divergence.ts";
 import type { RunFiles } from "./run-files.ts";
 
 /**
@@ -68,6 +69,7 @@ export class Nodes implements Launcher {
   readonly bed: RealBed;
   readonly options: NodesOptions;
   readonly views: HostViews;
+  readonly divergence: RealDivergence;
   readonly hardware = new LocalHardware();
   /** The last periodic event, while it is not in the log. */
   unlogged: RunEvent | null = null;
@@ -78,6 +80,9 @@ export class Nodes implements Launcher {
     this.bed = bed;
     this.options = options;
     this.views = createHostViews(bed.plan.topology.hosts, bed.plan.vms);
+    this.divergence = new RealDivergence(bed);
+    if (!options.isKept)
+      this.divergence.follow((vm, sample) => bed.report("divergence", { vm, ...sample }));
     bed.links.tellLoopOwners = async () => {
       await Promise.all(bed.plan.topology.switches.map((name) => this.#sendClearLinks(name)));
     };
@@ -160,6 +165,9 @@ export class Nodes implements Launcher {
       cluster,
       secret,
       onEvent: (event) => this.#takeEvent(child, source, event),
+      onChecksums: (message) => {
+        if (child === bed.processes.child(name)) this.divergence.take(name, message);
+      },
       onLost: (why) => void this.#takeLoss(child, why),
     });
     this.#controls.set(child, control);

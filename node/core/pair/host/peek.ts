@@ -76,6 +76,11 @@ export class Peek {
     return copyStateOf(this.#host);
   }
 
+  /** By block address. It includes blocks that are submitted but not yet durable. */
+  checksumsOf(volume: VolumeId): ArrayLike<number> {
+    return this.#host.checksums.ofVolume(volume);
+  }
+
   get running(): boolean {
     return this.#host.vm.kind === "running";
   }

@@ -68,6 +68,10 @@ export class Checksums {
     return this.#volumes.get(volume)?.sums[lba] ?? ZERO_BLOCK_SUM;
   }
 
+  ofVolume(volume: VolumeId): ArrayLike<number> {
+    return this.#volumes.get(volume)?.sums ?? [];
+  }
+
   /** The number of blocks that hold anything but zeros. */
   countFilled(): number {
     return this.#filled;

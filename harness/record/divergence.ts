@@ -1,0 +1,28 @@
+/** The types that say how far the copies of a VM's disk are apart: at one time, and over a run. */
+
+/** One point of the curve. It holds until the next. */
+export interface DivergenceSample {
+  /** Blocks that are not the same on every copy. */
+  readonly blocks: number;
+  /** The highest value of `blocks` since the previous sample. */
+  readonly peakBlocks: number;
+  /** In a split brain: by host, the differing blocks that it has written. */
+  readonly sides?: Readonly<Record<string, number>>;
+  /** With a recovery site: the blocks in which its copy differs from the pair's. */
+  readonly recoveryBlocks?: number;
+}
+
+/** The curve's figures, from the VM's first protection to the disk audit that follows the faults. */
+export interface DivergenceOverTime {
+  /** The most blocks that differed at one time. */
+  readonly peakBlocks: number;
+  readonly peakBytes: number;
+  /**
+   * The most acknowledged writes that only one host, or only one site, held at one time. Null if
+   * the history has no write.
+   */
+  readonly peakWrites: number | null;
+  /** How long the copies differed, in total. */
+  readonly durationMs: number;
+  readonly endBlocks: number;
+}
