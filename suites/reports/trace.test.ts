@@ -286,7 +286,7 @@ await t.test("the document for programs has the rows with their states and whole
   const text = renderTraceJson(trace({ around: { event: "15", lines: 0 } }));
   const document: unknown = JSON.parse(text);
   const empty: unknown = JSON.parse(renderTraceJson(trace({ block: "0/7" })));
-  t.match(empty, { kept: 0, rows: [] });
+  t.match(empty, { kept: 0, rows: { length: 0 } });
   t.equal(text.split("\n").filter((line) => line.includes('"id":"15"')).length, 1, "a line a row");
   t.match(document, {
     ...{ schema: 1, verdict: "fail", scenario: "level2/kill-active", seed: 7, vm: "vm1", gaps: [] },

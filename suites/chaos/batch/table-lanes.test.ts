@@ -194,7 +194,8 @@ await t.test("a loss counts even if its cell only ran again for another's sake",
   const { runs } = (await simulate({ ...again, "delay/b": ["down", "pass"] })).table;
   const losses = runs.filter(({ verdict }) => verdict.lost.acknowledged > 0);
   t.equal(losses.length, 1);
-  t.match(losses[0]?.verdict, { verdict: "fail", intermittent: { after: [] } });
+  t.equal(losses[0]?.verdict.verdict, "fail");
+  t.same(losses[0]?.verdict.intermittent, { after: [] });
   t.equal(runs.length, 10);
 });
 

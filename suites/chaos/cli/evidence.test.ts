@@ -219,7 +219,9 @@ await t.test(
       verdict: "pass",
       divergence: { knownBlocks: 2, silentBlocks: 0, way: "one" },
       disks: [{ side: "left", host: "a" }, { vms: [{ page: { gen: { n: 6 }, hold: null } }] }],
-      volumes: [{ compared: 4, known: { dirty: 1, intents: 1, void: 0 }, silent: 0, bad: [] }],
+      volumes: [
+        { compared: 4, known: { dirty: 1, intents: 1, void: 0 }, silent: 0, bad: { length: 0 } },
+      ],
     });
     t.end();
   },

@@ -270,6 +270,10 @@ await t.test("a scenario is refused if a field lacks another that it requires", 
   t.throws(() => parseScenario(text(""), "x.yaml"), { message: /must have at least one step/ });
   const calm = parseScenario(text("", ", swarm: true, calmMs: 90, clients: {count: 3}"), "x.yaml");
   const plan = planRun(calm, { seed: 1, bed: "sim" });
-  t.match(plan, { swarm: true, steps: [], workload: { spec: { calmMs: 90, clients: 3 } } });
+  t.match(plan, {
+    swarm: true,
+    steps: { length: 0 },
+    workload: { spec: { calmMs: 90, clients: 3 } },
+  });
   t.end();
 });

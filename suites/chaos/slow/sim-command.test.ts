@@ -65,8 +65,8 @@ await t.test("one and two threads give equal coverage; --json is one document", 
     seeds: 2,
     next: 3,
     verdict: "pass",
-    failures: [],
-    broken: [],
+    failures: { length: 0 },
+    broken: { length: 0 },
     speed: { jobs: 1 },
   });
   t.ok(one.marksMissed.length > 0 && (one.marks["peer-suspected"] ?? 0) > 0);

@@ -111,7 +111,11 @@ await t.test("a plan file alone is run, and compared with nothing", async (t) =>
   cpSync(join(cwd, "run/plan.json"), join(cwd, "alone.json"));
   const { status, out } = await replayHere("alone.json", { json: true });
   t.equal(status, 0, "that of the verdict");
-  t.match(JSON.parse(out), { isIdentical: false, compared: [], verdict: { verdict: "pass" } });
+  t.match(JSON.parse(out), {
+    isIdentical: false,
+    compared: { length: 0 },
+    verdict: { verdict: "pass" },
+  });
 });
 
 await t.test("a changed line fails, but is unknown if the commits differ", async (t) => {

@@ -21,7 +21,8 @@ for (const level of [2, 3] as const) {
     for (const fault of FAULTS) {
       const { outcome, figures } = compare(fault, real, simulated);
       t.comment(`local level${level}/${NAMES[fault]}: ${figures}`);
-      t.not(outcome, "over", `${NAMES[fault]}: ${figures}`);
+      const skip = outcome === "starved" && "the machine was starved";
+      t.equal(outcome, "within", `${NAMES[fault]}: ${figures}`, { skip });
     }
   });
 }

@@ -188,7 +188,10 @@ await both("toxics are added, shown, changed and removed", async (t, served) => 
   const unnamed = await fetch(`${url}/proxies/link/toxics`, post({ type: "timeout" }));
   t.match(await unnamed.json(), { name: "timeout_downstream", stream: "downstream", toxicity: 1 });
   await server.reset();
-  t.match(await (await fetch(`${url}/proxies/link`)).json(), { enabled: true, toxics: [] });
+  t.match(await (await fetch(`${url}/proxies/link`)).json(), {
+    enabled: true,
+    toxics: { length: 0 },
+  });
 });
 
 await both("what is wrong is refused by its status", async (t, served) => {

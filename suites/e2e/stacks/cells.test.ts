@@ -2,7 +2,7 @@
  * The cells `replace`, `reboot`, `power` and `full` each find their bug in a small stack. A cell is
  * one fault on one service. suites/long/cells.test.ts shows that the stack passes without the bugs.
  */
-import t from "tap";
+import t, { type Test } from "tap";
 import { skipWithoutDocker } from "../../support/docker.ts";
 import { runNotes, skipWithoutVolumeDisks } from "../../support/notes-stack.ts";
 import { checksOf, latestVerdict, leftOf, projectIn } from "../../support/stacks.ts";
@@ -10,8 +10,13 @@ import { checksOf, latestVerdict, leftOf, projectIn } from "../../support/stacks
 const timeout = 300_000;
 const containers = { skip: skipWithoutDocker, timeout };
 const disks = { skip: skipWithoutVolumeDisks, timeout };
-/** A starved machine makes a missed deadline `unknown`. */
-const NOT_PASSED = /^(fail|unknown): /;
+
+/** On a starved machine a missed deadline is `unknown`, which finds no bug. */
+function assertNoRecovery(t: Test, dir: string): void {
+  const verdict = latestVerdict(dir);
+  const skip = verdict.starved ?? false;
+  t.match(checksOf(verdict), { recovery: /^fail: .*did not recover/ }, "it stays down", { skip });
+}
 
 // The runs mostly wait.
 // tap keeps a test's output in its options, so tests that start together each need a copy.
@@ -25,8 +30,8 @@ await Promise.all([
       const { err } = await runNotes(dir, "resolves-once", "replace/store/address --deadline 1s");
       t.match(checksOf(latestVerdict(dir)), {
         faults: /^pass: .*its address went from [\d.]+ to [\d.]+$/,
-        recovery: NOT_PASSED,
       });
+      assertNoRecovery(t, dir);
       t.same(await leftOf(projectIn(err)), []);
     },
   ),
@@ -36,9 +41,17 @@ await Promise.all([
     async (t) => {
       const dir = t.testdir();
       await runNotes(dir, "connects-once", "reboot/all --deadline 1s");
-      t.match(checksOf(latestVerdict(dir)), { faults: /^pass: /, recovery: NOT_PASSED });
+      t.match(checksOf(latestVerdict(dir)), { faults: /^pass: / });
+      assertNoRecovery(t, dir);
     },
   ),
+  t.test("control: a correct application recovers from both", { ...containers }, async (t) => {
+    const dir = t.testdir();
+    for (const cell of ["replace/store/address", "reboot/all"]) {
+      await runNotes(dir, "none", `${cell} --deadline 1s`);
+      t.match(checksOf(latestVerdict(dir)), { faults: /^pass: /, recovery: /^pass: / }, cell);
+    }
+  }),
   t.test("a power loss drops the writes that were not synced", { ...disks }, async (t) => {
     const dir = t.testdir();
     const { status, out, err } = await runNotes(dir, "no-fsync", "power/store");

@@ -112,7 +112,7 @@ await t.test("downtime runs between acknowledgements and splits into stages", (t
     resolutionMs: 3.2,
     stages: { detectMs: 98.1, arbitrateMs: 10, startMs: 120, serveMs: 19.5 },
     redundantMs: null,
-    otherGaps: [],
+    otherGaps: { length: 0 },
   });
   // Of the probe writes from 20 to 310 ms, 2 were served before the gap, 16 after it, and 123 not.
   t.equal(availability, 18 / 141);

@@ -63,7 +63,7 @@ function recoveryOf(
 await t.test("a stalled session counts as downtime for as long as it stalls", (t) => {
   const { check, recovery } = recoveryOf({ from: 1_000_000, to: 2_500_000 });
   t.equal(check.verdict, "pass", check.why);
-  t.match(recovery, [{ interruptionMs: 1_499.7, resolutionMs: 2, otherGaps: [] }]);
+  t.match(recovery, [{ interruptionMs: 1_499.7, resolutionMs: 2, otherGaps: { length: 0 } }]);
   t.end();
 });
 
