@@ -11,13 +11,8 @@ import type { HistoryLine, VerdictDocument } from "../../harness/record/types.ts
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 import { encodeError, HarnessError } from "../../harness/support/errors.ts";
-import {
-  lostSpareCapacity,
-  type MachineWatch,
-  measureContention,
-  measureOtherWork,
-  wasStarved,
-} from "../../harness/support/starvation.ts";
+import type { MachineWatch } from "../../harness/support/machine.ts";
+import { wasStarved } from "../../harness/support/starvation.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 import { rateOf } from "../plan/rate.ts";
@@ -25,8 +20,8 @@ import { Interrupted } from "./interruptible-rig.ts";
 import type { RunRecord } from "./run-record.ts";
 import { runCustomCheckers } from "./verdict/custom-checks.ts";
 import { evidenceOf } from "./verdict/evidence.ts";
+import { fellBehind } from "./verdict/fell-behind.ts";
 import { judge } from "./verdict/judge.ts";
-import { fellBehind } from "./verdict/starved.ts";
 import { identityOf } from "./verdict/system.ts";
 import { judgeUnfinished, type UnfinishedEnd } from "./verdict/unfinished.ts";
 import { runWorkloadCheckers } from "./verdict/workload.ts";
@@ -103,16 +98,8 @@ export async function allowForStarvation(
   if (verdict.verdict !== "fail" || failure !== null || machine === null) return verdict;
   const history = historyOf(rig, record);
   if (history.failure !== null) return verdict;
-  const reading = machine.stop();
-  let removal: Promise<unknown> | undefined;
-  const withoutSystem = (measure: () => number | Promise<number>) => async (): Promise<number> => {
-    removal ??= removeSystem?.();
-    await removal;
-    return measure();
-  };
-  let why = await wasStarved(reading, withoutSystem(measureContention));
-  if (why === null && fellBehind(evidenceOf(plan, history.lines, record.events())))
-    why = await lostSpareCapacity(reading, withoutSystem(measureOtherWork));
+  const hasFallenBehind = fellBehind(evidenceOf(plan, history.lines, record.events()));
+  const why = await wasStarved(machine.stop(), { hasFallenBehind, removeSystem });
   if (why === null) return verdict;
   record.add({ at: record.events().at(-1)?.at ?? 0, source: "harness", what: "starved", why });
   return { ...verdict, ...judge(evidenceOf(plan, history.lines, record.events())) };

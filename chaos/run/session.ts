@@ -10,7 +10,7 @@ import { isSimulated } from "../../harness/record/beds.ts";
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
-import { type MachineWatch, watchMachine } from "../../harness/support/starvation.ts";
+import { type MachineWatch, watchMachine } from "../../harness/support/machine.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
 import { faultsOf } from "../faults/custom.ts";
 import { type AnyFault, isSilentOnDisk } from "../faults/registry.ts";

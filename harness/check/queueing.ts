@@ -11,8 +11,7 @@ const NOISE_MS = 100;
 const TREND = { samplesMin: 20, parts: 4, factor: 1.5 } as const;
 
 /**
- * Whether a longer run would be slower still. With the latencies reversed, it tells a queue that
- * is draining.
+ * Whether a longer run would be slower still.
  * @param waitsMs latencies in the order in which the requests were sent; two are enough
  * @param spanMs from the first of those requests to the last
  */

@@ -11,6 +11,7 @@ export type { Call, Crash, Intermittent, PartResult, StackFigures } from "./stac
 import type { CheckCode } from "./check-codes.ts";
 import type { DivergenceOverTime } from "./divergence.ts";
 import type { DrFigures } from "./dr.ts";
+import type { Concern, Excuse } from "./excuse.ts";
 
 export const RECORD_SCHEMA = 1;
 
@@ -112,6 +113,10 @@ export interface CheckResult {
   readonly why: string;
   /** What was found, for programs. Absent if the name and the verdict say everything. */
   readonly code?: CheckCode;
+  /** `data`, `time`, `outcome` or `exits`. Present if the name does not say what it concerns. */
+  readonly concern?: Concern;
+  /** What made a failure `unknown`: `starved`, `link-outage` or `fault-did-not-act`. */
+  readonly excuse?: Excuse;
   /** With the code `rule-broken`: the name of the invariant. */
   readonly rule?: string;
   /** The run gave the check nothing to judge. A verdict lists it under `notJudged`. */
@@ -187,6 +192,7 @@ export interface GateResult {
   /** The worst value, or its lower bound. Null: not measured. */
   readonly value: number | null;
   readonly verdict: CheckResult["verdict"] | "exempt";
+  readonly excuse?: Excuse;
   readonly why: string;
 }
 

@@ -2,6 +2,7 @@
 import * as v from "valibot";
 import { HarnessError } from "../support/errors.ts";
 import { CHECK_CODES } from "./check-codes.ts";
+import { CONCERNS, EXCUSES } from "./excuse.ts";
 import { readDocument } from "./reader.ts";
 import { GATE_NAMES, type VerdictDocument } from "./types.ts";
 
@@ -23,6 +24,8 @@ export const checkSchema = v.object({
   ...findingSchema.entries,
   code: v.exactOptional(v.picklist(CHECK_CODES)),
   rule: v.exactOptional(text),
+  concern: v.exactOptional(v.picklist(CONCERNS)),
+  excuse: v.exactOptional(v.picklist(EXCUSES)),
 });
 
 const number = v.number();
@@ -36,6 +39,7 @@ const gate = v.object({
   limit: number,
   value: figure,
   verdict: v.picklist(["pass", "fail", "unknown", "exempt"]),
+  excuse: v.exactOptional(v.picklist(EXCUSES)),
   why: text,
 });
 

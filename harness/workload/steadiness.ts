@@ -12,6 +12,8 @@
  *
  * The client calls `sent` for each probe, and the returned function when that probe ends.
  */
+
+import { hasQueueChanged } from "../check/queueing.ts";
 import type { Micros } from "../record/types.ts";
 import type { ProbeStatus } from "../rig/client.ts";
 
@@ -25,13 +27,6 @@ const WINDOW = { us: 500_000, min: 5, max: 20 } as const;
  * fail, as with one broken replica of two, five in a row soon succeed by luck.
  */
 export const PROBES_AFTER_RELAPSE = WINDOW.max;
-/**
- * Latency is flat if it changes by at most this share of the window's duration. A queue that drains
- * at twice the probe's rate lowers the latency by half of the elapsed time.
- */
-const LEVEL_SHARE = 0.25;
-/** A smaller change of latency is scheduling noise. */
-const LEVEL_NOISE_US = 50_000;
 /** With a larger share of failed probes, a baseline is not healthy. */
 export const FAILED_SHARE_MAX = 0.1;
 
@@ -120,12 +115,14 @@ export class SteadinessMeter {
     if (this.#window.length < windowSize(this.periodUs) || this.#servedSince === null) return false;
     const hasRelapsed = (this.#outages ?? 0) > 1;
     if (hasRelapsed && this.#probesSince < PROBES_AFTER_RELAPSE) return false;
-    const drift = Math.abs(latencyOf(last) - (latencies[0] ?? 0));
-    const toleranceUs = Math.max(LEVEL_NOISE_US, LEVEL_SHARE * (last.sentAt - first.sentAt));
+    const spanUs = last.sentAt - first.sentAt;
     // A probe that hangs keeps later replies out of the window, which then shows an earlier state.
     const newest = this.#open.findLast(({ isServed }) => isServed);
-    const gainUs = newest === undefined ? 0 : Math.min(...latencies) - latencyOf(newest);
-    const isLevel = Math.max(drift, gainUs) <= toleranceUs;
+    const fastestUs = Math.min(...latencies);
+    const newestUs = Math.min(fastestUs, newest === undefined ? fastestUs : latencyOf(newest));
+    const isLevel =
+      !hasQueueChanged(latencies[0] ?? 0, latencyOf(last), spanUs) &&
+      !hasQueueChanged(fastestUs, newestUs, spanUs);
     const waitedUs = now - (this.#open[0]?.sentAt ?? now);
     return isLevel && waitedUs <= Math.max(...latencies) + this.periodUs;
   }

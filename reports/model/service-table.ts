@@ -5,6 +5,7 @@
  * from `serviceTableOf`.
  */
 import { codeOf } from "../../harness/check/codes.ts";
+import { isAboutRecovery } from "../../harness/check/concerns.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import {
   ALL_SERVICES,
@@ -154,8 +155,7 @@ function damageOf(run: VerdictDocument): string {
 }
 
 function recoveredOf({ checks, system }: VerdictDocument): string {
-  const names = ["recovery", "convergence", "stability", "processes", "reads"];
-  const own = checks.filter(({ name }) => names.includes(name));
+  const own = checks.filter(isAboutRecovery);
   const failed = own.filter(({ verdict }) => verdict === "fail");
   if (failed.length > 0)
     return failed.every((check) => codeOf(check) === "recovered-late") ? "late" : "no";

@@ -12,7 +12,8 @@ import * as v from "valibot";
 import { loadScenario } from "../../chaos/plan/catalogue.ts";
 import type { BedName } from "../../chaos/plan/choices.ts";
 import { planRun } from "../../chaos/plan/plan.ts";
-import { wasStarved, watchMachine } from "../../harness/support/starvation.ts";
+import { watchMachine } from "../../harness/support/machine.ts";
+import { wasStarved } from "../../harness/support/starvation.ts";
 import { untimedCopy } from "../support/untimed.ts";
 
 const SCENARIOS = [

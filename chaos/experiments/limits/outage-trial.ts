@@ -3,7 +3,7 @@
  * the sites holds back all bytes while a client writes. The result is how long writes stalled, and
  * how long the cluster was without redundancy.
  */
-import { max } from "simple-statistics";
+import { max, sum } from "simple-statistics";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { Replay } from "../../../reports/limits/sweep.ts";
 import { impaired, linksBetweenSites } from "./conditions.ts";
@@ -46,6 +46,8 @@ export async function replayOutages(
       const machine = new MachineWatch();
       try {
         await probe.runTo(1);
+        const stoppedCount = (): number => sum(links.map((link) => rig.stopped(link)));
+        const stoppedBefore = stoppedCount();
         const cutAt = await rig.cut(links, "jam", "both");
         // `watchUntil` assigns it, which the compiler would not follow from a plain null.
         let lostAt = null as Micros | null;
@@ -56,6 +58,7 @@ export async function replayOutages(
             await rig.until(deadline);
         };
         await machine.whileMeasuring(() => watchUntil(cutAt + 1_000 * cutMs));
+        const hasStoppedTraffic = stoppedCount() > stoppedBefore;
         await rig.mend(links);
         await watchUntil(cutAt + 1_000 * cutMs + AFTER_US);
         if (lostAt !== null) await untilRedundant(session, "an outage of the link");
@@ -66,7 +69,10 @@ export async function replayOutages(
         // A write that waited for the link's return would also have waited for the skipped time.
         const stalledMs = longestMs + (longestMs > cutMs - SETTLED_MS / 3 ? skippedMs : 0);
         const isDisturbed = bed.isRealTime && machine.overload(0).length > 0;
-        replays.push({ forMs, stalledMs, unprotectedMs, isDisturbed });
+        // A short cut ends before a link's probe does. A write that waited it out proves it too.
+        const hasActed = hasStoppedTraffic || longestMs >= cutMs - 1_000 / PROBES_PER_SECOND;
+        const doubt = hasActed ? {} : ({ didNotAct: true } as const);
+        replays.push({ forMs, stalledMs, unprotectedMs, isDisturbed, ...doubt });
       } finally {
         probe.close();
       }

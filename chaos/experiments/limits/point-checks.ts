@@ -2,6 +2,8 @@
  * Copies the checkers' results for one point of a sweep (one distance at one protection level) into
  * its `Measurement`: downtime, lost writes, divergent blocks and safety violations.
  */
+
+import { concernOf } from "../../../harness/check/concerns.ts";
 import { checkConsistentPrefix } from "../../../harness/check/dr/consistent-prefix.ts";
 import { checkDurability } from "../../../harness/check/durability/durability.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
@@ -11,9 +13,6 @@ import { has } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
 import type { RunSession } from "../../run/session.ts";
-
-/** A failure of one of these checks loses service, not data. */
-const SERVICE_CHECKS = ["recovery", "liveness", "convergence", "processes"];
 
 /** These checks have nothing to verify at a point without a site loss. */
 const AFTER_FAULT = ["recovery", "convergence"];
@@ -71,10 +70,11 @@ export function checkTimedWrites(
   point.lostWrites = lost;
 }
 
-function addCheck(point: Measurement, { name, verdict, why }: CheckResult): void {
+function addCheck(point: Measurement, check: CheckResult): void {
+  const { name, verdict, why } = check;
   if (verdict === "pass") return;
   if (verdict === "unknown") markUnchecked(point, `${name} could not be checked: ${why}`);
-  else if (SERVICE_CHECKS.includes(name)) point.incomplete ??= `${name}: ${why}`;
+  else if (concernOf(check) !== "data") point.incomplete ??= `${name}: ${why}`;
   else point.violations.push(`${name}: ${why}`);
 }
 

@@ -5,6 +5,8 @@
  * The probe is a client that writes at a fixed rate. `calm` is the baseline phase's name in plans
  * and histories.
  */
+
+import { hasQueueChanged } from "../../../harness/check/queueing.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { ProbeStatus } from "../../../harness/rig/client.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
@@ -13,10 +15,6 @@ import { FAILED_SHARE_MAX } from "../../../harness/workload/steadiness.ts";
 import { readyMsOf } from "../../../harness/workload/workload.ts";
 import type { Plan } from "../../plan/plan.ts";
 
-/** Latency that rises by this share of the elapsed time shows a load of 10 % above capacity. */
-const DRIFT_SHARE_MAX = 0.1;
-/** A smaller rise or fall is scheduling noise. */
-const DRIFT_NOISE_US = 100_000;
 /**
  * The end of a warm-up can spoil one baseline. A second `partial` one in a row means that the
  * probe's rate is too high.
@@ -94,8 +92,8 @@ async function measure(run: BaselineRun, deadline: Micros): Promise<Health> {
   const after = status();
   // A baseline that began without replies has measured the start-up.
   const wasCold = before.fastestUs === null && load.spec.warmUpMs > 0;
-  const driftUs = Math.abs((after.fastestUs ?? 0) - (before.fastestUs ?? after.fastestUs ?? 0));
-  const isQueueing = driftUs > Math.max(DRIFT_NOISE_US, DRIFT_SHARE_MAX * (rig.now() - began));
+  const fastestUs = after.fastestUs ?? 0;
+  const isQueueing = hasQueueChanged(before.fastestUs ?? fastestUs, fastestUs, rig.now() - began);
   const isServedWell = after.isSteady && !hasFailed() && !isQueueing;
   if (isServedWell && !wasCold) return "healthy";
   // A baseline of no length would not move the clock.

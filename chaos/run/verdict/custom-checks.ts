@@ -3,6 +3,7 @@
  * become events. A stored run can therefore be checked again without their code.
  */
 import { type Checker, findingOf, runChecker } from "../../../harness/check/checker.ts";
+import { ofUser } from "../../../harness/check/concerns.ts";
 import { allOperationsOf } from "../../../harness/check/operations.ts";
 import { checkerOf } from "../../../harness/check/registry.ts";
 import type { CheckResult, HistoryLine, RunEvent } from "../../../harness/record/types.ts";
@@ -48,7 +49,7 @@ export function customChecksIn(
         (event) => event.what === "check" && event.source === "harness" && event.name === name,
       );
       const verdict = VERDICTS.find((verdict) => verdict === event?.["verdict"]);
-      if (verdict !== undefined) return { name, verdict, why: String(event?.["why"]) };
+      if (verdict !== undefined) return ofUser({ name, verdict, why: String(event?.["why"]) });
       return { name, verdict: "unknown", why: "the record has no result of this checker" };
     });
 }

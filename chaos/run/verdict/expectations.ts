@@ -5,6 +5,7 @@
 import { isAnnouncement } from "../../../harness/check/events.ts";
 import { redundantAfter } from "../../../harness/check/recovery/stages.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
+import { CONCERNS } from "../../../harness/record/excuse.ts";
 import {
   type CheckResult,
   GATE_NAMES,
@@ -16,7 +17,6 @@ import {
 import type { BedName } from "../../plan/choices.ts";
 import { type Expectations, limitFor } from "../../plan/expectations-schema.ts";
 import { compareTime } from "./gates.ts";
-import { starvationIn } from "./starved.ts";
 
 /** A fault of the run, in the order of the steps. */
 export interface SeenFault {
@@ -30,8 +30,6 @@ export interface ExpectationInput {
   readonly events: readonly RunEvent[];
   readonly faults: readonly SeenFault[];
   readonly recovery: readonly Recovery[];
-  /** The longest gap before the first fault, which measures machine noise. 0 in `sim`. */
-  readonly calmGapMs: number;
   /** Client operations by outcome. */
   readonly operations: VerdictDocument["operations"];
 }
@@ -39,7 +37,7 @@ export interface ExpectationInput {
 /** Fields of `expect` that other checks cover. */
 const GATE_FIELDS: readonly string[] = [...GATE_NAMES, "intendedOutage", "violations"];
 
-type Found = Pick<CheckResult, "verdict" | "why">;
+type Found = Pick<CheckResult, "verdict" | "why" | "concern">;
 
 /** Empty: the scenario expects nothing. */
 export function checkExpectations(input: ExpectationInput): readonly CheckResult[] {
@@ -68,13 +66,18 @@ export function checkExpectations(input: ExpectationInput): readonly CheckResult
     ...(limitMs === undefined ? [] : [judgeInterruption(input, limitMs)]),
     ...count("sessions reset", resets, () => resetsIn(later)),
     ...count("failed or indeterminate operations", unserved, () => fail + info),
-    ...count("lockstep mismatches", mismatches, () => mismatchesIn(later)),
+    ...judgeMismatches(mismatches, later),
     ...(resync === undefined ? [] : [judgeResync(later, resync)]),
     ...(expect.alerts ?? []).map((code) => checkAlert(later, code)),
     ...idle,
     ...instants,
   ];
-  const worst = found.find(isFailed) ?? found.find(isDoubtful);
+  // The failure that is hardest to excuse stands for all.
+  const failed = found.filter(isFailed).map((one): Found => ({ concern: "outcome", ...one }));
+  const [gravest] = CONCERNS.flatMap((wanted) =>
+    failed.filter(({ concern }) => concern === wanted),
+  );
+  const worst = gravest ?? found.find(isDoubtful);
   if (worst !== undefined) return [{ name, ...worst }];
   return [{ name, verdict: "pass", why: found.map(({ why }) => why).join("; ") }];
 }
@@ -136,23 +139,18 @@ function checkAlert(events: readonly RunEvent[], code: string): Found {
     : { verdict: "fail", why: `no alert ${code} was raised` };
 }
 
-function mismatchesIn(events: readonly RunEvent[]): number {
-  return events.filter(({ what, code }) => what === "alert" && code === "machines-differ").length;
+/** Too few mismatches mean that a fault had no effect. Too many mean that the VMs' data differs. */
+function judgeMismatches(expected: Expectations["boots"], events: readonly RunEvent[]): Found[] {
+  const seen = eventsNamed(events, "alert").filter(({ code }) => code === "machines-differ").length;
+  const most = typeof expected === "object" ? expected.max : (expected ?? 0);
+  const concern = seen > most ? "data" : "outcome";
+  return count("lockstep mismatches", expected, () => seen).map((found) => ({ ...found, concern }));
 }
 
-/** On a busy machine each stage of a failover may be as late as a reply was in the baseline. */
-function judgeInterruption(input: ExpectationInput, limitMs: number): Found {
-  const { recovery, calmGapMs, events } = input;
-  const { verdict, value, why } = compareTime("maxDowntimeMs", recovery, limitMs);
-  const starved = verdict === "fail" ? starvationIn(events) : null;
-  if (starved !== null) return { verdict: "unknown", why: `${why}; ${starved}` };
-  if (verdict !== "fail" || (value ?? 0) > limitMs + STAGES * calmGapMs) return { verdict, why };
-  const noise = `replies stalled for ${calmGapMs.toFixed(1)} ms before any fault`;
-  return { verdict: "unknown", why: `${why}; the machine is too busy to tell: ${noise}` };
+function judgeInterruption({ recovery }: ExpectationInput, limitMs: number): Found {
+  const { verdict, why } = compareTime("maxDowntimeMs", recovery, limitMs);
+  return { verdict, why, concern: "time" };
 }
-
-/** The stages of a failover: detect, arbitrate, boot, serve. */
-const STAGES = 4;
 
 function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found {
   const done = eventsNamed(events, "resync").filter(({ state }) => state === "done");
@@ -185,7 +183,7 @@ function judgeIdle(fault: SeenFault | undefined, step: number, events: readonly 
     return { verdict: "pass", why: `${target} did not boot the VM after step ${step}` };
   const when = (boot.at / 1_000).toFixed(3);
   const why = `${target} started the VM at ${when} ms, which is forbidden after step ${step}`;
-  return { verdict: "fail", why };
+  return { verdict: "fail", concern: "data", why };
 }
 
 const RESYNC = { what: "resync", inside: ["started", "progress"] } as const;

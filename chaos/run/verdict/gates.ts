@@ -1,4 +1,6 @@
 /** Gates: limits on a run's figures. A value that could not be measured never passes. */
+
+import { GATE_CONCERNS } from "../../../harness/check/concerns.ts";
 import { RESOLUTION_MAX_MS } from "../../../harness/check/recovery/recovery.ts";
 import { composeVerdict, notJudged } from "../../../harness/check/verdict.ts";
 import { counted } from "../../../harness/check/wording.ts";
@@ -66,7 +68,11 @@ export function checkGates(results: readonly GateResult[]): readonly CheckResult
   }
   const missed = checks.filter(({ verdict }) => verdict !== "pass");
   const why = (missed.length > 0 ? missed : checks).map((check) => check.why).join("; ");
-  return [{ name, verdict: composeVerdict(checks), why }];
+  const failed = results.flatMap(({ gate, verdict }) =>
+    verdict === "fail" ? GATE_CONCERNS[gate] : [],
+  );
+  const concern = failed.includes("data") ? "data" : failed[0];
+  return [{ name, verdict: composeVerdict(checks), why, ...(concern && { concern }) }];
 }
 
 /** Each time limit applies to the worst fault and site. */

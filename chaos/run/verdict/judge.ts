@@ -3,6 +3,7 @@
  * record, and merges the results.
  */
 
+import { concernOf } from "../../../harness/check/concerns.ts";
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { worstCurveFigures } from "../../../harness/check/pair/divergence-curve.ts";
@@ -14,17 +15,16 @@ import { systemOf } from "../../../harness/systems/registry.ts";
 import { vmsOf } from "../../../harness/systems/vm/vms.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
+import { excused, starvationIn } from "./excuses.ts";
 import { factsOf, type Judged } from "./facts.ts";
 import { allowForLostNode } from "./lost-node.ts";
 import { checkersFor, gatesOf } from "./registry.ts";
-import { starvationIn, unlessStarved } from "./starved.ts";
 import { checkSystem } from "./system.ts";
 import { testedBy } from "./tested.ts";
-import { unlessInterrupted } from "./unplanned-outage.ts";
 
 export function judge(evidence: Evidence): Judged {
   const judged = judgeByVm(evidence);
-  const starved = starvationIn(evidence.events);
+  const starved = starvationIn(evidence)?.why ?? null;
   const whole = { ...judged, ...splitSkipped(judged.checks), ...(starved !== null && { starved }) };
   if (whole.verdict === "pass") return { ...whole, tested: testedBy(evidence, whole) };
   return { ...whole, ...quotesOf(evidence) };
@@ -38,7 +38,7 @@ function judgeOneVm(evidence: Evidence): Judged {
     checks.push(
       ...runGuarded(it.name, () => it.check({ ...facts, ofSystem, earlier: checks }))
         .map((check) => allowForLostNode(check, facts.events))
-        .map((check) => unlessInterrupted(unlessStarved(check, facts.events), facts)),
+        .map((check) => excused(check, concernOf(check), facts)),
     );
   const gates = gatesOf(facts, checks);
   return {
@@ -67,12 +67,13 @@ function judgeByVm(evidence: Evidence): Judged {
   const checks = mergeChecks(parts);
   const isReadable = checks.every(({ name }) => name !== "history");
   const own = checkSystem(evidence, isReadable ? operationsOf(lines) : []);
+  const ofSystem = own.checks.map((check) => excused(check, concernOf(check), evidence));
   return {
     ...worstOf(parts),
     ...totalsOf(parts),
     ...own,
-    checks: [...checks, ...own.checks],
-    verdict: composeVerdict([...checks, ...own.checks]),
+    checks: [...checks, ...ofSystem],
+    verdict: composeVerdict([...checks, ...ofSystem]),
     vms: parts.map((part) => summaryOf(part, plan)),
   };
 }

@@ -3,6 +3,7 @@
  * the checkers of the system under test. Only those with `isSafety` apply to an unfinished run.
  */
 import type { RunChecker } from "../../../harness/check/checker.ts";
+import { GATE_CONCERNS } from "../../../harness/check/concerns.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
 import { countOperations } from "../../../harness/check/operations.ts";
 import { checkerOf } from "../../../harness/check/registry.ts";
@@ -11,11 +12,11 @@ import { runGuarded } from "../../../harness/check/verdict.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
 import { withCause } from "./causes.ts";
 import { customChecksIn } from "./custom-checks.ts";
+import { excused } from "./excuses.ts";
 import { checkExpectations } from "./expectations.ts";
 import type { Facts } from "./facts.ts";
 import { checkGates, gatesOfRun } from "./gates.ts";
 import { checkProcesses } from "./processes.ts";
-import { gateUnlessStarved } from "./starved.ts";
 import { checkConvergence, checkFaults, checkUnfinishedWrites } from "./steps.ts";
 import { checkWorkload, isUndeclined, unlessWithoutData } from "./workload.ts";
 
@@ -49,7 +50,7 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
   },
   {
     name: "expectations",
-    check: ({ plan: { bed, expect }, events, injected, figures: { recovery }, calmGapMs, all }) => {
+    check: ({ plan: { bed, expect }, events, injected, figures: { recovery }, all }) => {
       const operations = countOperations(all.filter(isUndeclined));
       return checkExpectations({
         bed,
@@ -57,7 +58,6 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
         events,
         faults: injected,
         recovery,
-        calmGapMs,
         operations,
       });
     },
@@ -93,11 +93,9 @@ export function checkersFor({ own, isUnfinished }: Facts): readonly RunChecker<C
   ].filter(({ isSafety }) => !isUnfinished || isSafety === true);
 }
 
-export function gatesOf(
-  { plan, figures, events }: Facts,
-  checks: readonly CheckResult[],
-): readonly GateResult[] {
-  return gatesOfRun(plan, { ...figures, checks }).map((gate) => gateUnlessStarved(gate, events));
+export function gatesOf(facts: Facts, checks: readonly CheckResult[]): readonly GateResult[] {
+  const gates = gatesOfRun(facts.plan, { ...facts.figures, checks });
+  return gates.map((gate) => excused(gate, GATE_CONCERNS[gate.gate], facts));
 }
 
 /** Runs the selectable checkers that the plan names. */
@@ -131,5 +129,10 @@ export function expectingViolation(
   if (!expected.includes(name) || verdict === "unknown") return check;
   return verdict === "fail"
     ? { name, verdict: "pass", code: "violated-as-expected", why: `violated as expected: ${why}` }
-    : { name, verdict: "fail", why: `a violation was expected, but the check held: ${why}` };
+    : {
+        name,
+        verdict: "fail",
+        concern: "outcome",
+        why: `a violation was expected, but the check held: ${why}`,
+      };
 }

@@ -4,6 +4,7 @@
  * rate, beside the workload, to measure downtime.
  */
 import { type Checker, runChecker } from "../../../harness/check/checker.ts";
+import { ofUser } from "../../../harness/check/concerns.ts";
 import { checkDuplicates } from "../../../harness/check/durability/duplicates.ts";
 import type { AcknowledgedWrite } from "../../../harness/check/durability/read-back.ts";
 import {
@@ -85,7 +86,7 @@ export function checkWorkload(plan: Plan, seen: Seen, hasSplit: boolean): readon
   const results: readonly CheckResult[] = isModulePath(workload)
     ? seen.events
         .filter((event) => isEvent(event, "workload-check"))
-        .map(({ name, verdict, why }) => ({ name, verdict, why }))
+        .map(({ name, verdict, why }) => ofUser({ name, verdict, why }))
     : (findWorkload(workload)?.checkers ?? []).map((checker) => resultOf(checker, plan, seen));
   if (hasSplit) return results.map(({ name }) => notJudged(name, "the run had a split brain"));
   if (results.length > 0 || seen.operations.every((operation) => operation.workload === undefined))

@@ -6,17 +6,15 @@
  */
 import type { HistoryLine, Micros, Recovery } from "../../record/types.ts";
 import { phaseStart } from "../operations.ts";
+import { isQueueGrowing } from "../queueing.ts";
 import { percentile } from "../stats.ts";
 import { RESOLUTION_MAX_MS } from "./recovery.ts";
 
 /** Limit for the p90 of the clients' worst event-loop lag per 100 ms. */
 const USUAL_LAG_MAX_MS = 10;
 
-/**
- * Probes are queueing if their median wait exceeds `minMs` and `factor` times the fastest, or if more
- * than `timeoutShare` of them time out.
- */
-const QUEUED = { minMs: 250, factor: 10, timeoutShare: 0.2 } as const;
+/** Probes that time out show no latency, so a larger share of them counts as a queue too. */
+const TIMEOUT_SHARE_MAX = 0.2;
 
 /** A warning for users, or null if there is no sign of overload. */
 export function overloadIn(
@@ -74,13 +72,16 @@ function queuedProbes(lines: readonly HistoryLine[]): string | null {
   const warning = (evidence: string): string =>
     `the system was overloaded before any fault: ${evidence}, so times are too high; ` +
     "lower --rate, with --workload probe or a URL";
+  const [first] = sent.values();
+  const spanMs = (faultAt - (first?.at ?? 0)) / 1_000;
   for (const { fastestMs, waitsMs } of sites.values()) {
-    const medianMs = percentile(waitsMs, 0.5) ?? 0;
-    if (medianMs <= Math.max(QUEUED.minMs, QUEUED.factor * fastestMs)) continue;
+    // A queue delays every request, while jitter leaves some of them fast.
+    const [latestMs = 0] = waitsMs.slice(waitsMs.length >> 1).sort((left, right) => left - right);
+    if (!isQueueGrowing([fastestMs, latestMs], spanMs)) continue;
     return warning(
-      `probes waited ${medianMs.toFixed(0)} ms (the fastest ${fastestMs.toFixed(0)} ms)`,
+      `probes waited ${latestMs.toFixed(0)} ms (the fastest ${fastestMs.toFixed(0)} ms)`,
     );
   }
-  const isTimingOut = timeouts > QUEUED.timeoutShare * sent.size;
+  const isTimingOut = timeouts > TIMEOUT_SHARE_MAX * sent.size;
   return isTimingOut ? warning(`${timeouts} of ${sent.size} probes timed out`) : null;
 }

@@ -279,8 +279,8 @@ await t.test("list and doctor print text and JSON", async (t) => {
 });
 
 await t.test("doctor warns when the load exceeds the number of cores", (t) => {
-  t.match(judgeCores(2, 1.9), { state: "ok", hint: null });
-  t.match(judgeCores(2, 11), { state: "warn", found: "2, load 11.0", hint: /unreliable/ });
+  t.match(judgeCores(2, 0.9), { state: "ok", hint: null });
+  t.match(judgeCores(2, 1.9), { state: "warn", found: "2, load 1.9", hint: /unreliable/ });
   t.match(judgeCores(2, 11, 64), { state: "ok", found: "2 (limited; the machine has 64)" });
   t.match(judgeCores(1, 0), { state: "warn" });
   t.end();

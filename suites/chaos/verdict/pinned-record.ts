@@ -84,7 +84,9 @@ function statusesOf(run: VerdictDocument): readonly string[] {
   const gates = (run.gates ?? []).map((gate) => ({ ...gate, name: gate.gate, code: undefined }));
   const problems = [...run.checks, ...gates]
     .filter(({ verdict }) => verdict !== "pass")
-    .map(({ name, verdict, code }) => [`${name}:`, verdict, code].filter(Boolean).join(" "));
+    .map(({ name, verdict, code, excuse }) =>
+      [`${name}:`, verdict, code, excuse].filter(Boolean).join(" "),
+    );
   const findings = run.bed === "containers" ? findingsIn([run]) : [];
   return [run.verdict.toUpperCase(), ...problems, ...findings.map(({ title }) => title)];
 }

@@ -8,7 +8,9 @@
  */
 import t from "tap";
 import { planOf } from "../../../chaos/run/suite/options.ts";
-import { unlessInterrupted } from "../../../chaos/run/verdict/unplanned-outage.ts";
+import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
+import { excused } from "../../../chaos/run/verdict/excuses.ts";
+import { concernOf } from "../../../harness/check/concerns.ts";
 import { checkRealLinks } from "../../../harness/check/real-links.ts";
 import { siteClocksIn } from "../../../harness/check/site-clocks.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
@@ -72,7 +74,8 @@ await t.test("an unplanned outage excuses lateness, and never a lost write", (t)
   t.equal(checkRealLinks(outage(900_000), 1_000).verdict, "pass");
   t.match(checkRealLinks(outage(3e6), 1_000), { verdict: "unknown", why: /a and b .* 3000 ms/ });
   const after = (name: string, events: RunEvent[]): string =>
-    unlessInterrupted({ name, verdict: "fail", why: "" }, { plan, events }).verdict;
+    excused({ name, verdict: "fail", why: "" }, concernOf({ name }), evidenceOf(plan, [], events))
+      .verdict;
   t.equal(after("recovery", []), "fail");
   t.equal(after("recovery", outage(3e6)), "unknown");
   t.equal(after("durability", outage(3e6)), "fail");

@@ -4,7 +4,8 @@
  */
 import { type ClusterOptions, startCluster, type Verdict } from "../../../chaos/index.ts";
 import { summarize } from "../../../harness/check/stats.ts";
-import { wasStarved, watchMachine } from "../../../harness/support/starvation.ts";
+import { watchMachine } from "../../../harness/support/machine.ts";
+import { wasStarved } from "../../../harness/support/starvation.ts";
 import { spanOf } from "../../../reports/model/figures.ts";
 import { type Fault, failRepeatedly, type Series } from "./repeated-failures.ts";
 import { withRecords } from "./scenario-batch.ts";

@@ -13,6 +13,7 @@ import { POOL_MUTATIONS } from "./mutations/pool.ts";
 import { QUORUM_MUTATIONS } from "./mutations/quorum.ts";
 import { RESYNC_MUTATIONS } from "./mutations/resync.ts";
 import { RIGHTS_MUTATIONS } from "./mutations/rights.ts";
+import { VERDICT_MUTATIONS } from "./mutations/verdict.ts";
 
 export const MUTATIONS: readonly Mutation[] = [
   ...MIRROR_MUTATIONS,
@@ -25,4 +26,5 @@ export const MUTATIONS: readonly Mutation[] = [
   ...POOL_MUTATIONS,
   ...DR_MUTATIONS,
   ...HARNESS_MUTATIONS,
+  ...VERDICT_MUTATIONS,
 ];

@@ -6,7 +6,6 @@
 
 import { accessSync, constants } from "node:fs";
 import { createServer } from "node:net";
-import { cpus, loadavg } from "node:os";
 import { resolve } from "node:path";
 import { findLibfaketime } from "../../../../harness/bed/process/libfaketime.ts";
 import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
@@ -16,13 +15,14 @@ import { HarnessError, messageOf } from "../../../../harness/support/errors.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { nearestFolder } from "../../../../harness/support/nearest-folder.ts";
 import { availableResources } from "../../../../harness/support/resources.ts";
+import { noiseIn } from "../../../../harness/support/starvation.ts";
 import { installedVersion } from "../../../../harness/systems/adapter/programs.ts";
 import { SYSTEMS } from "../../../../harness/systems/registry.ts";
 import { accelerator, QEMU } from "../../../../harness/systems/vm/guests/image/qemu.ts";
 import { painter, wrap } from "../../../../reports/support/screen.ts";
 import { type Shell, STATUS } from "../../shared/shell.ts";
 import type { Finding } from "./finding.ts";
-import { measureFlush, measureLoop, measureProxy, type Times } from "./measure.ts";
+import { measureFlush, measureMachine, measureProxy, type Times } from "./measure.ts";
 import { diagnoseSites } from "./sites.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -35,17 +35,22 @@ const ALIAS = "127.250.101.201";
 
 /** @param folder where runs will be written */
 export async function diagnose(folder: string, env: Env): Promise<readonly Finding[]> {
-  const [load = 0] = loadavg();
+  const machine = await measureMachine();
+  const load = Math.max(0, machine.cores - machine.idleCores);
   const { cores, memoryMiB } = availableResources();
   const checks = [
     checkNode(),
     checkProxy(env),
     await checkAliases(),
-    judgeCores(cores, load, Math.max(cores, cpus().length)),
+    judgeCores(cores, load, Math.max(cores, machine.cores)),
     checkMemory(memoryMiB),
     checkFolder(folder),
   ];
-  return [...checks, ...(await measured(checks, folder, env)), ...(await findServers(env))];
+  return [
+    ...checks,
+    ...(await measured(checks, machine.timers, folder, env)),
+    ...(await findServers(env)),
+  ];
 }
 
 function checkNode(): Finding {
@@ -99,7 +104,7 @@ async function checkAliases(): Promise<Finding> {
 
 /**
  * @param cores available to this process
- * @param load one-minute load average, which covers the whole machine even in a container
+ * @param load the cores that other work keeps busy, on the whole machine even in a container
  */
 export function judgeCores(cores: number, load: number, machineCores: number = cores): Finding {
   const limit = cores < machineCores ? ` (limited; the machine has ${machineCores})` : "";
@@ -108,7 +113,8 @@ export function judgeCores(cores: number, load: number, machineCores: number = c
     return judged("cores", found, `Real-time measurements need ${CORES_MIN} cores. Use --bed sim.`);
   }
   const hint = "The machine is busy, so real-time measurements are unreliable.";
-  return judged("cores", found, load > machineCores ? hint : null);
+  const noise = noiseIn({ cores: machineCores, idleCores: machineCores - load });
+  return judged("cores", found, noise.length > 0 ? hint : null);
 }
 
 function checkMemory(memoryMiB: number): Finding {
@@ -133,13 +139,14 @@ const LIMITS = { flushP95: 10, loopMax: 50, proxyP50: 1 } as const;
 /** Skips measurements whose prerequisites are missing. */
 async function measured(
   checks: readonly Finding[],
+  timers: Times,
   folder: string,
   env: Env,
 ): Promise<readonly Finding[]> {
   const isThere = (...names: readonly string[]): boolean =>
     checks.every(({ name, state }) => state !== "missing" || !names.includes(name));
   const flush = isThere("run folder") ? await flushFinding(folder) : null;
-  const loop = await loopFinding();
+  const loop = loopFinding(timers);
   const proxy = isThere("toxiproxy", "loopback") ? await proxyFinding(env) : null;
   return [flush, loop, proxy].filter((finding) => finding !== null);
 }
@@ -161,8 +168,7 @@ async function flushFinding(folder: string): Promise<Finding> {
   }
 }
 
-async function loopFinding(): Promise<Finding> {
-  const times = await measureLoop();
+function loopFinding(times: Times): Finding {
   const isLate = times.max > LIMITS.loopMax;
   const hint = isLate ? "Late timers inflate downtime and can cause false failovers." : null;
   return judged("timers", `late by ${textOf(times)}`, hint);

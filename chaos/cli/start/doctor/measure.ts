@@ -8,12 +8,19 @@ import { closeSync, fdatasync, mkdtempSync, openSync, rmSync, writeSync } from "
 import { connect, createServer, type Socket } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { promisify } from "node:util";
 import { reserveProxiedNumber } from "../../../../harness/bed/local/cluster-number.ts";
 import { proxyNameOf } from "../../../../harness/bed/local/link-names.ts";
 import type { ProxySource } from "../../../../harness/bed/proxy/find-proxy.ts";
 import { spawnProxy } from "../../../../harness/bed/proxy/proxy-server.ts";
 import { summarize } from "../../../../harness/check/stats.ts";
+import {
+  FINE_TIMER_MS,
+  type MachineReading,
+  timesOfOtherWork,
+  watchMachine,
+} from "../../../../harness/support/machine.ts";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
 
 /** Unit: milliseconds. */
@@ -23,7 +30,6 @@ const FLUSHES = 100;
 const BLOCK_BYTES = 4_096;
 const ROUND_TRIPS = 300;
 const LOOP_MS = 1_000;
-const TICK_MS = 5;
 /** The smallest topology that gets a proxied link: two hosts and one route. */
 const MEMBERS = {
   hosts: ["a", "b"],
@@ -51,21 +57,11 @@ export async function measureFlush(folder: string): Promise<Times> {
 }
 
 /** Lateness of a 5 ms timer. Whatever stalls this process would also stall a host. */
-export async function measureLoop(): Promise<Times> {
-  const late: number[] = [];
-  let last = performance.now();
-  await new Promise<void>((resolve) => {
-    const end = last + LOOP_MS;
-    const timer = setInterval(() => {
-      const now = performance.now();
-      late.push(Math.max(0, now - last - TICK_MS));
-      last = now;
-      if (now < end) return;
-      clearInterval(timer);
-      resolve();
-    }, TICK_MS);
-  });
-  return timesOf(late);
+export async function measureMachine(): Promise<MachineReading & { readonly timers: Times }> {
+  const watch = watchMachine(FINE_TIMER_MS, timesOfOtherWork);
+  await sleep(LOOP_MS);
+  const reading = watch.stop();
+  return { ...reading, timers: timesOf(reading.latesMs) };
 }
 
 /**

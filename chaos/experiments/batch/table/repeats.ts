@@ -2,6 +2,8 @@
  * Decides when a cell of a service table is repeated, and which of its runs counts. A cell is one
  * fault on one service, and a stack is the running services.
  */
+
+import { concernOf } from "../../../../harness/check/concerns.ts";
 import type { RunEntry } from "../../../../reports/ci/summary.ts";
 import { figuresOf, isIdle } from "../../../../reports/model/figures.ts";
 import type { Task } from "../plan-batch.ts";
@@ -13,12 +15,6 @@ export interface Attempt<Cell extends Task = Task> {
   readonly before: readonly Cell[];
 }
 
-/** The checks that a lack of cores or memory can fail: those of time, and those of exits. */
-const SENSITIVE_TO_LOAD: ReadonlySet<string> = new Set([
-  ...["recovery", "liveness", "convergence", "reads", "gates", "expectations"],
-  ...["processes", "stability"],
-]);
-
 export function isClean({ verdict }: RunEntry): boolean {
   return verdict.verdict === "pass" || isIdle(verdict);
 }
@@ -28,9 +24,7 @@ export function hasWrongData({ verdict }: RunEntry): boolean {
   if (verdict.verdict !== "fail") return false;
   return (
     verdict.lost.acknowledged > 0 ||
-    verdict.checks.some(
-      ({ name, verdict: found }) => found === "fail" && !SENSITIVE_TO_LOAD.has(name),
-    )
+    verdict.checks.some((check) => check.verdict === "fail" && concernOf(check) === "data")
   );
 }
 

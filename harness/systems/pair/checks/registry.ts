@@ -40,10 +40,11 @@ export function checkPair(record: VmRecord): VmFindings {
       recovery: recovery && (() => recovery),
       linearizability: sides && (() => linearizabilityBySide(sides, searchBudgetOf(record)).check),
       "one-runner": () => checkOneRunner(events, { isSplitExpected }).check,
-      "split-brain": () =>
-        !record.hasFaults && split.figures?.splitBrain === null
-          ? { name: "split-brain", verdict: "unknown", why: "no fault was injected" }
-          : split.check,
+      "split-brain": () => {
+        if (split.figures?.splitBrain !== null) return split.check;
+        if (record.hasFaults) return { ...split.check, concern: "outcome" };
+        return { name: "split-brain", verdict: "unknown", why: "no fault was injected" };
+      },
     },
     checkers: [
       {

@@ -1,5 +1,5 @@
 /**
- * Reads the CPU time of this process and its descendants from /proc. `overload.ts` uses it to tell
+ * Reads the CPU time of this process and its descendants from /proc. `machine.ts` uses it to tell
  * the test's own work from other work on the machine.
  */
 import { readdirSync, readFileSync } from "node:fs";

@@ -1,0 +1,64 @@
+/**
+ * The one rule for what a disturbance of the test may excuse. An excused failure becomes `unknown`,
+ * never a pass. No disturbance excuses wrong data or an exit. See docs/reference/unknown.md.
+ */
+import { checkRealLinks } from "../../../harness/check/real-links.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
+import type { Concern, Excuse } from "../../../harness/record/excuse.ts";
+import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
+import { timingOf } from "../../../harness/rig/sites.ts";
+import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
+import type { Evidence } from "./evidence.ts";
+
+export interface Disturbance {
+  readonly excuse: Excuse;
+  readonly why: string;
+  readonly explains: readonly Extract<Concern, "time" | "outcome">[];
+}
+
+/** @param concern what its failure concerns (harness/check/concerns.ts) */
+export function excused<Result extends CheckResult | GateResult>(
+  result: Result,
+  concern: Concern,
+  evidence: Evidence,
+): Result {
+  if (result.verdict !== "fail") return result;
+  const all = [starvationIn(evidence), linkOutageIn(evidence), idleFaultIn(evidence)];
+  const cause = all.find((found) => found?.explains.some((explained) => explained === concern));
+  if (cause === undefined) return result;
+  const why = `${result.why}; ${cause.why}`;
+  return { ...result, verdict: "unknown", excuse: cause.excuse, why };
+}
+
+/** Without CPU time, replies come late and hosts take each other for dead. */
+export function starvationIn({ events }: Evidence): Disturbance | undefined {
+  const [starved] = eventsNamed(events, "starved");
+  if (starved === undefined) return undefined;
+  const why = `the machine was starved: ${starved.why}`;
+  return { excuse: "starved", why, explains: ["time", "outcome"] };
+}
+
+/** An outage of the link between the user's own sites is a fault that the plan does not have. */
+function linkOutageIn({ plan, events }: Evidence): Disturbance | undefined {
+  const { verdict, why } = checkRealLinks(events, timingOf(plan.topology).silence);
+  if (verdict === "pass") return undefined;
+  return { excuse: "link-outage", why, explains: ["time", "outcome"] };
+}
+
+/**
+ * A fault that did not act cannot lead to its outcome. It does not slow the recovery from a step
+ * that did act. A random plan relies on none of its faults, and a refused command is the system's
+ * own doing.
+ */
+function idleFaultIn({ plan, injected }: Evidence): Disturbance | undefined {
+  const idle = injected.filter(
+    ({ step, proof }) => isFaultStep(step) && proof?.hasBitten === false,
+  );
+  const [first] = idle;
+  if (first === undefined || plan.swarm) return undefined;
+  return {
+    excuse: "fault-did-not-act",
+    why: `${nameOfStep(first.step)} of ${first.target} did not take effect`,
+    explains: idle.length === injected.length ? ["time", "outcome"] : ["outcome"],
+  };
+}
