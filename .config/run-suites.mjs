@@ -16,19 +16,22 @@ const UNMEASURED_SECONDS = 60;
 
 /**
  * The quick files of each group share a process. A process for each would spend most of its time
- * on loading and compiling.
+ * on loading and compiling. A file belongs to the first group that has its folder. Real-time files
+ * have groups of their own, which hold their lanes.
  */
 const GROUPS = [
+  ["node/io"],
+  ["harness/local", "harness/workload"],
   ["node/core"],
   ["harness", "node"],
-  ["chaos", "failover", "compat", "reports", "tools/bench", "tools/campaign"],
+  ["chaos", "failover", "compat", "reports", "project", "tools"],
 ];
 
 const pathOf = (file) => file.replace("dist/suites/", "").replace(/\.js$/, ".ts");
 const isQuick = (file) => tierOf(pathOf(file)) === "quick";
 
 function groupOf(file) {
-  if (lanesOf(pathOf(file)).length > 0 || !isQuick(file)) return undefined;
+  if (!isQuick(file)) return undefined;
   return GROUPS.find((folders) => folders.some((folder) => pathOf(file).startsWith(`${folder}/`)));
 }
 
@@ -41,7 +44,7 @@ const TIMEOUT = "1200";
 const HUNG_AFTER = { long: 3_900_000, other: 1_500_000 };
 
 /** Only root may raise a priority, so a child that is already lower stays there. */
-export function lowerPriority(child, priority) {
+function lowerPriority(child, priority) {
   setPriority(child.pid, Math.max(priority, getPriority()));
 }
 
@@ -79,14 +82,16 @@ export async function runSuites(files, report, flags) {
   const groups = GROUPS.flatMap((group) => {
     const own = files.filter((file) => groupOf(file) === group);
     const file = own.length === 1 ? own[0] : `dist/suites/{${group.join(",")}}`;
-    return own.length === 0 ? [] : [{ file, args: [".config/run-together.mjs", ...own] }];
+    return own.length === 0 ? [] : [{ file, own, args: [".config/run-together.mjs", ...own] }];
   });
-  const alone = files.flatMap((file) => (groupOf(file) ? [] : [{ file, args: [file] }]));
+  const alone = files.flatMap((file) =>
+    groupOf(file) ? [] : [{ file, own: [file], args: [file] }],
+  );
   const jobs = [...groups, ...alone].map((job) => ({
     ...job,
-    lanes: lanesOf(pathOf(job.file)),
+    lanes: [...new Set(job.own.map(pathOf).flatMap(lanesOf))],
     seconds: TIMES[pathOf(job.file)] ?? UNMEASURED_SECONDS,
-    isQuick: isQuick(job.file),
+    isQuick: job.own.every(isQuick),
   }));
   await runScheduled(jobs, async (job, isYielding) => {
     const { file, lines, isGood, isEmpty, took } = await runFile(job, flags, isYielding);

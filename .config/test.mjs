@@ -1,15 +1,13 @@
 /**
- * Builds, then runs the tests beside the static checks. The last line is `N passed, N failed`. It
- * counts assertions, plus one failure for a failed build, failed checks or a run without assertions.
- * The lines before it name what did not run. The static checks belong to the quick tier.
+ * Builds, then runs the tests. The last line is `N passed, N failed`. It counts assertions, plus one
+ * failure for a failed build or a run without assertions. The lines before it name what did not run.
+ * Without arguments, costly tests run at their small size (suites/support/size.ts).
  * Usage: node .config/test.mjs [--slow] [--package] [--long] | file ...
  */
-import { spawn, spawnSync } from "node:child_process";
-import { once } from "node:events";
+import { spawnSync } from "node:child_process";
 import { createWriteStream, existsSync, mkdirSync } from "node:fs";
-import { constants } from "node:os";
 import { parseArgs } from "node:util";
-import { lowerPriority, runSuites } from "./run-suites.mjs";
+import { runSuites } from "./run-suites.mjs";
 import { countTap } from "./tap-counter.mjs";
 import { tiersFor } from "./test-tiers.mjs";
 
@@ -18,18 +16,13 @@ const RAW_TAP = ".tap/last-run.tap";
 /** These measure speed, so nothing runs beside them. */
 const isTimed = (file) => /\/e2e\/failover\/recovery-time\.|\/long\/same-plans\./.test(file);
 
-/** @returns whether the script succeeded */
-async function runNode(script, priority) {
-  const child = spawn(process.execPath, [script], { stdio: ["ignore", "inherit", "inherit"] });
-  if (priority !== undefined) lowerPriority(child, priority);
-  const [status] = await once(child, "close");
-  return status === 0;
-}
-
 const { values: flags, positionals: named } = parseArgs({
   options: { slow: { type: "boolean" }, package: { type: "boolean" }, long: { type: "boolean" } },
   allowPositionals: true,
 });
+
+const isPlain = named.length + Object.keys(flags).length === 0;
+process.env.FAULTLINE_TEST_SIZE ??= isPlain ? "small" : "full";
 
 const asBuilt = (word) => word.replace(/^suites\/(.*)\.ts$/, "dist/suites/$1.js");
 
@@ -88,6 +81,9 @@ function fail(why) {
 const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 function printNotRun(tiers, skipped) {
+  if (isPlain) console.log("left out: the static checks; run npm run check");
+  if (process.env.FAULTLINE_TEST_SIZE === "small")
+    console.log("left out: the full size of costly tests; run npm test -- --slow");
   for (const { files, command, isChosen } of tiers) {
     if (!isChosen) console.log(`left out: ${counted(files.length, "file")}; run ${command}`);
   }
@@ -99,26 +95,17 @@ const tiers = named.length > 0 ? [] : tiersFor(flags);
 const filesOf = (...names) =>
   tiers.flatMap(({ name, isChosen, files }) => (isChosen && names.includes(name) ? files : []));
 
-async function runStaticChecks() {
-  if (!tiers.some(({ name, isChosen }) => name === "quick" && isChosen)) return;
-  // They start many threads and have no deadline, so they yield to the tests.
-  const { PRIORITY_LOW, PRIORITY_BELOW_NORMAL } = constants.priority;
-  const priority = flags.slow ? PRIORITY_LOW : PRIORITY_BELOW_NORMAL;
-  if (!(await runNode(".config/check.mjs", priority))) fail("check");
-}
-
 async function runAll(run) {
   const files = [...named, ...filesOf("quick", "slow", "long")];
   for (const file of files.filter(isTimed)) await run([file]);
-  await Promise.all([runStaticChecks(), run(files.filter((file) => !isTimed(file)))]);
+  await run(files.filter((file) => !isTimed(file)));
   // Packing may rebuild dist/, so no other test may run beside it.
   await run(filesOf("package"));
 }
 
-const isBuilt = await runNode(".config/build.mjs");
-if (!isBuilt) {
+const build = spawnSync(process.execPath, [".config/build.mjs"], { stdio: "inherit" });
+if (build.status !== 0) {
   fail("build");
-  await runStaticChecks();
 } else {
   buildTap();
   writeBack();

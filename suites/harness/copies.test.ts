@@ -8,6 +8,7 @@ import { WrittenKeys } from "../../harness/check/copies.ts";
 import type { Operation } from "../../harness/check/operations.ts";
 import { compareCopies } from "../../harness/systems/external/copies.ts";
 import type { NodeClient } from "../../harness/systems/external/protocols/contract.ts";
+import { fullSizeTest } from "../support/size.ts";
 
 const COUNT = 600;
 const PATIENCE = { behind: 30_000, diverged: 10_000 };
@@ -66,7 +67,7 @@ await t.test("equal copies pass at once", async (t) => {
   });
 });
 
-await t.test("keys are read in batches, and again only if they differ", async (t) => {
+await fullSizeTest("keys are read in batches, and again only if they differ", async (t) => {
   const sizes: number[] = [];
   const late: Fake = (now) => ({
     async readCopy(keys) {

@@ -3,6 +3,7 @@ import { symlinkSync } from "node:fs";
 import { join, resolve } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
+import { fullSizeTest } from "../support/size.ts";
 
 const HEAD = 'import t from "tap";\nimport * as fs from "node:fs";\n';
 
@@ -14,7 +15,7 @@ function runTogether(t: Test, files: Record<string, string>) {
   return execa(process.execPath, args, { cwd, reject: false, env: { NODE_OPTIONS: undefined } });
 }
 
-await t.test("every file and subtest has a fixture folder of its own", async (t) => {
+await fullSizeTest("every file and subtest has a fixture folder of its own", async (t) => {
   const file = `console.log("# folder", t.testdir({ own: "" }));
     await t.test("same title", async (t) => {
       console.log("# folder", t.testdir());

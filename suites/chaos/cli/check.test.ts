@@ -8,6 +8,7 @@ import t from "tap";
 import { generateHistory } from "../../harness/check/generated-history.ts";
 import { toJepsen } from "../../harness/check/jepsen-writer.ts";
 import { storedPath } from "../../harness/check/stored.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { commandHere } from "./here.ts";
 
 const GOOD = storedPath("linearizability/good-register.ndjson");
@@ -32,7 +33,7 @@ await t.test("each of several files gets a result, and the worst sets the status
   t.notOk(text.out.includes("\u001b"));
 });
 
-await t.test("a history above the limits is refused", async (t) => {
+await fullSizeTest("a history above the limits is refused", async (t) => {
   const cwd = t.testdir({ large: "" });
   truncateSync(join(cwd, "large"), 2 ** 28 + 1);
   t.match(await commandHere(cwd, "check", "large"), { status: 4, err: /limit of \d+ MiB/ });
@@ -43,7 +44,7 @@ await t.test("a history above the limits is refused", async (t) => {
   t.match(small.stderr, /standard input exceeds the limit of \d+ operations/);
 });
 
-await t.test("long EDN values on one line fit in a small heap", async (t) => {
+await fullSizeTest("long EDN values on one line fit in a small heap", async (t) => {
   const event = (type: string, f = "write"): string =>
     `{:process 0 :type :${type} :f :${f} :value "${"x".repeat(900)}"}`;
   const input =
@@ -52,7 +53,7 @@ await t.test("long EDN values on one line fit in a small heap", async (t) => {
   t.match((await node(process.execPath, args, { input })).stdout, /^PASS[\s\S]*2,000 ok/);
 });
 
-await t.test("SIGTERM ends the command without waiting for the search", async (t) => {
+await fullSizeTest("SIGTERM ends the command without waiting for the search", async (t) => {
   const shape = { keys: 10, operations: 10_000, clients: 500, infoShare: 0.1, values: 30 };
   const lines = generateHistory({ ...shape, seed: 1, kind: "register", deleteShare: 0 });
   const hard = join(t.testdir({ hard: toJepsen(lines, "log") }), "hard");

@@ -28,6 +28,7 @@ import {
   PAGE_OFFSETS,
 } from "../../harness/check/disk-builder.ts";
 import { storedPath } from "../../harness/check/stored.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { checkerRows } from "../../tools/bench/checker.ts";
 import { commandHere, type Ended } from "./here.ts";
 
@@ -95,7 +96,7 @@ await t.test("check prints plain text of 80 columns, with the verdict first", as
   t.end();
 });
 
-await t.test("a long history is checked in little memory", async (t) => {
+await fullSizeTest("a long history is checked in little memory", async (t) => {
   const rows = await checkerRows({ share: 0.1, seeds: [1] });
   t.equal(rows.length, 2);
   for (const { what, found, missed } of rows) {
@@ -137,7 +138,7 @@ await t.test(
   },
 );
 
-await t.test("a run can be checked again from its folder alone", async (t) => {
+await fullSizeTest("a run can be checked again from its folder alone", async (t) => {
   const args = ["level2/kill-active", "--bed", "sim", "--seed", "3", "--workload", "short"];
   await faultline("run", ...args);
   const folder = realpathSync(join(cwd, ".faultline/runs/latest"));

@@ -4,10 +4,11 @@
  */
 import t from "tap";
 import { SMALL_BLOCKS_MAX } from "../../../node/core/units.ts";
+import { sampled } from "../../support/size.ts";
 import { planOf } from "../../tools/mutants/one-plan.ts";
 import { verdictOf } from "../passes.ts";
 
-for (const name of ["resync/blank-disk", "resync/crash-target", "power/both-at-once"]) {
+for (const name of sampled(["resync/blank-disk", "resync/crash-target", "power/both-at-once"], 1)) {
   await t.test(name, async (t) => {
     const plan = planOf({ name, seed: 1, isShort: true }, 2);
     const topology = { ...plan.topology, volumeBlocks: SMALL_BLOCKS_MAX + 100 };

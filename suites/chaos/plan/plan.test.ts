@@ -11,6 +11,7 @@ import { parsePlan, planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
 import { isFaultStep, type PlanStep } from "../../../chaos/plan/steps.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { sampled } from "../../support/size.ts";
 
 const GOOD = readFileSync("chaos/scenarios/level2/kill-active.yaml", "utf8");
 const KILL = loadScenario("level2/kill-active");
@@ -28,7 +29,7 @@ function mistakeOf(text: string): string {
 
 await t.test("every shipped scenario is valid, and its plans can be stored and read", (t) => {
   t.ok(scenarioNames().length >= 20, "they are found in every folder");
-  for (const name of scenarioNames()) {
+  for (const name of sampled(scenarioNames(), 10)) {
     const scenario = loadScenario(name);
     for (const bed of scenario.beds) {
       const plan = planRun(scenario, { seed: 7, bed });

@@ -10,6 +10,7 @@ import { bedStarter } from "../../../chaos/run/beds.ts";
 import { runScenario } from "../../../chaos/run/run.ts";
 import { phaseStart } from "../../../harness/check/operations.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 const KILL = { atMs: 0, fault: "kill-host", on: "active" };
 /** The simulated probe writes every 10 ms. */
@@ -59,7 +60,7 @@ await t.test(
   },
 );
 
-await t.test("a phase with too few replies ends on time", async (t) => {
+await fullSizeTest("a phase with too few replies ends on time", async (t) => {
   const phases = await phasesOf(planOf("sim"), { warmUp: 1e6, calm: 1e6 });
   t.same(phases, await phasesOf(planOf("sim")));
 });

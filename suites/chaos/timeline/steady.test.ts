@@ -10,9 +10,10 @@ import type { Rig } from "../../../harness/rig/rig.ts";
 import { Backlog } from "../../../harness/workload/backlog.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { SteadinessMeter } from "../../../harness/workload/steadiness.ts";
+import { sized } from "../../support/size.ts";
 import { DEADLINE_MS, type Model, OUTAGES, runModel } from "./model-application.ts";
 
-const SEEDS = 150;
+const SEEDS = sized({ small: 15, full: 150 });
 
 /** A random application that can serve from 3 to 16,000 requests a second. */
 function drawModel(seed: number): Model {

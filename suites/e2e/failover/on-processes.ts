@@ -1,5 +1,5 @@
 /** The cases that `npm test` runs on real processes. CI runs the others too. */
-export const QUICK = "(level2/crash|level3/crash|splitsite/power-level2)$";
+export const QUICK = "(level2/crash|level3/crash)$";
 
 /** Runs the cases of suites/failover whose names match, on real processes behind Toxiproxy. */
 export async function runOnProcesses(cases: string): Promise<void> {

@@ -10,6 +10,7 @@ import { lossesIn } from "../../../harness/check/causes/losses.ts";
 import type { Operation } from "../../../harness/check/operations.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
+import { sized } from "../../support/size.ts";
 
 const EFFECTS = ["power", "crash", "crash", "other", "write-error", "damage"] as const;
 const STEP_US = 100_000;
@@ -125,7 +126,7 @@ function claimsOf({ writes, faults, failoverAt }: World, { from, to, fault }: In
 await t.test("every sentence is true of its history", async (t) => {
   const contradictions: string[] = [];
   const said = new Map<string, number>();
-  for (let seed = 1; seed <= 3_000; seed += 1) {
+  for (let seed = 1; seed <= sized({ small: 200, full: 3_000 }); seed += 1) {
     const world = worldOf(seed);
     for (const incident of incidentsIn(world)) {
       const text = describeIncidents([incident]);
@@ -138,5 +139,6 @@ await t.test("every sentence is true of its history", async (t) => {
   }
   t.same(contradictions.slice(0, 5), []);
   const unsaid = [...said].filter(([, count]) => count === 0);
-  t.same(unsaid, [], "each kind of sentence came up");
+  const mayBeUnsaid = sized({ small: said.size / 2, full: 0 });
+  t.ok(unsaid.length <= mayBeUnsaid, "the kinds of sentence came up", { unsaid });
 });

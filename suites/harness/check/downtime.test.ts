@@ -10,6 +10,7 @@ import { operationsOf } from "../../../harness/check/operations.ts";
 import { overloadIn } from "../../../harness/check/recovery/overload.ts";
 import { checkRecovery, type RecoveryFigures } from "../../../harness/check/recovery/recovery.ts";
 import type { HistoryLine, RunEvent } from "../../../harness/record/types.ts";
+import { sized } from "../../support/size.ts";
 
 /**
  * Times are milliseconds. The probe writes every `PERIOD`. The fault-free baseline ends at `CALM`.
@@ -111,7 +112,7 @@ function runOf([faults, drawn]: typeof runs extends fc.Arbitrary<infer It> ? It 
   };
 }
 
-const SEEDED = { seed: 1, numRuns: 200 };
+const SEEDED = { seed: 1, numRuns: sized({ small: 20, full: 200 }) };
 
 await t.test("downtime is never less than the longest silence after a fault", async (t) => {
   const property = fc.property(runs, (drawn) => {
@@ -138,7 +139,7 @@ await t.test("the read-back changes no figure", async (t) => {
     });
     return isDeepStrictEqual({ ...measure(run), check: null }, { ...kept, check: null });
   });
-  t.doesNotThrow(() => fc.assert(property, { ...SEEDED, numRuns: 50 }));
+  t.doesNotThrow(() => fc.assert(property, { ...SEEDED, numRuns: sized({ small: 5, full: 50 }) }));
 });
 
 /** A power loss at 1 s takes every earlier write with it, and 12.7 s to recover from. */

@@ -6,6 +6,7 @@ import { parseHistory } from "../../../harness/check/history/formats.ts";
 import { isObservation } from "../../../harness/check/history/hints.ts";
 import { judgeLinearizability } from "../../../harness/check/linearizability/linearizability.ts";
 import { type Operation, operationsOf } from "../../../harness/check/operations.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { drawsFrom } from "./generated-history.ts";
 import { toJepsen } from "./jepsen-writer.ts";
 import { nearlyRightHistory } from "./small-history.ts";
@@ -31,7 +32,7 @@ function spellings(seed: number): readonly string[] {
   ];
 }
 
-await t.test("all formats agree, whole and truncated", (t) => {
+await fullSizeTest("all formats agree, whole and truncated", (t) => {
   const seen = new Set<string>();
   for (let seed = 1; seed <= 150; seed += 1) {
     const lines = nearlyRightHistory(seed);
@@ -182,7 +183,7 @@ function hasOrder(left: readonly Operation[], state: string): boolean {
   });
 }
 
-await t.test("the string model agrees with an exhaustive search", (t) => {
+await fullSizeTest("the string model agrees with an exhaustive search", (t) => {
   const draw = drawsFrom(1);
   const below = (count: number): number => Math.floor(draw() * count);
   const text = (): string => ["", "a", "b", "a", "ab", "ba", "aab"][below(7)] ?? "";

@@ -8,6 +8,7 @@ import { judgeLinearizability } from "../../../harness/check/linearizability/lin
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import type { HistoryLine } from "../../../harness/record/types.ts";
+import { fullSizeTest, sampled, sized } from "../../support/size.ts";
 import { isLinearizable } from "./brute-force.ts";
 import { generateHistory, type HistoryPlan } from "./generated-history.ts";
 import { nearlyRightHistory, smallHistory } from "./small-history.ts";
@@ -38,8 +39,8 @@ await t.test("a violation names the key and the read that shows it", (t) => {
   t.end();
 });
 
-await t.test("brute force agrees on 20,000 small histories", (t) => {
-  const count = 10_000;
+await t.test("brute force agrees on small histories", (t) => {
+  const count = sized({ small: 500, full: 10_000 });
   const seen = { pass: 0, fail: 0, unknown: 0 };
   const holds = { cas: 0, append: 0, info: 0, delete: 0 };
   const wrong: string[] = [];
@@ -79,7 +80,7 @@ const LONG: HistoryPlan = {
 };
 const ONE_KEY: HistoryPlan = { ...LONG, keys: 1, operations: 2_000, infoShare: 0.01 };
 
-await t.test("100 keys of 1,000 operations by 10 clients pass", (t) => {
+await fullSizeTest("100 keys of 1,000 operations by 10 clients pass", (t) => {
   const cas = { ...LONG, values: 10, casShare: 0.2 };
   for (const plan of [LONG, { ...LONG, values: 10 }, { ...LONG, infoShare: 0.01 }, cas]) {
     const { verdict, spentMs } = timed(plan);
@@ -96,7 +97,7 @@ await t.test("2,000 operations on one key, 1 % of them indeterminate, never fail
     { ...ONE_KEY, seed, values: 10, casShare: 0.3 },
     { ...ONE_KEY, seed, kind: "list" },
   ]);
-  for (const plan of plans) {
+  for (const plan of sampled(plans, 2)) {
     const { verdict, spentMs } = timed(plan);
     t.not(verdict, "fail", describe(plan));
     t.comment(`${describe(plan)}: ${verdict} after ${spentMs} ms`);

@@ -7,6 +7,7 @@ import fc from "fast-check";
 import t from "tap";
 import { checkHistory, type HistoryOptions } from "../../../harness/check/history/check-history.ts";
 import { parseHistory } from "../../../harness/check/history/formats.ts";
+import { sized } from "../../support/size.ts";
 
 type Micro = [string, string, number | number[] | null];
 type Call = readonly [f: string, argument: unknown, end: string, result?: unknown];
@@ -178,8 +179,9 @@ for (const isolation of ["serializable", "snapshot-isolation"] as const) {
       seen[hasFailed ? "fail" : "pass"] += 1;
       return hasFailed !== isPossible(all, mayBeStale);
     });
-    fc.assert(property, { seed: 1, numRuns: 3_000 });
-    t.ok(seen.pass > 500 && seen.fail > 500, JSON.stringify(seen));
+    const numRuns = sized({ small: 300, full: 3_000 });
+    fc.assert(property, { seed: 1, numRuns });
+    t.ok(seen.pass > numRuns / 6 && seen.fail > numRuns / 6, JSON.stringify(seen));
   });
 }
 
@@ -227,8 +229,9 @@ await t.test("the verdict for strict-serializable equals that of brute force", a
     seen[hasFailed ? "fail" : "pass"] += 1;
     return hasFailed !== hasOrder(all, {});
   });
-  fc.assert(property, { seed: 1, numRuns: 1_500 });
-  t.ok(seen.pass > 200 && seen.fail > 200, JSON.stringify(seen));
+  fc.assert(property, { seed: 1, numRuns: sized({ small: 150, full: 1_500 }) });
+  const common = sized({ small: 20, full: 200 });
+  t.ok(seen.pass > common && seen.fail > common, JSON.stringify(seen));
 });
 
 await t.test("a set keeps what was acknowledged, and only what may have been added", async (t) => {

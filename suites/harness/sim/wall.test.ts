@@ -7,6 +7,7 @@
 import t from "tap";
 import { type SimParts, startParts } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { SimConnection } from "../../../harness/systems/vm/sim/sim-connection.ts";
+import { sampled, sized } from "../../support/size.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 const MS = 1_000;
@@ -56,7 +57,7 @@ const isWhole = ({ rig }: SimParts, host: string | null): boolean =>
 
 await t.test("TIME never goes back, over takeovers and migrations", async (t) => {
   let behind = 0;
-  for (const seed of [1, 2, 3]) {
+  for (const seed of sampled([1, 2, 3], 1)) {
     const parts = startParts({ ...SPEC, seed }, { scenario: "wall", runDir: null });
     const { rig, cluster, world } = parts;
     const told = watchTime(parts);
@@ -94,5 +95,8 @@ await t.test("TIME never goes back, over takeovers and migrations", async (t) =>
     const wrong = Math.abs(end - begin - (to - from));
     t.ok(wrong < (to - from) * PACE_BOUND, `the guest's clock kept its rate: ${wrong} us off`);
   }
-  t.ok(behind > 3, `${behind} times the new host's clock was behind the client's last reading`);
+  t.ok(
+    behind > sized({ small: 1, full: 3 }),
+    `${behind} times the new host's clock was behind the client's last reading`,
+  );
 });

@@ -11,6 +11,7 @@ import { pathToFileURL } from "node:url";
 import fc from "fast-check";
 import t, { type Test } from "tap";
 import { type FileDevice, openFileDevice } from "../../../node/io/file-device.ts";
+import { sized } from "../../support/size.ts";
 
 const SIZE = 64 * 1024;
 const filled = (length: number, byte: number): Uint8Array => new Uint8Array(length).fill(byte);
@@ -75,7 +76,7 @@ await t.test(
         device.close();
         return true;
       }),
-      { numRuns: 100 },
+      { numRuns: sized({ small: 10, full: 100 }) },
     );
     t.pass("100 histories agree");
   },
@@ -119,7 +120,7 @@ await t.test(
           isSame && [...given].every(([bytes, byte]) => bytes.every((found) => found === byte))
         );
       }),
-      { numRuns: 100 },
+      { numRuns: sized({ small: 10, full: 100 }) },
     );
     t.pass("100 histories agree");
   },

@@ -7,6 +7,7 @@
  * guest without a host.
  */
 import t from "tap";
+import { sampled } from "../../support/size.ts";
 import { command, type Rig, startRig, volumeAfter } from "./rig.ts";
 
 /** Rewrites one key until the log has this many checkpoints. */
@@ -17,7 +18,7 @@ function churn(rig: Rig, checkpoints: number): void {
 }
 
 // Sizes differ, so that blocks end in different places.
-for (const bytes of [96, 104, 60, 200]) {
+for (const bytes of sampled([96, 104, 60, 200], 1)) {
   await t.test(`new keys of ${bytes} bytes are all accepted after the log wraps`, async (t) => {
     const rig = startRig();
     rig.open(1);

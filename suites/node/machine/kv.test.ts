@@ -6,6 +6,7 @@
  */
 import fc from "fast-check";
 import t from "tap";
+import { sized } from "../../support/size.ts";
 import { command, type Rig, startRig, volumeAfter } from "./rig.ts";
 
 const WRONG_TYPE = "-WRONGTYPE Operation against a key holding the wrong kind of value\r\n";
@@ -322,6 +323,6 @@ await t.test("random commands match a model, also after a boot", async (t) => {
       rig.open(1);
     });
   });
-  fc.assert(property, { numRuns: 150 });
+  fc.assert(property, { numRuns: sized({ small: 15, full: 150 }) });
   t.pass("150 plans");
 });

@@ -14,6 +14,7 @@ import { createMachineFactory } from "../../../node/machine/machine.ts";
 import { createNic } from "../../../node/machine/nic.ts";
 import { createOutbox } from "../../../node/machine/outbox.ts";
 import { createWallClock } from "../../../node/machine/wall-clock.ts";
+import { sized } from "../../support/size.ts";
 import { chanceFrom } from "./lives.ts";
 import { command, startRig } from "./rig.ts";
 import { assembleGuest, type TinyGuest, type TinyImport } from "./tiny-guest.ts";
@@ -268,7 +269,7 @@ await t.test("equal entries give equal results and equal digests", async (t) => 
   const run = (seed: number) => {
     const rig = startRig({ seed });
     rig.open(1);
-    for (let turn = 0; turn < 200; turn += 1) {
+    for (let turn = 0; turn < sized({ small: 10, full: 200 }); turn += 1) {
       rig.ask(1, command("SET", `k${turn % 50}`, `${turn}`) + command("RPUSH", "list", `${turn}`));
     }
     return { digest: rig.machine.digest(), outputs: rig.outputs, writes: rig.writes };

@@ -8,6 +8,7 @@ import t, { type Test } from "tap";
 import { checkIntegrity } from "../../../harness/check/integrity.ts";
 import type { BootBlock, Entry } from "../../../node/core/machine/entry.ts";
 import { createMachineFactory } from "../../../node/machine/machine.ts";
+import { sized } from "../../support/size.ts";
 import { chanceFrom, survivors } from "./lives.ts";
 import { command, type Rig, startRig, volumeAfter } from "./rig.ts";
 
@@ -154,7 +155,7 @@ function lostInPowerFailures(t: Test, seed: number, setting: string): number {
 }
 
 await t.test("a power failure loses no acknowledged commit, and damages nothing", async (t) => {
-  for (let seed = 1; seed <= 8; seed += 1)
+  for (let seed = 1; seed <= sized({ small: 1, full: 8 }); seed += 1)
     t.equal(lostInPowerFailures(t, seed, ""), 0, `seed ${seed}`);
   t.ok(lostInPowerFailures(t, 1, "PRAGMA synchronous = OFF") > 0, "control: without syncs it does");
 });

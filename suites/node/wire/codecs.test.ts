@@ -40,6 +40,7 @@ import {
   parseToSwitch,
 } from "../../../node/wire/switch.ts";
 import { encodeTrunk, parseTrunk } from "../../../node/wire/trunk.ts";
+import { fullSizeTest, sized } from "../../support/size.ts";
 import {
   fromSwitch,
   peerFrame,
@@ -49,7 +50,7 @@ import {
   trunkFrame,
 } from "./frames.ts";
 
-const RUNS = 10_000;
+const RUNS = sized({ small: 500, full: 10_000 });
 
 /** A channel with its types erased: each sample is a frame, its bytes and the channel's parser. */
 interface Channel {
@@ -96,7 +97,7 @@ for (const { name, samples, parse } of channels) {
       const readers = channels.filter((other) => other.parse(bytes).ok).map((it) => it.name);
       return readers.length === 1 && readers[0] === name;
     });
-    fc.assert(property, { numRuns: 200 });
+    fc.assert(property, { numRuns: sized({ small: 20, full: 200 }) });
   });
 
   await t.test(`a damaged ${name} frame is refused and nothing is thrown`, async (t) => {
@@ -299,7 +300,7 @@ await t.test("the largest frames fit, larger ones are refused", async (t) => {
   );
 });
 
-await t.test("the largest frames of lockstep fit, larger ones are refused", async (t) => {
+await fullSizeTest("the largest frames of lockstep fit, larger ones are refused", async (t) => {
   const most = Number.MAX_SAFE_INTEGER;
   const encode = (body: PeerBody): Uint8Array =>
     encodePeerFrame({ vm: "v".repeat(64), session: ID, number: most, from: ID, body });

@@ -86,16 +86,12 @@ await t.test("gates that have nothing to look at fail", async (t) => {
   }
 });
 
-await t.test(
-  "a test run without a build and without green gates counts both as failed",
-  async (t) => {
-    const { status, output } = await runIn(empty, [".config/test.mjs"]);
-    t.equal(status, 1, "the run ends with 1");
-    t.match(output, /^FAILED {2}build$/m, "the build is named");
-    t.match(output, /^FAILED {2}check$/m, "the gates are named");
-    t.match(output, /^0 passed, 2 failed$/m, "both are counted");
-  },
-);
+await t.test("a test run counts a failed build", async (t) => {
+  const { status, output } = await runIn(empty, [".config/test.mjs"]);
+  t.equal(status, 1, "the run ends with 1");
+  t.match(output, /^FAILED {2}build$/m, "the build is named");
+  t.match(output, /^0 passed, 1 failed$/m);
+});
 
 await t.test(
   "assertions are counted once, however deep, a crashed or empty file as one",

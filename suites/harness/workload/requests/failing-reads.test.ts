@@ -6,6 +6,7 @@
  * verdicts. `copy` is a fresh instance of the shop, which no fault has hit.
  */
 import t from "tap";
+import { fullSizeTest, sampled } from "../../../support/size.ts";
 import { brokenRules } from "../kept-history.ts";
 import { BY_NUMBER, fileOf, proved, type Reply, Shop, shopWith } from "./shop.ts";
 
@@ -26,7 +27,7 @@ function outgrown(): Shop {
   return shop;
 }
 
-for (const read of [BY_NUMBER, LIST]) {
+for (const read of sampled([BY_NUMBER, LIST], 1)) {
   await t.test(`GET ${read} that keeps failing beside working writes fails`, async (t) => {
     const replies: readonly Reply[] = [CORRUPT, null, [200, { errors: [{ message: "corrupt" }] }]];
     for (const reply of replies) {
@@ -75,7 +76,7 @@ await t.test("one write that can no longer be read fails, with the reply", async
   t.match(await load.judge(), { reads: /^fail: .* of 1 acknowledged write .*Unexpected end/ });
 });
 
-await t.test("a listing that the load may have made too long is unknown", async (t) => {
+await fullSizeTest("a listing that the load may have made too long is unknown", async (t) => {
   for (const setting of [{ copy: outgrown() }, {}]) {
     const load = await proved(t, outgrown(), fileOf(LIST), setting);
     await load.write(20);

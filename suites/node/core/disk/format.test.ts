@@ -11,6 +11,7 @@ import { type DiskIdentity, layoutOf } from "../../../../node/core/disk/layout.t
 import { blankPage } from "../../../../node/core/disk/page.ts";
 import { createStore } from "../../../../node/core/disk/store.ts";
 import { VOLUMES_MAX } from "../../../../node/core/units.ts";
+import { fullSizeTest } from "../../../support/size.ts";
 import {
   block,
   contentsOf,
@@ -123,7 +124,7 @@ function interrupted(
   return disk;
 }
 
-await t.test(
+await fullSizeTest(
   "a first format that is interrupted anywhere gives a fresh disk at the next start",
   (t) => {
     const small = (): MemoryDisk => memoryDisk(new Uint8Array(2 * 1024 * 1024));

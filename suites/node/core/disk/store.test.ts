@@ -12,6 +12,7 @@ import { auditDisks } from "../../../../harness/check/disk/divergence.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import type { Page } from "../../../../node/core/disk/page.ts";
+import { fullSizeTest } from "../../../support/size.ts";
 import {
   BOOT,
   block,
@@ -37,7 +38,7 @@ await t.test("a page with every field set is read back, at each sequence number"
   t.end();
 });
 
-await t.test("a page write torn at any sector leaves the older page or the new one", (t) => {
+await fullSizeTest("a page write torn at any sector leaves the older page or the new one", (t) => {
   for (const sequenceBefore of [2, 3]) {
     const disk = memoryDisk();
     const { store } = opened(disk);

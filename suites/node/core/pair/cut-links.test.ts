@@ -13,6 +13,7 @@
 
 import t from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
+import { fullSizeTest, sampled, sized } from "../../../support/size.ts";
 import {
   commandResultsOf,
   cutLinks,
@@ -29,8 +30,8 @@ for (const how of ["close", "are black-holed", "close (and no switch reaches b)"
   await t.test(`all links ${how}, at any moment: the VM stays where it runs`, (t) => {
     let stopped = 0;
     let count = 0;
-    for (const lag of [0, 3, 7]) {
-      for (let moment = 0; moment < 25; moment += 4) {
+    for (const lag of sampled([0, 3, 7], 1)) {
+      for (let moment = 0; moment < 25; moment += sized({ small: 24, full: 4 })) {
         const world = createWorld();
         startHost(world, "a");
         at(world, lag, () => startHost(world, "b"));
@@ -52,11 +53,14 @@ for (const how of ["close", "are black-holed", "close (and no switch reaches b)"
   });
 }
 
-for (const [up, down] of [
-  [40, 100],
-  [40, 150],
-  [25, 100],
-] as const) {
+for (const [up, down] of sampled(
+  [
+    [40, 100],
+    [40, 150],
+    [25, 100],
+  ],
+  1,
+)) {
   await t.test(
     `10 ms one way; all links are up for ${up} ms, down for ${down}, up for ${up} …`,
     (t) => {
@@ -82,7 +86,7 @@ for (const how of ["close", "are black-holed"] as const)
   await t.test(`lockstep is on, no switch reaches b, all links ${how}`, (t) => {
     let lost = 0;
     let count = 0;
-    for (let moment = 0; moment < 25; moment += 3) {
+    for (let moment = 0; moment < 25; moment += sized({ small: 24, full: 3 })) {
       const world = pairInLockstep();
       inputEvery(world, 1_500, 5_000, 20);
       at(world, 1_700, () => world.reachedBySwitch.delete("b"));
@@ -100,11 +104,11 @@ for (const how of ["close", "are black-holed"] as const)
     t.end();
   });
 
-for (const took of [50, 60, 70, 80])
+for (const took of sampled([50, 60, 70, 80], 1))
   await t.test(`all links are cut, and disks take ${took} ms for a commit`, (t) => {
     let stopped = 0;
     let count = 0;
-    for (let moment = 0; moment < 25; moment += 2) {
+    for (let moment = 0; moment < 25; moment += sized({ small: 24, full: 2 })) {
       const world = pairWithWrites();
       inputEvery(world, 1_000, 6_000, 20);
       at(world, 1_200, () => {
@@ -123,7 +127,7 @@ await t.test(
   "links and quorum service are down; when the links return the VM resumes at once",
   (t) => {
     const waits: number[] = [];
-    for (let back = 12_000; back < 16_000; back += 500) {
+    for (let back = 12_000; back < 16_000; back += sized({ small: 3_500, full: 500 })) {
       const world = pairWithWrites();
       inputEvery(world, 1_000, 20_000, 50);
       at(world, 10_000, () => {
@@ -144,7 +148,7 @@ await t.test(
   },
 );
 
-await t.test("b is partitioned, and forced after the links return while a serves", (t) => {
+await fullSizeTest("b is partitioned, and forced after the links return while a serves", (t) => {
   for (let after = 5; after < 2_000; after += 400) {
     const world = pairWithWrites();
     inputEvery(world, 1_000, 20_000, 50);

@@ -16,6 +16,7 @@
 import t, { type Test } from "tap";
 import type { HostCore } from "../../../../node/core/pair/host/host.ts";
 import type { Instant } from "../../../../node/core/units.ts";
+import { sized } from "../../../support/size.ts";
 import {
   alertCodesOf,
   assertDuplex,
@@ -195,7 +196,7 @@ function refuseWrites(world: World): void {
 }
 
 await t.test("the idle active host's disk rejects writes, and the links are cut for 2 s", (t) => {
-  for (let moment = 0; moment < 25; moment += 8) {
+  for (let moment = 0; moment < 25; moment += sized({ small: 24, full: 8 })) {
     const world = pairWithWrites();
     at(world, 10_000, () => refuseWrites(world));
     at(world, 12_000 + moment, () => cutLinks(world));
@@ -213,7 +214,7 @@ await t.test("the idle active host's disk rejects writes, and the links are cut 
 
 await t.test("the VM is moved to b, whose disk fails as the guest begins to write", (t) => {
   const stuck: string[] = [];
-  for (let moment = 0; moment < 3; moment += 0.5) {
+  for (let moment = 0; moment < 3; moment += sized({ small: 2.5, full: 0.5 })) {
     const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
     inputEvery(world, 1_000, 12_000, 50);
     at(world, 4_000, () => sendCommand(world, "a", { op: "switch-over" }));

@@ -16,6 +16,7 @@
  *   leaves the pair on request. Duplex means redundant.
  */
 import t from "tap";
+import { sampled } from "../../../support/size.ts";
 import {
   alertCodesOf,
   assertDuplex,
@@ -64,7 +65,7 @@ function preElected(elected: Host): World {
   return world;
 }
 
-for (const elected of HOSTS) {
+for (const elected of sampled(HOSTS, 1)) {
   const other = otherOf(elected);
 
   await t.test(`the guest of elected ${elected} traps, and its peer is forced`, (t) => {
@@ -141,7 +142,7 @@ await t.test("elected b returns while its forced peer retries the handshake slow
   t.end();
 });
 
-for (const name of HOSTS) {
+for (const name of sampled(HOSTS, 1)) {
   for (const how of ["was drained", "fell silent after a trap"] as const) {
     await t.test(`${name} ${how}, and is forced while its peer serves`, (t) => {
       // `force-boot` must be refused while the peer is up.
@@ -223,7 +224,7 @@ function preElectedB(): World {
   return world;
 }
 
-for (const slow of [1, 100, 300, 600])
+for (const slow of sampled([1, 100, 300, 600], 1))
   await t.test(`both lose power after a was forced; its disk takes ${slow} ms at startup`, (t) => {
     const world = preElectedB();
     runTo(world, 5_900);

@@ -16,6 +16,7 @@
  * - Duplex means redundant.
  */
 import t from "tap";
+import { sampled, sized } from "../../../support/size.ts";
 import {
   assertDuplex,
   crash,
@@ -117,7 +118,7 @@ function downtimeFrom(world: World, from: number): number {
 }
 
 for (const took of [900, 1_000_000])
-  for (const every of [null, 1_000, 1_900])
+  for (const every of sampled([null, 1_000, 1_900], 1))
     await t.test(
       `a's process restarts, its disk takes ${took} ms; alink0 closes every ${every} ms`,
       (t) => {
@@ -185,7 +186,7 @@ await t.test(
   },
 );
 
-for (const first of [null, 6_600, 6_750, 6_900])
+for (const first of sampled([null, 6_600, 6_750, 6_900], 2))
   await t.test(
     `a's VM is idle and its disk takes 900 ms; b returns on a stalled disk; alink0 closes every second from ${first}`,
     (t) => {
@@ -220,7 +221,7 @@ await t.test("no quorum service; a jammed link delivers old hellos after a new o
   //    both old hellos.
   // 3. `a` opens the session of the first reply, which `b` has already left.
   const waits: number[] = [];
-  for (let after = 99; after <= 106; after += 0.5) {
+  for (let after = 99; after <= 106; after += sized({ small: 7, full: 0.5 })) {
     const world = pairWithWrites();
     inputEvery(world, 1_000, 9_000, 10);
     const back = 5_255;

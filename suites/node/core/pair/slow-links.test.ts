@@ -18,6 +18,7 @@
  */
 import t, { type Test } from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
+import { fullSizeTest, sampled } from "../../../support/size.ts";
 import {
   assertDuplex,
   CONTINUE,
@@ -44,7 +45,7 @@ function assertServedThenDuplex(t: Test, world: World): void {
   assertDuplex(t, world, "a");
 }
 
-for (const trip of [120, 150, 170, 190]) {
+for (const trip of sampled([120, 150, 170, 190], 1)) {
   await t.test(`a round trip of ${trip} ms, and a session that is lost meanwhile`, (t) => {
     // Regression: each hello timed out before its reply, and each reply before its confirmation.
     // Both hosts received hellos, so neither was suspected and neither served. Above about 155 ms
@@ -72,7 +73,7 @@ await t.test("a round trip of 160 ms, no service configured, policy continue", (
   t.end();
 });
 
-await t.test("a standby that lags only by the link delay counts as caught up", (t) => {
+await fullSizeTest("a standby that lags only by the link delay counts as caught up", (t) => {
   // At 10,000 reads a second and a round trip of 20 ms, 200 entries are always unacknowledged.
   // Regression: the limit was 64, so the machine was copied again every minute, without success.
   const world = pairWithWrites(createWorld(timingFor({ peer: 20, quorum: 0 })));

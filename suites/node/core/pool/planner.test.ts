@@ -14,8 +14,9 @@ import {
   PRIORITIES,
   startAll,
 } from "../../../../node/core/pool/planner.ts";
+import { sized } from "../../../support/size.ts";
 
-const RUNS = { seed: 1, numRuns: 600 };
+const RUNS = { seed: 1, numRuns: sized({ small: 200, full: 600 }) };
 
 const hostsOf = (...sizes: number[]): Pool["hosts"] =>
   sizes.map((memoryPages, index) => ({ host: `h${index}`, memoryPages }));

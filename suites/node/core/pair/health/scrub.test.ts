@@ -6,6 +6,7 @@
 import t from "tap";
 import type { MetadataName } from "../../../../../node/core/disk/scrub.ts";
 import { checkDisk, diskChecked } from "../../../../../node/core/pair/health/scrub.ts";
+import { fullSizeTest, sampled } from "../../../../support/size.ts";
 import { newHost } from "../../support/host-state.ts";
 import { run } from "./run.ts";
 
@@ -33,7 +34,7 @@ const CASES = [
   ["a", "data", "garble"],
 ] as const;
 
-for (const [on, part, how] of CASES) {
+for (const [on, part, how] of sampled(CASES, 1)) {
   const peer = on === "a" ? "b" : "a";
   await t.test(`${how} in the ${part} of ${on} is repaired before ${peer} fails`, async (t) => {
     const steps = [damage(on, part, how, 1_500), replaceDisk(peer, 1_500), restart(on, 3_000)];
@@ -55,7 +56,7 @@ const eraseChecksums = (forMs: number) => ({
   place: 500,
 });
 
-await t.test("the scrub reports an erased sector of the checksum table", async (t) => {
+await fullSizeTest("the scrub reports an erased sector of the checksum table", async (t) => {
   const { problems, eventsNamed } = await run([eraseChecksums(3_000)], BULKY);
   t.same(problems, []);
   t.match(eventsNamed("alert"), [
@@ -63,17 +64,20 @@ await t.test("the scrub reports an erased sector of the checksum table", async (
   ]);
 });
 
-await t.test("a resync copies blocks whose checksums were erased on the source", async (t) => {
-  const steps = [
-    eraseChecksums(10),
-    replaceDisk("b", FILLED_AT + 10),
-    replaceDisk("a", FILLED_AT + 3_000),
-  ];
-  const { problems } = await run(steps, { ...BULKY, topology: { policy: { scrubKBps: 0 } } });
-  t.same(problems, []);
-});
+await fullSizeTest(
+  "a resync copies blocks whose checksums were erased on the source",
+  async (t) => {
+    const steps = [
+      eraseChecksums(10),
+      replaceDisk("b", FILLED_AT + 10),
+      replaceDisk("a", FILLED_AT + 3_000),
+    ];
+    const { problems } = await run(steps, { ...BULKY, topology: { policy: { scrubKBps: 0 } } });
+    t.same(problems, []);
+  },
+);
 
-await t.test(
+await fullSizeTest(
   "a resync that a corrupt block holds up raises an alert, a slow one none",
   async (t) => {
     const wait = { atMs: 12_000, fault: "pause-host", on: "b", forMs: 1 };

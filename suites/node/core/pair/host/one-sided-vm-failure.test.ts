@@ -18,6 +18,7 @@
 
 import t, { type Test } from "tap";
 import { sessionOf } from "../../../../../node/core/switch/home.ts";
+import { fullSizeTest, sampled } from "../../../../support/size.ts";
 import {
   alertCodesOf,
   assertDuplex,
@@ -90,7 +91,7 @@ for (const why of ["no service is configured", "the quorum service is down"] as 
   for (const how of why === "the quorum service is down"
     ? (["traps"] as const)
     : (["traps", "hangs"] as const)) {
-    await t.test(`the guest ${how} only on elected a, and ${why}`, (t) => {
+    await fullSizeTest(`the guest ${how} only on elected a, and ${why}`, (t) => {
       const isAway = why === "the quorum service is down";
       const world = pairWithWrites(createWorld(undefined, isAway ? undefined : NO_SERVICE));
       if (isAway) at(world, 1_500, () => cutService(world));
@@ -182,7 +183,7 @@ await t.test("a machine hangs on one host, and the links drop before that is det
   t.end();
 });
 
-await t.test("the guest traps only on elected a, during writes", (t) => {
+await fullSizeTest("the guest traps only on elected a, during writes", (t) => {
   const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
   inputEvery(world, 3_000, 30_000, 3);
   world.commitTime = (host) => (host === "b" ? 6 : 0.5);
@@ -237,8 +238,8 @@ function connectAllClients(world: World): void {
 /** The second quorum service is down in this world, and the join is slow. */
 const EXPECTED = ["quorum-unreachable", "not-in-lockstep"];
 
-for (const phase of ["at Level 2", "while the standby follows", "in lockstep"] as const)
-  for (const perRequest of [1, 4, 10])
+for (const phase of sampled(["at Level 2", "while the standby follows", "in lockstep"], 1))
+  for (const perRequest of sampled([1, 4, 10], 1))
     await t.test(
       `${CLIENTS} clients connect at once ${phase}, each request takes ${perRequest} ms`,
       (t) => {

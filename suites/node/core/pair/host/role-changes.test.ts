@@ -10,6 +10,7 @@
  * - `alink0` and `alink1` are the replication links.
  */
 import t from "tap";
+import { sized } from "../../../../support/size.ts";
 import { crash, cutLinks, sendCommand } from "../../support/schedules.ts";
 import { CLIENT_6, CLIENT_7, type Lan, servingPair } from "../../support/switch-and-clients.ts";
 import { openLinks, statusOf } from "../../support/world.ts";
@@ -17,7 +18,7 @@ import { deliver } from "../../support/world-effects.ts";
 import { at, HOSTS, type Host, otherOf, runTo, type World } from "../../support/world-state.ts";
 
 const CHANGE_BEGINS_AT = 1_602;
-const MOMENTS = [0.3, 1.2, 2.1, 3, 4.5];
+const MOMENTS = sized({ small: [2.1], full: [0.3, 1.2, 2.1, 3, 4.5] });
 const REQUESTS = 30;
 
 const CHANGES: Readonly<Record<string, (world: World) => void>> = {

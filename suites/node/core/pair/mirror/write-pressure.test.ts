@@ -12,6 +12,7 @@ import t from "tap";
 import { sumOfBlock } from "../../../../../node/core/block-sum.ts";
 import type { GuestWrite, MachineResult } from "../../../../../node/core/machine/entry.ts";
 import { BLOCK_SIZE, type Instant } from "../../../../../node/core/units.ts";
+import { fullSizeTest, sized } from "../../../../support/size.ts";
 import {
   alertCodesOf,
   assertDuplex,
@@ -85,7 +86,7 @@ await t.test("an epoch whose transfer outlasts the failure timeout completes", (
   t.end();
 });
 
-await t.test("a guest that never flushes is still throttled by its disk", (t) => {
+await fullSizeTest("a guest that never flushes is still throttled by its disk", (t) => {
   // The guest updates one block 1,000 times a second, and its disk makes 20 commits a second.
   // The risk: only incomplete flushes hold input back, so the queue grows until memory runs
   // out.
@@ -187,7 +188,7 @@ await t.test("a boot at the end of a resync does not break a later switch-over",
   //    `b`.
   // 3. Meanwhile a heartbeat tells `b` of boot 2. Then `b` handles `pair`.
   // The risk: `b` returns to boot 1, and keeps an intent bit that blocks the move.
-  for (let connectAt = 11_270; connectAt < 11_290; connectAt += 1) {
+  for (let connectAt = 11_270; connectAt < 11_290; connectAt += sized({ small: 10, full: 1 })) {
     const world = pairWithWrites();
     at(world, 10_000, () => crash(world, "b"));
     at(world, 11_000, () => crash(world, "a"));

@@ -20,6 +20,7 @@
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
+import { sized } from "../../../../support/size.ts";
 import {
   assertDuplex,
   commandResultsOf,
@@ -248,7 +249,7 @@ await t.test("a `resolve` command during a handshake is not lost", (t) => {
   // 3. The session opens with the earlier views.
   // Regression: `a` overwrote the command with the hold `split-brain` and ran no VM, while `b`
   // waited for an operator. A command is refused while the peer's state is unknown.
-  for (let after = -1; after <= 3; after += 0.2) {
+  for (let after = -1; after <= 3; after += sized({ small: 3, full: 0.2 })) {
     const world = pairWithWrites();
     splitBrainPair(world);
     for (const time of [13_000 + after, 13_500])

@@ -17,6 +17,7 @@
  */
 import t from "tap";
 import { timingFor } from "../../../../../node/core/timing.ts";
+import { sampled } from "../../../../support/size.ts";
 import {
   alertCodesOf,
   assertDuplex,
@@ -142,7 +143,7 @@ for (const [what, delay, moments] of [
   ["has no link yet", 0.3, [1, 5, 19]],
 ] as const) {
   await t.test(`b starts while a serves, and is forced while it ${what}`, (t) => {
-    for (const moment of moments) {
+    for (const moment of sampled(moments, 1)) {
       const world = pairWithWrites(createWorld(timingFor({ peer: delay < 1 ? 0 : 20, quorum: 0 })));
       world.delay = () => delay;
       inputEvery(world, 1_000, 12_000, 50);
@@ -211,7 +212,7 @@ for (const [kind, title, damaged] of [
 for (const delay of [0.3, 10])
   await t.test(`a quarantined host is forced as a link flaps, ${delay} ms one way`, (t) => {
     const both: string[] = [];
-    for (const after of [-5, 0.2, 0.5, 1, 5, 10, 20, 30, 40]) {
+    for (const after of sampled([-5, 0.2, 0.5, 1, 5, 10, 20, 30, 40], 1)) {
       const world = pairWithWrites(createWorld(timingFor({ peer: delay < 1 ? 0 : 20, quorum: 0 })));
       world.delay = () => delay;
       inputEvery(world, 1_000, 18_000, 100);
@@ -253,7 +254,7 @@ for (const delay of [0.3, 10])
   });
 
 for (const hasFailed of [false, true])
-  for (const after of [5, 20])
+  for (const after of sampled([5, 20], 1))
     await t.test(
       `${hasFailed ? "the disk of a had failed" : "a had died"}; b is forced ${after} ms after the links are back`,
       (t) => {

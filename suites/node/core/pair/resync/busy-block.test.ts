@@ -10,16 +10,20 @@
  * - Duplex means redundant.
  */
 import t from "tap";
+import { sampled } from "../../../../support/size.ts";
 import { assertDuplex, resyncingPair } from "../../support/schedules.ts";
 import { inputEvery, statusOf } from "../../support/world.ts";
 import { runTo } from "../../support/world-state.ts";
 
-for (const [own, flush] of [
-  [0.5, 0.5],
-  [12, 12],
-  [20, 0.5],
-  [0.5, 110],
-] as const) {
+for (const [own, flush] of sampled(
+  [
+    [0.5, 0.5],
+    [12, 12],
+    [20, 0.5],
+    [0.5, 110],
+  ],
+  1,
+)) {
   await t.test(`the source's disk takes ${own} ms for a flush, the target's ${flush}`, (t) => {
     // 1. `a` is standalone, and its guest writes block 0 with every commit, every 4 ms.
     // 2. `b` returns, and only block 0 differs. It is copied when no write to it is queued on `a`,
