@@ -74,7 +74,9 @@ export const REQUESTS = {
   "restart-at-level": restartAtLevel,
   distance,
   console: defineRequest(NO_ARGS, ({ consoleUrl }) => consoleUrl),
-  audit: defineRequest(NO_ARGS, (context) => context.exclusive(() => checkDisks(context.rig))),
+  audit: defineRequest(NO_ARGS, (context) =>
+    context.exclusive(() => context.incidents.duringAudit(() => checkDisks(context.rig))),
+  ),
   down: defineRequest(NO_ARGS, down),
 };
 

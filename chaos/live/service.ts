@@ -13,7 +13,9 @@ import {
   saveDisks,
 } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
+import { kv } from "../../harness/systems/vm/guests/kv.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import { sqlite } from "../../harness/systems/vm/guests/sqlite.ts";
 import type { AnyFault } from "../faults/registry.ts";
 import type { LeftBehind } from "../run/run.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
@@ -23,9 +25,10 @@ import { clusterFolder, removeClusterFile, writeClusterFile } from "./control/cl
 import type { ClusterStatus, ControlRequest } from "./control/control.ts";
 import { type ControlServer, startControlServer } from "./control/control-server.ts";
 import { retryExited } from "./exits.ts";
+import { IncidentWatch } from "./incidents/watch.ts";
 import { unknownRequest } from "./request.ts";
 import { type Op, REQUESTS } from "./requests.ts";
-import { statusOf } from "./status.ts";
+import { stateOf, statusOf } from "./status.ts";
 
 export interface ServiceOptions {
   readonly name: string;
@@ -52,6 +55,7 @@ export class ClusterService implements LiveContext {
   readonly name: string;
   readonly rig: RealRig;
   readonly faults: HandFaults;
+  readonly incidents: IncidentWatch;
   readonly level: number;
   readonly levels: Map<string, number>;
   readonly routeFactor: number;
@@ -63,6 +67,7 @@ export class ClusterService implements LiveContext {
   readonly #folder: string;
   #server: ControlServer | null = null;
   #last: Promise<unknown> = Promise.resolve();
+  #pendingActs = 0;
   #isStopped = false;
   #isPublished = false;
 
@@ -99,6 +104,15 @@ export class ClusterService implements LiveContext {
         });
       },
     );
+    this.incidents = new IncidentWatch({
+      rig,
+      status: () => stateOf(this),
+      // A user's guest may take any request for a write, and a native guest's client creates a table.
+      isPingSafe:
+        options.guest !== undefined && [kv.name, sqlite.name].includes(options.guest.name),
+      isChanging: () => this.#pendingActs > 0,
+      onError: options.onError,
+    });
   }
 
   status(): ClusterStatus {
@@ -120,7 +134,10 @@ export class ClusterService implements LiveContext {
   }
 
   exclusive<Value>(act: () => Promise<Value>): Promise<Value> {
-    const turn = this.#last.then(act);
+    this.#pendingActs += 1;
+    const turn = this.#last.then(act).finally(() => {
+      this.#pendingActs -= 1;
+    });
     this.#last = turn.catch(() => undefined);
     return turn;
   }
@@ -131,6 +148,7 @@ export class ClusterService implements LiveContext {
 
   close(): void {
     this.#server?.close();
+    this.incidents.close();
     this.faults.close();
     if (this.#isPublished) removeClusterFile(this.#folder, this.name);
   }

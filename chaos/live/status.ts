@@ -16,8 +16,15 @@ import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
-  const status = withRecoverySite(clusterStatusOf(context), context);
-  return { ...status, alerts: alertsOf(status, context.rig) };
+  const { rig, incidents } = context;
+  const status = stateOf(context);
+  const alerts = alertsOf(status, rig, (vm) => incidents.silentSites(vm));
+  return { ...status, alerts, incidents: incidents.list() };
+}
+
+/** The status without its alerts and incidents. */
+export function stateOf(context: LiveContext): ClusterStatus {
+  return withRecoverySite(clusterStatusOf(context), context);
 }
 
 /** The state of a process that does not run; null if it does. */

@@ -12,6 +12,11 @@ export interface DivergenceSample {
   readonly recoveryBlocks?: number;
 }
 
+export interface CurvePoint extends DivergenceSample {
+  /** In microseconds. */
+  readonly at: number;
+}
+
 /** The curve's figures, from the VM's first protection to the disk audit that follows the faults. */
 export interface DivergenceOverTime {
   /** The most blocks that differed at one time. */

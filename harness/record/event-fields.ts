@@ -104,6 +104,9 @@ interface HarnessEvents {
   answer: { checker: string; node: string; value?: unknown; error?: string };
   distance: { miles: number; rttMs: number; unit?: "mi" | "km" };
   teardown: None;
+  /** In a live cluster, a process was paused or resumed from outside, as by Docker or `kill`. */
+  frozen: { process: string };
+  thawed: { process: string };
   "stray-output": { process: string; text: string };
   threw: { process: string; why: string; stack: readonly string[] };
   violation: { name: string; detail: string };

@@ -48,7 +48,8 @@ export function createReporter(logFile: string) {
     if (!isSuperseded || [...listeners.values()].some((deliveredSeq) => deliveredSeq !== seq - 1))
       events.push(reported);
     if (events.length > EVENTS_MAX) events.splice(0, EVENTS_MAX / 10);
-    log.info({ seq, ...fields }, what);
+    // Nor is it logged, or a live cluster's probe would rotate everything else out of the log.
+    if (!isSuperseded) log.info({ seq, ...fields }, what);
     for (const [listener, deliveredSeq] of listeners) {
       if (deliveredSeq !== seq - 1) continue;
       listeners.set(listener, seq);

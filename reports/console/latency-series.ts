@@ -26,6 +26,8 @@ interface Gap extends Span {
   readonly resolutionMs: number;
 }
 
+type Recorded = Pick<Fact, "value" | "detail">;
+
 const lengthOf = ({ from, to }: Span): number => to - from;
 
 /** Times are seconds. */
@@ -73,8 +75,15 @@ export class LatencySeries {
     this.#hasFailure = true;
   }
 
-  /** Ends the current point of the chart. `faults` are in the order of their injection. */
-  advance(now: number, faults: readonly FaultSpan[]): Pick<ChartView, "points" | "facts"> {
+  /**
+   * Ends the current point of the chart. `faults` are in the order of their injection.
+   * @param recorded the downtime of the cluster's last incident, which replaces this series' own
+   */
+  advance(
+    now: number,
+    faults: readonly FaultSpan[],
+    recorded?: Recorded,
+  ): Pick<ChartView, "points" | "facts"> {
     const latencies = this.#latencies.splice(0);
     const writeP50Ms = percentile(latencies, 0.5);
     const writeMaxMs = percentile(latencies, 1);
@@ -83,7 +92,10 @@ export class LatencySeries {
     const observed = faults.filter(({ from }) => from >= this.#startedAt);
     for (const gap of this.#gaps) this.#consider(gap, observed);
     this.#gaps = this.#gaps.filter(({ to }) => to > now - 2 * ATTRIBUTION);
-    return { points: this.#points, facts: [this.#downtimeFact(now), this.#latencyFact(now)] };
+    return {
+      points: this.#points,
+      facts: [this.#downtimeFact(now, recorded), this.#latencyFact(now)],
+    };
   }
 
   #consider(gap: Gap, faults: readonly FaultSpan[]): void {
@@ -101,13 +113,14 @@ export class LatencySeries {
     this.#downtime = { gap, cause };
   }
 
-  #downtimeFact(now: number): Fact {
+  #downtimeFact(now: number, recorded: Recorded | undefined): Fact {
     const label = "last downtime";
     const silence = now - (this.#acknowledgedAt ?? this.#startedAt);
     if (silence > 2 * STALL) {
       const value = `${silence.toFixed(1)} s so far`;
       return { label, value, detail: `no ${this.#noun} is succeeding`, tone: "fail" };
     }
+    if (recorded !== undefined) return { label, ...recorded };
     if (this.#downtime === null) return { label, value: "none", detail: "while a page was open" };
     const { gap, cause } = this.#downtime;
     const when = cause === undefined ? `at ${whole(gap.from)} s` : `after ${cause.label}`;

@@ -104,12 +104,22 @@ export interface ClusterView {
 
 export type LatencyPoint = Pick<Interval, "to" | "writeP50Ms" | "writeMaxMs">;
 
+/** The blocks that differ between the VM's copies. A point holds until the next. */
+export interface DivergencePoint {
+  readonly at: number;
+  readonly blocks: number;
+  /** In a split brain: the differing blocks that each host has written. */
+  readonly sides?: Readonly<Record<string, number>>;
+}
+
 export interface ChartView {
   /** The VM and site that the latency is measured at, one of `targets`. */
   readonly target: string;
   readonly targets: readonly string[];
   readonly now: number;
   readonly points: readonly LatencyPoint[];
+  /** Empty without mirrored disks. */
+  readonly divergence: readonly DivergencePoint[];
   readonly faults: readonly FaultSpan[];
   readonly facts: readonly Fact[];
 }

@@ -1,7 +1,8 @@
 /** Draws how far the copies were apart over time: in blocks, and in acknowledged writes. */
 import * as Plot from "@observablehq/plot";
-import type { CurvePoint, DivergenceCurve } from "../../harness/check/pair/divergence-curve.ts";
+import type { DivergenceCurve } from "../../harness/check/pair/divergence-curve.ts";
 import type { ExposedWrites, WritesPoint } from "../../harness/check/pair/exposed-writes.ts";
+import type { CurvePoint } from "../../harness/record/divergence.ts";
 import { seconds } from "../model/format.ts";
 import { groupBy } from "../model/lists.ts";
 import { chart } from "./chart.ts";

@@ -77,7 +77,7 @@ export function readDetails({ verdict, record }: ReportedRun): RunDetails {
   return { vm, timeline, traffic, curve, audits: auditsOf(events), conflicts, damage: [...damage] };
 }
 
-function* intactLines<Line>(
+export function* intactLines<Line>(
   path: string,
   read: (path: string) => Generator<Line, Truncation | null>,
   damage: Set<string>,

@@ -236,6 +236,8 @@ function takeHarness(
     if (service !== undefined) service.isDead = false;
     if (follower !== undefined) follower.isDead = false;
   }
+  if (host !== undefined && (event.what === "frozen" || event.what === "thawed"))
+    host.isPaused = event.what === "frozen";
   const target = event.what === "fault" ? all.hosts.get(textIn(event, "target") ?? "") : undefined;
   if (target === undefined) return;
   if (event["fault"] === "pause-host") target.isPaused = event["state"] === "injected";

@@ -355,6 +355,14 @@ const HARNESS: Describers = new Map<string, Describer>([
   ["distance", (event) => ({ text: `sites moved ${distanceIn(event)} apart`, mark: "command" })],
   ["teardown", () => "teardown started"],
   [
+    "frozen",
+    (event) => ({ text: `${textIn(event, "process")} is frozen from outside`, mark: "fault" }),
+  ],
+  [
+    "thawed",
+    (event) => ({ text: `${textIn(event, "process")} is no longer frozen`, mark: "heal" }),
+  ],
+  [
     "threw",
     (event) =>
       trouble(`${wordOf(event["process"])} THREW${because(event)}; ${wordOf(event["stack"])}`),

@@ -15,6 +15,7 @@ import type { ClusterStatus } from "../../live/control/control.ts";
 import { outageOf } from "../../live/status.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 import { alertLines } from "./alert-text.ts";
+import { incidentLines } from "./incident-text.ts";
 import { healthLines, poolLines, poolSummary, vmSummary, vmTable } from "./vm-text.ts";
 
 const LABEL_WIDTH = 12;
@@ -92,7 +93,12 @@ export function statusPrinter(
   let height = 0;
   return (status) => {
     if (screen.isTty) {
-      const lines = statusLines(status, screen, place);
+      // A table that is higher than the terminal cannot be redrawn, so it has one incident.
+      const lines = statusLines(
+        { ...status, incidents: status.incidents?.slice(-1) ?? [] },
+        screen,
+        place,
+      );
       out(drawAgain(lines, height));
       height = lines.length;
       return;
@@ -183,6 +189,7 @@ export function statusLines(
     ...healthLines(status.vms ?? [], screen),
     ...(status.alerts ?? []).flatMap((alert) => [...alertLines(alert, screen, place), ""]),
     ...status.faults.slice(-8).map((fault) => clip(faultLine(fault))),
+    ...incidentLines(status.incidents ?? [], screen),
   ];
 }
 

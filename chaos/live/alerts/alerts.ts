@@ -14,7 +14,14 @@ import { recentAlerts } from "./recent.ts";
 const AWAIT_COPY =
   "Wait for hosts that are starting, or restore the WAN. `faultline status --watch` shows when the copy streams again.";
 
-export function alertsOf(status: ClusterStatus, rig: RealRig): readonly ClusterAlert[] {
+/** The sites at which the probe gets no reply from a VM. */
+type SilentSites = (vm: string) => readonly string[];
+
+export function alertsOf(
+  status: ClusterStatus,
+  rig: RealRig,
+  silentSites: SilentSites,
+): readonly ClusterAlert[] {
   const exits = unplannedExits(rig);
   const isFaulted = status.faults.some(({ state }) => state === "active");
   const starts = exits.map((exit) => startCommand(exit, rig));
@@ -27,11 +34,29 @@ export function alertsOf(status: ClusterStatus, rig: RealRig): readonly ClusterA
   const cure = cures.length === 0 ? null : `Run ${[...new Set(cures)].join(" and ")}.`;
   return [
     ...exits.map((exit) => exitAlert(exit, rig)),
+    ...silenceAlerts(status, silentSites, cure),
     ...drAlerts(status, cure),
     ...healthAlerts(status, cure),
     ...poolAlerts(status, cure),
     ...recentAlerts(rig),
   ];
+}
+
+/** The hosts' states are their last reports, so only a request shows that a VM really serves. */
+function silenceAlerts(
+  { vms = [] }: ClusterStatus,
+  silentSites: SilentSites,
+  cure: string | null,
+): readonly ClusterAlert[] {
+  const details = vms.flatMap(({ vm }) => {
+    const sites = silentSites(vm);
+    return sites.length === 0
+      ? []
+      : `${vm} does not reply to clients at site ${sites.join(" or ")}`;
+  });
+  const hint =
+    cure ?? "The VM may be booting, or a switch may not reach it. See `faultline logs s1`.";
+  return details.length === 0 ? [] : [{ code: "no-replies", details, hint }];
 }
 
 function startCommand({ process, wasKilled }: Exit, rig: RealRig): string {

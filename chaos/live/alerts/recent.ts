@@ -23,6 +23,8 @@ const LASTING: ReadonlySet<string> = new Set([
   "peer-disk-dead",
   "dr-copy-stale",
 ]);
+/** A replaced host that resumes announces its old boot once more. The switch is right to ignore it. */
+const AFTER_TAKEOVER = "announcement-ignored";
 
 const BUSY_HINT =
   "Unless you paused a process yourself, this machine is too busy for the cluster's timeouts. Stop other programs, or start the cluster with a longer --failure-timeout.";
@@ -67,14 +69,17 @@ const foldOf = eventFold<Folded>(
       const isPaired = ["duplex", "pre-elected", "joining"].includes(event.derived ?? "");
       state.paired[isPaired ? "add" : "delete"](source);
     }
-    if (["fault", "exit", "operator"].includes(event.what)) disturb(state, event);
+    if (["fault", "exit", "operator", "frozen", "thawed"].includes(event.what))
+      disturb(state, event);
     const stall = stallIn(event, state);
+    const isExplained = state.openFaults > 0 || at - state.disturbedAt < EXPLAINED_US;
     if (stall !== null) {
-      if (state.openFaults > 0 || at - state.disturbedAt < EXPLAINED_US) return state;
+      if (isExplained) return state;
       const key = `${MACHINE_BUSY} ${source} ${event.what}`;
       state.raised.set(key, { code: MACHINE_BUSY, source, detail: stall, at });
     } else if (isEvent(event, "alert") && !LASTING.has(event.code)) {
       const { code, detail } = event;
+      if (code === AFTER_TAKEOVER && isExplained) return state;
       if (code === "blocks-repaired")
         for (const ended of ENDED_BY_REPAIR) state.raised.delete(`${ended} ${source}`);
       state.raised.set(`${code} ${source}`, { code, source, detail, at });
@@ -86,6 +91,8 @@ const foldOf = eventFold<Folded>(
 function disturb(state: Folded, event: RunEvent): void {
   if (event.what === "fault")
     state.openFaults = Math.max(0, state.openFaults + (event.state === "injected" ? 1 : -1));
+  if (event.what === "frozen") state.openFaults += 1;
+  if (event.what === "thawed") state.openFaults -= 1;
   state.disturbedAt = event.at;
   // A host may notice a fault before the harness has reported it.
   for (const [key, { code, at }] of state.raised) {

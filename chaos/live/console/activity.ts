@@ -24,8 +24,11 @@ const logsOf = eventFold(
   (logs, event) => {
     if (noiseOf(event) !== null || event.state === "progress") return logs;
     const described = describeEvent(event, namesIn([event]));
+    // A fault is reported when its injection has finished, which may be after its first effects.
+    const isInjection = event.what === "fault" && event.state === "injected";
+    const at = seconds(isInjection ? (event.atInjectUs ?? event.at) : event.at);
     const add = (lines: readonly LogLine[], text: string): LogLine[] =>
-      newestFirst([{ at: seconds(event.at), text, isNotable: described.mark !== null }, ...lines]);
+      newestFirst([{ at, text, isNotable: described.mark !== null }, ...lines]);
     const sentence = logs.tell(event, described);
     const vm = typeof event.vm === "string" ? `, ${event.vm}` : "";
     logs.detail = add(logs.detail, `${event.source}${vm}: ${described.text}`);
@@ -65,6 +68,7 @@ export function faultSpansOf(rig: RealRig, now: number): readonly FaultSpan[] {
 function markOf(event: RunEvent, at: number): Mark | null {
   const instant = (label: string): Mark => ({ label, from: at, to: at });
   if (event.what === "operator" && event.state === "accepted") return instant(wordOf(event.op));
+  if (event.what === "frozen") return instant(`freeze of ${wordOf(event.process)}`);
   if (event.what === "distance") return instant(`move to ${distanceIn(event)}`);
   if (event.what === "exit" && event.expected === false) {
     return instant(`exit of ${wordOf(event.process)}`);

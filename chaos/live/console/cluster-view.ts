@@ -111,7 +111,9 @@ function roundTripFact({ topology, proxy }: RealRig, links: readonly LinkReading
   return {
     label: "round trip",
     value: median === null ? "no reply" : ms(median),
-    detail: `between the ${hasSites ? "sites" : "hosts"}, measured through ${proxy}`,
+    detail: hasSites
+      ? `between the sites: what the distance adds, plus this machine and ${proxy}`
+      : `between the hosts, measured through ${proxy}`,
   };
 }
 

@@ -49,7 +49,10 @@ export function probesFor(
     clients.map((client, index) => {
       const site = siteOf(client.site, rig.topology);
       const name = site === null ? vm : `${vm} from site ${site}`;
-      return new LatencyProbe(name, rig, () => rig.connect(index === 0 ? "a" : "b", {}, vm));
+      const from = index === 0 ? "a" : "b";
+      const probe = new LatencyProbe(name, rig, () => rig.connect(from, {}, vm));
+      probe.target = { vm, site: from };
+      return probe;
     }),
   );
 }
@@ -57,6 +60,8 @@ export function probesFor(
 export class LatencyProbe {
   readonly name: string;
   readonly series: LatencySeries;
+  /** Null for a system without VMs. */
+  target: { readonly vm: string; readonly site: SiteName } | null = null;
   readonly #rig: Timing;
   readonly #connect: () => SystemSession;
   #stop: (() => void) | undefined;

@@ -6,7 +6,7 @@
 import * as v from "valibot";
 import type { WebSocket } from "ws";
 import { HarnessError } from "../../../harness/support/errors.ts";
-import type { ServerMessage } from "../../../reports/console/view.ts";
+import type { ChartView, ServerMessage } from "../../../reports/console/view.ts";
 import { seconds } from "../../../reports/model/format.ts";
 import { type CommandPlace, withCommandsAt } from "../commands.ts";
 import type { ControlRequest } from "../control/control.ts";
@@ -14,6 +14,7 @@ import type { Outcome } from "../operator.ts";
 import type { ClusterService } from "../service.ts";
 import { faultSpansOf } from "./activity.ts";
 import { clusterView } from "./cluster-view.ts";
+import { divergenceFacts, divergencePoints, recordedDowntime } from "./incident-view.ts";
 import { type LatencyProbe, type ProbeClient, probesFor } from "./latency-probe.ts";
 import { LinkMeter } from "./link-meter.ts";
 
@@ -107,10 +108,27 @@ export class Pages {
         continue;
       }
       probe.start();
-      const measured = probe.series.advance(now, faults);
+      const measured = this.#measure(probe, now, faults);
       const text = encode({ chart: { target: probe.name, targets, now, faults, ...measured } });
       for (const page of ready) if (page.probe === probe) page.socket.send(text);
     }
+  }
+
+  #measure(
+    { series, target }: LatencyProbe,
+    now: number,
+    faults: ChartView["faults"],
+  ): Pick<ChartView, "points" | "divergence" | "facts"> {
+    if (target === null) return { ...series.advance(now, faults), divergence: [] };
+    const { incidents } = this.#service;
+    const last = incidents.list().findLast(({ vm }) => vm === target.vm);
+    const curve = incidents.recentCurve(target.vm);
+    const { points, facts } = series.advance(now, faults, recordedDowntime(last, target.site));
+    return {
+      points,
+      divergence: divergencePoints(curve, now),
+      facts: [...facts, ...divergenceFacts(curve, last)],
+    };
   }
 
   async #receive(page: Page, text: string): Promise<void> {

@@ -4,6 +4,7 @@
  */
 
 import type { DrStatus } from "../../../harness/record/dr.ts";
+import type { Incident } from "../../../harness/record/incidents.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
 import type { Capacity } from "../../../harness/rig/system.ts";
@@ -80,6 +81,8 @@ export interface ClusterStatus {
   }[];
   readonly faults: readonly FaultView[];
   readonly alerts?: readonly ClusterAlert[];
+  /** The last ones, oldest first. */
+  readonly incidents?: readonly Incident[];
   readonly runDir: string;
 }
 

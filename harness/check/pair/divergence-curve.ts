@@ -4,14 +4,10 @@
  */
 
 import { BLOCK_SIZE } from "../../../node/core/units.ts";
-import type { DivergenceOverTime, DivergenceSample } from "../../record/divergence.ts";
+import type { CurvePoint, DivergenceOverTime } from "../../record/divergence.ts";
 import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { Divergence, HistoryLine, Micros, RunEvent } from "../../record/types.ts";
 import { type ExposedWrites, exposedWrites } from "./exposed-writes.ts";
-
-export interface CurvePoint extends DivergenceSample {
-  readonly at: Micros;
-}
 
 export interface DivergenceCurve {
   /** The last point is the end of the measurement. */

@@ -81,7 +81,7 @@ function Slider({ rttMs, routeFactor, assumedRttMs, unit }: Distance): Component
   }, [draft]);
   const shown = draft?.miles ?? milesOfRtt(rttMs, routeFactor);
   const perMile = unit === "km" ? KM_PER_MILE : 1;
-  const text = `${whole(shown * perMile)} ${unit} · ${ms(rttOfMiles(shown, routeFactor))} round trip`;
+  const text = `${whole(shown * perMile)} ${unit} · adds ${ms(rttOfMiles(shown, routeFactor))}`;
   const apply = (miles: number): void => {
     setDraft({ miles, isSent: true });
     const title = `Move the sites ${whole(miles * perMile)} ${unit} apart`;

@@ -50,7 +50,7 @@ function noteStarved(host: HostState, gap: number): void {
     alert(
       host,
       "watcher-starved",
-      `this host was stalled for ${Math.round(host.ticks.starved.lostMs)} ms of the last 2 s, which delays failure detection`,
+      `this host was stalled for ${Math.round(host.ticks.starved.lostMs)} ms, which delays failure detection`,
     );
   }
 }

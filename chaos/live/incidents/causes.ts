@@ -1,0 +1,64 @@
+/** Lists what may explain an incident: faults, exits, and processes that the user has frozen. */
+
+import { eventFold } from "../../../harness/record/event-fold.ts";
+import { isEvent } from "../../../harness/record/events.ts";
+import type { Micros } from "../../../harness/record/types.ts";
+import type { RealRig } from "../../../harness/rig/rig.ts";
+import type { ClusterStatus } from "../control/control.ts";
+import type { Cause } from "./tracker.ts";
+
+const foldOf = eventFold(
+  () => ({
+    exits: new Map<string, Micros>(),
+    frozen: new Map<string, Micros>(),
+    commands: new Map<string, Cause>(),
+  }),
+  (state, event) => {
+    const { at } = event;
+    if (isEvent(event, "exit") && !event.expected) state.exits.set(event.process, at);
+    if (isEvent(event, "frozen")) state.frozen.set(event.process, at);
+    if (isEvent(event, "thawed")) state.frozen.delete(event.process);
+    if (isEvent(event, "operator") && event.state === "accepted")
+      state.commands.set(event.vm ?? "", { label: `${event.op} command`, at, isActive: false });
+    return state;
+  },
+);
+
+/** Oldest first. An operator's command counts too, since a planned move also costs downtime. */
+export function causesOf(vm: string, { faults }: ClusterStatus, rig: RealRig): readonly Cause[] {
+  const { exits, frozen, commands } = foldOf(rig);
+  const command = commands.get(vm);
+  return [
+    ...faults.map(({ fault, target, at, state }) => ({
+      label: `${fault} of ${target}`,
+      at,
+      isActive: state === "active",
+    })),
+    ...[...exits].map(([name, at]) => ({
+      label: `exit of ${name}`,
+      at,
+      isActive: !rig.alive(name),
+    })),
+    ...[...frozen].map(([name, at]) => ({ label: `freeze of ${name}`, at, isActive: true })),
+    ...(command === undefined ? [] : [command]),
+  ].sort((left, right) => left.at - right.at);
+}
+
+/** The processes that are paused, although no fault has paused them. */
+export function frozenIn({
+  paused = [],
+  unpowered = [],
+  faults,
+}: ClusterStatus): readonly string[] {
+  const targets = faults
+    .filter(({ fault, state }) => fault === "pause-host" && state === "active")
+    .flatMap(({ target }) => target.split(/[ ,]+/));
+  return paused.filter((name) => !unpowered.includes(name) && !targets.includes(name));
+}
+
+/** Records each freeze and its end as an event, so that alerts and reports know of it. */
+export function reportFreezes(now: readonly string[], rig: RealRig): void {
+  const before = [...foldOf(rig).frozen.keys()];
+  for (const process of now) if (!before.includes(process)) rig.report("frozen", { process });
+  for (const process of before) if (!now.includes(process)) rig.report("thawed", { process });
+}

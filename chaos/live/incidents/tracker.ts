@@ -1,0 +1,235 @@
+/**
+ * Finds the incidents of one VM, from the probe's replies, the divergence samples and regular
+ * observations of the cluster. It has no clock and does no I/O.
+ *
+ * A cause, a loss of redundancy or a silence opens an incident. A cause that comes before the VM
+ * has recovered joins that incident, and a later one opens the next.
+ */
+
+import type { CurvePoint } from "../../../harness/record/divergence.ts";
+import type { StoredIncident } from "../../../harness/record/incidents.ts";
+import type { Micros } from "../../../harness/record/types.ts";
+
+/** Something that was done to the cluster, or a process that ended. */
+export interface Cause {
+  readonly label: string;
+  readonly at: Micros;
+  readonly isActive: boolean;
+}
+
+export interface Observation {
+  readonly now: Micros;
+  readonly causes: readonly Cause[];
+  readonly isRedundant: boolean;
+  /** When the cluster last reported a change. It is more exact than the time of an observation. */
+  readonly changedAt: Micros;
+}
+
+export interface TrackerOptions {
+  readonly vm: string;
+  readonly now: Micros;
+  /** Where replies are expected from. */
+  readonly sites: readonly string[];
+  readonly resolutionMs: number;
+  readonly wallTimeOf: (at: Micros) => string;
+}
+
+/** Stands for a site where there is no probe. It "replies" while a host reports that it serves. */
+export const HOST_REPORTS = "hosts";
+
+/** Without a reply for this long, the VM is down. An incident ends after as long without trouble. */
+const SILENT_US = 1_000_000;
+/** A cause is noticed after its effects, a paused container only after a second. */
+const LOOK_BACK_US = 3_000_000;
+const POINTS_MAX = 400;
+const CAUSES_MAX = 8;
+
+interface Gap {
+  readonly site: string;
+  readonly from: Micros;
+  readonly to: Micros;
+}
+
+interface Open {
+  readonly from: Micros;
+  readonly startedAt: string;
+  /** Names the incident until a cause is known. */
+  readonly symptom: string;
+  readonly causes: Cause[];
+  readonly longestGaps: Map<string, Micros>;
+  curve: CurvePoint[];
+  troubledAt: Micros;
+  /** Null while the VM is not redundant. */
+  redundantAt: Micros | null;
+}
+
+const keyOf = ({ label, at }: Cause): string => `${at} ${label}`;
+
+export class IncidentTracker {
+  readonly #options: TrackerOptions;
+  readonly #repliedAt: Map<string, Micros>;
+  #gaps: Gap[] = [];
+  #points: CurvePoint[] = [];
+  #knownCauses = new Set<string>();
+  #open: Open | null = null;
+  #observedAt: Micros;
+  #unwatchedUntil: Micros;
+  #wasHealthy = false;
+  /** The VM has been redundant and has replied. Until then it is still starting. */
+  #hasStarted = false;
+
+  constructor(options: TrackerOptions) {
+    this.#options = options;
+    this.#repliedAt = new Map(options.sites.map((site) => [site, options.now]));
+    this.#observedAt = options.now;
+    this.#unwatchedUntil = options.now;
+  }
+
+  replied(site: string, at: Micros): void {
+    this.#gaps.push({ site, from: this.#repliedAt.get(site) ?? at, to: at });
+    this.#repliedAt.set(site, at);
+  }
+
+  sampled(point: CurvePoint): void {
+    this.#points.push(point);
+    const open = this.#open;
+    if (open === null) return;
+    open.curve.push(point);
+    if (open.curve.length > POINTS_MAX) open.curve = thinned(open.curve);
+  }
+
+  /** The harness kept the probe from its replies. That is no downtime, unless the VM was down. */
+  excuse(from: Micros, to: Micros): void {
+    for (const [site, at] of this.#repliedAt) {
+      if (from - at < SILENT_US) this.#repliedAt.set(site, at + to - from);
+    }
+  }
+
+  /** The harness itself was stalled, and only now learns what happened meanwhile. */
+  wasUnwatched(until: Micros): void {
+    this.#unwatchedUntil = until + SILENT_US;
+  }
+
+  silentSites(): readonly string[] {
+    return [...this.#repliedAt].flatMap(([site, at]) =>
+      this.#observedAt - at > SILENT_US ? site : [],
+    );
+  }
+
+  /** Returns the incident that has just ended, if one has. */
+  observe(observation: Observation): StoredIncident | null {
+    const { now, causes, isRedundant, changedAt } = observation;
+    const changeAt = changedAt > this.#observedAt ? changedAt : now;
+    const fresh = causes.filter((cause) => !this.#knownCauses.has(keyOf(cause)));
+    this.#knownCauses = new Set(causes.map(keyOf));
+    const isNext =
+      this.#wasHealthy && fresh.some(({ at }) => at > (this.#open?.from ?? 0) + SILENT_US);
+    const replaced = isNext ? this.#close() : null;
+    this.#observedAt = now;
+    const silent = this.silentSites();
+    this.#wasHealthy = isRedundant && (silent.length === 0 || silent.length < this.#repliedAt.size);
+    const isTroubled = !isRedundant || silent.length > 0;
+    this.#hasStarted ||= !isTroubled;
+    if (this.#open === null && (fresh.length > 0 || (isTroubled && this.#hasStarted)))
+      this.#open = this.#begin(fresh, isRedundant ? null : changeAt);
+    const open = this.#open;
+    if (open !== null) {
+      open.causes.push(...fresh.slice(0, CAUSES_MAX - open.causes.length));
+      open.redundantAt = isRedundant ? (open.redundantAt ?? changeAt) : null;
+      const own = open.causes.map(keyOf);
+      const isCaused = causes.some((cause) => cause.isActive && own.includes(keyOf(cause)));
+      if (isTroubled || isCaused) open.troubledAt = now;
+      this.#takeGaps(open);
+    }
+    this.#forgetBefore(now - LOOK_BACK_US);
+    return open !== null && now - open.troubledAt > SILENT_US ? this.#close() : replaced;
+  }
+
+  /** The open incident, with its figures so far. */
+  current(): StoredIncident | null {
+    if (this.#open === null) return null;
+    const { from, startedAt, symptom, causes, longestGaps, curve, redundantAt } = this.#open;
+    const { vm, resolutionMs } = this.#options;
+    const downtimes = [...longestGaps].map(([site, gap]) => [site, gap / 1_000] as const);
+    const end = curve.slice(-1).map((last) => heldUntil(last, this.#observedAt));
+    return {
+      vm,
+      startedAt,
+      causes: causes.length === 0 ? [symptom] : causes.map(({ label }) => label),
+      state: "open",
+      isPartial: from < this.#unwatchedUntil,
+      downtimeMs: downtimes.length === 0 ? null : Math.min(...downtimes.map(([, ms]) => ms)),
+      downtimeBySiteMs: Object.fromEntries(downtimes.filter(([site]) => site !== HOST_REPORTS)),
+      resolutionMs,
+      peakBlocks:
+        curve.length === 0 ? null : Math.max(...curve.map(({ peakBlocks }) => peakBlocks)),
+      redundantMs: redundantAt === null ? null : (redundantAt - from) / 1_000,
+      curve: [...curve, ...end].map((point) => ({ ...point, at: point.at - from })),
+    };
+  }
+
+  #begin(causes: readonly Cause[], exposedAt: Micros | null): Open {
+    const noticedAt = Math.min(exposedAt ?? this.#observedAt, ...causes.map(({ at }) => at));
+    // A hang is noticed late. It began when the replies stopped.
+    const stops = [...this.#gaps, ...this.#openGaps()]
+      .filter(({ from, to }) => to >= noticedAt && from > noticedAt - LOOK_BACK_US)
+      .map(({ from }) => from + 1_000 * this.#options.resolutionMs);
+    const from = Math.min(noticedAt, ...stops);
+    const before = this.#points.filter(({ at }) => at <= from).slice(-1);
+    return {
+      from,
+      startedAt: this.#options.wallTimeOf(from),
+      symptom: exposedAt === null ? "loss of replies" : "loss of redundancy",
+      causes: [],
+      longestGaps: new Map(),
+      curve: [
+        ...before.map((point) => heldUntil(point, from)),
+        ...this.#points.filter(({ at }) => at > from),
+      ],
+      troubledAt: this.#observedAt,
+      redundantAt: from,
+    };
+  }
+
+  #close(): StoredIncident | null {
+    const incident = this.current();
+    this.#open = null;
+    return incident && { ...incident, state: "over" };
+  }
+
+  #openGaps(): readonly Gap[] {
+    return [...this.#repliedAt].map(([site, from]) => ({ site, from, to: this.#observedAt }));
+  }
+
+  #takeGaps(open: Open): void {
+    for (const { site, from, to } of [...this.#gaps, ...this.#openGaps()]) {
+      if (to >= open.from)
+        open.longestGaps.set(site, Math.max(open.longestGaps.get(site) ?? 0, to - from));
+    }
+  }
+
+  #forgetBefore(time: Micros): void {
+    this.#gaps = this.#gaps.filter(({ to }) => to >= time);
+    this.#points.splice(
+      0,
+      this.#points.findLastIndex(({ at }) => at < time),
+    );
+  }
+}
+
+function heldUntil(point: CurvePoint, at: Micros): CurvePoint {
+  return { ...point, at: Math.max(at, point.at), peakBlocks: point.blocks };
+}
+
+/** Halves a curve by merging the points of equal spans of time. It keeps each span's peak. */
+function thinned(curve: readonly CurvePoint[]): CurvePoint[] {
+  const first = curve[0]?.at ?? 0;
+  const span = ((curve.at(-1)?.at ?? 0) - first) / (POINTS_MAX / 2);
+  const merged = new Map<number, CurvePoint>();
+  for (const point of curve) {
+    const slot = Math.ceil((point.at - first) / span);
+    const peakBlocks = Math.max(point.peakBlocks, merged.get(slot)?.peakBlocks ?? 0);
+    merged.set(slot, { ...point, peakBlocks });
+  }
+  return [...merged.values()];
+}

@@ -1,0 +1,205 @@
+/**
+ * Watches a live cluster for as long as it runs, with or without a console. It runs the probes,
+ * feeds a tracker for each VM, and stores the incidents that they find.
+ */
+
+import { STATE } from "../../../harness/bed/compose/layout.ts";
+import { usesContainers } from "../../../harness/record/beds.ts";
+import type { CurvePoint } from "../../../harness/record/divergence.ts";
+import { isReplicating } from "../../../harness/record/dr.ts";
+import { eventFold } from "../../../harness/record/event-fold.ts";
+import type { Incident, StoredIncident } from "../../../harness/record/incidents.ts";
+import type { Micros } from "../../../harness/record/types.ts";
+import type { RealRig } from "../../../harness/rig/rig.ts";
+import { CHART_SECONDS } from "../../../reports/console/view.ts";
+import type { ClusterStatus, VmStatus } from "../control/control.ts";
+import { causesOf, frozenIn, reportFreezes } from "./causes.ts";
+import { startPings } from "./ping-probe.ts";
+import { IncidentStore } from "./store.ts";
+import { HOST_REPORTS, IncidentTracker } from "./tracker.ts";
+
+export interface WatchOptions {
+  readonly rig: RealRig;
+  readonly status: () => ClusterStatus;
+  /** The guest is known to answer a `PING` without changing anything. */
+  readonly isPingSafe: boolean;
+  /** A request, such as a fault, is under way, and the status may not list it yet. */
+  readonly isChanging: () => boolean;
+  readonly onError: (message: string) => void;
+}
+
+const OBSERVE_EVERY_MS = 100;
+const SAVE_EVERY_MS = 1_000;
+/** The VMs share the probe's rate, down to the longer period. */
+const PING_EVERY_MS = { min: 20, max: 200 };
+/** After this long without a turn, this process was stalled or paused itself. */
+const STALLED_US = 700_000;
+
+const changedAtOf = eventFold(
+  () => 0,
+  (at, event) => (event.what === "state" || event.what === "redundancy" ? event.at : at),
+);
+
+export class IncidentWatch {
+  readonly #options: WatchOptions;
+  readonly #store: IncidentStore;
+  readonly #trackers = new Map<string, IncidentTracker>();
+  readonly #curves = new Map<string, CurvePoint[]>();
+  readonly #stops: (() => void)[] = [];
+  #lastTurnAt: Micros;
+  #isAuditing = false;
+  #frozen: readonly string[] = [];
+
+  constructor(options: WatchOptions) {
+    const { rig, onError } = options;
+    const { name, vm: system, vms = [], runDir } = options.status();
+    this.#options = options;
+    this.#lastTurnAt = rig.now();
+    // The controller's run folder is temporary, and its volume outlasts a restart.
+    this.#store = new IncidentStore(
+      name,
+      usesContainers(rig.bed) ? [STATE, runDir] : [runDir],
+      onError,
+    );
+    if (vms.length === 0) this.#track(system, [], OBSERVE_EVERY_MS);
+    for (const vm of vms) {
+      if (options.isPingSafe) this.#probe(vm, vms.length);
+      else this.#track(vm.vm, [HOST_REPORTS], OBSERVE_EVERY_MS);
+    }
+    rig.followDivergence?.((vm, sample) => this.#takePoint(vm, { ...sample, at: rig.now() }));
+    const observing = setInterval(() => this.#observe(), OBSERVE_EVERY_MS);
+    const saving = setInterval(() => this.#store.save(this.#open()), SAVE_EVERY_MS);
+    this.#stops.push(
+      () => clearInterval(observing),
+      () => clearInterval(saving),
+    );
+    this.#store.save([]);
+  }
+
+  /** Oldest first. */
+  list(): readonly Incident[] {
+    return this.#store.list(this.#open()).map(({ curve: _curve, ...incident }) => incident);
+  }
+
+  /** The sites at which the probe gets no reply from this VM. */
+  silentSites(vm: string): readonly string[] {
+    return (
+      this.#trackers
+        .get(vm)
+        ?.silentSites()
+        .filter((site) => site !== HOST_REPORTS) ?? []
+    );
+  }
+
+  /** The divergence samples that the console's chart needs. */
+  recentCurve(vm: string): readonly CurvePoint[] {
+    return this.#curves.get(vm) ?? [];
+  }
+
+  /** Runs an audit, whose pause of the hosts is not downtime. */
+  async duringAudit<Result>(audit: () => Promise<Result>): Promise<Result> {
+    this.#now();
+    this.#isAuditing = true;
+    try {
+      return await audit();
+    } finally {
+      this.#now();
+      this.#isAuditing = false;
+    }
+  }
+
+  close(): void {
+    for (const stop of this.#stops) stop();
+    for (const incident of this.#open()) this.#store.add(incident);
+    this.#trackers.clear();
+    this.#store.save([]);
+  }
+
+  #track(vm: string, sites: readonly string[], resolutionMs: number): IncidentTracker {
+    const { rig } = this.#options;
+    const wallTimeOf = (at: Micros): string =>
+      new Date(Date.now() - (rig.now() - at) / 1_000).toISOString();
+    const tracker = new IncidentTracker({ vm, sites, resolutionMs, wallTimeOf, now: rig.now() });
+    this.#trackers.set(vm, tracker);
+    return tracker;
+  }
+
+  #probe({ vm, clients }: VmStatus, vmCount: number): void {
+    const { rig } = this.#options;
+    const periodMs = Math.min(PING_EVERY_MS.min * vmCount, PING_EVERY_MS.max);
+    const sites = (["a", "b"] as const).slice(0, clients.length);
+    const tracker = this.#track(vm, sites, periodMs);
+    for (const [index, site] of sites.entries()) {
+      const stop = startPings({
+        periodMs,
+        connect: () => rig.connect(site, {}, vm),
+        isSwitchUp: () => rig.alive(clients[index]?.site ?? ""),
+        onReply: () => tracker.replied(site, this.#now()),
+      });
+      this.#stops.push(stop);
+    }
+  }
+
+  /** Reads the clock, after telling the trackers of any time that the harness itself has cost. */
+  #now(): Micros {
+    const now = this.#options.rig.now();
+    if (this.#isAuditing || now - this.#lastTurnAt > STALLED_US) {
+      for (const tracker of this.#trackers.values()) {
+        tracker.excuse(this.#lastTurnAt, now);
+        if (!this.#isAuditing) tracker.wasUnwatched(now);
+      }
+    }
+    this.#lastTurnAt = now;
+    return now;
+  }
+
+  #observe(): void {
+    const { rig, isPingSafe } = this.#options;
+    const status = this.#options.status();
+    this.#noteFreezes(status);
+    const now = this.#now();
+    for (const [name, tracker] of this.#trackers) {
+      const vm = status.vms?.find((other) => other.vm === name);
+      if (!isPingSafe && typeof vm?.active === "string") tracker.replied(HOST_REPORTS, now);
+      const ended = tracker.observe({
+        now,
+        causes: causesOf(name, status, rig),
+        isRedundant: vm === undefined ? rig.isRedundant() : hasAllCopies(vm, status),
+        changedAt: changedAtOf(rig),
+      });
+      if (ended === null) continue;
+      this.#store.add(ended);
+      this.#store.save(this.#open());
+    }
+  }
+
+  /** It takes two observations, because every container looks paused just after a stall here. */
+  #noteFreezes(status: ClusterStatus): void {
+    if (this.#options.isChanging()) return;
+    const frozen = frozenIn(status);
+    reportFreezes(
+      frozen.filter((name) => this.#frozen.includes(name)),
+      this.#options.rig,
+    );
+    this.#frozen = frozen;
+  }
+
+  #takePoint(vm: string, point: CurvePoint): void {
+    this.#trackers.get(vm)?.sampled(point);
+    const curve = this.#curves.get(vm) ?? [];
+    curve.push(point);
+    // The last point before the chart's left edge gives its first value.
+    while ((curve[1]?.at ?? point.at) < point.at - CHART_SECONDS * 1e6) curve.shift();
+    this.#curves.set(vm, curve);
+  }
+
+  #open(): readonly StoredIncident[] {
+    return [...this.#trackers.values()].flatMap((tracker) => tracker.current() ?? []);
+  }
+}
+
+/** Whether the VM runs with every copy that the operator wants. */
+function hasAllCopies({ level, active, redundant }: VmStatus, { dr }: ClusterStatus): boolean {
+  if (dr !== undefined && !isReplicating(dr)) return false;
+  return level === null || dr?.active?.site === "recovery" ? active !== null : redundant;
+}

@@ -1,0 +1,88 @@
+/**
+ * `incidents.json` in the folder of a live cluster. An incident lasts from a failure until the VM
+ * replies and is redundant again.
+ */
+import { renameSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import * as v from "valibot";
+import { HarnessError } from "../support/errors.ts";
+import type { CurvePoint } from "./divergence.ts";
+import { readDocument } from "./reader.ts";
+import { RECORD_SCHEMA } from "./types.ts";
+
+export const INCIDENTS_FILE = "incidents.json";
+
+export interface Incident {
+  /** The VM, or the name of a system without VMs. */
+  readonly vm: string;
+  /** ISO 8601, in UTC. */
+  readonly startedAt: string;
+  /** In the order in which they began, such as `exit of a`. */
+  readonly causes: readonly string[];
+  /** `interrupted`: the recording stopped before the incident ended. */
+  readonly state: "open" | "over" | "interrupted";
+  /** Part of it was not watched, so its figures are lower bounds. */
+  readonly isPartial: boolean;
+  /** The longest gap between replies, at the site that fared best. Null: not measured. */
+  readonly downtimeMs: number | null;
+  /** Empty without a probe. The downtime is then the time in which no host reported serving. */
+  readonly downtimeBySiteMs: Readonly<Record<string, number>>;
+  readonly resolutionMs: number;
+  /** Null where there are no mirrored disks. */
+  readonly peakBlocks: number | null;
+  /** Time to redundancy. 0: it was never lost. Null: it was not restored. */
+  readonly redundantMs: number | null;
+}
+
+export interface StoredIncident extends Incident {
+  /** Its times count from `startedAt`. */
+  readonly curve: readonly CurvePoint[];
+}
+
+export interface IncidentLog {
+  readonly cluster: string;
+  /** Oldest first. */
+  readonly incidents: readonly StoredIncident[];
+}
+
+const figure = v.nullable(v.number());
+const byName = v.record(v.string(), v.number());
+const point = v.object({
+  at: v.number(),
+  blocks: v.number(),
+  peakBlocks: v.number(),
+  sides: v.exactOptional(byName),
+  recoveryBlocks: v.exactOptional(v.number()),
+});
+const incident = v.object({
+  vm: v.string(),
+  startedAt: v.pipe(v.string(), v.isoTimestamp()),
+  causes: v.array(v.string()),
+  state: v.picklist(["open", "over", "interrupted"]),
+  isPartial: v.boolean(),
+  downtimeMs: figure,
+  downtimeBySiteMs: byName,
+  resolutionMs: v.number(),
+  peakBlocks: figure,
+  redundantMs: figure,
+  curve: v.array(point),
+});
+const logSchema = v.object({ cluster: v.string(), incidents: v.array(incident) });
+
+/** @throws HarnessError BAD_RECORD naming the file and the first invalid field */
+export function readIncidents(folder: string): IncidentLog {
+  const path = join(folder, INCIDENTS_FILE);
+  const parsed = v.safeParse(logSchema, readDocument(path), { abortEarly: true });
+  if (parsed.success) return parsed.output;
+  const field = v.getDotPath(parsed.issues[0]);
+  throw new HarnessError("BAD_RECORD", `${path}: "${field}" is missing or invalid`, {
+    hint: "Compare the file with docs/reference/cluster.md.",
+  });
+}
+
+/** Replaces the file atomically, since a report may read it at any time. */
+export function writeIncidents(folder: string, log: IncidentLog): void {
+  const path = join(folder, INCIDENTS_FILE);
+  writeFileSync(`${path}.new`, `${JSON.stringify({ schema: RECORD_SCHEMA, ...log })}\n`);
+  renameSync(`${path}.new`, path);
+}

@@ -1,0 +1,43 @@
+/** Words for the incidents of a live cluster. `status`, the console and the report share them. */
+import type { Incident } from "../../harness/record/incidents.ts";
+import { sizeOfBlocks } from "./divergence.ts";
+import type { Fact } from "./fact.ts";
+import { counted, whole } from "./format.ts";
+
+const STATES = { open: " (ongoing)", over: "", interrupted: " (the recording stopped)" } as const;
+
+/** `2026-03-01 09:30:12 UTC, vm1: exit of a` */
+export function incidentTitle({ startedAt, vm, causes, state }: Incident): string {
+  const time = `${startedAt.slice(0, 10)} ${startedAt.slice(11, 19)} UTC`;
+  return `${time}, ${vm}: ${causes.join(", ")}${STATES[state]}`;
+}
+
+export function incidentFacts(incident: Incident): readonly Fact[] {
+  const { peakBlocks, redundantMs, isPartial, state } = incident;
+  const bound = isPartial ? "at least " : "";
+  const facts: Fact[] = [downtimeOf(incident, bound)];
+  if (peakBlocks !== null) {
+    const value = bound + counted(peakBlocks, "block");
+    facts.push({ label: "peak divergence", value, detail: sizeOfBlocks(peakBlocks) });
+  }
+  const label = "redundancy";
+  if (redundantMs === 0) return [...facts, { label, value: "not lost" }];
+  if (redundantMs !== null)
+    return [...facts, { label, value: `after ${bound}${whole(redundantMs)} ms` }];
+  return [
+    ...facts,
+    { label, value: state === "open" ? "not yet restored" : "unknown", tone: "unknown" },
+  ];
+}
+
+function downtimeOf({ downtimeMs, downtimeBySiteMs, resolutionMs }: Incident, bound: string): Fact {
+  const label = "downtime";
+  if (downtimeMs === null) return { label, value: "not measured" };
+  const sites = Object.entries(downtimeBySiteMs);
+  const remarks = sites
+    .filter(([, ms]) => ms > downtimeMs + 2 * resolutionMs)
+    .map(([site, ms]) => `${whole(ms)} ms at site ${site}`);
+  if (sites.length === 0) remarks.push("by the hosts' reports, so clients may have waited longer");
+  const detail = [`± ${resolutionMs} ms`, ...remarks].join("; ");
+  return { label, value: `${bound}${whole(downtimeMs)} ms`, detail };
+}
