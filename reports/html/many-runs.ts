@@ -71,8 +71,8 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
     ),
     tested !== null && callout("pass", "Exercised", tested),
     services !== null && [
-      findingsOf(services, link),
       tableSection(services, link),
+      findingsOf(services, link),
       gateSection(runs, link),
       callMap(services.calls),
     ],

@@ -102,8 +102,14 @@ function drawing(calls: readonly Call[]): Html {
     const end = to - shift;
     return html`<g class="${call.isExercised ? "used" : "idle"}">
 <path d="M${nodeWidth + 1},${start} C${x},${start} ${x},${end} ${nodeWidth + 9},${end}"/>
-<polygon points="${nodeWidth + 2},${end} ${nodeWidth + 11},${end - 4} ${nodeWidth + 11},${end + 4}"/>
-<text x="${nodeWidth + 0.75 * reachOf(call) + 5}" y="${(from + to) / 2}">${labelOf(call)}</text></g>`;
+<polygon points="${nodeWidth + 2},${end} ${nodeWidth + 11},${end - 4} ${nodeWidth + 11},${end + 4}"/></g>`;
+  });
+  // The labels are drawn last, each on a patch that hides the arrows behind it.
+  const labels = calls.filter(labelOf).map((call) => {
+    const x = nodeWidth + 0.75 * reachOf(call);
+    const y = (yOf(call.from) + yOf(call.to)) / 2;
+    return html`<g class="label"><rect x="${x - 14}" y="${y - 8}" width="28" height="16" rx="4"/>
+<text x="${x}" y="${y}">${labelOf(call)}</text></g>`;
   });
   const boxes = nodes.map(
     (node) => html`<g><title>${node}</title>
@@ -112,5 +118,5 @@ function drawing(calls: readonly Call[]): Html {
   );
   const width = nodeWidth + 0.75 * Math.max(...calls.map(reachOf)) + 50;
   const height = (nodes.length - 1) * line + nodeHeight + 2;
-  return html`<svg class="calls" role="img" aria-label="Who called whom" width="${width}" height="${height}">${arrows}${boxes}</svg>`;
+  return html`<svg class="calls" role="img" aria-label="Who called whom" width="${width}" height="${height}">${arrows}${labels}${boxes}</svg>`;
 }
