@@ -2,12 +2,13 @@
  * `incidents.json` in the folder of a live cluster. An incident lasts from a failure until the VM
  * replies and is redundant again.
  */
-import { renameSync, writeFileSync } from "node:fs";
+import { existsSync, renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as v from "valibot";
 import { HarnessError } from "../support/errors.ts";
 import type { CurvePoint } from "./divergence.ts";
 import { readDocument } from "./reader.ts";
+import { RUN_FILES } from "./run-folder.ts";
 import { RECORD_SCHEMA } from "./types.ts";
 
 export const INCIDENTS_FILE = "incidents.json";
@@ -68,6 +69,11 @@ const incident = v.object({
   curve: v.array(point),
 });
 const logSchema = v.object({ cluster: v.string(), incidents: v.array(incident) });
+
+/** A run that kept its cluster has incidents too, but it has a verdict. */
+export function isLiveFolder(folder: string): boolean {
+  return existsSync(join(folder, INCIDENTS_FILE)) && !existsSync(join(folder, RUN_FILES.verdict));
+}
 
 /** @throws HarnessError BAD_RECORD naming the file and the first invalid field */
 export function readIncidents(folder: string): IncidentLog {

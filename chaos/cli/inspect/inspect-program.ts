@@ -54,6 +54,7 @@ Exit status:
 const REPORT_HELP = `
 One run gives a page with its timeline, disk map and events. Several runs give
 a table of downtime by fault and level. The file opens offline.
+The folder of a cluster from faultline up gives a page with its incidents.
 
 Examples:
   faultline report
