@@ -71,8 +71,15 @@ function figuresOf({ recovery, lost, divergence, splitBrain }: Verdict): string 
     `downtime ${downtimeMs.toFixed(0)} ms`,
     `lost writes ${lost.acknowledged}`,
     ...(discarded === undefined ? [] : [`discarded writes ${discarded.acknowledged}`]),
-    `divergent blocks ${divergence.knownBlocks} known, ${divergence.silentBlocks} undetected`,
+    `divergent blocks ${divergence.peakBlocks} at the peak, ${divergence.endBlocks} at the end, ${divergence.silentBlocks} undetected`,
   ].join("; ");
+}
+
+/** The copies drifted apart while one host ran standalone, and the resync made them equal again. */
+export function assertResynced(t: Test, { divergence }: Verdict): void {
+  t.ok((divergence.peakBlocks ?? 0) > 0, "the copies differed");
+  t.ok((divergence.peakWrites ?? 0) > 0, "one host held acknowledged writes alone");
+  t.equal(divergence.endBlocks, 0, "the divergence returned to zero");
 }
 
 /** The hosts that run the VM and accept input. */

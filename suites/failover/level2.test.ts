@@ -2,7 +2,7 @@
  * Failover at protection Level 2: the disk is mirrored, and after a failure the standby boots the
  * VM.
  */
-import { bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
+import { assertResynced, bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
 
 // A crash closes the links, so the standby notices at once. The others need a timeout.
 for (const [name, fault, maxDowntimeMs] of [
@@ -17,7 +17,8 @@ for (const [name, fault, maxDowntimeMs] of [
     t.equal(bootsSince(cluster, failure), 1);
 
     await failure.heal();
-    await finish(t, cluster, { maxDowntimeMs, maxRedundancyMs: 1_400 });
+    const gates = { maxDowntimeMs, maxRedundancyMs: 1_400, maxDivergenceBlocks: 8 };
+    assertResynced(t, await finish(t, cluster, gates));
   });
 }
 

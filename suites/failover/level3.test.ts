@@ -2,7 +2,7 @@
  * Failover at protection Level 3: both hosts execute the VM in lockstep, so it survives a failure
  * without a reboot.
  */
-import { bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
+import { assertResynced, bootsSince, failover, finish, serving, takeoverFrom } from "./cluster.ts";
 
 for (const [name, fault, on, maxDowntimeMs] of [
   ["crash", "restart-host", "active", 30],
@@ -16,9 +16,11 @@ for (const [name, fault, on, maxDowntimeMs] of [
     await takeoverFrom(cluster, failure);
 
     await failure.heal();
-    const { operations } = await finish(t, cluster, { maxDowntimeMs, maxRedundancyMs: 1_300 });
+    const gates = { maxDowntimeMs, maxRedundancyMs: 1_300, maxDivergenceBlocks: 8 };
+    const result = await finish(t, cluster, gates);
+    assertResynced(t, result);
     t.equal(bootsSince(cluster, failure), 0);
-    t.has(operations, { fail: 0, info: 0 }, "every operation got its reply");
+    t.has(result.operations, { fail: 0, info: 0 }, "every operation got its reply");
   });
 }
 

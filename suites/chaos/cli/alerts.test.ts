@@ -55,6 +55,32 @@ await fullSizeTest("a stall that nobody caused is reported for a while", async (
   t.equal(busy(), undefined, "a fault explains the same stall");
 });
 
+await t.test("a host that the user froze raises no alert about the machine", async (t) => {
+  const { rig, wait } = await idlePair();
+  await rig.pause("a");
+  await wait(1.2);
+  rig.report("frozen", { process: "a" });
+  await wait(6);
+  t.same(recentAlerts(rig), []);
+  await rig.resume("a");
+  await wait(0.2);
+  rig.report("thawed", { process: "a" });
+  await wait(1);
+  t.same(recentAlerts(rig), []);
+});
+
+await t.test("slow mirror links are not blamed on the management link", async (t) => {
+  const { rig, wait } = await idlePair();
+  await rig.kill("b");
+  const links = rig.topology.links.map(({ id }) => id).filter((id) => id.includes("alink"));
+  await rig.delay(links, { latencyMs: 0, jitterMs: 0, rateKBps: 1 }, "both");
+  await rig.start("b");
+  await wait(5);
+  const reported = JSON.stringify(rig.events());
+  t.match(reported, /alink\w* is silent/);
+  t.notOk(reported.includes("mgmt is silent"));
+});
+
 await t.test("an unelected host reports why it cannot serve, and what to run", async (t) => {
   const { rig, wait } = await idlePair();
   await rig.kill("q1");

@@ -17,3 +17,13 @@ await t.test("an event that arrives late takes its place by its time", (t) => {
   );
   t.end();
 });
+
+await t.test("a kill precedes its effects, although it is reported after them", (t) => {
+  const kill = { fault: "kill-host", target: "a", state: "injected", atInjectUs: 1e6 } as const;
+  const events: RunEvent[] = [
+    { at: 2e6, source: "host b", what: "suspect", why: "every path is silent" },
+    { at: 3e6, source: "harness", what: "fault", ...kill },
+  ];
+  t.match(logOf({ events: () => events }).story, [{ text: /loses contact/ }, { text: /killed/ }]);
+  t.end();
+});

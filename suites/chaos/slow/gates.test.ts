@@ -223,3 +223,29 @@ await t.test("late client timers mark a run as overloaded", async (t) => {
   t.match(overloadIn(lags(2, 40, 30), [], null), /overloaded.*40 ms late/);
   t.equal(overloadIn(lags(2, 3, 90), [], 1), null, "lag after the measurement does not count");
 });
+
+await t.test("the limit on divergence applies to the peak, although the run heals", async (t) => {
+  const steps = [{ atMs: 0, fault: "pause-host", on: "active", forMs: "1s" }];
+  const healed = await run({ steps, expect: { maxDivergenceBlocks: "4KiB" } });
+  const { peakBlocks = 0, durationMs = 0, endBlocks } = healed.divergence;
+  t.same([healed.verdict, notPassed(healed), endBlocks], ["fail", ["gates"], 0]);
+  t.match(healed.gates, [{ limit: 1, value: peakBlocks }]);
+  t.ok(durationMs > 800 && durationMs < (healed.recovery[0]?.redundantMs ?? 0), `${durationMs} ms`);
+  const verdictAt = (maxDivergenceBlocks: number, divergence = healed.divergence) =>
+    evaluateGates({ ...healed, divergence }, { maxDivergenceBlocks })[0]?.verdict;
+  t.equal(verdictAt(peakBlocks), "pass");
+  t.equal(verdictAt(peakBlocks - 1), "fail");
+  t.equal(verdictAt(99, { knownBlocks: 0, silentBlocks: 0, way: "none" }), "unknown");
+});
+
+await t.test("--max-divergence fails a run, exempts Level 1 and refuses a server", async (t) => {
+  const command = async (line: string): Promise<string> => {
+    const { out, err } = await commandHere(folder, "run", ...line.split(" "));
+    return out + err;
+  };
+  const quick = "--bed=sim --seed=1 --workload=short --max-divergence";
+  t.match(await command(`level2/hang-active ${quick}=1`), /^FAIL.*peak divergence \d+ blocks/s);
+  t.match(await command(`level1/kill-host ${quick}=1`), /^PASS.*exempt/s);
+  t.match(await command(`level2/hang-active ${quick}=2s`), /must be a number of 4 KiB blocks/);
+  t.match(await command("etcd/kill-leader --max-divergence=1"), /needs the pair's mirrored disks/);
+});

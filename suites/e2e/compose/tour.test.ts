@@ -5,6 +5,7 @@ import { WebSocket } from "ws";
 import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
 import type { Project } from "../../../harness/bed/compose/project.ts";
 import { PROTOCOL } from "../../../reports/console/view.ts";
+import { waitFor } from "../../support/command.ts";
 import {
   docker,
   newProject,
@@ -43,6 +44,31 @@ async function isConfined(t: Test, project: Project): Promise<void> {
   );
 }
 
+/** No console is open. The VM ends on host a again. */
+async function recordsKill(t: Test, project: Project): Promise<void> {
+  const faultline = (...words: string[]) =>
+    project.compose("exec", "-T", "controller", "faultline", ...words);
+  const status = async () => JSON.parse(await faultline("status", "--json")) as ClusterStatus;
+  await project.compose("kill", "host-a");
+  await askGuest(await project.clientAddress("s2"), "SET", "large", "x".repeat(30_000));
+  const audit = await faultline("audit");
+  await project.compose("start", "host-a");
+  const kill = await waitFor(async () =>
+    (await status()).incidents?.find(
+      ({ causes, state }) => state === "over" && causes.includes("exit of a"),
+    ),
+  );
+  t.ok(Number(kill.downtimeMs) > 500, "host b waited for the lease to end", { kill });
+  t.ok(Number(kill.redundantMs) > Number(kill.downtimeMs));
+  t.match(audit, ` ${kill.peakBlocks} blocks awaiting resync`, "the audit confirms the peak");
+  t.comment(await faultline("status"));
+  t.match(await faultline("report"), "report.html");
+  await faultline("migrate", "vm1");
+  await waitFor(async () =>
+    (await status()).vms?.some(({ active, redundant }) => active === "a" && redundant),
+  );
+}
+
 await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   const project = await newProject({ FAULTLINE_DISTANCE: "150mi" });
   t.teardown(() => project.remove());
@@ -70,10 +96,12 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   await isConfined(t, project);
 
   const [, token = ""] = (await faultline("console")).split("#token=");
+  await recordsKill(t, project);
   await compose("kill host-a");
   await runsOn("b");
   await compose("restart controller");
   const restarted = await faultline("status");
+  t.match(restarted, /exit of a\n +downtime/, "incidents outlast the controller");
   t.match(restarted, "`docker compose start host-a`", "status waits, and names the next step");
   await runsOn("b");
   t.match(await consoleView(await compose("port controller 6390"), token), "on host b");
@@ -86,6 +114,7 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   t.equal(await redis("GET", "while"), "away");
   await compose("unpause host-b");
   await redundant("unpause");
+  t.notMatch(await faultline("status --json"), /no fault was injected|newer boot/);
   await faultline("fault blackhole-link --on b --channels mgmt");
   for (const service of ["host-b", "toxiproxy", "controller"]) {
     await compose(`restart ${service}`);

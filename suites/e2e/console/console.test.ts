@@ -55,9 +55,12 @@ async function failover(t: Test, { page, cwd }: OpenConsole): Promise<void> {
   t.ok(label !== null && label.height < 30, "the checkbox and its label share one line");
   t.ok(await card(page, /last downtime[\d,]+ ms/));
   t.ok(await page.getByLabel(/Marked: .*kill-host of a/).boundingBox());
+  t.ok(await card(page, /^divergence[1-9]/), "the console's writes reach only host b");
+  t.ok(await page.getByLabel(/Divergence in the last minute: up to [1-9]/).boundingBox());
   // The focus is still on the same button, which now starts the host.
   await page.keyboard.press("Enter");
   t.ok(await card(page, /redundant VMs1 of 1/));
+  t.ok(await card(page, /^divergence0 blocks.*redundancy after/));
   t.ok(await becomes(page, "healthy"));
 }
 

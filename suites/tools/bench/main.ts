@@ -14,6 +14,7 @@ import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { clientPath } from "./client-path.ts";
 import { compose } from "./compose.ts";
+import { divergenceCost } from "./divergence-cost.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { headline } from "./headline.ts";
@@ -69,6 +70,10 @@ const GROUPS: Readonly<Record<string, Group>> = {
   speed: { title: "Speed against the last release", measure: speed },
   "test-time": { title: "`npm test`", measure: testTime },
   "guest-latency": { title: "Guest latency during resync", measure: guestLatency },
+  "divergence-cost": {
+    title: "CPU cost of the divergence curve, `local`",
+    measure: divergenceCost,
+  },
   "resync-rate": { title: "Resync across a long link", measure: resyncRate },
   "false-failovers": { title: "False failovers at Level 2", measure: falseFailovers },
   "lockstep-false-failovers": {

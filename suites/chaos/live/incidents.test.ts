@@ -1,0 +1,141 @@
+/** A live cluster's incidents get the right figures. The cluster here is a script with a clock. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { IncidentStore } from "../../../chaos/live/incidents/store.ts";
+import { type Cause, IncidentTracker } from "../../../chaos/live/incidents/tracker.ts";
+import type { StoredIncident } from "../../../harness/record/incidents.ts";
+
+class Script {
+  now = 0;
+  causes: Cause[] = [];
+  readonly ended: StoredIncident[] = [];
+  readonly tracker = new IncidentTracker({
+    vm: "vm1",
+    now: 0,
+    sites: ["a", "b"],
+    resolutionMs: 20,
+    wallTimeOf: (at) => new Date(at / 1_000).toISOString(),
+  });
+  #state = { isRedundant: true, changedAt: 0 };
+
+  constructor() {
+    this.differ(0);
+    this.run(5_000);
+  }
+
+  run(ms: number, { replies = "ab", isRedundant = true } = {}): void {
+    if (isRedundant !== this.#state.isRedundant)
+      this.#state = { isRedundant, changedAt: this.now + 1_000 };
+    for (let left = ms; left > 0; left -= 20) {
+      this.now += 20_000;
+      for (const site of replies) this.tracker.replied(site, this.now);
+      if (this.now % 100_000 !== 0) continue;
+      const ended = this.tracker.observe({ now: this.now, causes: this.causes, ...this.#state });
+      if (ended !== null) this.ended.push(ended);
+    }
+  }
+
+  cause(label: string, isActive = false): void {
+    this.causes.push({ label, at: this.now, isActive });
+  }
+
+  differ(blocks: number): void {
+    this.tracker.sampled({ at: this.now, blocks, peakBlocks: blocks });
+  }
+
+  failover(label: string): void {
+    this.cause(label);
+    this.run(400, { replies: "", isRedundant: false });
+    this.differ(7);
+    this.run(2_000, { isRedundant: false });
+    this.differ(0);
+    this.run(2_000);
+  }
+}
+
+await t.test("a failover is one incident, and a healthy cluster has none", async (t) => {
+  const script = new Script();
+  t.equal(script.tracker.current(), null);
+  script.failover("exit of a");
+  t.equal(script.ended.length, 1);
+  t.has(script.ended[0], {
+    causes: ["exit of a"],
+    isPartial: false,
+    downtimeMs: 420,
+    peakBlocks: 7,
+    redundantMs: 2_401,
+  });
+});
+
+await t.test("a freeze that is noticed late counts from when the replies stopped", async (t) => {
+  const script = new Script();
+  script.run(900, { replies: "" });
+  script.failover("freeze of a");
+  t.has(script.ended, [
+    { startedAt: "1970-01-01T00:00:05.020Z", downtimeMs: 1_320, redundantMs: 3_281 },
+  ]);
+});
+
+await t.test("a lasting fault does not absorb a later failure", async (t) => {
+  const script = new Script();
+  script.cause("delay-link of a", true);
+  script.run(5_000);
+  script.failover("exit of a");
+  t.has(script.ended, [
+    { downtimeMs: 20, peakBlocks: 0, redundantMs: 0 },
+    { causes: ["exit of a"], downtimeMs: 420 },
+  ]);
+});
+
+await t.test("silence at one site is an incident, though the hosts are redundant", async (t) => {
+  const script = new Script();
+  script.run(5_000, { replies: "b" });
+  t.same(script.tracker.silentSites(), ["a"]);
+  t.has(script.tracker.current(), {
+    causes: ["loss of replies"],
+    downtimeMs: 20,
+    downtimeBySiteMs: { a: 5_000 },
+  });
+});
+
+await t.test("the harness's pause is no downtime, and what it missed is marked", async (t) => {
+  const script = new Script();
+  const stall = (): void => {
+    script.tracker.excuse(script.now, script.now + 9e6);
+    script.now += 9e6;
+    script.tracker.wasUnwatched(script.now);
+  };
+  stall();
+  script.run(100, { replies: "" });
+  script.run(3_000);
+  t.same(script.ended, []);
+  stall();
+  script.failover("exit of a");
+  t.has(script.ended, [{ isPartial: true, downtimeMs: 420 }]);
+});
+
+await t.test("a long incident keeps its peak in a bounded curve", async (t) => {
+  const script = new Script();
+  for (let step = 0; step < 2_000; step += 1) {
+    script.differ(step === 777 ? 999 : step % 9);
+    script.run(20, { isRedundant: false });
+  }
+  t.has(script.tracker.current(), { peakBlocks: 999, redundantMs: null });
+  t.ok((script.tracker.current()?.curve.length ?? Number.NaN) <= 401);
+});
+
+await t.test("incidents outlast a restart, and a damaged file is named", async (t) => {
+  const folder = t.testdir();
+  const errors: string[] = [];
+  const open = (): IncidentStore =>
+    new IncidentStore("demo", [folder], (text) => errors.push(text));
+  const script = new Script();
+  script.run(500, { isRedundant: false });
+  const ongoing = script.tracker.current();
+  open().save(ongoing === null ? [] : [ongoing]);
+  t.same(open().list([]), [{ ...ongoing, state: "interrupted" }]);
+  writeFileSync(join(folder, "incidents.json"), "{");
+  t.same(open().list([]), []);
+  t.match(errors.join(), /left out.*incidents\.json/);
+});
