@@ -4,6 +4,7 @@
  * such as `--max-downtime`.
  */
 
+import { isSimulated } from "../../harness/record/beds.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
@@ -36,6 +37,23 @@ export function applyGates(given: Plan, settings: RunSettings): Plan {
   const plan = { ...given, deadlineMs: settings.deadline ?? given.deadlineMs };
   const gates = fieldsOf(settings, "gate");
   return Object.keys(gates).length === 0 ? plan : { ...plan, gates: { ...plan.gates, ...gates } };
+}
+
+/**
+ * On a real bed, `--max-downtime` replaces the limit of a built-in scenario, which was not chosen
+ * for the user's machine. A scenario that is exempt from the flag keeps its limit.
+ */
+export function withoutBuiltInLimit(plan: Plan): Plan {
+  const { bed, gates, expect } = plan;
+  if (isSimulated(bed) || gates?.maxDowntimeMs === undefined || expect.intendedOutage !== undefined)
+    return plan;
+  const untimed = (given: Plan["expect"]): Plan["expect"] => {
+    const { interruptionMaxMs: _limit, ...others } = given;
+    return given.intendedOutage === undefined ? others : given;
+  };
+  const vms = Object.entries(expect.vms ?? {}).map(([vm, own]) => [vm, untimed(own)] as const);
+  const ofVms = vms.length === 0 ? {} : { vms: Object.fromEntries(vms) };
+  return { ...plan, expect: { ...untimed(expect), ...ofVms } };
 }
 
 function withGuest(plan: Plan, guest: string | undefined): Plan {

@@ -24,7 +24,13 @@ import { UsageError } from "../../../harness/support/usage-error.ts";
 import { isModulePath } from "../../../harness/support/user-module.ts";
 import { bedFor, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
-import { applyGates, applyToRandomPlan, onGuest, onSystem } from "../../plan/apply-settings.ts";
+import {
+  applyGates,
+  applyToRandomPlan,
+  onGuest,
+  onSystem,
+  withoutBuiltInLimit,
+} from "../../plan/apply-settings.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
 import { cellScenario, partsOfCell } from "../../plan/cells.ts";
 import type { BedName } from "../../plan/choices.ts";
@@ -102,11 +108,15 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
   const plans = fittedToSites(written, asked);
   if (asked.queue === undefined && !isSimulated(plans.bed))
     refuseWithoutDevices(plans.planFor(1), place);
+  const isBuiltIn = scenarioNames().includes(asked.name);
   const runPlan = planRunner(asked, place);
   return {
     asked,
     ...plans,
-    planFor: (seed) => applyGates(plans.planFor(seed), asked),
+    planFor(seed) {
+      const plan = applyGates(plans.planFor(seed), asked);
+      return isBuiltIn ? withoutBuiltInLimit(plan) : plan;
+    },
     parts: () =>
       new Map(
         [...partsOfCell(asked.name)].map(([part, name]) => [
