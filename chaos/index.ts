@@ -1,35 +1,79 @@
 /** The package's public API, for users' own test suites and adapters (docs/guides/ci.md). */
 
+import { usesContainers } from "../harness/record/beds.ts";
 import { bedFor, loadSystem } from "../harness/systems/registry.ts";
 import { loadGuest } from "../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../harness/workload/registry.ts";
-import { type Cluster, openCluster } from "./run/suite/cluster.ts";
+import { openCluster } from "./run/suite/cluster.ts";
+import type { Cluster, PairCluster } from "./run/suite/contract.ts";
 import type { ClusterOptions } from "./run/suite/options.ts";
-
-export type {
-  Adapter,
-  AdapterCluster,
-  AdapterNode,
-  Digest,
-  Driver,
-  NodeClient,
-  Role,
-} from "../harness/systems/adapter/adapter.ts";
-
-import { usesContainers } from "../harness/record/beds.ts";
+import { userCluster } from "./run/suite/user-cluster.ts";
 
 export type { AskedNode, Checker, CheckerInput, Finding } from "../harness/check/checker.ts";
-export type { AnyOperation as Operation } from "../harness/check/operations.ts";
+export type {
+  AnyOperation as Operation,
+  KeyValueResult,
+  Operation as KeyValueOperation,
+  OperationEnd,
+} from "../harness/check/operations.ts";
 export type { IsolationLevel } from "../harness/check/transactions/anomalies.ts";
 export { bankChecker } from "../harness/check/transactions/bank.ts";
 export { listAppendChecker } from "../harness/check/transactions/list-append.ts";
 export { setChecker } from "../harness/check/transactions/set.ts";
-export type { CheckResult, Gates, Recovery, RunEvent } from "../harness/record/types.ts";
+export type { BedName } from "../harness/record/beds.ts";
+export type { CheckCode } from "../harness/record/check-codes.ts";
+export type { DivergenceOverTime } from "../harness/record/divergence.ts";
+export type { DrFigures, Promotion } from "../harness/record/dr.ts";
+export type { Concern, Excuse } from "../harness/record/excuse.ts";
+export type { Loss } from "../harness/record/loss.ts";
+export type {
+  Call as ServiceCall,
+  CheckResult,
+  Crash,
+  CycleStep,
+  Divergence,
+  EventName,
+  FaultLatency,
+  GateName,
+  GateResult,
+  Gates,
+  Intermittent,
+  Json,
+  JsonObject,
+  Latency,
+  Micros,
+  OperationName,
+  Outage,
+  PartResult,
+  Quote,
+  Recovery,
+  RunEvent,
+  SplitBrain,
+  StackFigures,
+  Stages,
+  Tested,
+  Verdict as Outcome,
+  VerdictDocument,
+  VmVerdict,
+} from "../harness/record/types.ts";
+export type { Address, Ending } from "../harness/rig/connection.ts";
 export type { CustomFault, CustomInjection, FaultScope } from "../harness/rig/custom-fault.ts";
-export type { HostView } from "../harness/rig/rig.ts";
+export type { ClientAddress, HostView } from "../harness/rig/rig.ts";
+export type { NodePlace } from "../harness/rig/system.ts";
 export { HarnessError, type HarnessErrorCode } from "../harness/support/errors.ts";
+export type {
+  Adapter,
+  AdapterCluster,
+  AdapterNode,
+  AdapterOptions,
+  Digest,
+  Driver,
+  NodeClient,
+  Requirements,
+  Role,
+} from "../harness/systems/adapter/adapter.ts";
 export { etcd } from "../harness/systems/etcd.ts";
-export type { ProtocolClient } from "../harness/systems/external/protocols/contract.ts";
+export type { ProtocolClient, ServedBy } from "../harness/systems/external/protocols/contract.ts";
 export { galera } from "../harness/systems/galera/galera.ts";
 export { nats } from "../harness/systems/nats.ts";
 export { postgres } from "../harness/systems/postgres/postgres.ts";
@@ -40,15 +84,45 @@ export type {
   Client,
   ClientState,
   GeneratorContext,
+  Isolation,
   OperationGenerator,
+  OwnClient,
+  Row,
+  SqlDialect,
   SystemClient,
   TransactionBody,
   WorkloadDefinition as Workload,
+  WorkloadOptions,
 } from "../harness/workload/contract.ts";
+export type { Random } from "../harness/workload/forked-random.ts";
+export type { DerivedState } from "../node/core/pair/contract/contract.ts";
+export type { MemberState } from "../node/core/pool/contract.ts";
 export type { Proof } from "./faults/fault.ts";
-export type { HandFault, HandOperator } from "./plan/steps.ts";
+export type { LoadOptions } from "./plan/load.ts";
+export type { HandFault, HandOperator, Protection } from "./plan/steps.ts";
+export type { Level } from "./plan/system.ts";
+export type { TopologyOptions } from "./plan/topology.ts";
+export type { GateLimits } from "./run/suite/assert-gates.ts";
 export { assertGates } from "./run/suite/assert-gates.ts";
-export type { Cluster, Injected, Verdict } from "./run/suite/cluster.ts";
+export type {
+  Cluster,
+  CustomStep,
+  FaultStep,
+  Host,
+  Injected,
+  PairCluster,
+  Verdict,
+} from "./run/suite/contract.ts";
+export type {
+  CheckName,
+  GuestName,
+  HostState,
+  Offered,
+  Spelled,
+  SystemName,
+  Target,
+  WorkloadName,
+} from "./run/suite/names.ts";
 export type { ClusterOptions } from "./run/suite/options.ts";
 
 /**
@@ -56,12 +130,12 @@ export type { ClusterOptions } from "./run/suite/options.ts";
  * @throws HarnessError (docs/reference/errors.md), after stopping everything it started
  */
 export function startCluster<Fault extends string = never>(
-  options: ClusterOptions<Fault> = {},
-): Promise<Cluster<Fault>> {
-  return start(options) as Promise<Cluster<Fault>>;
-}
-
-async function start(given: ClusterOptions): Promise<Cluster> {
+  options?: ClusterOptions<Fault> & { readonly system?: "pair" },
+): Promise<PairCluster<Fault>>;
+export function startCluster<Fault extends string = never>(
+  options?: ClusterOptions<Fault>,
+): Promise<Cluster<Fault>>;
+export async function startCluster(given: ClusterOptions = {}): Promise<Cluster> {
   const { system, guest, workload } = given;
   const cwd = process.cwd();
   const options = {
@@ -73,7 +147,7 @@ async function start(given: ClusterOptions): Promise<Cluster> {
       : {}),
   };
   const isRemote = usesContainers(options.bed) && usesContainers(bedFor(options, "compose"));
-  if (!isRemote) return openCluster(options, process.env);
+  if (!isRemote) return userCluster(options.bed, () => openCluster(options, process.env));
   const { openRemoteCluster } = await import("./run/compose/remote-cluster.ts");
-  return openRemoteCluster(options, process.env);
+  return userCluster(options.bed, () => openRemoteCluster(options, process.env));
 }

@@ -15,7 +15,8 @@ import { type PointJob, type PointResult, runPoint } from "../experiments/limits
 import { bedStarter } from "../run/beds.ts";
 import type { CallerCalls, WorkerCalls } from "../run/compose/protocol.ts";
 import { runScenario } from "../run/run.ts";
-import { type Cluster, type Injected, openCluster } from "../run/suite/cluster.ts";
+import { openCluster } from "../run/suite/cluster.ts";
+import type { ClusterDriver, Injected } from "../run/suite/contract.ts";
 
 const RUN_FOLDER = join(STATE, "runs", "latest");
 const UPDATE_EVERY_MS = 20;
@@ -25,14 +26,14 @@ const interruption = new AbortController();
 const { signal } = interruption;
 const onProgress = (line: string): void => void caller.progress(line);
 const faults: Injected[] = [];
-let cluster: Cluster | null = null;
+let cluster: ClusterDriver | null = null;
 let eventsSent = 0;
 let wait = { isOver: false };
 
 /**
  * Pushes the cluster's state to the caller, which replies whether its `waitFor` condition holds.
  */
-async function update(of: Cluster): Promise<void> {
+async function update(of: ClusterDriver): Promise<void> {
   const asked = wait;
   const newEvents = of.events().slice(eventsSent);
   eventsSent += newEvents.length;
@@ -48,7 +49,7 @@ async function update(of: Cluster): Promise<void> {
 }
 
 /** Runs a call on the open cluster. The caller gets the new state before the call's result. */
-async function withCluster<Result>(act: (open: Cluster) => Promise<Result>): Promise<Result> {
+async function withCluster<Result>(act: (open: ClusterDriver) => Promise<Result>): Promise<Result> {
   const open = cluster;
   invariant(open !== null, "a cluster is opened before it is used");
   try {

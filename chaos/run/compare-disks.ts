@@ -94,17 +94,25 @@ export async function examineNodes(
   await rig.examine?.({ copies, checkers, dirOf: (name) => rig.node?.(name).dir });
 }
 
-/** Pauses the hosts and looks for undetected differences in the disks of every VM. */
+/**
+ * Pauses the hosts and looks for undetected differences in the disks of every VM. It records what
+ * it found, and the pause, which is not downtime.
+ */
 export async function checkDisks(rig: Rig): Promise<CheckResult> {
+  const fromAtUs = rig.now();
+  const checkOne = (vm: Rig): CheckResult => {
+    const found = compareDisks(vm, { name: "divergence", mustBeEqual: false });
+    const { maps: _maps, ...fields } = auditFields(found);
+    vm.report("interim-audit", fields);
+    return found.check;
+  };
   try {
     await rig.quiesce();
-    const by = { name: "divergence", mustBeEqual: false };
     const vms = eachVm(rig);
-    if (vms.length === 1) return compareDisks(rig, by).check;
-    return mergeVmChecks(
-      vms.map((vm) => ({ ...compareDisks(vm, by).check, vm: vmOfView(vm) ?? "" })),
-    );
+    if (vms.length === 1) return checkOne(rig);
+    return mergeVmChecks(vms.map((vm) => ({ ...checkOne(vm), vm: vmOfView(vm) ?? "" })));
   } finally {
     await rig.release();
+    rig.report("audit-pause", { fromAtUs });
   }
 }

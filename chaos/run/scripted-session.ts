@@ -10,9 +10,6 @@ import { allowForStarvation, conclude, type EndedRun } from "./conclude.ts";
 import { Interrupted } from "./interruptible-rig.ts";
 import { RunSession, type SessionOptions } from "./session.ts";
 
-/** Replaces the replay command in the verdict, since a plan cannot express the code. */
-export const SUITE_REPLAY = "run the suite again";
-
 type Origin = Pick<EndedRun, "commit" | "replay" | "checkers">;
 
 export class ScriptedSession extends RunSession {

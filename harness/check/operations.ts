@@ -15,7 +15,7 @@ import type {
 } from "../record/types.ts";
 import { HarnessError } from "../support/errors.ts";
 
-type KeyValueResult = string | null | readonly string[];
+export type KeyValueResult = string | null | readonly string[];
 
 export type OperationEnd<Result = KeyValueResult> =
   | { readonly kind: "ok"; readonly at: Micros; readonly value: Result }

@@ -71,6 +71,10 @@ interface HarnessEvents {
   asked: { op: string; on: string; keep: string | undefined };
   audit: AuditFields;
   divergence: DivergenceSample;
+  /** What a suite's `audit()` found. */
+  "interim-audit": AuditFields;
+  /** For that audit, the harness held the clients' input from then until this event. */
+  "audit-pause": { fromAtUs: number };
   converged: {
     converge: string;
     hosts: string;

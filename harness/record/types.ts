@@ -12,6 +12,7 @@ import type { CheckCode } from "./check-codes.ts";
 import type { DivergenceOverTime } from "./divergence.ts";
 import type { DrFigures } from "./dr.ts";
 import type { Concern, Excuse } from "./excuse.ts";
+import type { Loss } from "./loss.ts";
 
 export const RECORD_SCHEMA = 1;
 
@@ -19,7 +20,7 @@ export const RECORD_SCHEMA = 1;
 export type Micros = number;
 
 export type Json = string | number | boolean | null | readonly Json[] | JsonObject;
-interface JsonObject {
+export interface JsonObject {
   readonly [key: string]: Json;
 }
 
@@ -248,6 +249,8 @@ export interface Divergence extends Partial<DivergenceOverTime> {
   readonly knownBlocks: number;
   readonly silentBlocks: number;
   readonly way: "none" | "one" | "two";
+  /** The check `divergence` has no result, so a 0 in the two counts above means nothing. */
+  readonly isUnchecked?: true;
 }
 
 /** A period in which both hosts were standalone, and the data that only one of them has. */
@@ -342,7 +345,7 @@ export interface VerdictDocument {
   /** Counts by outcome. `info` means indeterminate. */
   readonly operations: { readonly ok: number; readonly fail: number; readonly info: number };
   /** Acknowledged writes that are gone, and the age of the oldest. */
-  readonly lost: { readonly acknowledged: number; readonly oldestMs: number | null };
+  readonly lost: Loss;
   /** How far the copies differed. */
   readonly divergence: Divergence;
   /** Present for a cluster with a recovery site. `lost` includes its RPO. */

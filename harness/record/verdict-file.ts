@@ -79,10 +79,17 @@ const promotion = v.object({
   firstAnswerMs: figure,
 });
 
+const isUnchecked = v.exactOptional(v.literal(true));
+
 const outcome = {
   verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
   operations: v.object({ ok: number, fail: number, info: number }),
-  lost: v.object({ acknowledged: number, oldestMs: figure }),
+  lost: v.object({
+    acknowledged: number,
+    oldestMs: figure,
+    givenUp: v.exactOptional(number),
+    isUnchecked,
+  }),
   divergence: v.object({
     unit: v.exactOptional(v.picklist(["key", "digest"])),
     knownBlocks: number,
@@ -93,6 +100,7 @@ const outcome = {
     durationMs: v.exactOptional(number),
     endBlocks: v.exactOptional(number),
     way: v.picklist(["none", "one", "two"]),
+    isUnchecked,
   }),
   availability: figure,
 };

@@ -4,6 +4,7 @@
  * on a figure, such as downtime.
  */
 
+import { SUITE_REPLAY } from "../../harness/record/suite-replay.ts";
 import type { CheckResult, VerdictDocument } from "../../harness/record/types.ts";
 import { FAULTLINE, quoted } from "../../harness/support/command-line.ts";
 import { hasRecord, type ReportedRun, readDetails } from "../model/details.ts";
@@ -70,7 +71,9 @@ export function runPage(run: ReportedRun, options: RunPageOptions): Content {
   return [
     header([badge(verdict.verdict), " ", verdict.scenario], [title && `${title} · `, view.setting]),
     headline(view),
-    command("Replay", view.replay),
+    view.replay === SUITE_REPLAY
+      ? note(`To repeat this, ${SUITE_REPLAY}.`)
+      : command("Replay", view.replay),
     remarks,
     verdict.checks.map(cycleSection),
     view.vms.length > 0 &&

@@ -4,6 +4,7 @@
  * one fault cost the clients of one site and VM. A gate is a limit on a figure.
  */
 import { codeOf } from "../../harness/check/codes.ts";
+import { lostWritesOf } from "../../harness/check/loss.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type {
   CheckResult,
@@ -66,7 +67,7 @@ export function figuresOf(run: VerdictDocument): RunFigures {
     availability: run.availability,
     writeP50Ms: run.calmWriteMs?.p50 ?? null,
     faultWriteP99Ms: largest(recovery.map((entry) => entry.writeLatencyMs?.during.p99 ?? null)),
-    lostWrites: isJudged("durability") ? run.lost.acknowledged : null,
+    lostWrites: lostWritesOf(run),
     silentBlocks: isJudged("divergence") ? run.divergence.silentBlocks : null,
     problems,
     reasons: [

@@ -5,6 +5,7 @@
  * The bed is the test bed: the environment of the run. A stack is the running services of a user's
  * compose file. A gate is a limit on a figure, and an audit is a comparison of the replicas.
  */
+import { lossOf } from "../../harness/check/loss.ts";
 import { worstVerdict } from "../../harness/check/verdict.ts";
 import { usesServices } from "../../harness/record/beds.ts";
 import { protectionLevelOf } from "../../harness/record/level.ts";
@@ -196,15 +197,22 @@ function ifChecked(
   return { label, value, detail: detail === check.why ? SEE_ABOVE : detail, tone: "fail" };
 }
 
-function lostWrites({ checks, lost }: VerdictDocument): Fact {
-  const check = checks.find(({ name }) => name === "durability");
-  const fact = ifChecked("lost writes", check, ({ why }) => ({
-    value: whole(lost.acknowledged),
-    detail:
-      lost.oldestMs === null ? why : `acknowledged up to ${ms(lost.oldestMs)} before the loss`,
-  }));
+function lostWrites(document: VerdictDocument): Fact {
+  const label = "lost writes";
+  const { acknowledged, oldestMs, givenUp, isUnchecked = false } = lossOf(document);
+  const check = document.checks.find(({ name }) => name === "durability");
+  if (acknowledged === 0) {
+    if (isUnchecked && check !== undefined) return unknown(label, SEE_ABOVE);
+    return ifChecked(label, check, ({ why }) => ({ value: "0", detail: why }));
+  }
+  const details = [
+    ...(givenUp === undefined ? [] : [`${whole(givenUp)} given up`]),
+    oldestMs === null ? SEE_ABOVE : `acknowledged up to ${ms(oldestMs)} before the loss`,
+    ...(isUnchecked ? ["further losses were not checked"] : []),
+  ];
   // A loss that the scenario or a forced promotion accepts is still a loss.
-  return lost.acknowledged > 0 ? { ...fact, tone: fact.tone ?? "unknown" } : fact;
+  const tone = check?.verdict === "fail" ? "fail" : "unknown";
+  return { label, value: whole(acknowledged), detail: details.join("; "), tone };
 }
 
 function divergence({ checks, divergence: found, vms }: VerdictDocument): Fact {

@@ -2,7 +2,9 @@
  * Turns a run's events into the data of the HTML report's timeline: each host's states over time,
  * the periods of faults, and the event log. Times are in seconds.
  */
+
 import { isErrorLine } from "../../harness/check/error-lines.ts";
+import { pausesIn } from "../../harness/check/recovery/pauses.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { type HostState, processesIn } from "../trace/columns.ts";
 import { wordOf } from "../trace/recorded.ts";
@@ -71,7 +73,10 @@ export function timelineOf(events: readonly RunEvent[], isStack = false): Timeli
     hosts: processes.hosts,
     states: processes.hosts.flatMap((host, lane) => hostSpans(shown, host, lane, end)),
     faults: faultSpans(shown, end, isStack),
-    auditPauses: auditPauses(events),
+    auditPauses: [
+      ...pausesIn(events).map(({ from, to }) => ({ from: seconds(from), to: seconds(to) })),
+      ...auditPauses(events),
+    ],
     leaders: shown
       .filter(({ event }) => event?.what === "promoted" || event?.what === "re-elected")
       .slice(1)

@@ -351,6 +351,8 @@ const HARNESS: Describers = new Map<string, Describer>([
       return event["verdict"] === "pass" ? text : trouble(text);
     },
   ],
+  ["interim-audit", (event) => `audit: ${textIn(event, "why")}`],
+  ["audit-pause", () => "client input resumes after the audit, which is not downtime"],
   ["handed-over", () => "interactive from here on: later events are not checked"],
   ["distance", (event) => ({ text: `sites moved ${distanceIn(event)} apart`, mark: "command" })],
   ["teardown", () => "teardown started"],

@@ -5,6 +5,7 @@ import t from "tap";
 import { scenarioJsonSchema } from "../../chaos/plan/json-schema.ts";
 import { RULES } from "../../harness/systems/pair/invariants/rules.ts";
 import { timingFor } from "../../node/core/timing.ts";
+import { unexportedTypes } from "../tools/docs/api.ts";
 import { generatedPages } from "../tools/docs/pages.ts";
 
 const read = (path: string): string => readFileSync(path, "utf8");
@@ -57,6 +58,10 @@ const RULE_NUMBER = /\b(?!P50|P9\d)((?:P|T|D|S|LS|SW|HA|DR|LAN|RT)[1-9]\d?)\b/g;
 
 await t.test("generated pages are up to date (npm run docs)", async (t) => {
   for (const [path, text] of await generatedPages()) t.equal(read(path), text, path);
+});
+
+await t.test("every type in the API's signatures is exported", async (t) => {
+  t.same(unexportedTypes(), []);
 });
 
 await t.test("the scenario reference names every field of the schema", (t) => {

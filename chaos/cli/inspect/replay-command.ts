@@ -9,6 +9,7 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import type { Difference } from "../../../harness/record/first-difference.ts";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
+import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { readDurationWithUnit } from "../../../harness/support/input/duration.ts";
@@ -40,7 +41,6 @@ import {
   type StoredRun,
 } from "../../experiments/replay/stored-run.ts";
 import type { Plan } from "../../plan/plan.ts";
-import { SUITE_REPLAY } from "../../run/scripted-session.ts";
 import { progressTo } from "../shared/progress.ts";
 import { row } from "../shared/rows.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";

@@ -5,16 +5,15 @@
  */
 import type { PackedFile } from "../../../harness/bed/compose/packed-files.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
-import type { HostView } from "../../../harness/rig/rig.ts";
 import type { Proof } from "../../faults/fault.ts";
 import type { Plan } from "../../plan/plan.ts";
 import type { HandFault } from "../../plan/steps.ts";
 import type { RunOutcome } from "../run.ts";
-import type { Cluster } from "../suite/cluster.ts";
+import type { Cluster, Host } from "../suite/contract.ts";
 import type { ClusterOptions } from "../suite/options.ts";
 
 /** The methods of `Cluster` that take and return plain data. */
-export type PlainMethod = "load" | "run" | "operate" | "audit" | "finish" | "close";
+export type PlainMethod = "load" | "ensureProbe" | "run" | "operate" | "audit" | "finish" | "close";
 
 /**
  * The calls that the worker serves. A worker does one job: a run, one measurement of a parameter
@@ -36,7 +35,7 @@ export interface WorkerCalls<PointJob = never, PointResult = unknown> {
 /** State that the worker pushes to the caller, so that `Cluster`'s getters can be synchronous. */
 export interface Update {
   readonly now: Micros;
-  readonly hosts: readonly HostView[];
+  readonly hosts: readonly Host[];
   readonly vms: ReturnType<Cluster["vms"]>;
   readonly newEvents: readonly RunEvent[];
   /** Evidence that each fault took effect, by fault id. */

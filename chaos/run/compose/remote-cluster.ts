@@ -10,7 +10,7 @@ import type { RunEvent } from "../../../harness/record/types.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
-import type { Cluster } from "../suite/cluster.ts";
+import type { Cluster, ClusterDriver } from "../suite/contract.ts";
 import { type ClusterOptions, OUT_VARIABLE, planOf } from "../suite/options.ts";
 import type { PlainMethod, Update } from "./protocol.ts";
 import { type Session, startSession } from "./session.ts";
@@ -31,7 +31,7 @@ class Mirror {
 export async function openRemoteCluster(
   options: ClusterOptions,
   env: ProjectContext["env"],
-): Promise<Cluster> {
+): Promise<ClusterDriver> {
   const { scenario, seed, topology } = planOf(options);
   const { onProgress = () => undefined, out = env[OUT_VARIABLE] ?? ".faultline" } = options;
   const code = (["hostCommand", "faults", "checkers"] as const).find(
@@ -65,12 +65,12 @@ function proxyOf(
   session: Session,
   mirror: Mirror,
   folder: string,
-): Omit<Cluster, "clients" | "vms"> {
+): Omit<ClusterDriver, "clients" | "vms"> {
   const { worker } = session;
   // JSON would turn an omitted argument into null, which gets no default.
   const isGiven = (arg: unknown): boolean => arg !== undefined;
-  const remote = <Name extends PlainMethod>(name: Name): Cluster[Name] =>
-    ((...args: unknown[]) => worker.call(name, args.filter(isGiven))) as Cluster[Name];
+  const remote = <Name extends PlainMethod>(name: Name): ClusterDriver[Name] =>
+    ((...args: unknown[]) => worker.call(name, args.filter(isGiven))) as ClusterDriver[Name];
   const end = async (): Promise<void> => {
     try {
       await remote("close")();
@@ -89,6 +89,7 @@ function proxyOf(
     events: () => mirror.events,
     now: () => mirror.latest.now,
     load: remote("load"),
+    ensureProbe: remote("ensureProbe"),
     run: remote("run"),
     operate: remote("operate"),
     audit: remote("audit"),

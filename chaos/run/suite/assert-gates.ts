@@ -1,17 +1,23 @@
 /** `assertGates`, for users' test suites. A gate is a limit on a run's figure, such as downtime. */
 import { AssertionError } from "node:assert";
 import * as v from "valibot";
-import { GATE_NAMES, type Gates, type VerdictDocument } from "../../../harness/record/types.ts";
+import { GATE_NAMES, type GateName, type VerdictDocument } from "../../../harness/record/types.ts";
+import { messageOf } from "../../../harness/support/errors.ts";
 import { gatesSchema } from "../../plan/expectations-schema.ts";
 import { evaluateGates } from "../verdict/gates.ts";
+import { storeGates } from "./store-gates.ts";
+
+/** Gates whose limits may have a unit, such as `"2s"` or `"99%"`. A bare time is in milliseconds. */
+export type GateLimits = { readonly [Name in GateName]?: number | `${number}${string}` };
 
 /**
- * Asserts that a run passed and met every gate. A value that was not measured fails.
+ * Asserts that a run passed and met every gate. A value that was not measured fails. A missed
+ * gate also changes the verdict in the run's folder.
  *
- * @throws AssertionError listing each check and gate that did not pass
+ * @throws AssertionError listing each check and gate that did not pass, and the folder
  * @throws TypeError for an unknown gate or an invalid limit
  */
-export function assertGates(result: VerdictDocument, gates: Gates): void {
+export function assertGates(result: VerdictDocument, gates: GateLimits): void {
   const parsed = v.safeParse(gatesSchema, gates);
   if (!parsed.success) {
     const [issue] = parsed.issues;
@@ -26,5 +32,14 @@ export function assertGates(result: VerdictDocument, gates: Gates): void {
   if (result.verdict !== "pass") problems.unshift(`the run's verdict is ${result.verdict}`);
   if (problems.length === 0) return;
   if (result.overload !== undefined) problems.push(result.overload);
+  if ("folder" in result && typeof result.folder === "string") {
+    try {
+      if (evaluated.some(({ verdict }) => verdict !== "pass"))
+        storeGates(result.folder, parsed.output);
+    } catch (error: unknown) {
+      problems.push(`the record was not updated: ${messageOf(error)}`);
+    }
+    problems.push(`see ${result.folder}`);
+  }
   throw new AssertionError({ message: problems.join("; "), stackStartFn: assertGates });
 }

@@ -23,6 +23,7 @@ import {
 } from "../../plan/system.ts";
 import { parseClusterSpec, type TopologyOptions, topologyEntries } from "../../plan/topology.ts";
 import { workloadFor } from "../../plan/workloads.ts";
+import type { CheckName, GuestName, Offered, SystemName, WorkloadName } from "./names.ts";
 
 /** The argument of `startCluster`. */
 export interface ClusterOptions<Fault extends string = string>
@@ -31,13 +32,13 @@ export interface ClusterOptions<Fault extends string = string>
   /** Names the run record: words of a-z, 0-9 and -, separated by /. Default `suite`. */
   readonly name?: string;
   /** A built-in system, or the path of an adapter file. Default `pair`. */
-  readonly system?: string;
+  readonly system?: Offered<SystemName>;
   /** The system's own options. */
   readonly options?: Readonly<Record<string, unknown>>;
   /** A built-in guest, or the path of a guest's file. Default `kv`. */
-  readonly guest?: string;
+  readonly guest?: Offered<GuestName>;
   /** The checks to run besides `checkers`, as in a scenario. Default: all but `split-brain`. */
-  readonly checks?: readonly string[];
+  readonly checks?: readonly Offered<CheckName>[];
   /** Where the clients are, and whether the sites use the same keys. Default: at site a. */
   readonly clients?: {
     readonly sites?: readonly ("a" | "b")[];
@@ -46,7 +47,7 @@ export interface ClusterOptions<Fault extends string = string>
   /**
    * What `load()` starts: a built-in workload, the path of a file, or a URL. Default `reference`.
    */
-  readonly workload?: string;
+  readonly workload?: Offered<WorkloadName>;
   /** Its rate, value size, timeout and options, as in a scenario. */
   readonly load?: LoadOptions;
   /** The test bed. Default `local`. */
@@ -58,7 +59,7 @@ export interface ClusterOptions<Fault extends string = string>
   /** Topology fields, nested as in a scenario file. Top-level fields override them. */
   readonly topology?: TopologyOptions;
   /** Another name for `switches`. */
-  readonly sites?: ClusterSpec["switches"];
+  readonly sites?: "one" | "two";
   /** Replaces the host program in bed `local`. `--file <path>` is appended. */
   readonly hostCommand?: readonly string[];
   /** Run folders go to `<out>/runs/`. Default: `faultline suite --out`, else `.faultline`. */

@@ -1,6 +1,7 @@
 /** Gates: limits on a run's figures. A value that could not be measured never passes. */
 
 import { GATE_CONCERNS } from "../../../harness/check/concerns.ts";
+import { lossOf } from "../../../harness/check/loss.ts";
 import { RESOLUTION_MAX_MS } from "../../../harness/check/recovery/recovery.ts";
 import { composeVerdict, notJudged } from "../../../harness/check/verdict.ts";
 import { counted } from "../../../harness/check/wording.ts";
@@ -19,7 +20,7 @@ import type { Plan } from "../../plan/plan.ts";
 
 export type GatedFigures = Pick<
   VerdictDocument,
-  "recovery" | "availability" | "checks" | "lost" | "dr" | "splitBrain" | "divergence"
+  "recovery" | "availability" | "checks" | "lost" | "dr" | "splitBrain" | "divergence" | "vms"
 >;
 type GatedPlan = Pick<Plan, "bed" | "expect" | "gates" | "converge"> &
   Partial<Pick<Plan, "topology">>;
@@ -136,14 +137,15 @@ function compareAvailability(value: number | null, limit: number): Compared {
   return { value, verdict: value >= limit ? "pass" : "fail", why };
 }
 
-/** Counts the discarded side of a split brain, which the per-side checks do not. */
+/** The limit is for each VM. */
 function compareLostWrites(figures: GatedFigures, limit: number): Compared {
-  const { lost, splitBrain } = figures;
-  const discarded = splitBrain?.sides.find(({ host }) => host === splitBrain.discarded);
-  const value = lost.acknowledged + (discarded?.acknowledged ?? 0);
-  const isExact = isLossKnown(figures) && splitBrain?.isResolved !== false;
-  if (value <= limit && !isExact) {
-    return { value: null, verdict: "unknown", why: `lost writes were not counted, limit ${limit}` };
+  const all = lossOf(figures);
+  const losses = figures.vms?.map(({ lost }) => lost) ?? [all];
+  const value = Math.max(...losses.map(({ acknowledged }) => acknowledged));
+  const isSplit = figures.splitBrain?.isResolved === false;
+  if (value <= limit && (isSplit || all.isUnchecked === true)) {
+    const doubt = isSplit ? "depend on how the split brain is resolved" : "were not counted";
+    return { value: null, verdict: "unknown", why: `lost writes ${doubt}, limit ${limit}` };
   }
   const why = `${value} acknowledged writes lost, limit ${limit}`;
   return { value, verdict: value <= limit ? "pass" : "fail", why };
@@ -159,23 +161,17 @@ function compareDivergence({ divergence }: GatedFigures, limit: number): Compare
 
 /** Without a promotion, the replication lag shows what a disaster would have lost. */
 function compareRpo(figures: GatedFigures, limit: number): Compared {
-  const { lost, dr, splitBrain } = figures;
+  const { dr, splitBrain } = figures;
+  const lost = lossOf(figures);
   const lagMs = dr?.promotions.length === 0 ? dr.lagMs.max : 0;
   const splitMs = splitBrain ? (splitBrain.durationMs ?? null) : 0;
   const value = Math.max(lost.oldestMs ?? 0, lagMs ?? 0, splitMs ?? 0);
-  if (value <= limit && (!isLossKnown(figures) || lagMs === null || splitMs === null)) {
+  if (value <= limit && (lost.isUnchecked === true || lagMs === null || splitMs === null)) {
     return { value: null, verdict: "unknown", why: `the RPO was not measured, limit ${limit} ms` };
   }
   const basis = value > 0 && value === lagMs ? " (the highest replication lag)" : "";
   const why = `RPO ${value.toFixed(1)} ms${basis}, limit ${limit} ms`;
   return { value, verdict: value <= limit ? "pass" : "fail", why };
-}
-
-function isLossKnown({ checks }: GatedFigures): boolean {
-  const verdictOf = (wanted: string): string | undefined =>
-    checks.find(({ name, isSkipped }) => name === wanted && isSkipped !== true)?.verdict;
-  const isCopySound = (verdictOf("consistent-prefix") ?? "pass") === "pass";
-  return isCopySound && (verdictOf("durability") ?? "unknown") !== "unknown";
 }
 
 function downtimeBounds(recovery: Recovery): Bounds {

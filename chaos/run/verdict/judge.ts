@@ -4,6 +4,7 @@
  */
 
 import { concernOf } from "../../../harness/check/concerns.ts";
+import { markUnchecked } from "../../../harness/check/loss.ts";
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
 import { worstCurveFigures } from "../../../harness/check/pair/divergence-curve.ts";
@@ -23,8 +24,8 @@ import { checkSystem } from "./system.ts";
 import { testedBy } from "./tested.ts";
 
 export function judge(evidence: Evidence): Judged {
-  const judged = judgeByVm(evidence);
   const starved = starvationIn(evidence)?.why ?? null;
+  const judged = markUnchecked(judgeByVm(evidence));
   const whole = { ...judged, ...splitSkipped(judged.checks), ...(starved !== null && { starved }) };
   if (whole.verdict === "pass") return { ...whole, tested: testedBy(evidence, whole) };
   return { ...whole, ...quotesOf(evidence) };
@@ -132,6 +133,7 @@ function totalsOf(parts: readonly Part[]): Partial<Judged> {
   const gates = named((part) => part.gates);
   const unavailableByDesign = named((part) => part.unavailableByDesign);
   const ages = parts.flatMap(({ lost }) => lost.oldestMs ?? []);
+  const givenUp = sum(({ lost }) => lost.givenUp ?? 0);
   const ways = parts.map(({ divergence }) => divergence.way);
   return {
     recovery: parts.flatMap(({ vm, recovery }) => recovery.map((entry) => ({ ...entry, vm }))),
@@ -143,6 +145,7 @@ function totalsOf(parts: readonly Part[]): Partial<Judged> {
     lost: {
       acknowledged: sum(({ lost }) => lost.acknowledged),
       oldestMs: ages.length === 0 ? null : Math.max(...ages),
+      ...(givenUp > 0 && { givenUp }),
     },
     divergence: {
       knownBlocks: sum(({ divergence }) => divergence.knownBlocks),
@@ -156,7 +159,7 @@ function totalsOf(parts: readonly Part[]): Partial<Judged> {
 }
 
 function summaryOf(part: Part, { topology }: Plan): VmVerdict {
-  const { vm, checks, operations, lost, divergence, availability } = part;
+  const { vm, checks, operations, lost, divergence, availability } = markUnchecked(part);
   const own = vmsOf(topology).find((other) => other.vm === vm);
   const level = systemOf(topology).level ?? (own?.startsUnprotected === false ? own.level : null);
   const verdict = composeVerdict(checks.filter(({ name }) => name !== "unfinished-write"));

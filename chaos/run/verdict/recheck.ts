@@ -9,6 +9,7 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { isFields } from "../../../harness/record/parse.ts";
 import { readDocument, readEvents, readHistory } from "../../../harness/record/reader.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
+import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
@@ -36,7 +37,7 @@ export function recheckRun(path: string, given: string): Recheck {
   const history = existsSync(historyPath) ? readHistory(historyPath) : NO_HISTORY;
   const events = readEvents(join(path, RUN_FILES.events));
   const evidence = evidenceOf(plan, history.lines, events.lines);
-  const isWhole = hasFinished(evidence) && !stored.isUnfinished;
+  const isWhole = hasFinished(evidence, stored.document?.["replay"]) && !stored.isUnfinished;
   const judged = isWhole
     ? judge(evidence)
     : judgeUnfinished(plan, evidence, stored.broken === null ? "interrupted" : "broken");
@@ -64,9 +65,11 @@ export function recheckRun(path: string, given: string): Recheck {
 }
 
 /** A run ends with its read-back, which follows the audit of its disks if it has any. */
-function hasFinished({ plan, lines, audit, watchedTo }: Evidence): boolean {
+function hasFinished({ plan, lines, audit, watchedTo }: Evidence, replay: unknown): boolean {
   const isAudited = hasCapability(plan.topology, "disks") ? audit !== null : watchedTo !== null;
-  return isAudited && phaseStart(lines, "end") !== null;
+  // A suite may run without any load.
+  const isIdle = lines.length === 0 && replay === SUITE_REPLAY;
+  return isAudited && (isIdle || phaseStart(lines, "end") !== null);
 }
 
 const NO_HISTORY = { lines: [], truncated: null } as const;

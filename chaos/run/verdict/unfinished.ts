@@ -1,6 +1,7 @@
 /** The verdict of a run that was interrupted, or that the harness could not finish. */
 
 import { checkInvariants } from "../../../harness/check/invariants.ts";
+import { markUnchecked } from "../../../harness/check/loss.ts";
 import { phaseStart } from "../../../harness/check/operations.ts";
 import { quotesOf } from "../../../harness/check/quotes.ts";
 import { composeVerdict, runGuarded } from "../../../harness/check/verdict.ts";
@@ -41,7 +42,7 @@ function outOfTime(lines: readonly HistoryLine[], cutAt: Micros): CheckResult {
  */
 export function judgeUnfinished(plan: Plan, seen: Seen, end: UnfinishedEnd): Judged {
   const causes = end === "broken" ? [] : causesIn(plan, seen.events);
-  const soFar = { ...judgeSoFar(plan, seen), ...quotesIn(seen) };
+  const soFar = { ...markUnchecked(judgeSoFar(plan, seen)), ...quotesIn(seen) };
   const [cut] = eventsNamed(seen.events, "cut-short");
   const isOpen = causes.length === 0;
   const checks = [...causes, ...soFar.checks];

@@ -4,8 +4,9 @@
  * side has.
  */
 
+import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, RunEvent, SplitBrain } from "../../record/types.ts";
-import type { AuditFigures } from "../disk/audit-event.ts";
+import { type AuditFigures, auditOf } from "../disk/audit-event.ts";
 import { checkWrites } from "../durability/read-back.ts";
 import { overlapOf, type Split } from "./sole-periods.ts";
 import type { SplitSide } from "./split-sides.ts";
@@ -34,7 +35,7 @@ export function checkSplitBrain(found: {
   }
   const givenUp = split.sides.find(({ isGivenUp }) => isGivenUp);
   const { from, to } = overlapOf(split);
-  const counted = audit?.isSplit === true ? audit : null;
+  const counted = audit?.isSplit === true ? audit : lastAuditOfSplit(events, split);
   const splitBrain: SplitBrain = {
     fromMs: split.from / 1_000,
     isResolved: givenUp !== undefined,
@@ -54,6 +55,15 @@ export function checkSplitBrain(found: {
     return { check: { name: NAME, verdict: "fail", why }, splitBrain };
   }
   return { check: judgeCost(splitBrain, audit), splitBrain };
+}
+
+/** The disks no longer show a resolved split, but a suite may have audited them while it lasted. */
+function lastAuditOfSplit(events: readonly RunEvent[], split: Split): SplitAudit | null {
+  const { from, to } = overlapOf(split);
+  const event = eventsNamed(events, "interim-audit").findLast(
+    ({ at, isSplit }) => isSplit === true && at >= from && at <= to,
+  );
+  return event === undefined || !Number.isFinite(to) ? null : auditOf(event).found;
 }
 
 function judgeCost(splitBrain: SplitBrain, audit: SplitAudit | null): CheckResult {

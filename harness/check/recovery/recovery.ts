@@ -22,9 +22,11 @@ import {
   paceAt,
   windowOf,
 } from "./gaps.ts";
-import { type LatencyRecord, latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
-import { givenUpAt, openWait, type Waits, waitsOf } from "./probe-waits.ts";
+import { latencyMeter, PROBE_DEADLINE_US } from "./latency.ts";
+import { allowForPauses } from "./pauses.ts";
+import { openWait } from "./probe-waits.ts";
 import { type Lag, spacingIn, worstLag } from "./resolution.ts";
+import { baselineOf, GAP_FACTOR, gapsOf, probesOf, type SiteProbe } from "./site-probes.ts";
 import { NO_STAGES, recoveryEvents, redundantAfter, stagesOf } from "./stages.ts";
 
 export interface RecoveryOptions {
@@ -57,8 +59,6 @@ export interface RecoveryFigures {
 /** Downtime is unknown if its resolution is worse than this and than a share of the downtime. */
 export const RESOLUTION_MAX_MS = 25;
 const RESOLUTION_MAX_SHARE = 0.1;
-/** A gap counts as an outage above this multiple of the longest baseline gap. */
-const GAP_FACTOR = 5;
 /** The guest's error when the workload has filled its memory. */
 const MEMORY_FULL = "OOM command not allowed";
 
@@ -75,8 +75,8 @@ export function checkRecovery(
   const { lines, operations, events } = record;
   const faults = faultsOf(events);
   const probing = operations.filter(({ role }) => role === "probe");
-  const probes = probesOf(lines, probing);
   const period = options.probePeriodUs ?? 2_000;
+  const probes = probesOf(lines, probing, events, period);
   const faultPhaseEnd =
     options.convergedAt ?? phaseStart(lines, "final-reads") ?? lastInstant(lines);
   const periods = {
@@ -86,9 +86,6 @@ export function checkRecovery(
     ...(options.timeoutMs === undefined ? {} : { timeoutUs: options.timeoutMs * 1_000 }),
   };
   const relevant = recoveryEvents(events);
-  const baselineLongest = probes.map(({ acks }) =>
-    Math.max(longestBaselineGap(acks, lines), period),
-  );
   const lags = lines.filter((line) => line.type === "lag");
   const injections = eventsNamed(events, "fault");
 
@@ -104,9 +101,9 @@ export function checkRecovery(
     const before = relevant.filter(({ at }) => at < next);
     const isHarmless = span.healedAt < next && redundantAfter(fault, before) === 0;
     const redundantMs = isHarmless ? 0 : redundantAfter(fault, relevant);
-    return meters.map(({ probe, gaps, latencyAround }, place): Recovery => {
-      const { site, waits } = probe;
-      const noise = GAP_FACTOR * Math.max(baselineLongest[place] ?? period, waits.baselineLongest);
+    return meters.map(({ probe, gaps, latencyAround }): Recovery => {
+      const { site, waits, baselineLongest } = probe;
+      const noise = GAP_FACTOR * Math.max(baselineLongest, waits.baselineLongest);
       const pace = paceAt(gaps.closed, fault.at, Math.min(next, gaps.open.to));
       const window = windowOf(fault.at, next, noise + pace, gaps.open.to);
       // The reply after the measurement shows whether the service kept its pace.
@@ -118,7 +115,7 @@ export function checkRecovery(
         openWaitUs: openWait(waits, window, isInPace ? noise + pace : noise, isInPace),
         isInPace,
         window,
-        baselineLongest: baselineLongest[place] ?? period,
+        baselineLongest,
         baselineWait: waits.baselineLongest,
         period,
         sent: probe.sent,
@@ -127,7 +124,8 @@ export function checkRecovery(
         redundantMs,
       });
       const writeLatencyMs = latencyAround(span);
-      return Object.assign(entry, { writeLatencyMs }, site === null ? {} : { site });
+      const bounded = allowForPauses(entry, { from: fault.at, to: next }, probe.pauses);
+      return Object.assign(bounded, { writeLatencyMs }, site === null ? {} : { site });
     });
   });
   const firstAt = faults[0]?.at;
@@ -137,7 +135,7 @@ export function checkRecovery(
     recovery,
     availability: availabilityOf(probes, firstAt, faultPhaseEnd, options),
     availabilityOverMs: firstAt === undefined ? null : (faultPhaseEnd - firstAt) / 1_000,
-    calmGapMs: Math.max(period, ...baselineLongest) / 1_000,
+    calmGapMs: Math.max(...probes.map((probe) => probe.baselineLongest)) / 1_000,
     calmWriteMs: baselineLatency(probing, baselineOf(lines)),
   };
 }
@@ -147,69 +145,6 @@ function baselineLatency(probing: readonly Operation[], { from, to }: Gap): Summ
     probing.flatMap(({ invokedAt, end }) =>
       end.kind === "ok" && invokedAt >= from && invokedAt < to ? (end.at - invokedAt) / 1_000 : [],
     ),
-  );
-}
-
-/** The probe of one site. */
-interface SiteProbe extends Pick<LatencyRecord, "sent" | "givenUp"> {
-  /** Null where there is only one. */
-  readonly site: string | null;
-  /** Ascending. */
-  readonly acks: readonly Micros[];
-  readonly waits: Waits;
-}
-
-/** At least one, in the order of their sites. */
-function probesOf(
-  lines: readonly HistoryLine[],
-  probing: readonly Operation[],
-): readonly SiteProbe[] {
-  const sites = [...new Set(probing.map(({ site }) => site))];
-  sites.sort((left, right) => ((left ?? "") < (right ?? "") ? -1 : 1));
-  const record = { baseline: baselineOf(lines), givenUp: givenUpAt(lines) };
-  return (sites.length === 0 ? [null] : sites).map((site) => {
-    const sent = probing.filter((operation) => operation.site === site);
-    const acks = sent
-      .flatMap(({ end }) => (end.kind === "ok" ? end.at : []))
-      .sort((left, right) => left - right);
-    return { site, sent, givenUp: record.givenUp, acks, waits: waitsOf(sent, record) };
-  });
-}
-
-/**
- * Divides the whole measurement at the acknowledgements, so that no time is left out. It ends at
- * convergence or with the probe's timetable; the `open` gap lasts until then, and `nextAck` is
- * the first acknowledgement after it.
- */
-function gapsOf(
-  { sent, acks }: SiteProbe,
-  firstFault: Micros,
-  convergedAt: Micros | null,
-): { readonly closed: readonly Gap[]; readonly open: Gap; readonly nextAck: Micros } {
-  const start = Math.min(firstFault, sent[0]?.invokedAt ?? firstFault);
-  const lastSent = sent.reduce((last, { invokedAt }) => Math.max(last, invokedAt), 0);
-  // At a low rate, the reply that shows the recovery can come after the last slot.
-  const lastSeen = Math.max(lastSent, convergedAt === null ? 0 : (acks.at(-1) ?? 0));
-  const until = Math.min(convergedAt ?? lastSent, lastSeen);
-  const inside = acks.filter((ack) => ack <= until);
-  return {
-    closed: inside.map((to, index) => ({ from: inside[index - 1] ?? start, to })),
-    open: { from: inside.at(-1) ?? start, to: until },
-    nextAck: acks[inside.length] ?? Number.POSITIVE_INFINITY,
-  };
-}
-
-function baselineOf(lines: readonly HistoryLine[]): Gap {
-  const from = phaseStart(lines, "calm") ?? 0;
-  return { from, to: phaseStart(lines, "fault") ?? from };
-}
-
-function longestBaselineGap(acks: readonly Micros[], lines: readonly HistoryLine[]): number {
-  const { from, to } = baselineOf(lines);
-  const baseline = acks.filter((ack) => ack >= from && ack < to);
-  return baseline.reduce(
-    (longest, ack, index) => Math.max(longest, ack - (baseline[index - 1] ?? ack)),
-    0,
   );
 }
 

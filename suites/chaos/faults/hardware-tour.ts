@@ -1,7 +1,7 @@
 /** Every disk, clock, guest and quorum-store fault in turn on one cluster, on any bed. */
 import type { Test } from "tap";
 import type { HandFault } from "../../../chaos/plan/steps.ts";
-import type { Cluster } from "../../../chaos/run/suite/cluster.ts";
+import type { Cluster } from "../../../chaos/run/suite/contract.ts";
 
 const disk = { fault: "break-disk", on: "standby" } as const;
 

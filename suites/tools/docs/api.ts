@@ -8,12 +8,19 @@ const ENTRY = "chaos/index.ts";
 const FOLDER = "docs/reference";
 const MEMBERS = ["Member", "Description"];
 
-const parse = (path: string): ts.SourceFile =>
-  ts.createSourceFile(path, readFileSync(path, "utf8"), ts.ScriptTarget.Latest, true);
+const parsed = new Map<string, ts.SourceFile>();
+
+function parse(path: string): ts.SourceFile {
+  const file =
+    parsed.get(path) ??
+    ts.createSourceFile(path, readFileSync(path, "utf8"), ts.ScriptTarget.Latest, true);
+  parsed.set(path, file);
+  return file;
+}
 
 export function apiReference(): string {
   const entry = parse(ENTRY);
-  const names = entry.statements.flatMap(exportedNames).toSorted();
+  const names = [...new Set(entry.statements.flatMap(exportedNames))].toSorted();
   const sections = names.map((name) => {
     const node = declarationOf(name, entry);
     if (node === undefined) throw new Error(`${ENTRY}: no declaration of ${name}`);
@@ -23,6 +30,32 @@ export function apiReference(): string {
   const texts = (isType: boolean): readonly string[] =>
     sections.filter((it) => it.isType === isType).map(({ text }) => text);
   return blocks("## Functions and values", ...texts(false), "## Types", ...texts(true));
+}
+
+/** The project's types that an export mentions, directly or not, but that a user cannot import. */
+export function unexportedTypes(): readonly string[] {
+  const entry = parse(ENTRY);
+  const idOf = (node: ts.Statement): string => `${nameOf(node)} ${node.getSourceFile().fileName}`;
+  const exported = entry.statements
+    .flatMap(exportedNames)
+    .flatMap((name) => declarationOf(name, entry) ?? []);
+  const reached = new Map(exported.map((node) => [idOf(node), node]));
+  const visit = (node: ts.Node): void => {
+    const isInferred = ts.isTypeAliasDeclaration(node) && node.getText().includes("v.Infer");
+    if (isInferred || ts.isBlock(node) || ts.isObjectLiteralExpression(node)) return;
+    // The fields of one event are `Extract<RunEvent, { what: "…" }>`.
+    if (ts.isTypeAliasDeclaration(node) && /^(RunEvent|EventName)$/.test(node.name.text)) return;
+    const find = (name: ts.Node) => declarationOf(name.getText(), node.getSourceFile());
+    const named = ts.isTypeReferenceNode(node) ? find(node.typeName) : undefined;
+    if (named !== undefined && !reached.has(idOf(named))) reached.set(idOf(named), named);
+    // A base's members are reached through the interface that extends it.
+    const base = ts.isExpressionWithTypeArguments(node) ? find(node.expression) : undefined;
+    if (base !== undefined) visit(base);
+    node.forEachChild(visit);
+  };
+  for (const node of reached.values()) visit(node);
+  const known = new Set(exported.map(idOf));
+  return [...reached.keys()].filter((id) => !known.has(id));
 }
 
 function exportedNames(node: ts.Statement): readonly string[] {

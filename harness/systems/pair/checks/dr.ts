@@ -5,6 +5,7 @@
 
 import { checkConsistentPrefix } from "../../../check/dr/consistent-prefix.ts";
 import { lagsBetween } from "../../../check/dr/epochs.ts";
+import { withGivenUp } from "../../../check/loss.ts";
 import { type Operation, phaseStart } from "../../../check/operations.ts";
 import { searchBudgetOf } from "../../../check/registry.ts";
 import { summarize } from "../../../check/stats.ts";
@@ -43,12 +44,9 @@ export function checkDr(record: VmRecord): DrFindings {
   return {
     checks: [isUnexamined ? notJudged(check.name, check.why) : check],
     surviving,
-    figures: ({ acknowledged, oldestMs }) => ({
+    figures: (lost) => ({
       dr: { promotions, lagMs, ...(stale === undefined ? {} : { staleAtMs: stale.at / 1_000 }) },
-      lost: {
-        acknowledged: acknowledged + figures.lost,
-        oldestMs: figures.lost === 0 ? oldestMs : Math.max(oldestMs ?? 0, rpoMs),
-      },
+      lost: withGivenUp(lost, figures.lost, rpoMs),
     }),
   };
 }

@@ -6,6 +6,7 @@
  */
 
 import type { Operation } from "../../../check/operations.ts";
+import { lengthOutside, pausesIn } from "../../../check/recovery/pauses.ts";
 import { notJudged, OUTAGE_MIN_US } from "../../../check/verdict.ts";
 import type { CheckResult, Micros, Outage } from "../../../record/types.ts";
 import type { VmRecord } from "../../../rig/definition.ts";
@@ -22,7 +23,7 @@ interface AbleSpan extends Pick<Period, "from" | "to" | "faults"> {
 
 /** Empty for a run without a fault phase or without clients. */
 export function checkLiveness(
-  { spec, operations }: VmRecord,
+  { spec, operations, events }: VmRecord,
   periods: readonly Period[],
 ): readonly CheckResult[] {
   if (periods.length === 0 || operations.length === 0) return [];
@@ -32,10 +33,11 @@ export function checkLiveness(
   const writes = timelyWrites(operations, 1_000 * stepTimeout);
   const spans = ableSpansOf(periods);
   if (spans.length === 0) return [notJudged(name, "no host was able to serve after a fault")];
+  const pauses = pausesIn(events);
   let longestMs = 0;
   for (const span of spans) {
-    const { from, to } = longestGap(span, writes);
-    const gapMs = Math.round((to - from) / 1_000);
+    const { from, to } = longestGap(span, writes, pauses);
+    const gapMs = Math.round(lengthOutside({ from, to }, pauses) / 1_000);
     const faults = [...new Set(span.faults.map(({ fault }) => fault))];
     const limitMs = boundMs + Math.max(0, ...span.faults.map(({ unnoticedMs }) => unnoticedMs));
     if (gapMs > limitMs) {
@@ -79,11 +81,12 @@ function ableSpansOf(periods: readonly Period[]): readonly AbleSpan[] {
 }
 
 /** From the sending of one successful write to the acknowledgement of the next. */
-function longestGap(span: AbleSpan, writes: readonly Span[]): Span {
+function longestGap(span: AbleSpan, writes: readonly Span[], pauses: readonly Span[]): Span {
   let { from } = span;
   let longest = { from, to: from };
   for (const next of [...writes.filter(({ to }) => to > span.from && to < span.to), span]) {
-    if (next.to - from > longest.to - longest.from) longest = { from, to: next.to };
+    const gap = { from, to: next.to };
+    if (lengthOutside(gap, pauses) > lengthOutside(longest, pauses)) longest = gap;
     from = Math.max(from, next.from);
   }
   return longest;

@@ -4,6 +4,7 @@
  * see (split.ts, dr.ts).
  */
 
+import { withDiscarded } from "../../../check/loss.ts";
 import { recoveryOnFullVolume } from "../../../check/native/guest-exits.ts";
 import { checkChoices } from "../../../check/pair/choices.ts";
 import { checkOneRunner } from "../../../check/pair/one-runner.ts";
@@ -65,7 +66,7 @@ export function checkPair(record: VmRecord): VmFindings {
     surviving: dr.surviving,
     durabilityBySide: sides && (() => durabilityBySide(sides, events)),
     figures: (lost) => ({
-      ...dr.figures(lost),
+      ...dr.figures(withDiscarded(lost, split.figures?.splitBrain)),
       ...(isSplitExpected ? { splitBrain: split.figures?.splitBrain ?? null } : {}),
       ...(outages.length === 0 ? {} : { unavailableByDesign: outages }),
     }),

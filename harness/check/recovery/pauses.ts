@@ -1,0 +1,101 @@
+/**
+ * Takes the harness's own pauses out of the downtime measurement. `audit()` holds the clients'
+ * input while it compares the disks, so the probe shows nothing about the service in that time.
+ */
+import { eventsNamed } from "../../record/events.ts";
+import { type Micros, NOT_SENT, type Recovery, type RunEvent } from "../../record/types.ts";
+import type { Operation } from "../operations.ts";
+import { type Gap, lengthOf } from "./gaps.ts";
+
+export interface Pause extends Gap {
+  /** The longest that an outage can have been which began or ended unseen in this pause. */
+  readonly hidden: Gap | null;
+}
+
+export function pausesIn(events: readonly RunEvent[]): readonly Gap[] {
+  return eventsNamed(events, "audit-pause").map(({ fromAtUs, at }) => ({
+    from: Number(fromAtUs),
+    to: at,
+  }));
+}
+
+/**
+ * The pauses to take out for one probe. A pause in the middle of an outage is not among them,
+ * because the service was down without it.
+ * @param changes when faults were injected or healed
+ * @param noiseUs a longer silence is an outage
+ */
+export function pausesOf(
+  pauses: readonly Gap[],
+  sent: readonly Operation[],
+  changes: readonly Micros[],
+  noiseUs: Micros,
+): readonly Pause[] {
+  if (pauses.length === 0) return [];
+  const served = sent
+    .flatMap(({ invokedAt, end }) => (end.kind === "ok" ? { from: invokedAt, to: end.at } : []))
+    .sort((left, right) => left.to - right.to);
+  const hasChange = (from: Micros, to: Micros): boolean =>
+    changes.some((at) => at >= from && at <= to);
+  const isSilent = (gap: Gap): boolean => lengthOutside(gap, pauses) > noiseUs;
+  return pauses.flatMap((pause) => {
+    const last = served.findLast(({ to }) => to <= pause.from) ?? { from: 0, to: 0 };
+    const nextAck = served.find(({ to }) => to >= pause.to)?.to ?? Infinity;
+    const wasDown = isSilent({ from: last.to, to: pause.from }) || hasChange(last.from, pause.from);
+    // A fault that follows the pause explains the silence after it.
+    const nextChange = wasDown ? Infinity : (changes.find((at) => at >= pause.to) ?? Infinity);
+    const staysDown = isSilent({ from: pause.to, to: Math.min(nextAck, nextChange) });
+    if (wasDown && staysDown) return [];
+    return { ...pause, hidden: wasDown || staysDown ? { from: last.to, to: nextAck } : null };
+  });
+}
+
+/** The pieces of a gap that lie outside the pauses, which must be in order. */
+export function outside(gap: Gap, pauses: readonly Gap[]): readonly Gap[] {
+  if (pauses.length === 0) return [gap];
+  const pieces: Gap[] = [];
+  let { from } = gap;
+  for (const pause of pauses) {
+    if (!overlaps(pause, gap)) continue;
+    if (pause.from > from) pieces.push({ from, to: pause.from });
+    from = Math.min(pause.to, gap.to);
+  }
+  return [...pieces, { from, to: gap.to }];
+}
+
+export function lengthOutside(gap: Gap, pauses: readonly Gap[]): Micros {
+  return outside(gap, pauses).reduce((sum, piece) => sum + lengthOf(piece), 0);
+}
+
+/** Leaves out the writes that a pause held. One that an outage held first keeps that wait. */
+export function withoutHeld(
+  sent: readonly Operation[],
+  givenUp: ReadonlyMap<number, Micros>,
+  pauses: readonly Pause[],
+): readonly Operation[] {
+  return sent.flatMap((operation) => {
+    const { op, invokedAt, end } = operation;
+    if (end.kind === "fail" && end.error !== NOT_SENT) return operation;
+    const to = end.kind === "info" ? (givenUp.get(op) ?? invokedAt) : end.at;
+    const pause = pauses.find((each) => overlaps(each, { from: invokedAt, to }));
+    if (pause === undefined) return operation;
+    if (pause.hidden === null || invokedAt >= pause.from || end.kind !== "ok") return [];
+    return { ...operation, end: { ...end, at: pause.from } };
+  });
+}
+
+/** Widens a downtime's uncertainty to the longest outage that a pause can have hidden. */
+export function allowForPauses(entry: Recovery, during: Gap, pauses: readonly Pause[]): Recovery {
+  const { measuredMs, resolutionMs } = entry;
+  if (measuredMs === null || resolutionMs === null) return entry;
+  const excesses = pauses.flatMap(({ hidden, ...pause }) =>
+    hidden !== null && Number.isFinite(hidden.to) && overlaps(pause, during)
+      ? lengthOf(hidden) / 1_000 - measuredMs
+      : [],
+  );
+  return { ...entry, resolutionMs: Math.max(resolutionMs, ...excesses) };
+}
+
+function overlaps(left: Gap, right: Gap): boolean {
+  return left.from < right.to && right.from < left.to;
+}

@@ -1,0 +1,11 @@
+/** Acknowledged writes that are gone. */
+export interface Loss {
+  /** Includes `givenUp`. */
+  readonly acknowledged: number;
+  /** The age of the oldest. */
+  readonly oldestMs: number | null;
+  /** Those that a resolved split brain or a forced promotion gave up. Absent if there are none. */
+  readonly givenUp?: number;
+  /** No check confirmed the count, so more may be lost and 0 means nothing. */
+  readonly isUnchecked?: true;
+}
