@@ -11,6 +11,7 @@ import { addCheckCommands, addPlanCommands, addViewCommands } from "./inspect/in
 import { addCompare, addLimits } from "./measure/measure-program.ts";
 import { addMerge, addRunCommands, addSuite, addWorker } from "./run/run-program.ts";
 import { addAliases } from "./shared/aliases.ts";
+import { watchNumbers } from "./shared/ambiguous-numbers.ts";
 import { reportFailure } from "./shared/failure.ts";
 import { groupCommands } from "./shared/help-groups.ts";
 import { EXIT_HELP, type Shell, STATUS } from "./shared/shell.ts";
@@ -75,6 +76,8 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addCompletion(program, shell);
   addSystemOptions(program);
   addAliases(program);
+  // After the hook that adds the flags of `fault`.
+  program.hook("preSubcommand", (_program, command) => watchNumbers(command, shell.err));
   groupCommands(program);
   return program;
 }

@@ -30,29 +30,7 @@ const KM: Reader = (text) => {
   if (length === null || !/[a-z]/i.test(text)) return length;
   return Number((length * KM_PER_MILE).toPrecision(14));
 };
-/** In kilobytes per second. A bare number is refused: it could mean bits or bytes. */
-const RATES: Units = {
-  kbit: 0.125,
-  mbit: 125,
-  gbit: 125_000,
-  kbps: 0.125,
-  mbps: 125,
-  gbps: 125_000,
-  "kbit/s": 0.125,
-  "mbit/s": 125,
-  "gbit/s": 125_000,
-  "kB/s": 1,
-  "KB/s": 1,
-  "MB/s": 1_000,
-  "GB/s": 1_000_000,
-  kBps: 1,
-  KBps: 1,
-  MBps: 1_000,
-  "kb/s": 0.125,
-  "Mb/s": 125,
-  "Gb/s": 125_000,
-  GBps: 1_000_000,
-};
+const BANDWIDTH = /^(\d*\.?\d+)\s*(?:([kmgt])(i)?)?(bits?|bytes?|b)(ps|\/s(?:ec(?:ond)?)?)?$/i;
 /** `8KiB`, `2 TB`, `1.5 GiB`. Kilo is 1,000 and kibi 1,024. A bare number is refused. */
 const BYTES: Reader = (text) => {
   const [, amount, prefix = "", binary] =
@@ -66,6 +44,9 @@ const BYTES: Reader = (text) => {
  * A bare number is accepted, because `--value-bytes` names its unit. `faultline run` does the same.
  */
 const VALUE_BYTES: Reader = (text) => (/^\d+$/.test(text) ? Number(text) : BYTES(text));
+/** Digits with a comma, a space, an apostrophe or a second point among them. */
+export const SEPARATED: RegExp = /^\s*\d+(?:\.\d+\.|(?:\.\d+)?[,\s'’_])\d/;
+export const SEPARATOR_RULE = "takes a decimal point, and no separator of thousands";
 const POINTS_MAX = 40;
 const SPIKES_MAX = 12;
 const SPIKE_EXAMPLE = '--jitter "1ms, 0.5% from 60ms to 80ms"';
@@ -94,7 +75,7 @@ const QUANTITIES = {
   baseLatency: { example: "4ms", max: 60_000, unit: "ms", units: TIME_WITH_UNIT },
   jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
   loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
-  bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: RATES },
+  bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: readBandwidth },
   // A shorter value could not be unique. The default guest stores at most 32 KiB.
   valueBytes: { example: "8KiB", min: 16, max: 32_768, unit: " bytes", units: VALUE_BYTES },
   dataSize: { example: "2TB", min: 1, max: 1e18, unit: " bytes", units: BYTES },
@@ -204,6 +185,7 @@ export function read(name: Flag, text: string, flag = name): number {
     badFlag(`${flagOf(flag)} ${why}, got ${JSON.stringify(text)}`, `${flagOf(flag)} ${example}`);
   const value = typeof units === "function" ? units(text.trim()) : readIn(units ?? { "": 1 }, text);
   if (value === null) {
+    if (SEPARATED.test(text)) throw refuse(SEPARATOR_RULE);
     if (/^\s*\d*\.?\d+\s*$/.test(text)) throw refuse("needs a unit");
     throw refuse(/^\s*\.?\d/.test(text) ? "has an unknown unit" : "must be a number of 0 or more");
   }
@@ -214,9 +196,20 @@ export function read(name: Flag, text: string, flag = name): number {
   );
 }
 
-/** In kilobytes per second. Null without a known unit. */
+/**
+ * In kilobytes per second: `100Mbit`, `861 Mbits/sec`, `25MB/s`, `112 MiB/s`. Null without a unit
+ * that tells bits from bytes.
+ */
 export function readBandwidth(text: string): number | null {
-  return readIn(RATES, text);
+  const [, amount, prefix, binary, unit = "", per = ""] = BANDWIDTH.exec(text.trim()) ?? [];
+  const isBytes = /byte/i.test(unit) || (unit === "B" && per !== "PS");
+  const isSize = per === "" && !/bit/i.test(unit);
+  // People type `mb/s` for either.
+  if (amount === undefined || isSize || /[mgt]b\//.test(text)) return null;
+  const power = prefix === undefined ? 0 : 1 + "kmgt".indexOf(prefix.toLowerCase());
+  // iperf's `MBytes/sec` are binary.
+  const base = binary !== undefined || unit + per === "Bytes/sec" ? 1_024 : 1_000;
+  return (Number(amount) * base ** power) / (isBytes ? 1_000 : 8_000);
 }
 
 function readIn(units: Units, text: string): number | null {

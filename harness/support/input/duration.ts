@@ -5,7 +5,7 @@ export type TimeUnit = keyof typeof MICROSECONDS;
 
 /** Longer spellings come first. Case does not matter. */
 const SPELLINGS: readonly (readonly [TimeUnit, string])[] = [
-  ["us", "microseconds?|[uµμ]s"],
+  ["us", "microseconds?|[uµμ]secs?|[uµμ]s"],
   ["ms", "milliseconds?|msecs?|ms"],
   ["s", "seconds?|secs?|s"],
   ["m", "minutes?|mins?|m"],

@@ -2,7 +2,7 @@
 import { readDuration } from "./duration.ts";
 
 const RATE =
-  /^(?<amount>\d*\.?\d+) ?(?<kilo>k)? ?(?:[rtq]p(?<letter>[smh])|hz|(?:req|requests?|ops?|tx|writes)? ?(?:(?:\/|per |a )\s*(?<word>[a-z]+))?)$/i;
+  /^(?<amount>\d*\.?\d+) ?(?<kilo>k)? ?(?:[rtq]p(?<letter>[smh])|hz|iops|(?:reqs?|requests?|ops?|txn?s?|trans(?:actions)?|commits|queries|writes)? ?(?:(?:\/|per |a )\s*(?<word>[a-z]+))?)$/i;
 
 /** `50`, `50 rps`, `1k`, `3000/min`, `20 requests per second`. Null for any other text. */
 export function readPerSecond(text: string): number | null {
