@@ -4,9 +4,11 @@
  */
 import t from "tap";
 import { impairmentOf } from "../../../chaos/experiments/limits/flags.ts";
+import { adviceForOutage } from "../../../chaos/experiments/limits/ping/advice.ts";
 import { distributionOf } from "../../../chaos/experiments/limits/ping/distribution.ts";
 import { withLink } from "../../../chaos/experiments/limits/ping/link.ts";
 import { parsePing } from "../../../chaos/experiments/limits/ping/output.ts";
+import { parseSites } from "../../../chaos/plan/sites.ts";
 
 const LINUX = `PING 192.0.2.7 (192.0.2.7) 56(84) bytes of data.
 64 bytes from 192.0.2.7: icmp_seq=1 ttl=57 time=10.0 ms
@@ -203,4 +205,96 @@ await t.test("a spike is no longer than the late replies were", async (t) => {
   t.has(withLink({ ping: "late" }, dir).flags, { jitter: "0ms, 0.5% from 70ms to 90ms" });
   t.same(impairmentOf({ jitter: "1% up to 80ms" })?.spikes, [{ percent: 1, minMs: 0, maxMs: 80 }]);
   t.throws(() => impairmentOf({ jitter: "1% from 80ms to 60ms" }), /ends before it begins/);
+});
+
+await t.test("a logger's timestamps change nothing, and no line is left out", async (t) => {
+  const stamps = [
+    "",
+    "Wed Mar 04 10:00:00 UTC 2026: ",
+    "Wed Mar  4 10:00:00 2026 ",
+    "Mi 4. Mär 10:00:00 CET 2026 - ",
+    "Mar 04 10:00:00 site-a ping[71]: ",
+    "2026-03-04T10:00:00.123+01:00 ",
+    "[2026-03-04 10:00:00] ",
+    "3/4/2026 1:00:00 PM - ",
+    "04.03.2026 10:00:00,12 ",
+    "10:00:00|",
+    "1772618400 ",
+    "> ",
+  ];
+  for (const [name, text] of Object.entries({ ...SAMPLES, ...OTHER_SAMPLES })) {
+    const reading = (stamp: string) => {
+      const { sent, received, pings, summary, cautions } = parse(text.replace(/^/gm, stamp));
+      return { stamp, sent, received, pings, summary, cautions };
+    };
+    const plain = reading("");
+    t.strictSame(
+      stamps.map(reading),
+      stamps.map((stamp) => ({ ...plain, stamp })),
+      name,
+    );
+    t.notMatch(plain.cautions.join(), /lines? that/, name);
+  }
+  const likeYear = summary("3/4/5/1").replaceAll("3000", "2000").replace(/^/gm, "10:00:00 ");
+  t.has(parse(likeYear), { sent: 2_000 });
+  t.has(parse(SAMPLES["Linux, -q"].replace(/^/gm, "ping-1 | ")), { sent: 4, received: 3 });
+});
+
+const numberedReply = (number: number, time = "4.0 ms"): string =>
+  `64 bytes from 192.0.2.7: icmp_seq=${number} ttl=60 time=${time}\n`;
+
+await t.test("a file that is not one whole run on one link is refused", async (t) => {
+  const { "mtr --json": json, "mtr --csv": csv } = OTHER_SAMPLES;
+  const cases: [string, RegExp][] = [
+    [`Mtr_Version,${csv}`.replaceAll(",", "\t"), /without its commas/],
+    [json + json, /2 reports/],
+    [`${MTR}\n${json}`, /2 reports/],
+    [`${csv}\n${csv.split("\n")[1]}`, /2 reports/],
+    [MTR + MTR.slice(MTR.indexOf("\n")), /2 reports/],
+    [json.slice(0, json.indexOf("}") + 1), /not one whole report/],
+    [MTR.replace("192.0.2.7", "10.0.0.7").slice(0, -4), /row is cut/],
+    [csv.replace("b,1,b", "192.0.2.7,1,192.0.2.1"), /did not reach 192.0.2.7/],
+    [`${MTR}\n${LINUX}`, /several tools/],
+    [`${FPING}\n${FPING}`, /two replies to ping 0/],
+    [[1, 9, 1].map((number) => numberedReply(number)).join(""), /two replies to ping 1/],
+    [LINUX.replace("3 received", "2 received"), /3 replies, but its summary counts 2/],
+    [MACOS.replace("10.000/11.000/12.000", "30/38/40"), /mean of 11 ms, but its summary has 38/],
+    [replies([2, 4]) + replies([1, 4]).replace("2.7", "2.8"), /2 addresses/],
+    [`${numberedReply(1)}lost 40 of 100 (40%)`, /cannot be read: line 2/],
+    ["4 KiB >>> . (ext4 /dev/vdb 50 GiB): request=1 time=2.01 ms", /a disk.*--flush/],
+    ["connected to b:80 (200 bytes), seq=0 time=9.10 ms", /HTTP/],
+    ["query: done, time=3 ms", /no ping replies/],
+  ];
+  for (const [text, cause] of cases) t.throws(() => parse(text), cause);
+});
+
+await t.test("each line is counted as what it is, or reported as left out", async (t) => {
+  t.match(parse(`${replies([2, 4])}moved the cable\n${replies([2, 4])}`), {
+    sent: 4,
+    cautions: [/left out: line 3, "moved the cable"/, /no summary/],
+  });
+  t.match(parse(numberedReply(1) + numberedReply(2, "4")), { sent: 1, cautions: [/line 2/] });
+  t.has(parse(`PING b (192.0.2.7)\n${numberedReply(41)}`), { sent: 41, received: 1 });
+  t.strictSame(parse(numberedReply(1, "850µs") + numberedReply(2, "1.5 s")).times, [0.85, 1_500]);
+  t.has(parse(`${MTR}\n    |  \`|-- 192.0.2.8`), { received: 3, lastHop: "192.0.2.7" });
+  t.has(parse(`Pinging 192.0.2.7 with 32 bytes: site b\n${replies([2, 4])}`), { sent: 2 });
+  const dropped = "HOST: a Loss% Drop Snt Avg Best Wrst\n1.|-- b 0.0% 1 3000 4.0 3.0 5.0";
+  t.has(parse(dropped), { received: 2_999 });
+  const cisco = "Success rate is 75 percent (3/4), round-trip min/avg/max = 10/11/12 ms";
+  t.has(parse(cisco), { sent: 4, received: 3, summary: { mean: 11 } });
+});
+
+await t.test("timestamps give the pace, and show pings that are not listed", async (t) => {
+  const midnight = `23:59:55 ${numberedReply(1)}00:00:00 ${numberedReply(2)}`;
+  t.has(parse(`${midnight}9 packets transmitted, 2 received, 78% loss`), { intervalMs: 5_000 });
+  const filtered = ["00", "01", "02", "42"].map((second) => `10:00:${second} ${replies([1, 4])}`);
+  t.match(parse(filtered.join("")).cautions, [/no ping for 40 s before line 4/]);
+});
+
+await t.test("advice for an outage names only a timeout that is accepted", async (t) => {
+  for (const outageMs of [150, 4_000, 9_000]) {
+    const [, failureTimeout] = /--failure-timeout (\w+)/.exec(adviceForOutage(outageMs)) ?? [];
+    t.ok(Number(parseSites({ rtt: "500ms", failureTimeout }).failureTimeout) > outageMs);
+  }
+  for (const outageMs of [9_001, 41_000]) t.match(adviceForOutage(outageMs), /^No failure timeout/);
 });

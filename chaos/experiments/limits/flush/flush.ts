@@ -1,16 +1,21 @@
 /**
- * Turns `--flush`, a fixed time or a file of fio output, into a series of fdatasync times for each
- * site. The disks of the test cluster then take these times.
+ * Turns `--flush`, a fixed time or a file from fio or pg_test_fsync, into a series of fdatasync
+ * times for each site. The disks of the test cluster then take these times.
  */
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { stripVTControlCharacters } from "node:util";
 import { quantile } from "simple-statistics";
 import { readDurationWithUnit } from "../../../../harness/support/input/duration.ts";
+import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { MIB, readTextSync } from "../../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
+import { DEFAULT_POLICY } from "../../../../node/core/pair/contract/policy.ts";
 import type { Sweep } from "../../../../reports/limits/sweep.ts";
-import { badFlag } from "../flags.ts";
-import { type Percentiles, parseFio } from "./fio.ts";
+import { badFlag, SEPARATED, SEPARATOR_RULE } from "../flags.ts";
+import { readFio } from "./fio.ts";
+import { readPgTestFsync } from "./pg-test-fsync.ts";
+import { inMs, type Percentiles, type Reading, type Refuse } from "./reading.ts";
 
 /** For each site, the milliseconds that successive flushes take. */
 export type FlushTimes = Readonly<Record<"a" | "b", readonly number[]>>;
@@ -40,7 +45,7 @@ const SERIES_LENGTH = 500;
 const STRIDE = 309;
 const EXAMPLE = "--flush 2ms, or --flush a=fio-a.txt --flush b=5ms";
 const FIO =
-  "fio --rw=write --ioengine=sync --fdatasync=1 --directory=<on that disk> --size=22m --bs=2300 --name=flush";
+  "fio --rw=write --ioengine=sync --fdatasync=1 --directory=<a folder on that disk> --size=22m --bs=2300 --name=flush";
 
 /**
  * @param given each a time or a file, for both sites, or after `a=` or `b=` for one
@@ -81,19 +86,52 @@ export function summaryOf({ a, b }: FlushTimes): NonNullable<Sweep["flushes"]> {
 }
 
 function diskOf(source: string, cwd: string): Disk {
-  const ms = readDurationWithUnit(source);
+  // pg_test_fsync prints `456 usecs/op`.
+  const ms = readDurationWithUnit(source.replace(/\/op$/, ""));
   if (ms !== null) {
-    if (ms > 0 && ms <= FLUSH_MAX_MS) return { series: [ms], maxMs: ms, isMean: false, cautions: [] };
+    if (ms > 0 && ms <= FLUSH_MAX_MS)
+      return { series: [ms], maxMs: ms, isMean: false, cautions: [] };
     throw badFlag(`--flush must be over 0 and at most 1s, got ${JSON.stringify(source)}`, EXAMPLE);
   }
   const path = resolve(cwd, source);
-  if (/^[\d.]*$/.test(source) && (source === "" || !existsSync(path)))
-    throw badFlag(`--flush needs a unit, got ${JSON.stringify(source)}`, EXAMPLE);
-  const percentiles = parseFio(read(path), (why) => {
+  if (source === "" || !existsSync(path)) checkMistypedTime(source);
+  const { percentiles, maxMs, isMean, ...reading } = readingOf(read(path), (why) => {
     throw badFlag(`--flush ${source} ${why}`, `--flush fio.txt\nTo make it, run: ${FIO} > fio.txt`);
   });
-  const maxMs = percentiles.at(-1)?.ms ?? 0;
-  return { series: seriesOf(percentiles), maxMs, isMean: false, cautions: [] };
+  const series = seriesOf(percentiles);
+  const cautions = [...reading.cautions];
+  if (!isMean && maxMs >= Math.max(...series) + DEFAULT_POLICY.slowDiskMs)
+    cautions.push(`has flushes of up to ${inMs(maxMs)}, too rare to reproduce.`);
+  return {
+    series,
+    maxMs,
+    isMean,
+    cautions: cautions.map((text) => escapeControls(`${source} ${text}`)),
+  };
+}
+
+/** Keeps a bad time from being reported as a missing file. */
+function checkMistypedTime(source: string): void {
+  const refuse = (why: string): UsageError =>
+    badFlag(`--flush ${why}, got ${JSON.stringify(source)}`, EXAMPLE);
+  if (/^[\d.]*$/.test(source)) throw refuse("needs a unit");
+  if (!/^\d[\d.,' ]*[a-zµμ/]*$/i.test(source) || /\.[a-z]/i.test(source)) return;
+  throw refuse(SEPARATED.test(source) ? SEPARATOR_RULE : "takes a file, or a time in us, ms or s");
+}
+
+function readingOf(file: string, refuse: Refuse): Reading {
+  const text = stripVTControlCharacters(file)
+    .normalize("NFKC")
+    .replace(/\p{Cf}/gu, "");
+  const [reading, other] = [readFio(text, refuse), readPgTestFsync(text, refuse)].filter(
+    (found) => found !== null,
+  );
+  if (other !== undefined) refuse("holds the output of both fio and pg_test_fsync: keep one");
+  if (reading !== undefined) return reading;
+  if (/request=\d+ time=|ioping statistics/.test(text))
+    refuse("is from ioping, which does not show whether its requests were flushed");
+  if (/\bttl=\d|Loss%/i.test(text)) refuse("measures a link, not a disk: give it to --ping");
+  return refuse("has no percentiles of fdatasync from fio, and no table of pg_test_fsync");
 }
 
 function seriesOf(percentiles: Percentiles): number[] {
@@ -116,6 +154,6 @@ function read(path: string): string {
     return readTextSync(path, { maxBytes: 32 * MIB });
   } catch (error: unknown) {
     if (!(error instanceof UsageError)) throw error;
-    throw badFlag(`--flush takes a time or the output of fio: ${error.message}`, EXAMPLE);
+    throw badFlag(`--flush takes a time or a file: ${error.message}`, EXAMPLE);
   }
 }

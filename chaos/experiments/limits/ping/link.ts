@@ -6,6 +6,7 @@
 import { resolve } from "node:path";
 import { NO_DELAY } from "../../../../harness/bed/proxy/link-table.ts";
 import type { LinkDelay } from "../../../../harness/rig/rig.ts";
+import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { MIB, readTextSync } from "../../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 import type { LinkHistory } from "../../../../reports/limits/sweep.ts";
@@ -91,7 +92,7 @@ export function flagsOf(times: Distribution, lossShare: number, flags: SweepFlag
   return { ...flags, rtt: exact(times.typicalMs, "ms"), jitter, loss };
 }
 
-function describe({ sent, received }: PingRun, times: Distribution): string {
+function describe({ sent, received, lastHop }: PingRun, times: Distribution): string {
   const { typicalMs, deviationMs, tail, maxMs, isFromSummary } = times;
   const late = tail.reduce((sum, { share }) => sum + share, 0);
   return [
@@ -101,6 +102,7 @@ function describe({ sent, received }: PingRun, times: Distribution): string {
     late === 0
       ? ""
       : ` ${isFromSummary ? "Up to " : ""}${rounded(100 * late)} % of the replies are late.`,
+    lastHop === undefined ? "" : ` Only the last hop counts: ${escapeControls(lastHop)}.`,
   ].join("");
 }
 
@@ -131,7 +133,7 @@ function cautionsOf(run: PingRun, times: Distribution, flags: SweepFlags): strin
       "does not list every ping, so it cannot show an outage or a slow stretch. Keep every line of ping.",
     );
   }
-  return cautions;
+  return [...cautions, ...run.cautions];
 }
 
 function read(path: string, cwd: string): string {

@@ -1,169 +1,109 @@
 /**
- * Reads the output of mtr, fping, ping and tcping. Windows and iputils translate every word, and
- * Windows uses the console's code page, so lines are recognised by their shape.
+ * Reads the output of mtr, fping, ping and tcping. Every line is either used or reported as left
+ * out, and the listed replies must agree with the file's own summary.
  */
-import { stripVTControlCharacters } from "node:util";
-import { readFping, readMtr } from "./reports.ts";
-import {
-  inOrder,
-  NUMBER,
-  numberOf,
-  type PingRun,
-  type Refuse,
-  type Replies,
-  type Summary,
-} from "./run.ts";
+import { max, mean } from "simple-statistics";
+import { isFpingReply, readFping } from "./fping.ts";
+import { describeLine, type Line, linesOf } from "./lines.ts";
+import { readMtr } from "./mtr.ts";
+import { paceOf } from "./pace.ts";
+import { isPingReply, isPingSummary, readPing } from "./ping.ts";
+import type { PingRun, Refuse, Replies } from "./run.ts";
 
-type Counts = Pick<PingRun, "sent" | "received">;
+const DUPLICATE = /DUP!|duplicate for/;
+const DISK_TOOL =
+  /\): request=\d+ time=|ioping statistics|\(groupid=\d|"fio version"|sync percentiles|^fdatasync \d/;
+const HTTPING = /^connected to .{1,300} seq=\d+ time=/;
+/** A line that may be a reply or a count of lost pings. */
+const MEASUREMENT = /\d ?%|\b(?:ttl|time)[=<]/i;
 
-/** The unit is `ms`, the Spanish `m`, or a word in another script or encoding. */
-const TIME = new RegExp(
-  String.raw`(?<!ttl ?|bytes ?|seq|hlim)[=<] ?${NUMBER} ?(?:ms|m\b|[^\x00-\x7f\s]+(?=\s+ttl|\s*$))`,
-  "gi",
-);
-/** The line of a failed ping. tcping prints a time on it, which is no round trip. */
-const FAILURE = /no (?:response|reply)|port is closed|timed? ?out/i;
-const SEQUENCE = /(?:seq[= ]|icmp_req=)(\d+)/;
-const SEQUENCE_WRAP = 65_536;
-const UNIX_COUNTS = /^[^\d=]*(\d+) ?[^\d,、=.]*[,、] ?[^\d=]*(\d+)(?![\d.])[^=]*?[,、][^=]*%[^=]*$/;
-const UNIX_TIMES = new RegExp(`[=:] ?${NUMBER}/${NUMBER}/${NUMBER}(?:/${NUMBER})?`);
-/** Sent, received and lost, and then a bracket. Some languages put the percentage on the next line. */
-const WINDOWS_COUNTS = /= ?(\d+)[^\d=]+= ?(\d+)[^\d=]+= ?(\d+)[,.]?\s*(?:\(.*)?$/;
-const TCPING_COUNTS = /^(\d+) successful, (\d+) failed/;
-/** Windows counts "destination unreachable" as received. It comes from an address, without a time. */
-const ICMP_ERROR = /\d\.\d+\.\d+\.\d[^:=]*: ?[^\d=]+$/;
-/** The length of the run, which iputils prints after the loss. */
-const TOTAL_TIME = /%[^%\d]*(\d+) ?(?:ms|[^ -~])/;
-const WINDOWS_WAIT_MS = 4_000;
-/** Of `ping -D` and `fping -D`, in seconds since 1970. */
-const TIMESTAMP = /^\[(\d{9,10}(?:\.\d+)?)\]/;
-/** No tool prints a longer line, except for fping's list of times. */
-const LINE_MAX = 400;
+export function parsePing(file: string, refuse: Refuse): PingRun {
+  const all = linesOf(file);
+  const lines = all.filter(({ text }) => !DUPLICATE.test(text));
+  const duplicates = all.length - lines.length;
+  const run = repliesOf(
+    lines.map(({ text }) => text),
+    refuse,
+  );
+  checkCounts(run, refuse);
+  const pings = run.times.length < run.received ? null : (run.pings ?? null);
+  const ordered = { ...run, pings, lossWaitMs: run.lossWaitMs ?? 0 };
+  const stamped = lines.filter(
+    ({ text, atMs }) => atMs !== undefined && (isPingReply(text) || isFpingReply(text)),
+  );
+  const pace = paceOf(ordered, stamped, run.totalMs ?? Number.NaN);
+  const cautions = [
+    ...leftOut(run, lines, refuse),
+    // ping includes the times of duplicates in its summary.
+    ...(duplicates > 0
+      ? [`has duplicate replies, which were left out: ${duplicates}.`]
+      : compareTimes(run, refuse)),
+    ...pace.cautions,
+    ...(run.isTotalled
+      ? []
+      : ["has no summary, so pings lost after its last line are not counted."]),
+  ];
+  return { ...ordered, ...pace, cautions };
+}
 
-export function parsePing(text: string, refuse: Refuse): PingRun {
-  const all = stripVTControlCharacters(text)
-    .split(/[\r\n]+/)
-    .map((line) => line.normalize("NFKC").replace(/\s+/g, " ").trim())
-    .filter((line) => line !== "" && !/DUP!|duplicate for/.test(line));
-  const lines = all.filter(({ length }) => length <= LINE_MAX);
-  const run = readFping(all, refuse) ?? readMtr(all, refuse) ?? readPing(lines, refuse);
-  const { sent, received, times, summary } = run;
+function repliesOf(lines: readonly string[], refuse: Refuse): Replies {
+  if (lines.some((line) => DISK_TOOL.test(line)))
+    refuse(
+      "measures a disk, not a link: give --flush a time, or the output of fio or pg_test_fsync",
+    );
+  if (lines.some((line) => HTTPING.test(line)))
+    refuse("times whole HTTP requests, which take several round trips");
+  const [report, other] = [readFping(lines, refuse), readMtr(lines, refuse)].filter(
+    (found) => found !== null,
+  );
+  if (report === undefined) return readPing(lines, refuse);
+  if (other !== undefined || report.unread.some((line) => isPingReply(line) || isPingSummary(line)))
+    refuse("holds the output of several tools: keep one run");
+  return report;
+}
+
+function checkCounts({ sent, received, times, summary }: Replies, refuse: Refuse): void {
   if (received <= 0 || (times.length === 0 && summary === null))
     refuse(`has no ping replies${received <= 0 && sent > 1 ? `: all ${sent} were lost` : ""}`);
   if (Math.max(received, times.length) > sent)
     refuse(`has ${Math.max(received, times.length)} replies to ${sent} pings: keep one whole run`);
+  if (times.length > received)
+    refuse(`lists ${times.length} replies, but its summary counts ${received}: keep one whole run`);
   if (summary !== null && (summary.mean < summary.min || summary.mean > summary.max))
     refuse("has a mean outside of its shortest and longest time");
-  const pings = times.length < received ? null : (run.pings ?? pingsOf(lines, sent));
-  // Without sequence numbers it is Windows or tcping, which wait for a reply before the next ping.
-  const isSerial = run.pings === undefined && !lines.some((line) => SEQUENCE.test(line));
-  return { ...run, pings, lossWaitMs: isSerial ? WINDOWS_WAIT_MS : 0, ...paceOf(lines, sent) };
 }
 
-function pingsOf(lines: readonly string[], sent: number): (number | null)[] | null {
-  const replies = lines.filter((line) => timeIn(line) !== null);
-  if (replies.every((line) => SEQUENCE.test(line))) {
-    const offset = Number(SEQUENCE.exec(replies[0] ?? "")?.[1]);
-    const numbered = unwrapped(replies).map((number, index) => ({
-      number: offset + number,
-      ms: timeIn(replies[index] ?? "") ?? 0,
-    }));
-    return inOrder(numbered, sent);
-  }
-  const listed = pingLines(lines).map(timeIn);
-  // Without as many failures as the summary counts, the lost pings cannot be placed.
-  return listed.length < sent ? null : listed.slice(0, sent);
+/** Compares the listed replies with the summary, and returns the cautions. */
+function compareTimes({ times, received, summary }: Replies, refuse: Refuse): readonly string[] {
+  if (summary === null || times.length === 0) return [];
+  // Windows prints whole milliseconds, and iputils three digits.
+  const differs = (ms: number, otherMs: number): boolean => Math.abs(ms - otherMs) > 1 + ms / 100;
+  const isWhole = times.length === received;
+  const meanMs = Number(mean([...times]).toFixed(3));
+  const maxMs = max([...times]);
+  if (isWhole && differs(meanMs, summary.mean))
+    refuse(
+      `lists replies with a mean of ${meanMs} ms, but its summary has ${summary.mean} ms: keep one whole run`,
+    );
+  if (!differs(maxMs, summary.max) || (!isWhole && maxMs < summary.max)) return [];
+  const used = isWhole ? "The replies count" : "The summary counts";
+  return [`lists replies of up to ${maxMs} ms, but its summary has ${summary.max} ms. ${used}.`];
 }
 
-function paceOf(
-  lines: readonly string[],
-  sent: number,
-): Pick<PingRun, "intervalMs" | "startedAtMs"> {
-  const stamped = lines.filter((line) => TIMESTAMP.test(line));
-  const timeOf = (line = ""): number => 1_000 * Number(TIMESTAMP.exec(line)?.[1]);
-  const total = lines.find((line) => UNIX_COUNTS.test(line)) ?? "";
-  const totalMs = Number(TOTAL_TIME.exec(total)?.[1]);
-  const spanMs = totalMs > 0 ? totalMs : timeOf(stamped.at(-1)) - timeOf(stamped[0]);
-  const intervalMs = spanMs > 0 && sent > 1 ? Number((spanMs / (sent - 1)).toPrecision(2)) : 1_000;
-  return { intervalMs, ...(stamped.length > 0 && { startedAtMs: timeOf(stamped[0]) }) };
-}
-
-function readPing(lines: readonly string[], refuse: Refuse): Replies {
-  const totals = lines.flatMap((line) => countsIn(line) ?? []);
-  if (totals.length > 1) refuse(`holds ${totals.length} ping summaries: keep one run`);
-  const times = lines.flatMap((line) => timeIn(line) ?? []);
-  const summary = lines.map(summaryIn).find((found) => found !== null) ?? null;
-  const [total] = totals;
-  const isNumbered = lines.some((line) => SEQUENCE.test(line));
-  if (total === undefined) {
-    const sent = isNumbered ? countBySequence(lines) : pingLines(lines).length;
-    return { sent, received: times.length, times, summary };
-  }
-  const isWindows = !isNumbered && lines.some((line) => WINDOWS_COUNTS.test(line));
-  const errors = isWindows ? lines.filter((line) => ICMP_ERROR.test(line)).length : 0;
-  const received = Math.max(Math.min(times.length, total.received), total.received - errors);
-  return { sent: total.sent, received, times, summary };
-}
-
-/** A reply has one time. The summary of Windows has three. */
-function timeIn(line: string): number | null {
-  const [found, other] = line.matchAll(TIME);
-  const isReply = /:|tcp_conn/i.test(line) && !FAILURE.test(line) && countsIn(line) === null;
-  return found !== undefined && other === undefined && isReply ? numberOf(found[1]) : null;
-}
-
-function countsIn(line: string): Counts | null {
-  const [, good, bad] = (TCPING_COUNTS.exec(line) ?? []).map(Number);
-  if (good !== undefined) return { sent: good + (bad ?? 0), received: good };
-  const [, sent, received = 0] = (line.includes("%") ? (UNIX_COUNTS.exec(line) ?? []) : []).map(
-    Number,
-  );
-  if (sent !== undefined) return { sent, received };
-  const [, all = 0, answered = 0, lost = -1] = (WINDOWS_COUNTS.exec(line) ?? []).map(Number);
-  return all === answered + lost && !/ttl/i.test(line) ? { sent: all, received: answered } : null;
-}
-
-function summaryIn(line: string): Summary | null {
-  const unix = /[^\d/]\/.*[^\d/]\/.*[=:]/.test(line) ? UNIX_TIMES.exec(line) : null;
-  if (unix !== null) {
-    const [, min = 0, mean = 0, max = 0] = unix.map(numberOf);
-    return { min, mean, max, deviation: unix[4] === undefined ? undefined : numberOf(unix[4]) };
-  }
-  const times = [...line.matchAll(new RegExp(`= ?${NUMBER} ?(?:ms|[^\\x00-\\x7f、])`, "g"))];
-  if (times.length !== 3 || /ttl/i.test(line) || countsIn(line) !== null) return null;
-  const [min = 0, mean = 0, max = 0] = times.map(([, ms]) => numberOf(ms)).sort((a, b) => a - b);
-  return { min, mean, max };
-}
-
-function countBySequence(lines: readonly string[]): number {
-  const numbers = unwrapped(lines).sort((a, b) => a - b);
-  return (numbers.at(-1) ?? 0) - (numbers[0] ?? 0) + 1;
-}
-
-/**
- * Sequence numbers relative to the first. They wrap at 16 bits, and a late reply can follow its
- * successors.
- */
-function unwrapped(lines: readonly string[]): number[] {
-  const numbers = lines.flatMap((line) => SEQUENCE.exec(line)?.slice(1).map(Number) ?? []);
-  let at = 0;
-  return numbers.map((number, index) => {
-    const step = number - (numbers[index - 1] ?? number);
-    at += step < -SEQUENCE_WRAP / 2 ? step + SEQUENCE_WRAP : step;
-    if (step > SEQUENCE_WRAP / 2 && at >= SEQUENCE_WRAP - 1) at -= SEQUENCE_WRAP;
-    return at;
-  });
-}
-
-/**
- * Windows prints one line for each ping, and that of a failure is a sentence. The pings follow a
- * heading that ends with a colon.
- */
-function pingLines(lines: readonly string[]): readonly string[] {
-  const firstReply = lines.findIndex((line) => timeIn(line) !== null);
-  const lastReply = lines.findLastIndex((line) => timeIn(line) !== null);
-  const heading = lines.slice(0, firstReply).findLastIndex((line) => line.endsWith(":"));
-  const isFailure = (line: string, index: number): boolean =>
-    FAILURE.test(line) || /[.。\ufffd]$/.test(line) || (index > firstReply && index < lastReply);
-  return lines.filter((line, at) => timeIn(line) !== null || (at > heading && isFailure(line, at)));
+/** The caution about unread lines. Without a summary, nothing would make up for a measurement. */
+function leftOut(run: Replies, lines: readonly Line[], refuse: Refuse): readonly string[] {
+  const texts = new Set(run.unread);
+  const unread = lines.filter(({ text }) => texts.has(text) && /[\p{L}\d]/u.test(text));
+  const [first] = unread;
+  if (first === undefined) return [];
+  // A ping that is killed leaves its last reply unfinished.
+  const isCutReply = (line: Line): boolean => line === lines.at(-1) && !line.text.includes("%");
+  const measurement = unread.find((line) => MEASUREMENT.test(line.text) && !isCutReply(line));
+  if (measurement !== undefined && !run.isTotalled)
+    refuse(`has a reply or a summary that cannot be read: ${describeLine(measurement)}`);
+  const count =
+    unread.length === 1
+      ? "a line that was left out:"
+      : `${unread.length} lines that were left out, such as`;
+  return [`has ${count} ${describeLine(measurement ?? first)}.`];
 }

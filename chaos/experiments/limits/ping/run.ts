@@ -13,6 +13,8 @@ export interface PingRun extends Replies {
   readonly lossWaitMs: number;
   /** The time of day of the first ping, if the file has timestamps. */
   readonly startedAtMs?: number;
+  /** What was left out or assumed. Each is printed after the file's name. */
+  readonly cautions: readonly string[];
 }
 
 export interface Replies {
@@ -24,6 +26,15 @@ export interface Replies {
   /** Lost pings that a rounded percentage may hide. */
   readonly hiddenLosses?: number;
   readonly pings?: readonly (number | null)[] | null;
+  readonly lossWaitMs?: number;
+  /** The tool itself counted the pings that it sent. */
+  readonly isTotalled: boolean;
+  /** The length of the run, if the summary gives it. */
+  readonly totalMs?: number;
+  /** The host in mtr's last row. */
+  readonly lastHop?: string | undefined;
+  /** The lines that are not known as the tool's output. */
+  readonly unread: readonly string[];
 }
 
 export interface Summary {
@@ -51,13 +62,20 @@ const ORDERED_MAX = 2_000_000;
 export function inOrder(
   replies: readonly { readonly number: number; readonly ms: number }[],
   sent: number,
+  refuse: Refuse,
 ): (number | null)[] | null {
   if (sent > ORDERED_MAX) return null;
   const first = replies.reduce((least, { number }) => Math.min(least, number), Infinity);
   const last = replies.reduce((most, { number }) => Math.max(most, number), 0);
   // Numbers start at 0 or 1, unless the file begins in the middle of a run.
   const origin = Math.max(Math.min(first, last - sent + 1), Math.min(first, 1));
-  const pings = Array<number | null>(Math.max(sent, last - origin + 1)).fill(null);
-  for (const { number, ms } of replies) if (ms >= 0) pings[number - origin] = ms;
+  if (last - origin >= sent)
+    refuse(`has sequence numbers from ${first} to ${last} for ${sent} pings: keep one whole run`);
+  const pings = Array<number | null>(sent).fill(null);
+  for (const { number, ms } of replies.filter((reply) => reply.ms >= 0)) {
+    if (pings[number - origin] !== null)
+      refuse(`has two replies to ping ${number}: keep one whole run`);
+    pings[number - origin] = ms;
+  }
   return pings;
 }
