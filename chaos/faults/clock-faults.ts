@@ -56,6 +56,7 @@ export const jumpClock = defineFault({
   flags: {
     byMs: { flag: "--by <time>", help: "size of the step (5m, -60s)" },
   },
+  cause: () => "clock",
   targets: A_HOST,
   // No timeout depends on the time of day.
   impairs: () => [],

@@ -13,6 +13,16 @@ import { A_HOST, itsTarget, resolveHost, resolveHosts, targetSchema } from "./ta
 
 type ContainerRig = RigWith<"containers">;
 
+/** Longer than the retries of common client libraries. */
+const ABSENCE_MS = 15_000;
+/**
+ * Time for background workers to finish their jobs and wait for more. Some hang only if an outage
+ * begins during that wait. Every other outage of the table begins under load.
+ */
+const IDLE_MS = 500;
+/** Time for background workers to connect again, once requests succeed. */
+const RECONNECT_MS = 3_000;
+
 interface Replacement {
   readonly on: string;
   readonly silent: boolean;
@@ -47,6 +57,27 @@ export const replaceHost = defineFault({
     newAddress: { flag: "--new-address", help: "change its address", negated: "keep its address" },
     idleMs: { flag: "--idle <time>", help: "hold back requests first", parse: "duration" },
   },
+  words: { phrase: "vanishes, and will be replaced", noun: "replacement" },
+  cause: () => "crash",
+  columns: [
+    {
+      name: "replace",
+      place: 6,
+      title: "vanishes, and returns at another address",
+      fields: { forMs: ABSENCE_MS },
+      needsLinks: true,
+      needsCallers: true,
+      intendedOutage: "the service is away until it is replaced",
+      parts: {
+        silence: { newAddress: false, forMs: 1_000 },
+        length: { newAddress: false, silent: false, idleMs: IDLE_MS },
+        address: { silent: false, forMs: 1_000 },
+      },
+      // Silence hides an outage from a client that only listens, and so the end of its retries. The
+      // cell therefore begins with an outage that every client notices.
+      prelude: { part: "length", pauseMs: RECONNECT_MS },
+    },
+  ],
   targets: A_HOST,
   impairs: itsTarget,
   disrupts: "stops",

@@ -59,6 +59,8 @@ export const damageDisk = defineFault({
     place: PLACE_FLAG,
     file: { flag: "--file <glob>", help: "only these files of a server" },
   },
+  spoilsCopy: true,
+  editsFiles: true,
   targets: { ...HOSTS, first: ({ first }, places) => resolveHost(first, places) },
   impairs: itsTarget,
   vm: "one",

@@ -7,6 +7,7 @@ import * as v from "valibot";
 import type { Direction, LinkDelay, Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, percentage, wholeNumber } from "../../harness/support/input/quantities.ts";
+import { ALL_LINKS, OUTAGE_MS } from "./column.ts";
 import { defineFault, type Proof } from "./fault.ts";
 import { itsLinks, LINK_FLAGS, linkTargetEntries, resolveLinks } from "./link-target.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
@@ -57,6 +58,17 @@ export const delayLink = defineFault({
   },
   conflict: ({ latencyMs, jitterMs }) =>
     jitterMs > latencyMs ? "`jitterMs` must not be above `latencyMs`" : null,
+  words: { phrase: "is delayed", noun: "delay" },
+  columns: [
+    {
+      name: "delay",
+      place: 5,
+      title: "is 50 ms away",
+      fields: { ...ALL_LINKS, latencyMs: 50, forMs: OUTAGE_MS },
+      isQuick: true,
+      needsLinks: true,
+    },
+  ],
   targets: { on: resolveLinks },
   impairs(spec, places) {
     const { latencyMs, jitterMs, rateKBps, lossPercent = 0 } = spec;

@@ -35,6 +35,7 @@ export const blankDisk = defineFault({
     /** How long the host stays down. */
     forMs: span,
   },
+  spoilsCopy: true,
   targets: A_HOST,
   impairs: itsTarget,
   inject: ({ on }, rig) => exchangeDisk(resolveHost(on, rig), null, rig),
@@ -95,6 +96,8 @@ export const oldDisk = defineFault({
     /** How long the host stays down. */
     forMs: span,
   },
+  spoilsCopy: true,
+  editsFiles: true,
   targets: A_HOST,
   impairs: itsTarget,
   damage: "stale",
@@ -119,6 +122,7 @@ export const restoreQuorum = defineFault({
     ...oldDisk.fields,
     on: v.optional(targetSchema, "quorum"),
   },
+  editsFiles: true,
   targets: A_SERVICE,
   impairs: itsTarget,
   damage: "stale",

@@ -5,11 +5,14 @@
  * It therefore works in every test bed, simulated or real, that has the component it breaks.
  */
 import * as v from "valibot";
+import type { FaultPeriod } from "../../harness/check/causes/incidents.ts";
 import type { Disruption } from "../../harness/check/events.ts";
+import type { FaultWords } from "../../harness/record/fault-index.ts";
 import type { Micros } from "../../harness/record/types.ts";
 import type { Capability, RigWith, SavedDisk } from "../../harness/rig/rig.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
 import type { Random } from "../../harness/workload/forked-random.ts";
+import type { Column } from "./column.ts";
 import type { Places } from "./target.ts";
 
 /** A required duration. A scenario may give a range for it, and a live cluster defaults it to 0. */
@@ -39,6 +42,12 @@ export interface Fault<
   readonly effect: { readonly local: string; readonly sim: string };
   /** The evidence required to conclude that the fault took effect. */
   readonly proves: string;
+  /** How reports tell it. Without these they use `name`. */
+  readonly words?: FaultWords;
+  /** Its class among the likely causes of lost writes and stale reads. Default `other`. */
+  cause?(spec: SpecOf<Fields>): FaultPeriod["effect"];
+  /** Its columns in the table of a compose file. */
+  readonly columns?: readonly Column[];
   readonly fields: Fields;
   /** How `faultline fault` sets each field other than `on` and `forMs`. */
   readonly flags?: { readonly [Field in keyof NoInfer<Fields>]?: Flag };
@@ -60,6 +69,10 @@ export interface Fault<
    * detected nor repaired until the heal makes the host read its disk again.
    */
   readonly damage?: "silent" | "stale";
+  /** It leaves the peer's copy as the only good one until a repair. `silent` damage implies that. */
+  readonly spoilsCopy?: boolean;
+  /** It reads or edits the bytes of a disk or a quorum store, which `--ssh` leaves at their site. */
+  readonly editsFiles?: boolean;
   /** What the plan must save beforehand. */
   readonly snapshot?: "disk" | "store";
   /** Set if the fault only stops or degrades one host or its links. */

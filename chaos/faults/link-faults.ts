@@ -7,6 +7,7 @@
 import * as v from "valibot";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
+import { ALL_LINKS, OUTAGE_MS } from "./column.ts";
 import { defineFault, type HealPart, span } from "./fault.ts";
 import { cutLinks } from "./link-cuts.ts";
 import {
@@ -55,6 +56,17 @@ export const blackholeLink = defineFault({
   proves: "every link passed a probe before the fault and dropped one during it",
   fields: linkTargetEntries,
   flags: LINK_FLAGS,
+  words: { phrase: "starts to drop traffic", noun: "cut" },
+  columns: [
+    {
+      name: "cut",
+      place: 4,
+      title: "is cut off",
+      fields: { ...ALL_LINKS, forMs: OUTAGE_MS },
+      isQuick: true,
+      needsLinks: true,
+    },
+  ],
   targets: { on: resolveLinks },
   impairs: itsLinks,
   disrupts: "stops",
@@ -149,6 +161,7 @@ export const isolateHost = defineFault({
     cut: v.optional(v.picklist(["refuse", "blackhole", "jam"]), "blackhole"),
   },
   flags: { cut: CUT_FLAG },
+  words: { phrase: "is cut off from the others", noun: "isolation" },
   targets: ANY_HOST,
   impairs: ({ on }, places) => itsLinks(allButLan(on, places), places),
   disrupts: "stops",

@@ -8,6 +8,7 @@ import type { Rig } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
 import { STORAGE } from "../../node/core/pool/contract.ts";
+import { OUTAGE_MS } from "./column.ts";
 import { type ActiveFault, defineFault, optionalSpan, type Proof, span } from "./fault.ts";
 import { createOverlaps, letGo } from "./overlaps.ts";
 import {
@@ -43,6 +44,8 @@ export const killHost = defineFault({
   },
   proves: "the process was running and ended by SIGKILL",
   fields: { on: targetSchema },
+  words: { phrase: "is killed", noun: "kill" },
+  cause: () => "crash",
   targets: ANY_HOST,
   impairs: itsTarget,
   disrupts: "stops",
@@ -68,6 +71,8 @@ export const restartHost = defineFault({
     /** How long the host stays down. */
     forMs: span,
   },
+  words: { phrase: "is killed, and will be started again", noun: "kill and restart" },
+  cause: () => "crash",
   targets: PROCESSES,
   impairs: itsTarget,
   disrupts: "stops",
@@ -95,6 +100,9 @@ export const crashHost = defineFault({
   },
   proves: restartHost.proves,
   fields: restartHost.fields,
+  words: { phrase: "crashes", noun: "crash" },
+  cause: () => "crash",
+  columns: [{ name: "crash", place: 2, title: "crashes", fields: { forMs: 1_000 }, isQuick: true }],
   targets: PROCESSES,
   impairs: itsTarget,
   disrupts: "stops",
@@ -122,6 +130,19 @@ export const stopHost = defineFault({
     graceMs: { flag: "--grace <time>", help: "time until SIGKILL", parse: "duration" },
     reboot: { flag: "--reboot", help: "start them together, ignoring depends_on" },
   },
+  words: { noun: "restart" },
+  cause: () => "crash",
+  columns: [
+    { name: "restart", place: 1, title: "is restarted", fields: { forMs: 1_000 }, isQuick: true },
+    {
+      name: "reboot",
+      place: 7,
+      title: "services stop, and start without regard to depends_on",
+      fields: { reboot: true, forMs: 1_000 },
+      hitsAll: true,
+      intendedOutage: "every service stops",
+    },
+  ],
   targets: PROCESSES,
   impairs: itsTarget,
   disrupts: "stops",
@@ -164,6 +185,7 @@ export const killQuorum = defineFault({
   fields: {
     on: v.optional(targetSchema, "quorum"),
   },
+  words: { phrase: "is killed" },
   targets: A_SERVICE,
   impairs: itsTarget,
   inject: async ({ on }, rig) => killUntilHealed(resolveService(on, rig), rig),
@@ -216,6 +238,18 @@ export const cutPower = defineFault({
       parse: "duration",
     },
   },
+  words: { phrase: "loses power", noun: "power loss" },
+  cause: () => "power",
+  columns: [
+    {
+      name: "power",
+      place: 8,
+      title: "loses power, if it has a volume",
+      fields: { forMs: 1_000 },
+      usesDisks: true,
+      intendedOutage: "the service restarts on a simulated disk",
+    },
+  ],
   targets: {
     first: ({ first }, places) => resolveHost(first, places),
     on: ({ on = "all" }, places) => resolveHosts(on, places),
@@ -258,6 +292,10 @@ export const pauseHost = defineFault({
   },
   proves: "the process stayed stopped until healed",
   fields: { on: targetSchema },
+  words: { phrase: "is frozen", noun: "freeze" },
+  columns: [
+    { name: "freeze", place: 3, title: "is frozen", fields: { forMs: OUTAGE_MS }, isQuick: true },
+  ],
   targets: ANY_HOST,
   impairs: itsTarget,
   disrupts: "stops",

@@ -12,6 +12,7 @@ import {
 import { HarnessError } from "../../harness/support/errors.ts";
 import { onVm } from "../../harness/systems/vm/vm-view.ts";
 import { driftClock, jumpClock } from "./clock-faults.ts";
+import type { Column } from "./column.ts";
 import { replaceHost } from "./container-faults.ts";
 import { damageDisk } from "./damage-disk.ts";
 import { delayLink } from "./delay-link.ts";
@@ -92,6 +93,18 @@ export type AnyFault = Omit<Fault, never>;
 
 export const FAULTS: readonly AnyFault[] = BUILT_IN;
 
+export interface FaultColumn extends Column {
+  readonly fault: AnyFault;
+}
+
+/** The columns of the service table, in its order. */
+export function columnsOf(faults = FAULTS): readonly FaultColumn[] {
+  const placeOf = ({ place }: Column): number => place ?? Number.MAX_SAFE_INTEGER;
+  return faults
+    .flatMap((fault) => (fault.columns ?? []).map((column) => ({ ...column, fault })))
+    .sort((left, right) => placeOf(left) - placeOf(right));
+}
+
 /** Undefined for any other name, such as that of an operator command. */
 export function faultOf(name: string, faults = FAULTS): AnyFault | undefined {
   return faults.find((fault) => fault.name === name);
@@ -149,5 +162,5 @@ export async function inject(
 
 /** The fault damages a copy, leaving the peer's as the only good one until it is repaired. */
 export function damagesData(fault: string): boolean {
-  return ["blank-disk", "old-disk", "damage-disk"].includes(fault) || isSilentOnDisk(fault);
+  return faultOf(fault)?.spoilsCopy === true || isSilentOnDisk(fault);
 }

@@ -7,89 +7,23 @@ import {
   CELL_FAULTS,
   type CellFault,
   QUICK_FAULTS,
-  SLOW_FAULTS,
 } from "../../harness/record/cells.ts";
 import type { ServiceFacts } from "../../harness/rig/definition.ts";
 import { UsageError } from "../../harness/support/usage-error.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
+import { columnsOf, type FaultColumn } from "../faults/registry.ts";
 import { type Scenario, scenarioFrom } from "./scenario.ts";
 import type { SystemChoice } from "./system.ts";
 
-const ALL_LINKS = { channels: ["peer", "lan"] };
-/** Longer than the clients' timeout, so that requests which hang also fail. */
-const OUTAGE_MS = 3_000;
-/** Longer than the retries of common client libraries. */
-const ABSENCE_MS = 15_000;
-/**
- * Time for background workers to finish their jobs and wait for more. Some hang only if an outage
- * begins during that wait. Every other outage of the table begins under load.
- */
-const IDLE_MS = 500;
-/** Time for background workers to connect again, once requests succeed. */
-const RECONNECT_MS = 3_000;
-/** A database that allocates whole pages needs some seconds of writes before it asks for space. */
-const FULL_MS = 8_000;
 /** Docker's default for `stop_grace_period`. */
 const GRACE_MS = 10_000;
 
-interface Column {
-  /** Follows the service's name. */
-  readonly title: string;
-  readonly step: (graceMs: number | undefined) => object;
-  readonly needsLinks?: boolean;
-  /** Exempts the cell from limits on times, such as `--max-downtime`, which suit a short fault. */
-  readonly intendedOutage?: string;
+const COLUMNS = columnsOf();
+const QUICK = COLUMNS.filter(({ isQuick }) => isQuick === true);
+
+export function columnOf(name: string | undefined): FaultColumn | undefined {
+  return COLUMNS.find((column) => column.name === name);
 }
-
-const COLUMNS: Readonly<Record<CellFault, Column>> = {
-  restart: {
-    title: "is restarted",
-    step: (graceMs) => ({ fault: "stop-host", graceMs, forMs: 1_000 }),
-  },
-  crash: { title: "crashes", step: () => ({ fault: "crash-host", forMs: 1_000 }) },
-  freeze: { title: "is frozen", step: () => ({ fault: "pause-host", forMs: OUTAGE_MS }) },
-  cut: {
-    title: "is cut off",
-    step: () => ({ fault: "blackhole-link", ...ALL_LINKS, forMs: OUTAGE_MS }),
-    needsLinks: true,
-  },
-  delay: {
-    title: "is 50 ms away",
-    step: () => ({ fault: "delay-link", ...ALL_LINKS, latencyMs: 50, forMs: OUTAGE_MS }),
-    needsLinks: true,
-  },
-  replace: {
-    title: "vanishes, and returns at another address",
-    step: () => ({ fault: "replace-host", forMs: ABSENCE_MS }),
-    needsLinks: true,
-    intendedOutage: "the service is away until it is replaced",
-  },
-  reboot: {
-    title: "services stop, and start without regard to depends_on",
-    step: (graceMs) => ({ fault: "stop-host", reboot: true, graceMs, forMs: 1_000 }),
-    intendedOutage: "every service stops",
-  },
-  power: {
-    title: "loses power, if it has a volume",
-    step: () => ({ fault: "cut-power", forMs: 1_000 }),
-    intendedOutage: "the service restarts on a simulated disk",
-  },
-  full: {
-    title: "runs out of space, if it has a volume",
-    step: () => ({ fault: "break-disk", how: "full", forMs: FULL_MS }),
-    intendedOutage: "the service has no space",
-  },
-};
-
-/**
- * The parts of `replace`, each without the other two. They explain a failure, and are named
- * `replace/<service>/<part>`.
- */
-const PARTS: ReadonlyMap<string, object> = new Map([
-  ["silence", { newAddress: false, forMs: 1_000 }],
-  ["length", { newAddress: false, silent: false, idleMs: IDLE_MS }],
-  ["address", { silent: false, forMs: 1_000 }],
-]);
 
 export interface CellPlan {
   /** A service, or `all`. */
@@ -118,16 +52,18 @@ export function cellsOf(system: string | undefined): ReadonlyMap<string, CellPla
   const services = systemOf({ system }).stack?.services ?? [];
   const rows = rowsOf(services);
   const cells = new Map<string, CellPlan>();
-  const add = (fault: CellFault, row: string, { name, graceMs, hasLinks }: ServiceFacts): void => {
-    if (hasLinks || COLUMNS[fault].needsLinks !== true)
-      cells.set(`${fault}/${row}`, { target: name, fault, graceMs });
+  const add = (column: FaultColumn, row: string, service: ServiceFacts): void => {
+    const { name: target, graceMs, hasLinks } = service;
+    if (hasLinks || column.needsLinks !== true)
+      cells.set(`${column.name}/${row}`, { target, fault: column.name, graceMs });
   };
-  for (const [row, service] of rows) for (const fault of QUICK_FAULTS) add(fault, row, service);
-  for (const fault of services.length === 0 ? [] : SLOW_FAULTS) {
-    if (fault === "reboot") {
+  if (services.length === 0) return cells;
+  for (const [row, service] of rows) for (const column of QUICK) add(column, row, service);
+  for (const column of COLUMNS.filter((other) => !QUICK.includes(other))) {
+    if (column.hitsAll === true) {
       const graceMs = Math.max(...services.map((service) => service.graceMs ?? GRACE_MS));
-      add(fault, ALL_SERVICES, { name: ALL_SERVICES, graceMs, hasLinks: true });
-    } else for (const [row, service] of rows) add(fault, row, service);
+      add(column, ALL_SERVICES, { name: ALL_SERVICES, graceMs, hasLinks: true });
+    } else for (const [row, service] of rows) add(column, row, service);
   }
   return cells;
 }
@@ -143,15 +79,15 @@ export function columnsIn(text: string): readonly CellFault[] {
   });
 }
 
-/** The scenarios that try the parts of a cell's fault singly, by part. Only `replace` has any. */
+/** The scenarios that try the parts of a cell's fault singly, by part. */
 export function partsOfCell(name: string): ReadonlyMap<string, string> {
-  const parts = /^replace\/[^/]+$/.test(name) ? [...PARTS.keys()] : [];
+  const parts = Object.keys(columnOf(/^([^/]+)\/[^/]+$/.exec(name)?.[1])?.parts ?? {});
   return new Map(parts.map((part) => [part, `${name}/${part}`]));
 }
 
 /** Such as `db crashes`. */
 export function titleOfCell({ target, fault }: CellPlan): string {
-  return `${target} ${COLUMNS[fault].title}`;
+  return `${target} ${columnOf(fault)?.title ?? fault}`;
 }
 
 /**
@@ -163,18 +99,18 @@ export function cellScenario(name: string, { system, options }: SystemChoice): S
   const cellName = `${column}/${row}`;
   const cell = cellsOf(system).get(cellName);
   const isKnown = name === cellName || partsOfCell(cellName).get(part ?? "") === name;
-  if (cell === undefined || !isKnown) return null;
-  const { step, intendedOutage } = COLUMNS[cell.fault];
-  const own = { on: cell.target, ...step(cell.graceMs) };
-  // Silence hides an outage from a client that only listens, and so the end of its retries. A whole
-  // `replace` therefore begins with an outage that every client notices.
+  const definition = columnOf(column);
+  if (cell === undefined || definition === undefined || !isKnown) return null;
+  const { fault, fields, parts = {}, prelude, intendedOutage } = definition;
+  const grace = "graceMs" in fault.fields ? { graceMs: cell.graceMs } : {};
+  const own = { on: cell.target, fault: fault.name, ...grace, ...fields };
   const steps =
-    cell.fault === "replace" && part === undefined
+    prelude !== undefined && part === undefined
       ? [
-          { atMs: 0, ...own, ...PARTS.get("length") },
-          { when: { after: "recovered", plusMs: RECONNECT_MS }, ...own },
+          { atMs: 0, ...own, ...parts[prelude.part] },
+          { when: { after: "recovered", plusMs: prelude.pauseMs }, ...own },
         ]
-      : [{ atMs: 0, ...own, ...PARTS.get(part ?? "") }];
+      : [{ atMs: 0, ...own, ...parts[part ?? ""] }];
   return scenarioFrom(name, {
     title: part === undefined ? titleOfCell(cell) : `only the ${part} of ${cellName}`,
     system,

@@ -11,13 +11,11 @@ import type { Geography } from "../../harness/rig/rig.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { UsageError } from "../../harness/support/usage-error.ts";
 import { systemOf } from "../../harness/systems/registry.ts";
+import { faultOf } from "../faults/registry.ts";
 import type { BedName } from "./choices.ts";
 import type { Plan } from "./plan.ts";
 import { refusalOf } from "./sites.ts";
 import { nameOfStep } from "./steps.ts";
-
-/** These read or edit the bytes of a disk or a quorum store, which never leave their site. */
-const FILE_FAULTS = ["rot-disk", "damage-disk", "misdirect-write", "old-disk", "restore-quorum"];
 
 /**
  * The bed that `--bed` and `--ssh` ask for together.
@@ -40,7 +38,7 @@ export function requireRunnableOnSites({ topology, steps, swarm }: Plan, ssh: st
   };
   if (swarm) refuse("random plans choose their own distances and edit disks, so --ssh runs none");
   if (topology.dr !== undefined) refuse("--ssh has no recovery site (dr)");
-  const fault = steps.map(nameOfStep).find((name) => FILE_FAULTS.includes(name));
+  const fault = steps.map(nameOfStep).find((name) => faultOf(name)?.editsFiles === true);
   if (fault !== undefined)
     refuse(`${fault} edits a node's files, which --ssh leaves at their site`);
   const nodes = systemOf(topology).topology(topology);

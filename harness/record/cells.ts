@@ -4,21 +4,24 @@
  * `crash/db`.
  */
 import { usesServices } from "./beds.ts";
+import { COLUMN_TRAITS } from "./fault-index.ts";
 
-/** The columns whose cells take seconds, and can all share one running stack. */
-export const QUICK_FAULTS = ["restart", "crash", "freeze", "cut", "delay"] as const;
-/** The other columns. */
-export const SLOW_FAULTS = ["replace", "reboot", "power", "full"] as const;
+/** The name of a column. */
+export type CellFault = string;
+
 /** The table's columns. */
-export const CELL_FAULTS = [...QUICK_FAULTS, ...SLOW_FAULTS] as const;
-export type CellFault = (typeof CELL_FAULTS)[number];
+export const CELL_FAULTS: readonly CellFault[] = [...COLUMN_TRAITS.keys()];
+/** The columns whose cells take seconds, and can all share one running stack. */
+export const QUICK_FAULTS = CELL_FAULTS.filter((name) => COLUMN_TRAITS.get(name)?.isQuick);
+/** The other columns. */
+export const SLOW_FAULTS = CELL_FAULTS.filter((name) => !QUICK_FAULTS.includes(name));
 
 /** The row of `reboot`, which hits every service. No service may have this name. */
 export const ALL_SERVICES = "all";
 
 /** Its cells put the service's volumes on simulated disks, and so each needs a stack of its own. */
 export function usesDisks(fault: CellFault | undefined): boolean {
-  return fault === "power" || fault === "full";
+  return COLUMN_TRAITS.get(fault ?? "")?.usesDisks === true;
 }
 
 export interface Cell {

@@ -3,6 +3,7 @@
  * without a sentence is protocol detail, which `words.ts` describes.
  */
 import { nameOf } from "../../harness/check/events.ts";
+import { FAULT_WORDS } from "../../harness/record/fault-index.ts";
 import type { RunEvent } from "../../harness/record/types.ts";
 import { plainHosts, stateName } from "./columns.ts";
 import { textIn, wordOf } from "./recorded.ts";
@@ -12,23 +13,6 @@ import { type Description, isCommand, noiseOf } from "./words.ts";
 type Phrases = Readonly<Record<string, string>>;
 /** @param who the reporting process, such as `Host a` */
 type Teller = (event: RunEvent, who: string) => string | undefined;
-
-/** Each completes a sentence that starts with the fault's target. */
-const FAULTS: Phrases = {
-  "kill-host": "is killed",
-  "kill-quorum": "is killed",
-  "restart-host": "is killed, and will be started again",
-  "crash-host": "crashes",
-  "replace-host": "vanishes, and will be replaced",
-  "pause-host": "is frozen",
-  "isolate-host": "is cut off from the others",
-  "isolate-site": "is cut off, with its whole site",
-  "cut-site-power": "loses power, with its whole site",
-  "cut-power": "loses power",
-  "break-disk": "gets a faulty disk",
-  "blackhole-link": "starts to drop traffic",
-  "delay-link": "is delayed",
-};
 
 const CLAIMS: Phrases = {
   sent: "asks the quorum service for permission to continue standalone",
@@ -73,7 +57,7 @@ function tellFault(event: RunEvent): string | undefined {
   if (isCommand(event)) return isHealed ? undefined : `The command ${fault} is sent to ${target}`;
   if (isHealed) return `Healed: ${fault} of ${target}`;
   // The phrases are singular, and a target such as `a and b, a first` is several hosts.
-  const phrase = /[ ,]/.test(target) ? undefined : phraseOf(FAULTS, fault);
+  const phrase = /[ ,]/.test(target) ? undefined : FAULT_WORDS.get(fault)?.phrase;
   return `Fault: ${phrase === undefined ? `${fault} of ${target}` : `${target} ${phrase} (${fault})`}`;
 }
 

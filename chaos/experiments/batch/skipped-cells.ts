@@ -7,7 +7,7 @@ import { usesDisks } from "../../../harness/record/cells.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
 import type { Spare } from "../../../harness/rig/definition.ts";
 import type { SkippedScenario } from "../../../reports/ci/summary.ts";
-import type { CellPlan } from "../../plan/cells.ts";
+import { type CellPlan, columnOf } from "../../plan/cells.ts";
 
 export type Skip = Omit<SkippedScenario, "scenario">;
 
@@ -47,7 +47,7 @@ export class KnownServices {
     if (job !== null) return job;
     if (usesDisks(fault) && this.#withoutVolume.has(target))
       return { why: `${target} has no volume`, isInapplicable: true };
-    if (fault === "replace" && !isNamed && this.#called?.has(target) === false)
+    if (columnOf(fault)?.needsCallers === true && !isNamed && this.#called?.has(target) === false)
       return { why: `no other service calls ${target}`, isInapplicable: true };
     return null;
   }

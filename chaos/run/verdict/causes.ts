@@ -42,11 +42,5 @@ function hasOneNode({ events }: Seen): boolean {
 
 function effectOf(step: PlanStep): FaultPeriod["effect"] {
   const name = nameOfStep(step);
-  if (name === "cut-power" || faultOf(name)?.isPowerLoss === true) return "power";
-  const crashes = ["kill-host", "restart-host", "stop-host", "crash-host", "replace-host"];
-  if (crashes.includes(name)) return "crash";
-  if (name === "jump-clock") return "clock";
-  if (damagesData(name)) return "damage";
-  const isFailing = "how" in step && ["offline", "write-error", "full"].includes(step.how ?? "");
-  return name === "break-disk" && isFailing ? "write-error" : "other";
+  return faultOf(name)?.cause?.(step) ?? (damagesData(name) ? "damage" : "other");
 }

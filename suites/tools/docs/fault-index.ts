@@ -1,0 +1,26 @@
+/** Generates the tables of harness/record/fault-index.ts. */
+import { readFileSync } from "node:fs";
+import { columnsOf, FAULTS } from "../../../chaos/faults/registry.ts";
+
+export const FAULT_INDEX = "harness/record/fault-index.ts";
+const MARK = "// Generated from here on.\n";
+
+export function faultIndex(): string {
+  const [head] = readFileSync(FAULT_INDEX, "utf8").split(MARK);
+  const wording = FAULTS.flatMap(({ name, words }) => (words === undefined ? [] : [[name, words]]));
+  const columns = columnsOf().map(({ name, isQuick = false, usesDisks = false }) => [
+    name,
+    { isQuick, usesDisks },
+  ]);
+  const maps = [
+    mapOf("FAULT_WORDS", "FaultWords", wording),
+    mapOf("COLUMN_TRAITS", "ColumnTraits", columns),
+  ];
+  return [`${head}${MARK}`, ...maps].join("\n");
+}
+
+function mapOf(name: string, type: string, entries: readonly unknown[]): string {
+  const lines = entries.map((entry) => `  ${JSON.stringify(entry)},\n`).join("");
+  const start = `export const ${name}: ReadonlyMap<string, ${type}> = new Map([`;
+  return `// biome-ignore format: generated\n${start}\n${lines}]);\n`;
+}
