@@ -16,7 +16,7 @@ import type { Plan } from "../plan/plan.ts";
 import { allowForStarvation, conclude, type EndedRun } from "./conclude.ts";
 import { Interrupted } from "./interruptible-rig.ts";
 import { openRunRecord, type RunRecord, unwrittenRecord } from "./run-record.ts";
-import { type OnPhase, RunSession } from "./session.ts";
+import { RunSession } from "./session.ts";
 import type { Injection } from "./timeline/injections.ts";
 import { Search, type SearchLimits } from "./timeline/search.ts";
 import { takeSteps } from "./timeline/timeline.ts";
@@ -52,8 +52,6 @@ export interface RunOptions {
   readonly spare?: Spare | undefined;
   /** Receives progress lines, without the newline. */
   readonly onProgress: (line: string) => void;
-  /** Lets runs that share a machine take turns. */
-  readonly onPhase?: OnPhase | undefined;
   /** Hands the cluster to the user if the run did not pass. The teardown waits for it. */
   readonly keep?: (rig: Rig, left: LeftBehind) => Promise<void>;
   /** False writes no files, for simulated runs, which can be repeated. Default true. */
@@ -135,7 +133,7 @@ interface Performed {
 const TIMER_MAX_MS = 2 ** 31 - 1;
 
 async function perform(plan: Plan, record: RunRecord, options: RunOptions): Promise<Performed> {
-  const { onProgress, onPhase, startBed, search: limits, onFinding = onProgress } = options;
+  const { onProgress, startBed, search: limits, onFinding = onProgress } = options;
   const leftMs = Math.max(0, Math.ceil((limits?.stopAt ?? Infinity) - Date.now()));
   const timeUp = leftMs > TIMER_MAX_MS ? undefined : AbortSignal.timeout(leftMs);
   const signal =
@@ -148,7 +146,7 @@ async function perform(plan: Plan, record: RunRecord, options: RunOptions): Prom
     const start = { runDir: record.folder, scenario: plan.scenario, plan, onProgress, signal };
     const faults = faultsOf(plan.topology);
     const rig = await startBed(plan.topology, start);
-    session = new RunSession(rig, { plan, record, faults, onProgress, onPhase, signal });
+    session = new RunSession(rig, { plan, record, faults, onProgress, signal });
     await session.untilRedundant();
     const workload = await session.startLoad();
     const { injections } = session;

@@ -30,15 +30,6 @@ import { isSplitExpected } from "./verdict/evidence.ts";
 /** @param isLongWait the line explains a delay, so a table of runs shows it too */
 export type OnProgress = (line: string, isLongWait?: boolean) => void;
 
-/**
- * The phases that follow the start: `load` is the warm-up and the baseline, and `fault` ends with
- * the recovery. No time is measured from `read-back` on.
- */
-export type RunPhase = "load" | "fault" | "read-back";
-
-/** Called before each phase, with the plan as it stands. The phase waits for it. */
-export type OnPhase = (phase: RunPhase, plan: Plan) => Promise<void>;
-
 export interface SessionOptions {
   /** Default: the built-in faults and those of the system. */
   readonly faults?: readonly AnyFault[];
@@ -46,7 +37,6 @@ export interface SessionOptions {
   readonly record: RunRecord;
   /** Receives progress lines, without the newline. */
   readonly onProgress?: OnProgress;
-  readonly onPhase?: OnPhase | undefined;
   /** Once this is aborted, the session's calls reject with `Interrupted`. `stop` still works. */
   readonly signal?: AbortSignal | undefined;
 }
@@ -61,7 +51,6 @@ export class RunSession {
   readonly onProgress: OnProgress;
   /** Detects a starved test machine in the fault phase. Null before it, and in the simulator. */
   machine: MachineWatch | null = null;
-  readonly #onPhase: OnPhase | undefined;
   #workload: Workload | null = null;
 
   /** Takes over a started rig. The caller must `stop` the session. */
@@ -75,7 +64,6 @@ export class RunSession {
       faults: options.faults ?? faultsOf(plan.topology),
     });
     this.onProgress = onProgress;
-    this.#onPhase = options.onPhase;
     record.follow(() => rig.events());
   }
 
@@ -100,7 +88,6 @@ export class RunSession {
   async startLoad(load: Plan["workload"] = this.plan.workload): Promise<Workload> {
     const { rig, injections, onProgress } = this;
     const { spec, probePeriodMs, choosesRate } = load;
-    if (this.#onPhase) await this.#onPhase("load", this.plan);
     const startedAt = rig.now();
     this.plan = { ...this.plan, workload: load };
     const workload = await rig.startWorkload({ ...spec, probePeriodMs, choosesRate });
@@ -113,7 +100,6 @@ export class RunSession {
     if (settled.probePeriodMs !== started.probePeriodMs)
       onProgress(describeLoad(settled, probePeriodMs));
     if (settled !== load) this.#revise({ ...this.plan, workload: settled });
-    if (this.#onPhase) await this.#onPhase("fault", this.plan);
     if (rig.real !== undefined) this.machine = watchMachine();
     return workload;
   }
@@ -152,7 +138,6 @@ export class RunSession {
     await rig.release();
     onProgress("reading back");
     await injections.healAll();
-    if (this.#onPhase) await this.#onPhase("read-back", plan);
     const onWait = (line: string): void => onProgress(line, true);
     await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology), onWait);
     if (has(rig, "disks")) onProgress("comparing the disks");

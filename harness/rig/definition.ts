@@ -147,8 +147,6 @@ export interface ComposeStack {
 export interface StackCopies {
   /** Why two copies would disturb each other. Null if they would not. */
   readonly conflict: string | null;
-  /** The Docker networks of one copy. */
-  readonly networks: number;
 }
 
 /** How random plans are drawn for the system. */

@@ -103,7 +103,7 @@ function commandOfRuns(program: Command, name: string) {
     )
     .option("--time-limit <time>", "run seeds for about this long, such as 10m", parseTimeLimit)
     .option("--resume", "continue the same command where it stopped", false)
-    .option("--jobs <n>", "parallel runs (default: as the cores allow)", parseJobs)
+    .option("--jobs <n>", "parallel runs (default: by cores; a table: 1)", parseJobs)
     .option(...SHARD)
     .option(...REPORTER)
     .option("--out <dir>", "output folder", OUT_FOLDER)

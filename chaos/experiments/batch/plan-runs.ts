@@ -26,7 +26,7 @@ export interface PlanRunsAsked
 
 export type RunPlan = (
   plan: Plan,
-  how: Pick<RunOptions, "replayOf" | "onProgress" | "onPhase" | "keep" | "isRecorded"> &
+  how: Pick<RunOptions, "replayOf" | "onProgress" | "keep" | "isRecorded"> &
     Partial<Pick<RunOptions, "startBed">> &
     Pick<StartContext, "spare">,
 ) => Promise<RunOutcome>;

@@ -83,7 +83,7 @@ export interface ScenarioRuns {
   run(
     plan: Plan,
     onProgress: OnProgress,
-    how?: Pick<RunOptions, "keep" | "onPhase"> & Pick<StartContext, "spare">,
+    how?: Pick<RunOptions, "keep"> & Pick<StartContext, "spare">,
   ): Promise<RunOutcome>;
 }
 

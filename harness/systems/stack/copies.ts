@@ -12,7 +12,5 @@ export function copiesOf({ nodes }: Pick<Stack, "nodes">): StackCopies {
       return `${name} has a fixed ipv4_address`;
     return mayGoOutside ? `${name} may use a server outside the file` : [];
   });
-  // One more network carries the port through which the harness reaches the copy.
-  const networks = new Set(nodes.flatMap((node) => node.networks)).size + 1;
-  return { conflict: conflicts[0] ?? null, networks };
+  return { conflict: conflicts[0] ?? null };
 }

@@ -34,13 +34,11 @@ async function run(cells: Record<string, Outcome[]>, workload = "http://app/", o
     const scenario: ScenarioRuns = {
       ...{ name, title: name, bed: "containers", asked: { name, out: "", commit: "c" } },
       planFor: () => ({ topology: {}, workload: { name: workload, choosesRate: true } }) as Plan,
-      async run(plan, _progress, { spare = { parked: null }, onPhase } = {}) {
+      async run(plan, _progress, { spare = { parked: null } } = {}) {
         periods.push(plan.workload.probePeriodMs);
         log.push(spare.parked === null ? `+${name}` : name);
         spare.parked = { finished: [], teardown };
         const verdict = verdictOf(name, outcomes.shift() ?? "broken");
-        const chosen = { ...plan, workload: { name: workload, probePeriodMs: 250 } } as Plan;
-        if (verdict.rate !== undefined) await onPhase?.("fault", chosen);
         return {
           verdict,
           folder: join(RUNS, "one"),

@@ -4,17 +4,14 @@
  */
 import { setImmediate } from "node:timers/promises";
 import t from "tap";
-import { Lanes } from "../../../chaos/experiments/batch/table/lanes.ts";
-import type { Room } from "../../../chaos/experiments/batch/table/room.ts";
+import { runLanes } from "../../../chaos/experiments/batch/table/lanes.ts";
 import type { CellTask } from "../../../chaos/experiments/batch/table/shared-stack.ts";
 import { Table } from "../../../chaos/experiments/batch/table/table.ts";
 import type { Plan } from "../../../chaos/plan/plan.ts";
-import type { CellFault } from "../../../harness/record/cells.ts";
 import { type Outcome, verdictOf } from "./cell-outcomes.ts";
 
 const RUNS = t.testdir();
-const WIDE: Room = { slots: 2, startSlots: 2, stacks: 3, stacksMax: 3 };
-const NARROW: Room = { slots: 1, startSlots: 1, stacks: 2, stacksMax: 2 };
+const JOBS = 3;
 const SECONDS = { start: 6, load: 8, stability: 10, drain: 70 };
 
 interface Span {
@@ -38,14 +35,13 @@ class Simulation {
   readonly interruption = new AbortController();
   readonly #timers: { readonly at: number; readonly wake: () => void }[] = [];
 
-  async run(script: Script, room: Room): Promise<Table> {
+  async run(script: Script, jobs: number): Promise<Table> {
     const progress = (line: string): void => void this.lines.push(`${this.now} ${line}`);
     const tasks = Object.entries(script).map(([name, outcomes]) => this.#task(name, outcomes));
     const { signal } = this.interruption;
     const by = { cwd: "", env: {}, signal, progress, named: Object.keys(script) };
     const table = new Table(tasks.length, { ...by, onResult: () => undefined });
-    const watch = { enter: () => undefined, stop: () => room };
-    const ending = Promise.allSettled([new Lanes(table, tasks, watch, false).run()]);
+    const ending = Promise.allSettled([runLanes(table, tasks, jobs)]);
     for (await setImmediate(); this.#timers.length > 0; await setImmediate()) {
       const timer = this.#timers.sort((left, right) => left.at - right.at).shift();
       this.now = timer?.at ?? this.now;
@@ -60,13 +56,6 @@ class Simulation {
     return this.spans.filter((span) => span.name === name && span.what === "load");
   }
 
-  /** The other spans that were under way when this one began. */
-  beside(span: Span): readonly Span[] {
-    return this.spans.filter(
-      (other) => other !== span && other.from <= span.from && other.to > span.from,
-    );
-  }
-
   #spend(name: string, what: Span["what"], seconds: number): Promise<void> {
     const to = this.now + seconds;
     this.spans.push({ name, what, from: this.now, to, stacks: this.stacks });
@@ -74,14 +63,14 @@ class Simulation {
   }
 
   #task(name: string, outcomes: Script[string]): CellTask {
-    const [fault, target = ""] = name.split("/");
+    const [fault = "", target = ""] = name.split("/");
     const teardown = async (): Promise<readonly string[]> => {
       this.stacks -= 1;
       return [];
     };
     const workload = { name: "http://app/", choosesRate: true };
     const run: CellTask["scenario"]["run"] = async (plan, onProgress, how = {}) => {
-      const { spare = { parked: null }, onPhase } = how;
+      const { spare = { parked: null } } = how;
       const scripted = outcomes.shift() ?? "pass";
       if (scripted === "throws") throw new Error("no space");
       if (scripted === "interrupts") this.interruption.abort();
@@ -94,11 +83,7 @@ class Simulation {
         this.stacks += 1;
         await this.#spend(name, "start", SECONDS.start);
       }
-      await onPhase?.("load", plan);
-      const chosen = { ...plan, workload: { name: workload.name, probePeriodMs: 250 } } as Plan;
-      await onPhase?.("fault", chosen);
       await this.#spend(name, "load", SECONDS.load);
-      await onPhase?.("read-back", chosen);
       if (outcome === "lost") onProgress("waiting for missing writes", true);
       if (outcome === "lost") await this.#spend(name, "wait", SECONDS.drain);
       else if (/^(restart|crash)/.test(name)) await this.#spend(name, "wait", SECONDS.stability);
@@ -110,68 +95,53 @@ class Simulation {
     return {
       scenario: { name, title: name, bed: "containers", asked, planFor, run },
       seed: 1,
-      cell: { fault: fault as CellFault, target, graceMs: undefined },
+      cell: { fault, target, graceMs: undefined },
     };
   }
 }
 
-async function simulate(changes: Script = {}, room = WIDE) {
+async function simulate(changes: Script = {}, jobs = JOBS) {
   const names = ["a", "b"].flatMap((row) =>
     ["restart", "crash", "freeze", "cut", "delay"].map((fault) => `${fault}/${row}`),
   );
   const script = { ...Object.fromEntries(names.map((name) => [name, []])), ...changes };
   const simulation = new Simulation();
-  const table = await simulation.run(script, room);
+  const table = await simulation.run(script, jobs);
   const resultOf = (name: string) =>
     table.runs.find(({ verdict }) => verdict.scenario === name)?.verdict;
   return { simulation, table, resultOf };
 }
 
-await t.test("the first cell chooses the rate alone, and its wait is used", async (t) => {
-  const { simulation, table } = await simulate({}, NARROW);
-  t.match(simulation.spans.slice(0, 4), [
-    { name: "restart/a", what: "start", stacks: 1 },
-    { name: "restart/a", what: "load", stacks: 1, to: 14 },
-    { name: "restart/a", what: "wait", from: 14 },
-    { name: "restart/b", what: "start", from: 14 },
-  ]);
-  t.same(simulation.periods, [undefined, ...Array<number>(9).fill(250)]);
-  t.match([table.runs.length, simulation.stacks], [10, 0]);
-});
-
-await t.test("loads keep to their slots, and no stack starts beside them", async (t) => {
-  for (const room of [NARROW, WIDE]) {
-    const { simulation } = await simulate({ "crash/b": ["down", "down"] }, room);
-    const busy = simulation.spans.filter(({ what }) => what !== "wait");
-    const groups = busy.map((span) =>
-      [span, ...simulation.beside(span)].filter(({ what }) => what !== "wait"),
+await t.test("the first cell chooses the rate alone, and --jobs stacks follow", async (t) => {
+  for (const jobs of [1, 2, 3]) {
+    const { simulation, table } = await simulate({}, jobs);
+    const first = simulation.spans.filter(({ name }) => name === "restart/a");
+    t.same(
+      first.map(({ stacks }) => stacks),
+      [1, 1, 1],
     );
-    t.ok(groups.every((group) => new Set(group.map(({ what }) => what)).size === 1));
-    const loads = groups.map((group) => group.filter(({ what }) => what === "load").length);
-    t.equal(Math.max(...loads), room.slots);
-    t.equal(Math.max(...busy.map(({ stacks }) => stacks)), room.stacks);
+    t.equal(Math.max(...simulation.spans.map(({ stacks }) => stacks)), jobs);
+    t.same(simulation.periods, [undefined, ...Array<number>(9).fill(250)]);
+    t.same([table.runs.length, simulation.stacks], [10, 0]);
   }
 });
 
-await t.test("the longest cells go first, and those on simulated disks run alone", async (t) => {
-  const { simulation } = await simulate({ "replace/b": [], "reboot/all": [], "power/b": [] });
-  const loads = simulation.spans.filter(({ what }) => what === "load");
-  const order = "restart/a reboot/all restart/b replace/b crash/a crash/b";
-  t.match(loads.map(({ name }) => name).join(" "), new RegExp(`^${order} `));
-  t.match(loads.at(-1), { name: "power/b", stacks: 1 });
+await t.test("cells on simulated disks run last and alone", async (t) => {
+  const { simulation } = await simulate({ "power/b": [], "reboot/all": [] });
+  t.match(simulation.spans.at(-1), { name: "power/b", stacks: 1 });
   t.equal(simulation.periods.at(-1), undefined, "they choose their own rate");
 });
 
 await t.test("a cell that did not pass beside others counts only alone", async (t) => {
   for (const beside of ["down", "starved", "broken", "cold"] as const) {
-    const { simulation, table, resultOf } = await simulate({ "restart/b": [beside] });
-    t.match(resultOf("restart/b"), { verdict: "pass" }, beside);
+    const { simulation, table, resultOf } = await simulate({ "freeze/a": [beside] });
+    t.match(resultOf("freeze/a"), { verdict: "pass" }, beside);
     t.match([table.runs.length, table.problems.length], [10, 0]);
-    t.equal(simulation.loadsOf("restart/b").at(-1)?.stacks, 1);
+    t.equal(simulation.loadsOf("freeze/a").at(-1)?.stacks, 1);
   }
-  const { simulation, resultOf } = await simulate({ "restart/b": ["down", "down"] });
-  t.match(resultOf("restart/b"), { verdict: "fail", intermittent: undefined });
-  t.match(simulation.lines.join("\n"), /^38 restart\/b seed 1: fail, .*db keeps crashing$/m);
+  const { simulation, resultOf } = await simulate({ "freeze/a": ["down", "down"] });
+  t.match(resultOf("freeze/a"), { verdict: "fail", intermittent: undefined });
+  t.match(simulation.lines.join("\n"), /^38 freeze\/a seed 1: fail, .*db keeps crashing$/m);
 });
 
 await t.test("a failure that needs the earlier cells of its stack is kept", async (t) => {
@@ -201,9 +171,9 @@ await t.test("a loss counts even if its cell only ran again for another's sake",
 
 await t.test("wrong data counts without a repeat alone, and is printed at once", async (t) => {
   for (const outcome of ["lost", "twice"] as const) {
-    const fresh = await simulate({ "restart/b": [outcome] });
-    t.match(fresh.resultOf("restart/b"), { verdict: "fail" });
-    t.equal(fresh.simulation.loadsOf("restart/b").length, 1);
+    const fresh = await simulate({ "freeze/a": [outcome] });
+    t.match(fresh.resultOf("freeze/a"), { verdict: "fail" });
+    t.equal(fresh.simulation.loadsOf("freeze/a").length, 1);
     const used = await simulate({ "delay/b": [outcome, "down"] });
     t.match(used.resultOf("delay/b")?.checks[0], verdictOf("delay/b", outcome).checks[0]);
     const [first] = used.simulation.loadsOf("delay/b");
@@ -212,34 +182,24 @@ await t.test("wrong data counts without a repeat alone, and is printed at once",
   }
 });
 
-await t.test("a further stack stands in for one that waits for missing writes", async (t) => {
-  const script = (): Script => ({ "restart/a": ["lost"], "restart/b": ["lost"] });
-  const more = await simulate(script(), { ...NARROW, stacksMax: 4 });
-  const capped = await simulate(script(), NARROW);
-  t.ok((more.simulation.loadsOf("crash/a")[0]?.to ?? Infinity) < SECONDS.drain);
-  t.ok((capped.simulation.loadsOf("crash/a")[0]?.from ?? 0) > SECONDS.drain);
-});
-
-await t.test("times from a crowded machine are measured again, with fewer at once", async (t) => {
-  const script = (): Script => ({ "restart/b": ["overloaded"], "crash/a": ["overloaded"] });
+await t.test("times from a crowded machine are measured again alone", async (t) => {
+  const script = (): Script => ({ "freeze/a": ["overloaded"], "crash/a": ["overloaded"] });
   const { simulation, resultOf } = await simulate(script());
-  t.match(resultOf("restart/b"), { verdict: "pass", overload: undefined });
-  t.equal(simulation.loadsOf("restart/b")[1]?.stacks, 1);
-  const late = simulation.loadsOf("delay/b").flatMap((span) => simulation.beside(span));
-  t.notOk(late.some(({ what }) => what === "load"));
-  const narrow = await simulate(script(), NARROW);
-  t.match(narrow.resultOf("restart/b"), { overload: String }, "unless no other stack was busy");
+  t.match(resultOf("freeze/a"), { verdict: "pass", overload: undefined });
+  t.equal(simulation.loadsOf("freeze/a")[1]?.stacks, 1);
+  const narrow = await simulate(script(), 1);
+  t.match(narrow.resultOf("freeze/a"), { overload: String }, "unless no other stack was busy");
 });
 
 await t.test("Ctrl-C and errors leave no stack, and no unconfirmed failure", async (t) => {
   const { simulation, table, resultOf } = await simulate({
-    "restart/b": ["down"],
+    "freeze/a": ["down"],
     "delay/b": ["interrupts"],
   });
-  t.same([resultOf("restart/b"), simulation.stacks], [undefined, 0]);
-  t.match(table.problems, [/^restart\/b did not pass beside other stacks, .* record is /]);
+  t.same([resultOf("freeze/a"), simulation.stacks], [undefined, 0]);
+  t.match(table.problems, [/^freeze\/a did not pass beside other stacks, .* record is /]);
   const failing = new Simulation();
   const script: Script = { "crash/a": [], "crash/b": [], "cut/a": [], "cut/b": ["throws"] };
-  await t.rejects(failing.run(script, WIDE), /no space/);
+  await t.rejects(failing.run(script, JOBS), /no space/);
   t.equal(failing.stacks, 0);
 });

@@ -74,9 +74,9 @@ await t.test("two copies of a named container run side by side", options, async 
   const dir = t.testdir(project(`\n  web: ${service("slow 0", ", container_name: web")}`));
   const ran = await inProject(
     dir,
-    `run restart/web crash/web ${RUN} --option stableMs=3s --jobs 2`,
+    `run restart/web crash/web freeze/web ${RUN} --option stableMs=3s --jobs 2`,
   );
-  t.match(ran, { status: 0, err: /2 stacks, 2 under load at once/, out: /PASS {2}2 passed/ });
+  t.match(ran, { status: 0, err: /2 stacks side by side/, out: /PASS {2}3 passed/ });
 });
 
 await t.test("--jobs is refused for a file with a fixed address", options, async (t) => {

@@ -31,7 +31,7 @@ import { type MeasuredGroup, renderFigures, renderGroup } from "./report.ts";
 import { resyncRate } from "./resync-rate.ts";
 import { type Row, unmeasured } from "./row.ts";
 import { writeSection } from "./section.ts";
-import { serviceTable, tableOverlap } from "./service-table.ts";
+import { serviceTable } from "./service-table.ts";
 import { simulator } from "./simulator.ts";
 import { speed, testTime } from "./speed.ts";
 import { stacks } from "./stacks.ts";
@@ -88,7 +88,6 @@ const GROUPS: Readonly<Record<string, Group>> = {
   compose: { title: "The compose cluster", measure: compose },
   stacks: { title: "Your own compose file", measure: stacks },
   "service-table": { title: "The table of services and faults", measure: serviceTable },
-  "table-overlap": { title: "A table on stacks side by side, `containers`", measure: tableOverlap },
   limits: { title: "Distance sweeps", measure: limits },
   planning: { title: "A planner's question", measure: planning },
   accuracy: { title: "The links of the beds against real packets", measure: accuracy },

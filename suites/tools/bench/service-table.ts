@@ -8,11 +8,7 @@ import { packageRoot } from "../../../harness/support/package-paths.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import type { Bench } from "./bench.ts";
 import { atMost } from "./compose.ts";
-import { releasedRoot } from "./released-build.ts";
 import { fact, type Row } from "./row.ts";
-
-/** The last release that ran one cell after another. */
-const SERIAL_RELEASE = "86958241";
 
 /** It writes each order to every store. With LOSSY it replies without waiting for them. */
 const SHOP = `const { text } = require("stream/consumers");
@@ -65,20 +61,16 @@ function composeFile(count: number, isLossy: boolean): string {
   });
 }
 
-/**
- * Runs the quick columns, with its HTML report, on a shop and its stores.
- * @param root the built checkout to run
- */
-export async function runShopTable(services: number, isLossy: boolean, root = packageRoot()) {
+/** Runs the quick columns, with its HTML report, on a shop and its stores. */
+export async function runShopTable(services: number, isLossy: boolean) {
   const cwd = mkdtempSync(join(tmpdir(), "faultline-bench-"));
   try {
     writeFileSync(join(cwd, "compose.yml"), composeFile(services, isLossy));
     writeFileSync(join(cwd, "shop.cjs"), SHOP);
     writeFileSync(join(cwd, "requests.http"), REQUESTS);
-    // The release has no --columns.
     const cells = QUICK_FAULTS.map((fault) => `${fault}/*`);
     const flags = "--system compose.yml --workload ./requests.http --reporter html".split(" ");
-    const args = [PEAK, join(root, "harness/cli/bin.js"), "run", ...cells, ...flags];
+    const args = [PEAK, join(packageRoot(), "harness/cli/bin.js"), "run", ...cells, ...flags];
     const env = { NODE_OPTIONS: undefined };
     const { stdout, stderr, durationMs } = await execa(process.execPath, args, {
       cwd,
@@ -114,36 +106,5 @@ export async function serviceTable(bench: Bench): Promise<readonly Row[]> {
     atMost("Table of three services that lose orders, seconds", lossy.seconds, 240),
     atMost("Time for six services, against three", six.seconds / three.seconds, 2),
     atMost("Peak memory of the harness, MB", Math.max(...all.map(({ peakMB }) => peakMB)), 400),
-  ];
-}
-
-/** The ten quick cells of a correct shop against the release, and twice as many services. */
-export async function tableOverlap(bench: Bench): Promise<readonly Row[]> {
-  const released = await releasedRoot(bench.say, SERIAL_RELEASE);
-  const run = async (what: string, services: number, root?: string) => {
-    bench.say(`table-overlap: ${what}`);
-    const table = await runShopTable(services, false, root);
-    const { runs } = table.summary;
-    const overloaded = runs.filter(({ verdict }) => verdict.overload !== undefined).length;
-    const stacks = /\d+ stacks, \d+ under load at once/.exec(table.stderr)?.[0] ?? "one stack";
-    const found = `${table.seconds.toFixed(0)} s; ${stacks}; ${overloaded} of ${runs.length} cells marked as overloaded`;
-    const verdicts = runs.map(({ verdict }) => `${verdict.scenario} ${verdict.verdict}`).join();
-    return { ...table, verdicts, row: fact(what, found) };
-  };
-  const before = await run(`Two services, ${SERIAL_RELEASE}`, 2, released);
-  const two = await run("Two services", 2);
-  const four = await run("Four services", 4);
-  const passed = [before, two, four].map(({ summary }) => summary.counts.pass).join(", ");
-  const isSame = two.verdicts === before.verdicts;
-  return [
-    ...[before, two, four].map(({ row }) => row),
-    fact("Cells that passed", passed, { target: "10, 10, 20", isMet: passed === "10, 10, 20" }),
-    fact("Verdicts against the release", isSame ? "same" : "differ", {
-      target: "same",
-      isMet: isSame,
-    }),
-    atMost("Time for two services, against the release", two.seconds / before.seconds, 0.5),
-    atMost("Time for four services, against two", four.seconds / two.seconds, 2.2),
-    atMost("Peak memory of the harness, MB", Math.max(two.peakMB, four.peakMB), 400),
   ];
 }

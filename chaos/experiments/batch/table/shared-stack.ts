@@ -8,8 +8,8 @@ import type { Spare } from "../../../../harness/rig/definition.ts";
 import { HarnessError } from "../../../../harness/support/errors.ts";
 import { traitsOf } from "../../../../harness/workload/traits.ts";
 import type { CellPlan } from "../../../plan/cells.ts";
-import { rateOf, withChosenRate } from "../../../plan/rate.ts";
-import type { OnPhase, OnProgress } from "../../../run/session.ts";
+import { withChosenRate } from "../../../plan/rate.ts";
+import type { OnProgress } from "../../../run/session.ts";
 import type { Task } from "../plan-batch.ts";
 import { entryOf } from "../run-batch.ts";
 import { KnownServices } from "../skipped-cells.ts";
@@ -37,21 +37,10 @@ export class TableFacts {
   }
 }
 
-export interface RunListeners {
-  readonly onPhase?: OnPhase;
-  readonly onLongWait?: () => void;
-}
-
 /** Shows only the progress lines that explain a delay. */
-export function longWaitsOf(
-  name: string,
-  progress: (line: string) => void,
-  onLongWait?: () => void,
-): OnProgress {
+export function longWaitsOf(name: string, progress: (line: string) => void): OnProgress {
   return (line, isLongWait = false) => {
-    if (!isLongWait) return;
-    progress(`${name}: ${line}`);
-    onLongWait?.();
+    if (isLongWait) progress(`${name}: ${line}`);
   };
 }
 
@@ -69,21 +58,18 @@ export class SharedStack {
   }
 
   /** Null if it was interrupted. On simulated disks, which are slower, a run chooses its own rate. */
-  async run(task: CellTask, listeners: RunListeners = {}): Promise<Attempt<CellTask> | null> {
+  async run(task: CellTask): Promise<Attempt<CellTask> | null> {
     const { scenario, seed, cell } = task;
     const facts = this.#facts;
     const hasDisks = usesDisks(cell?.fault);
     if (hasDisks || !this.isReusable) await this.discard();
     const plan = withChosenRate(scenario.planFor(seed), hasDisks ? undefined : facts.rate);
     const setsRate = !hasDisks && plan.workload.choosesRate === true;
-    const onPhase: OnPhase = async (phase, performed) => {
-      if (setsRate && phase === "fault") facts.learnRate(rateOf(performed).rate);
-      await listeners.onPhase?.(phase, performed);
-    };
-    const onProgress = longWaitsOf(scenario.name, facts.progress, listeners.onLongWait);
+    const onProgress = longWaitsOf(scenario.name, facts.progress);
     const began = performance.now();
-    const outcome = await scenario.run(plan, onProgress, { spare: this.#spare, onPhase });
+    const outcome = await scenario.run(plan, onProgress, { spare: this.#spare });
     const run = entryOf(scenario.title, plan, outcome, began);
+    if (setsRate) facts.learnRate(run.verdict.rate);
     facts.services.learn(run.verdict, this.#spare.parked);
     const before = this.#served;
     this.#served = [...before, task];
