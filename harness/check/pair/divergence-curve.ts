@@ -3,10 +3,10 @@
  * both use `divergenceCurve`, so the figures are those of the chart.
  */
 
-import { BLOCK_SIZE } from "../../../node/core/units.ts";
 import type { CurvePoint, DivergenceOverTime } from "../../record/divergence.ts";
 import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { Divergence, HistoryLine, Micros, RunEvent } from "../../record/types.ts";
+import { BLOCK_BYTES } from "../disk/disk-image.ts";
 import { type ExposedWrites, exposedWrites } from "./exposed-writes.ts";
 
 export interface DivergenceCurve {
@@ -65,7 +65,7 @@ export function curveFigures({ points, writes }: DivergenceCurve): DivergenceOve
   }
   return {
     peakBlocks,
-    peakBytes: peakBlocks * BLOCK_SIZE,
+    peakBytes: peakBlocks * BLOCK_BYTES,
     peakWrites: writes?.peak ?? null,
     durationMs: durationUs / 1_000,
     endBlocks: points.at(-1)?.blocks ?? 0,

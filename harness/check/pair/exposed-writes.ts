@@ -7,7 +7,7 @@
 
 import { eventsNamed } from "../../record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
-import { areSplit, type SolePeriod, solePeriods } from "./sole-periods.ts";
+import { areSplit, solePeriods, unbroken } from "./sole-periods.ts";
 import { isChange, type Served, servingHost } from "./split-sides.ts";
 
 export interface WritesPoint {
@@ -96,18 +96,6 @@ function changesOf(
     return [...rises, { at: until, host, change: -own.length }];
   });
   return changes.sort((left, right) => left.at - right.at);
-}
-
-/** Joins the periods of a host that began a new generation and stayed standalone. */
-function unbroken(periods: readonly SolePeriod[]): readonly SolePeriod[] {
-  const joined: SolePeriod[] = [];
-  for (const period of periods) {
-    const index = joined.findLastIndex(({ host }) => host === period.host);
-    const earlier = joined[index];
-    if (earlier?.until === period.from) joined[index] = { ...earlier, until: period.until };
-    else joined.push(period);
-  }
-  return joined;
 }
 
 /** How many of the writes were acknowledged by this time. */

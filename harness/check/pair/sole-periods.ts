@@ -74,3 +74,15 @@ export function areSplit(one: SolePeriod, other: SolePeriod): boolean {
   if (one.host === other.host || one.gen === other.gen) return false;
   return one.from < other.until && other.from < one.until;
 }
+
+/** Joins the periods of a host that began a new generation and stayed standalone. */
+export function unbroken(periods: readonly SolePeriod[]): readonly SolePeriod[] {
+  const joined: SolePeriod[] = [];
+  for (const period of periods) {
+    const index = joined.findLastIndex(({ host }) => host === period.host);
+    const earlier = joined[index];
+    if (earlier?.until === period.from) joined[index] = { ...earlier, until: period.until };
+    else joined.push(period);
+  }
+  return joined;
+}

@@ -8,7 +8,7 @@ import { eventsNamed } from "../../record/events.ts";
 import type { CheckResult, RunEvent, SplitBrain } from "../../record/types.ts";
 import { type AuditFigures, auditOf } from "../disk/audit-event.ts";
 import { checkWrites } from "../durability/read-back.ts";
-import { overlapOf, type Split } from "./sole-periods.ts";
+import { overlapOf, type Split, solePeriods, unbroken } from "./sole-periods.ts";
 import type { SplitSide } from "./split-sides.ts";
 
 export type SplitAudit = Omit<NonNullable<AuditFigures["found"]>, "divergence">;
@@ -41,12 +41,14 @@ export function checkSplitBrain(found: {
     isResolved: givenUp !== undefined,
     ...(Number.isFinite(to) ? { durationMs: (to - from) / 1_000 } : {}),
     ...(givenUp === undefined ? {} : { discarded: givenUp.host }),
-    sides: found.sides.map((side) => ({
-      host: side.host,
-      acknowledged: side.acknowledged.length,
-      readBack: countKept(side),
-      blocks: blocksOf(side.host, counted),
-    })),
+    sides: found.sides
+      .map((side) => untilResynced(side, split, events))
+      .map((side) => ({
+        host: side.host,
+        acknowledged: side.acknowledged.length,
+        readBack: countKept(side),
+        blocks: blocksOf(side.host, counted),
+      })),
     bothBlocks: counted?.changed.both ?? null,
   };
   const silent = split.sides.flatMap(({ host }) => missingReport(host, events, split));
@@ -64,6 +66,18 @@ function lastAuditOfSplit(events: readonly RunEvent[], split: Split): SplitAudit
     ({ at, isSplit }) => isSplit === true && at >= from && at <= to,
   );
   return event === undefined || !Number.isFinite(to) ? null : auditOf(event).found;
+}
+
+/** The kept side goes on serving after the resync, but both hosts hold those writes. */
+function untilResynced(side: SplitSide, split: Split, events: readonly RunEvent[]): SplitSide {
+  const period = unbroken(solePeriods(events)).find(
+    ({ host, until }) => host === side.host && until > overlapOf(split).from,
+  );
+  if (side.isGivenUp || period === undefined) return side;
+  const acknowledged = side.acknowledged.filter(
+    ({ end }) => end.kind === "ok" && end.at <= period.until,
+  );
+  return { ...side, acknowledged };
 }
 
 function judgeCost(splitBrain: SplitBrain, audit: SplitAudit | null): CheckResult {
