@@ -48,7 +48,12 @@ ends at the disk audit, which reads the pair's disks itself.`),
 
 export function blocksChart(points: readonly CurvePoint[], frame: TimeFrame): Content {
   const stepsOf = (read: (point: CurvePoint) => number | undefined): readonly Step[] =>
-    points.map((point) => ({ at: seconds(point.at), value: read(point) }));
+    points.flatMap((point, index) =>
+      [point, points[index + 1] ?? point].map(({ at }) => ({
+        at: seconds(at),
+        value: read(point),
+      })),
+    );
   const total = points.flatMap(({ at, blocks, peakBlocks }) =>
     [peakBlocks, blocks].map((value) => ({ at: seconds(at), value })),
   );

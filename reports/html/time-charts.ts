@@ -5,7 +5,7 @@
 import * as Plot from "@observablehq/plot";
 import type { DivergenceCurve } from "../../harness/check/pair/divergence-curve.ts";
 import { clipped, ms, whole } from "../model/format.ts";
-import { stateView } from "../model/host-states.ts";
+import { distinctViews, stateView } from "../model/host-states.ts";
 import { groupBy } from "../model/lists.ts";
 import type { FaultSpan, HostSpan, Span, Timeline } from "../model/timeline.ts";
 import type { Interval, Traffic } from "../model/traffic.ts";
@@ -108,6 +108,7 @@ function overTime(timeline: Timeline, width: number, options: Plot.PlotOptions):
 
 function hostLanes(timeline: Timeline): Html {
   const { hosts, states, faults, end } = timeline;
+  const views = distinctViews(states);
   const lanes = chart(
     `State of each ${timeline.isStack ? "service" : "host"} over time`,
     (width) => {
@@ -129,7 +130,7 @@ function hostLanes(timeline: Timeline): Html {
           Plot.barX(states, {
             ...bar,
             insetBottom: 6,
-            fill: ({ state }: HostSpan) => stateView(state).colour,
+            fill: ({ state }: HostSpan) => views.get(state)?.colour,
             title: (span: HostSpan) =>
               during(`${laneLabel(span.host, timeline)} ${stateView(span.state).label}`, span),
           }),
@@ -156,14 +157,8 @@ function hostLanes(timeline: Timeline): Html {
       });
     },
   );
-  const views = states.map(({ state }) => stateView(state));
-  // States of one kind, such as the two ends of a resync, share a colour and so an entry.
-  const kinds = [...groupBy(views, ({ colour }) => colour)].map(([colour, alike]) => ({
-    colour,
-    label: [...new Set(alike.map(({ label }) => label))].join(" or "),
-  }));
   return html`${legend([
-    ...kinds,
+    ...views.values(),
     ...(states.some(({ runsVm }) => runsVm) ? [RUNS_VM] : []),
     { label: "fault active", colour: "color-mix(in srgb, var(--red) 20%, transparent)" },
     ...(timeline.leaders.length > 0 ? [LEADER] : []),

@@ -1,12 +1,13 @@
 /** Words for the divergence of the copies over time. */
+
+import { BLOCK_BYTES } from "../../harness/check/disk/disk-image.ts";
 import type { Divergence } from "../../harness/record/types.ts";
-import { BLOCK_SIZE } from "../../node/core/units.ts";
 import type { Fact } from "./fact.ts";
 import { counted, ms, whole } from "./format.ts";
 
 /** `44 KiB`, `1.5 MiB`. */
 export function sizeOfBlocks(blocks: number): string {
-  const kib = (blocks * BLOCK_SIZE) / 1_024;
+  const kib = (blocks * BLOCK_BYTES) / 1_024;
   if (kib < 1_024) return `${whole(kib)} KiB`;
   const mib = kib / 1_024;
   return mib < 1_024 ? `${mib.toFixed(1)} MiB` : `${(mib / 1_024).toFixed(1)} GiB`;
