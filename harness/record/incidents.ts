@@ -42,6 +42,8 @@ export interface StoredIncident extends Incident {
 
 export interface IncidentLog {
   readonly cluster: string;
+  /** When the file was written, on the clock of the cluster's events. */
+  readonly savedAtUs: number;
   /** Oldest first. */
   readonly incidents: readonly StoredIncident[];
 }
@@ -68,7 +70,11 @@ const incident = v.object({
   redundantMs: figure,
   curve: v.array(point),
 });
-const logSchema = v.object({ cluster: v.string(), incidents: v.array(incident) });
+const logSchema = v.object({
+  cluster: v.string(),
+  savedAtUs: v.number(),
+  incidents: v.array(incident),
+});
 
 /** A run that kept its cluster has incidents too, but it has a verdict. */
 export function isLiveFolder(folder: string): boolean {

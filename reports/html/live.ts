@@ -22,7 +22,7 @@ const NO_TRAFFIC = { intervals: [], intervalMs: 0 };
 
 /** @throws HarnessError BAD_RECORD if the folder's incidents are unreadable */
 export function renderLiveReport(folder: string): string {
-  const { cluster, incidents } = readIncidents(folder);
+  const { cluster, savedAtUs, incidents } = readIncidents(folder);
   const damage = new Set<string>();
   const path = join(folder, RUN_FILES.events);
   // The log is rotated, so its older part is in a second file.
@@ -31,7 +31,9 @@ export function renderLiveReport(folder: string): string {
     .flatMap((file) => [...intactLines(file, eventLines, damage)]);
   const vm = incidents.at(-1)?.vm ?? "vm1";
   const own = events.filter((event) => concerns(event, vm));
-  const timeline = timelineOf(own);
+  // Hosts replay their old events to a controller that has restarted.
+  const sinceUp = own.map((event) => ({ ...event, at: Math.max(0, event.at) }));
+  const timeline = timelineOf(sinceUp, false, savedAtUs);
   const title = `Cluster ${cluster}: ${counted(incidents.length, "incident")}`;
   return page(title, [
     header(

@@ -60,13 +60,18 @@ export interface Timeline {
 /** A host in one of these states may still hold the VM, but does not run it. */
 const VM_HALTED: ReadonlySet<HostState> = new Set(["paused", "suspended", "blocked", "stopped"]);
 
-export function timelineOf(events: readonly RunEvent[], isStack = false): Timeline {
+/** @param watchedToUs the last states are known to have lasted until then */
+export function timelineOf(
+  events: readonly RunEvent[],
+  isStack = false,
+  watchedToUs = 0,
+): Timeline {
   const processes = processesIn(events);
   const rows = rowsOf({ events, history: null }, { processes, vm: null });
   // Teardown stops the hosts one by one, which would look like another failure.
   const endUs = (rows.find(({ event }) => event?.what === "teardown") ?? rows.at(-1))?.at ?? 0;
   const shown = rows.filter(({ at }) => at <= endUs);
-  const end = seconds(endUs);
+  const end = seconds(Math.max(endUs, watchedToUs));
   return {
     isStack,
     end,

@@ -35,7 +35,7 @@ await t.test("faults, distance and a frozen controller", { ...OPTIONS }, async (
   await becomes(page, "healthy");
 
   await page.getByLabel("Distance").press("End");
-  t.ok(await shows(page, "Network", "2,000 mi · 47.3 ms"));
+  t.ok(await shows(page, "Network", "2,000 mi"));
   t.ok(await card(page, /round trip(4[7-9]|[5-9]\d)\./), "the links are really that long");
   await page.getByLabel("Distance").press("Home");
   t.ok(await card(page, /round trip\d\./));

@@ -26,6 +26,8 @@ export function alertsOf(
   const isFaulted = status.faults.some(({ state }) => state === "active");
   const starts = exits.map((exit) => startCommand(exit, rig));
   const paused = usesContainers(rig.bed) && !isFaulted ? (status.paused ?? []) : [];
+  // The links to a frozen host are silent, but nothing is wrong with them.
+  const isOnlyFrozen = !isFaulted && status.hosts.some(({ host }) => status.paused?.includes(host));
   const cures = [
     ...(isFaulted ? ["`faultline heal`"] : []),
     ...starts,
@@ -36,7 +38,7 @@ export function alertsOf(
     ...exits.map((exit) => exitAlert(exit, rig)),
     ...silenceAlerts(status, silentSites, cure),
     ...drAlerts(status, cure),
-    ...healthAlerts(status, cure),
+    ...healthAlerts(status, cure).filter(({ code }) => !(isOnlyFrozen && code === "link-down")),
     ...poolAlerts(status, cure),
     ...recentAlerts(rig),
   ];

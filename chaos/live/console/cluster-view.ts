@@ -112,7 +112,7 @@ function roundTripFact({ topology, proxy }: RealRig, links: readonly LinkReading
     label: "round trip",
     value: median === null ? "no reply" : ms(median),
     detail: hasSites
-      ? `between the sites: what the distance adds, plus this machine and ${proxy}`
+      ? `measured between the sites; ${proxy} delays by whole milliseconds`
       : `between the hosts, measured through ${proxy}`,
   };
 }

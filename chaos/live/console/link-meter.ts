@@ -2,6 +2,8 @@
  * Gives the web console each link's state and round-trip time. The rig, the harness's handle on the
  * running cluster, pings through the link's proxy, so injected delays are included.
  */
+
+import { percentile } from "../../../harness/check/stats.ts";
 import type { LinkName, RealRig } from "../../../harness/rig/rig.ts";
 import { isCut } from "../../faults/link-cuts.ts";
 
@@ -62,12 +64,12 @@ export class LinkMeter {
     return rttMs === undefined ? { state: "measuring", rttMs: null } : { state: "up", rttMs };
   }
 
-  /** Keeps the fastest ping, which has the least scheduling noise in it. */
+  /** Keeps the median. The proxy releases some pings early, so the fastest would be too low. */
   async #measure(id: string, measurement: Measurement): Promise<void> {
     measurement.startedAt = this.#rig.now();
     measurement.isRunning = true;
     const samples = await this.#rig.roundTrips(id, PINGS).catch(() => null);
-    measurement.rttMs = samples === null ? null : Math.min(...samples);
+    measurement.rttMs = samples === null ? null : percentile(samples, 0.5);
     measurement.isRunning = false;
   }
 }

@@ -15,6 +15,8 @@ const foldOf = eventFold(
   }),
   (state, event) => {
     const { at } = event;
+    // Hosts replay their old events to a controller that has restarted.
+    if (at < 0) return state;
     if (isEvent(event, "exit") && !event.expected) state.exits.set(event.process, at);
     if (isEvent(event, "frozen")) state.frozen.set(event.process, at);
     if (isEvent(event, "thawed")) state.frozen.delete(event.process);

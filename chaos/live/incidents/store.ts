@@ -45,9 +45,9 @@ export class IncidentStore {
     );
   }
 
-  save(open: readonly StoredIncident[]): void {
+  save(open: readonly StoredIncident[], savedAtUs: number): void {
     if (this.#isSaved && open.length === 0) return;
-    const log = { cluster: this.#cluster, incidents: this.list(open) };
+    const log = { cluster: this.#cluster, savedAtUs, incidents: this.list(open) };
     this.#isSaved = true;
     for (const folder of this.#folders) {
       try {

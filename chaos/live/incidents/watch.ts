@@ -68,12 +68,12 @@ export class IncidentWatch {
     }
     rig.followDivergence?.((vm, sample) => this.#takePoint(vm, { ...sample, at: rig.now() }));
     const observing = setInterval(() => this.#observe(), OBSERVE_EVERY_MS);
-    const saving = setInterval(() => this.#store.save(this.#open()), SAVE_EVERY_MS);
+    const saving = setInterval(() => this.#save(), SAVE_EVERY_MS);
     this.#stops.push(
       () => clearInterval(observing),
       () => clearInterval(saving),
     );
-    this.#store.save([]);
+    this.#save();
   }
 
   /** Oldest first. */
@@ -112,7 +112,7 @@ export class IncidentWatch {
     for (const stop of this.#stops) stop();
     for (const incident of this.#open()) this.#store.add(incident);
     this.#trackers.clear();
-    this.#store.save([]);
+    this.#save();
   }
 
   #track(vm: string, sites: readonly string[], resolutionMs: number): IncidentTracker {
@@ -169,7 +169,7 @@ export class IncidentWatch {
       });
       if (ended === null) continue;
       this.#store.add(ended);
-      this.#store.save(this.#open());
+      this.#save();
     }
   }
 
@@ -191,6 +191,10 @@ export class IncidentWatch {
     // The last point before the chart's left edge gives its first value.
     while ((curve[1]?.at ?? point.at) < point.at - CHART_SECONDS * 1e6) curve.shift();
     this.#curves.set(vm, curve);
+  }
+
+  #save(): void {
+    this.#store.save(this.#open(), this.#options.rig.now());
   }
 
   #open(): readonly StoredIncident[] {

@@ -5,7 +5,7 @@
 import type { ComponentChild } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import { KM_PER_MILE, milesOfRtt, rttOfMiles } from "../../../harness/record/fibre.ts";
-import { ms, whole } from "../../model/format.ts";
+import { whole } from "../../model/format.ts";
 import type { ClusterView, Distance, LinkItem, NodeItem } from "../view.ts";
 import { Perform } from "./actions.tsx";
 import { Panel } from "./parts.tsx";
@@ -81,7 +81,10 @@ function Slider({ rttMs, routeFactor, assumedRttMs, unit }: Distance): Component
   }, [draft]);
   const shown = draft?.miles ?? milesOfRtt(rttMs, routeFactor);
   const perMile = unit === "km" ? KM_PER_MILE : 1;
-  const text = `${whole(shown * perMile)} ${unit} · adds ${ms(rttOfMiles(shown, routeFactor))}`;
+  // Once the sites have moved, the card above has the round trip that the links really give.
+  const preview =
+    draft === null ? "" : ` · about ${whole(rttOfMiles(shown, routeFactor))} ms round trip`;
+  const text = `${whole(shown * perMile)} ${unit}${preview}`;
   const apply = (miles: number): void => {
     setDraft({ miles, isSent: true });
     const title = `Move the sites ${whole(miles * perMile)} ${unit} apart`;

@@ -79,6 +79,10 @@ await t.test("slow mirror links are not blamed on the management link", async (t
   const reported = JSON.stringify(rig.events());
   t.match(reported, /alink\w* is silent/);
   t.notOk(reported.includes("mgmt is silent"));
+  const other = await idlePair();
+  await other.rig.pause("a");
+  await other.wait(3);
+  t.match(JSON.stringify(healthOf(other.rig)), /mgmt is (silent|down)/, "real silence is reported");
 });
 
 await t.test("an unelected host reports why it cannot serve, and what to run", async (t) => {

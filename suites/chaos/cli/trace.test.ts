@@ -88,7 +88,7 @@ await t.test("a run that was just made is traced, from its scenario to its repla
   t.match(out, / w x a {2}- {3}\| q1 grants gen 4-\w+ to a after gen 3-\w+\n/);
   t.match(out, / S x a {2}a {3}\| s1 follows a by lan, gen 4-/);
   t.match(out, /! +probe: last ok, none for \d+\.\d{3} ms\n/);
-  t.match(out, /hidden: \d+ outputs/);
+  t.match(out, /hidden: \d+ divergence, \d+ outputs/);
   t.match(
     out,
     /\n {2}replay +npx --no-install faultline run level2\/kill-active --seed 3 --bed sim --workload short\n$/,

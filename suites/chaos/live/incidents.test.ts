@@ -133,7 +133,7 @@ await t.test("incidents outlast a restart, and a damaged file is named", async (
   const script = new Script();
   script.run(500, { isRedundant: false });
   const ongoing = script.tracker.current();
-  open().save(ongoing === null ? [] : [ongoing]);
+  open().save(ongoing === null ? [] : [ongoing], script.now);
   t.same(open().list([]), [{ ...ongoing, state: "interrupted" }]);
   writeFileSync(join(folder, "incidents.json"), "{");
   t.same(open().list([]), []);

@@ -77,7 +77,7 @@ class Trial {
 
   #write(site: SiteName, periodMs: number): void {
     const session = this.rig.connect(site);
-    const later = (): void => void this.rig.clientClock.after(periodMs * 1_000, next);
+    const later = (): void => this.rig.clientClock.after(periodMs * 1_000, next);
     const next = (): void => {
       if (this.#isWriting && session.isOpen())
         session.invoke("write", [site, `${this.rig.now()}${VALUE}`], later);

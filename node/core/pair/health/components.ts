@@ -68,12 +68,12 @@ export function assess(host: HostState): readonly Finding[] {
  */
 function linkProblem(
   host: HostState,
-  { config: { id, role }, conn, silentFor }: PathState,
+  { config: { id, role }, conn, silentFor, roundTrip }: PathState,
 ): Problem | null {
   const missesHeartbeats = host.session.kind === "open" && silentFor > 2 * host.config.timing.beat;
   if (conn === null || missesHeartbeats) return failed("link-down", `${id} is down`);
-  // A handshake uses only the replication links, so nothing is expected on the others.
-  if (role !== "alink") return null;
+  // The handshake uses a replication link. Before its first heartbeat, another link is only idle.
+  if (role !== "alink" && roundTrip === null) return null;
   const isWithdrawn =
     !host.disk.isGood || host.eligibility.barred?.by === "own" || host.suspicion.hasWithdrawn;
   return isWithdrawn || !isPeerSilent(host) ? null : degraded("link-down", `${id} is silent`);
