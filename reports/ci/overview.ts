@@ -98,6 +98,7 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
       ? ["! The machine was overloaded; times may be too high."]
       : []),
     ...listNote("Violated as expected", names("violated as expected")),
+    ...listNote("Lost writes were given up by a resolution or promotion", names("writes given up")),
     ...listNote("Unavailable by design", names("unavailable by design")),
     ...new Set(skipped.map(({ why }) => `Skipped: ${why}.`)),
     ...last,

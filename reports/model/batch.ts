@@ -64,6 +64,8 @@ export interface BatchSummary extends Timings {
   /** Runs with a check that the scenario expected to be violated. */
   readonly violatedAsExpected: number;
   readonly lost: number;
+  /** The part of `lost` that resolved split brains and forced promotions gave up. */
+  readonly givenUp: number;
   readonly silentBlocks: number;
   /** The runs that checked for lost writes, and for blocks that differ undetected. */
   readonly judged: { readonly lost: number; readonly silentBlocks: number };
@@ -115,6 +117,7 @@ export function summarizeBatch(results: readonly BatchResult[]): BatchSummary {
     violatedAsExpected: runsWith("violated as expected"),
     // A loss or mismatch that was found counts even if its check was inconclusive.
     lost: sum(verdicts.map((run) => run.lost.acknowledged)),
+    givenUp: sum(verdicts.map((run) => run.lost.givenUp ?? 0)),
     silentBlocks: sum(verdicts.map((run) => run.divergence.silentBlocks)),
     judged: { lost: lost.length, silentBlocks: silent.length },
     results: results.map(describeRun),

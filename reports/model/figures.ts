@@ -4,7 +4,7 @@
  * one fault cost the clients of one site and VM. A gate is a limit on a figure.
  */
 import { codeOf } from "../../harness/check/codes.ts";
-import { lostWritesOf } from "../../harness/check/loss.ts";
+import { lossOf, lostWritesOf } from "../../harness/check/loss.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type {
   CheckResult,
@@ -21,6 +21,7 @@ import { largest } from "./lists.ts";
 export interface Caveat {
   readonly kind:
     | "violated as expected"
+    | "writes given up"
     | "intended outage"
     | "unavailable by design"
     | "exempt from a gate"
@@ -135,6 +136,7 @@ function caveatsOf(run: VerdictDocument): readonly Caveat[] {
   const exempt = gates.filter(({ verdict }) => verdict === "exempt").map(({ why }) => why);
   return [
     ...of("violated as expected", violated),
+    ...of("writes given up", [lossOf(run).givenUp?.toString()]),
     ...of("intended outage", [intendedOutage]),
     ...of("unavailable by design", byDesign),
     ...of("exempt from a gate", exempt),

@@ -1,5 +1,6 @@
 /** The headline figures of the HTML overview of many runs, and the order in which it shows them. */
 
+import { lossOf } from "../../harness/check/loss.ts";
 import { WORST_FIRST } from "../../harness/check/verdict.ts";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import type { ReportedRun } from "./details.ts";
@@ -21,17 +22,20 @@ export function worstFirst(runs: readonly ReportedRun[]): readonly ReportedRun[]
 }
 
 export function totalsOf(runs: readonly VerdictDocument[]): readonly Fact[] {
-  const total = (label: string, figure: "lostWrites" | "silentBlocks"): Fact => {
+  const total = (label: string, figure: "lostWrites" | "silentBlocks", givenUp = 0): Fact => {
     const checked = known(runs.map((run) => figuresOf(run)[figure]));
     if (checked.length === 0) return unknown(label, "not checked");
     const found = sum(checked);
     const detail = `checked in ${whole(checked.length)} of ${counted(runs.length, "run")}`;
-    return { label, value: whole(found), detail, tone: found > 0 ? "fail" : undefined };
+    const tone = found > givenUp ? "fail" : undefined;
+    const fact = { label, value: whole(found), detail, tone } as const;
+    if (givenUp === 0) return fact;
+    return { ...fact, detail: `${whole(givenUp)} given up; ${detail}`, tone: tone ?? "unknown" };
   };
   return [
     passed(runs),
     longestDowntime(runs),
-    total("lost writes", "lostWrites"),
+    total("lost writes", "lostWrites", sum(runs.map((run) => lossOf(run).givenUp ?? 0))),
     total("undetected mismatches", "silentBlocks"),
   ];
 }

@@ -18,7 +18,7 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
   const remark = (count: number, text: string): string[] =>
     count > 0 ? [`  ${count} ${text}`] : [];
   const total = (found: number, checked: number): string =>
-    `${checked === 0 ? "unknown" : found} (checked in ${checked} of ${n} runs)`;
+    `${checked + found === 0 ? "unknown" : found} (checked in ${checked} of ${n} runs)`;
   const bad = results.filter((run) => run.verdict !== "pass");
   const lines = [
     `${verdictWord(verdict, screen)}  ${plainText(scenario)}, bed ${bed}: n = ${n}: ${numbers}`,
@@ -38,6 +38,7 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
     ...remark(summary.unavailableByDesign, "unavailable by design for some time"),
     ...remark(summary.violatedAsExpected, "with a check that was violated as expected"),
     `  lost acknowledged writes: ${total(summary.lost, judged.lost)}`,
+    ...remark(summary.givenUp, "of them given up by a resolution or promotion"),
     ...(protectionLevelOf(summary) === null
       ? [`  diverged keys or digests: ${total(summary.silentBlocks, judged.silentBlocks)}`]
       : [`  undetected block mismatches: ${total(summary.silentBlocks, judged.silentBlocks)}`]),

@@ -15,6 +15,7 @@ t.setTimeout(1_200_000);
 
 const summary = v.looseObject({
   verdict: v.string(),
+  givenUp: v.number(),
   results: v.array(v.looseObject({ why: v.array(v.string()), record: v.optional(v.string()) })),
 });
 
@@ -62,7 +63,8 @@ for (const [scenario, proxy] of LOCAL) {
     );
     const { verdict, results } = summary;
     const why = results.flatMap((run) => run.why).join("; ");
-    t.match(summary, { n: 1, lost: 0, silentBlocks: 0 }, "nothing was lost");
+    const lost = scenario === "split/resolved" ? summary.givenUp : 0;
+    t.match(summary, { n: 1, lost, silentBlocks: 0 }, "only a discarded side was lost");
     const isBad = verdict !== "pass" && verdict !== "unknown";
     const records = isBad ? results.flatMap(({ record }) => record ?? []) : [];
     const traces = await Promise.all(records.map(traceOf));

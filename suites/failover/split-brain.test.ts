@@ -30,10 +30,11 @@ for (const [group, options] of [
     await cluster.waitFor(() => cluster.hosts().every(({ derived }) => derived === "split-brain"));
     await cluster.operate({ operator: "resolve", on: "a", keep: "a" });
 
-    const { splitBrain } = await finish(t, cluster, { maxRedundancyMs: 2_000 });
+    const { splitBrain, lost } = await finish(t, cluster, { maxRedundancyMs: 2_000 });
     t.has(splitBrain, { isResolved: true, discarded: "b" });
     const [kept, discarded] = splitBrain?.sides ?? [];
     t.ok((discarded?.acknowledged ?? 0) > 0, "host b had served its own clients");
+    t.equal(lost.givenUp, discarded?.acknowledged);
     t.equal(discarded?.readBack, 0, "none of its writes were merged");
     t.ok((kept?.readBack ?? 0) > 0);
   });
