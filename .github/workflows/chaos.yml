@@ -25,10 +25,26 @@ jobs:
         with: { go-version: stable, cache: false }
       - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/chaos.yml
       - run: npm ci && npm run build --if-present
+      # One small summary for each earlier build.
+      - uses: actions/cache/restore@v5
+        with:
+          path: results/history
+          key: faultline-smoke-history-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: faultline-smoke-history-
       - run: >-
           npx --no-install faultline run 'level?/kill-active' split/with-quorum
           --max-downtime 2s --out results
           --reporter github --reporter junit --reporter html
+          --reporter history:results/history/${{ github.run_id }}.json
+      - if: ${{ !cancelled() }}
+        uses: actions/cache/save@v5
+        with:
+          path: results/history
+          key: faultline-smoke-history-${{ github.run_id }}-${{ github.run_attempt }}
+      # A damaged summary of an earlier build must not fail this one.
+      - if: ${{ !cancelled() }}
+        continue-on-error: true
+        run: npx --no-install faultline report results/history --output results/history.html
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v6
         with:
@@ -85,13 +101,29 @@ jobs:
       - run: npm ci && npm run build --if-present
       - uses: actions/download-artifact@v7
         with: { pattern: shard-*, path: shards }
+      # One small summary for each earlier build.
+      - uses: actions/cache/restore@v5
+        with:
+          path: report/history
+          key: faultline-nightly-history-${{ github.run_id }}-${{ github.run_attempt }}
+          restore-keys: faultline-nightly-history-
       - run: >-
           npx --no-install faultline merge shards --out report
           --reporter github --reporter junit --reporter html
+          --reporter history:report/history/${{ github.run_id }}.json
       - uses: actions/cache/save@v5
         with:
           path: report/summary.json
           key: faultline-baseline-${{ github.run_id }}
+      - if: ${{ !cancelled() }}
+        uses: actions/cache/save@v5
+        with:
+          path: report/history
+          key: faultline-nightly-history-${{ github.run_id }}-${{ github.run_attempt }}
+      # A damaged summary of an earlier build must not fail this one.
+      - if: ${{ !cancelled() }}
+        continue-on-error: true
+        run: npx --no-install faultline report report/history --output report/history.html
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v6
         with: { name: nightly-report, path: report, overwrite: true }

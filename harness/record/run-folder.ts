@@ -84,3 +84,10 @@ function makeFresh(runs: string, name: string): string {
     }
   }
 }
+
+/** The time in a run folder's name, in ISO 8601. Null for any other name. */
+export function startedAtOf(name: string): string | null {
+  const parts = /^(\d{4})(\d\d)(\d\d)T(\d\d)(\d\d)(\d\d)_(\d{3})Z.*/s;
+  const time = name.replace(parts, "$1-$2-$3T$4:$5:$6.$7Z");
+  return parts.test(name) && !Number.isNaN(Date.parse(time)) ? time : null;
+}

@@ -105,7 +105,7 @@ const outcome = {
   availability: figure,
 };
 
-const verdict = v.looseObject({
+export const verdictSchema = v.looseObject({
   schema: number,
   scenario: text,
   seed: number,
@@ -168,7 +168,7 @@ const verdict = v.looseObject({
 
 /** @throws HarnessError BAD_RECORD naming the file and the first invalid field */
 export function readVerdict(path: string): VerdictDocument {
-  const parsed = v.safeParse(verdict, readDocument(path), { abortEarly: true });
+  const parsed = v.safeParse(verdictSchema, readDocument(path), { abortEarly: true });
   if (parsed.success) return parsed.output;
   const field = v.getDotPath(parsed.issues[0]);
   throw new HarnessError("BAD_RECORD", `${path}: "${field}" is missing or invalid`, {

@@ -4,7 +4,9 @@
  * A campaign runs random fault plans over many seeds. A shard is one CI job's share of the work.
  * The baseline is an earlier summary that timings are compared with.
  */
+
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
+import type { Revision } from "../../harness/record/project.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 
 export interface RunEntry {
@@ -62,6 +64,9 @@ export interface Shard {
 export interface Results {
   readonly command: "run" | "sim" | "suite";
   readonly commit: string;
+  /** When the summary was written, in ISO 8601. Earlier releases have neither this nor `project`. */
+  readonly date?: string;
+  readonly project?: Revision;
   /** For a campaign, only the seeds that did not pass. */
   readonly runs: readonly RunEntry[];
   /** The assertions of a `suite`, or the error that ended another command. */

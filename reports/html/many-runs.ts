@@ -5,6 +5,7 @@
 
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import type { SkippedScenario } from "../ci/summary.ts";
+import type { Trend } from "../history/trends.ts";
 import type { ReportedRun } from "../model/details.ts";
 import { figuresOf } from "../model/figures.ts";
 import { clipped, counted, formatMs, whole } from "../model/format.ts";
@@ -14,6 +15,7 @@ import { serviceTableOf } from "../model/service-table.ts";
 import { summaryView } from "../model/summary.ts";
 import { testedByAll } from "../model/tested.ts";
 import { totalsOf, worstFirst } from "../model/totals.ts";
+import { historySections } from "./history.ts";
 import { matrixSection } from "./matrix.ts";
 import { badge, callout, cards, header, note, searchable, section, table } from "./parts.ts";
 import { runPage } from "./run.ts";
@@ -34,6 +36,8 @@ export interface Batch {
   readonly notes: readonly string[];
   /** The scenarios that regressed against a baseline. */
   readonly slower: readonly string[];
+  /** Empty unless the runs are of several builds. */
+  readonly trends: readonly Trend[];
 }
 
 export function manyRunsPage(unordered: readonly ReportedRun[], batch: Batch): Html {
@@ -70,6 +74,7 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
       batch.verdict === "pass" ? note(text) : callout("unknown", "Note", text),
     ),
     tested !== null && callout("pass", "Exercised", tested),
+    historySections(batch.trends),
     services !== null && [
       tableSection(services, link),
       findingsOf(services, link),

@@ -10,12 +10,16 @@ import { note } from "./parts.ts";
 import { runPage } from "./run.ts";
 
 export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch> = {}): string {
-  const { skipped = [], notes = [], slower = [] } = batch;
+  const { skipped = [], notes = [], slower = [], trends = [] } = batch;
   const verdict = batch.verdict ?? worstVerdict(decisive(runs).map((run) => run.verdict.verdict));
   const word = verdict.toUpperCase();
   const [first] = runs;
   // A run that passed but regressed gets the overview, so that the page does not open with PASS.
-  if (runs.length === 1 && first?.verdict.verdict === verdict && skipped.length === 0) {
+  if (
+    runs.length === 1 &&
+    first?.verdict.verdict === verdict &&
+    skipped.length + trends.length === 0
+  ) {
     const body = runPage(first, {
       hasCharts: true,
       eventsMax: EVENTS_MAX,
@@ -25,6 +29,6 @@ export function renderReport(runs: readonly ReportedRun[], batch: Partial<Batch>
   }
   return page(
     `${word} ${counted(runs.length, "run")}`,
-    manyRunsPage(runs, { verdict, skipped, notes, slower }),
+    manyRunsPage(runs, { verdict, skipped, notes, slower, trends }),
   );
 }

@@ -7,20 +7,21 @@ import { HarnessError } from "../../harness/support/errors.ts";
 import type { ReportedRun } from "./details.ts";
 
 /** Deep enough for downloaded CI artifacts: `<shard>/.faultline/runs/<run>`. */
-const DEPTH_MAX = 4;
+export const DEPTH_MAX = 4;
 
 /** The real paths of the run folders at or below `path`. Links below it are not followed. */
 export function findRunFolders(path: string, depth: number = DEPTH_MAX): readonly string[] {
   if (!existsSync(path) || !statSync(path).isDirectory()) return [];
-  const isRun = [RUN_FILES.verdict, RUN_FILES.environment].some((file) =>
-    existsSync(join(path, file)),
-  );
-  if (isRun) return [realpathSync(path)];
+  if (isRunFolder(path)) return [realpathSync(path)];
   if (depth === 0) return [];
   return readdirSync(path, { withFileTypes: true })
     .filter((entry) => entry.isDirectory() && entry.name !== "node_modules")
     .flatMap(({ name }) => findRunFolders(join(path, name), depth - 1))
     .sort();
+}
+
+export function isRunFolder(path: string): boolean {
+  return [RUN_FILES.verdict, RUN_FILES.environment].some((file) => existsSync(join(path, file)));
 }
 
 /** One damaged run does not hide the others: it is described in `unreadable`. */

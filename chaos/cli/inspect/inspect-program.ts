@@ -54,14 +54,16 @@ Exit status:
 const REPORT_HELP = `
 One run gives a page with its timeline, disk map and events. Several runs give
 a table of downtime by fault and level. The file opens offline.
+The runs or summaries of several builds give a history of each scenario.
 The folder of a cluster from faultline up gives a page with its incidents.
 
 Examples:
   faultline report
   faultline report .faultline/runs --output nightly.html
+  faultline report history --output history.html
 
 Exit status:
-  0 written, whatever the verdicts   3 a verdict is unreadable   4 wrong usage`;
+  0 written, whatever the verdicts   3 a file was left out   4 wrong usage`;
 
 export function addCheckCommands(program: Command, shell: Shell, end: End): void {
   program
@@ -139,7 +141,10 @@ export function addViewCommands(program: Command, shell: Shell, end: End): void 
   program
     .command("report")
     .description("Write an HTML report of stored runs.")
-    .argument("[folder...]", "run folders, or folders that contain them (default: the latest run)")
+    .argument(
+      "[folder...]",
+      "run folders, summaries, or folders that contain them (default: the latest run)",
+    )
     .option("-o, --output <file>", "the .html file to write", `${OUT_FOLDER}/report.html`)
     .addHelpText("after", REPORT_HELP)
     .action(async (folders, { output }) => {

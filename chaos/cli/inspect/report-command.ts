@@ -1,19 +1,28 @@
 /** `faultline report`: writes the HTML report of stored runs and prints its path. */
 
 import { existsSync, writeFileSync } from "node:fs";
-import { dirname, resolve } from "node:path";
+import { dirname, join, resolve } from "node:path";
 import { worstVerdict } from "../../../harness/check/verdict.ts";
 import { isLiveFolder } from "../../../harness/record/incidents.ts";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { trendsOf } from "../../../reports/history/trends.ts";
+import { renderHistory } from "../../../reports/html/history.ts";
 import { renderLiveReport } from "../../../reports/html/live.ts";
 import { renderReport } from "../../../reports/html/report.ts";
 import { findRunFolders, readRuns } from "../../../reports/model/stored-runs.ts";
 import { plainText } from "../../../reports/support/escape.ts";
-import { batchFindings } from "../../experiments/batch/summary-file.ts";
+import {
+  joinBuilds,
+  readSummaries,
+  type Summaries,
+} from "../../experiments/batch/stored-builds.ts";
+import { batchFindings, summaryFileName } from "../../experiments/batch/summary-file.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
+
+const PATH_HINT = "Name a folder written by faultline run, such as .faultline/runs/latest.";
 
 /** @throws UsageError for a wrong path; HarnessError BAD_RECORD if no run is readable */
 export function reportCommand(folders: readonly string[], output: string, shell: Shell): number {
@@ -26,25 +35,50 @@ export function reportCommand(folders: readonly string[], output: string, shell:
     writeReport(renderLiveReport(only), output, shell);
     return STATUS.done;
   }
-  const { runs, unreadable } = readRuns(folders.flatMap((given) => runFoldersIn(given, shell)));
+  const { page, leftOut } = reportOfResults(folders, shell);
+  for (const why of leftOut) shell.err(`left out: ${plainText(why)}\n`);
+  writeReport(page, output, shell);
+  return leftOut.length === 0 ? STATUS.done : STATUS.crashed;
+}
+
+function reportOfResults(
+  folders: readonly string[],
+  shell: Shell,
+): { readonly page: string; readonly leftOut: readonly string[] } {
+  const found = folders.map((given) => resultsIn(given, shell));
+  const paths = folders.map((given) => resolve(shell.cwd, given));
+  const { runs, unreadable } = readRuns(found.flatMap(({ records }) => records));
+  const damaged = new Map(found.flatMap((each) => [...each.damaged]));
+  const leftOut = [...unreadable, ...damaged.values()];
+  const trends = trendsOf(
+    joinBuilds(
+      found.flatMap(({ builds }) => builds),
+      runs,
+    ),
+  );
   if (runs.length === 0) {
-    throw new HarnessError("BAD_RECORD", unreadable.join("\n"), {
-      hint: "faultline trace <folder> prints the events of an unfinished run.",
+    if (trends.length > 0) return { page: renderHistory(trends, leftOut), leftOut };
+    throw new HarnessError("BAD_RECORD", leftOut.join("\n"), {
+      hint:
+        unreadable.length > 0
+          ? "faultline trace <folder> prints the events of an unfinished run."
+          : PATH_HINT,
     });
   }
-  const batch = folders.flatMap((given) => batchFindings(resolve(shell.cwd, given)));
+  const batch = paths
+    .filter((path) => !damaged.has(join(path, summaryFileName(null))))
+    .flatMap(batchFindings);
   const verdict = worstVerdict([
     ...runs.map((run) => run.verdict.verdict),
-    ...unreadable.map(() => "unknown"),
+    ...leftOut.map(() => "unknown"),
     ...batch.map((finding) => finding.verdict),
   ]);
-  const page = renderReport(runs, {
-    verdict,
-    notes: [...batch.map(({ why }) => why), ...unreadable],
-  });
-  for (const why of unreadable) shell.err(`left out: ${plainText(why)}\n`);
-  writeReport(page, output, shell);
-  return unreadable.length === 0 ? STATUS.done : STATUS.crashed;
+  const notes = [...batch.map(({ why }) => why), ...leftOut];
+  const hasHistory = trends.some(({ builds }) => builds.length > 1);
+  return {
+    page: renderReport(runs, { verdict, notes, trends: hasHistory ? trends : [] }),
+    leftOut,
+  };
 }
 
 function writeReport(page: string, output: string, shell: Shell): void {
@@ -56,17 +90,23 @@ function writeReport(page: string, output: string, shell: Shell): void {
   shell.out(`${shortPath(path, shell.cwd)}\n`);
 }
 
-function runFoldersIn(given: string, { cwd }: Shell): readonly string[] {
+function resultsIn(
+  given: string,
+  { cwd }: Shell,
+): Summaries & { readonly records: readonly string[] } {
   const path = resolve(cwd, given);
-  const hint = "Name a folder written by faultline run, such as .faultline/runs/latest.";
-  if (!existsSync(path)) throw new UsageError(`${given} does not exist`, hint);
+  if (!existsSync(path)) throw new UsageError(`${given} does not exist`, PATH_HINT);
   if (isLiveFolder(path))
     throw new UsageError(
       `${given} belongs to a live cluster`,
       "Name it alone: it gets a page of its own.",
     );
-  const found = orUsageError(`cannot search ${given}`, hint, () => findRunFolders(path));
-  if (found.length === 0) throw new UsageError(`${given} is not a folder with runs`, hint);
+  const found = orUsageError(`cannot search ${given}`, PATH_HINT, () => ({
+    records: findRunFolders(path),
+    ...readSummaries(path),
+  }));
+  if (found.records.length + found.builds.length + found.damaged.size === 0)
+    throw new UsageError(`${given} is not a folder with runs, or a summary of runs`, PATH_HINT);
   return found;
 }
 

@@ -1,6 +1,7 @@
 /** The last step of `run`, `sim`, `suite` and `merge`: output, report files and exit status. */
 
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
+import { revisionOf } from "../../../harness/record/project.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { renderSummary } from "../../../reports/text/results.ts";
@@ -16,7 +17,8 @@ export interface Output {
 }
 
 /** @returns the exit status */
-export async function publish(summary: RunSummary, output: Output, shell: Shell): Promise<number> {
+export async function publish(results: RunSummary, output: Output, shell: Shell): Promise<number> {
+  const summary = { date: new Date().toISOString(), project: revisionOf(shell), ...results };
   const { files, json, text } = output;
   shell.out(text ?? (json ? encodeSummary(summary) : renderSummary(summary, shell.outScreen)));
   await writeReports(summary, files);

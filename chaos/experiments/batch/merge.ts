@@ -44,6 +44,8 @@ export function mergeShards(paths: readonly string[], cwd: string): Results {
   return {
     command: first.command,
     commit: first.commit,
+    ...(first.date !== undefined && { date: first.date }),
+    project: first.project ?? { commit: null, branch: null },
     runs: inRunOrder(parts.flatMap(({ runs }) => runs)),
     tests: parts.flatMap(({ tests }) => tests),
     campaign,

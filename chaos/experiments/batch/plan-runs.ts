@@ -7,6 +7,7 @@
 import { resolve } from "node:path";
 import { usesContainers, usesRealSites } from "../../../harness/record/beds.ts";
 import { factsOfMachine } from "../../../harness/record/origin.ts";
+import { recordRevision, revisionOf } from "../../../harness/record/project.ts";
 import type { StartContext } from "../../../harness/rig/definition.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { Plan } from "../../plan/plan.ts";
@@ -48,7 +49,7 @@ export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
       runRoot: resolve(place.cwd, asked.out),
       startedAt: new Date(),
       commit: asked.commit,
-      environment,
+      environment: { ...environment, project: revisionOf(place) },
       signal: place.signal,
       search: asked.search,
       onFinding: place.onFinding,
@@ -57,6 +58,8 @@ export function planRunner(asked: PlanRunsAsked, place: Place): RunPlan {
     };
     if (!usesContainers(plan.bed)) return runScenario(plan, options);
     const { runInCompose } = await import("../../run/compose/remote-run.ts");
-    return runInCompose(plan, options, place.env);
+    const outcome = await runInCompose(plan, options, place.env);
+    recordRevision(outcome.folder, place);
+    return outcome;
   };
 }

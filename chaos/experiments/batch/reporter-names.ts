@@ -1,5 +1,5 @@
 /** The values of `--reporter`. Separate from the reporters, so that `--help` loads none. */
-export const REPORTERS = ["junit", "tap", "csv", "html", "github", "json"] as const;
+export const REPORTERS = ["junit", "tap", "csv", "html", "github", "json", "history"] as const;
 
 export interface ReporterChoice {
   readonly name: (typeof REPORTERS)[number];

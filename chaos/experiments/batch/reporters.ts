@@ -12,6 +12,7 @@ import { renderMarkdown } from "../../../reports/ci/markdown.ts";
 import { baselineNotes, headline } from "../../../reports/ci/overview.ts";
 import type { RunSummary, Shard } from "../../../reports/ci/summary.ts";
 import { renderTap } from "../../../reports/ci/tap.ts";
+import { encodeHistory } from "./history-file.ts";
 import type { ReporterChoice } from "./reporter-names.ts";
 import { kindOf } from "./select.ts";
 import { encodeSummary, summaryFileName } from "./summary-file.ts";
@@ -29,6 +30,7 @@ const FORMATS: Readonly<Record<ReporterChoice["name"], Format>> = {
   html: { file: "report.html", render: renderHtml },
   github: { file: "summary.md", render: renderMarkdown },
   json: { file: "summary.json", render: renderJson },
+  history: { file: "history.json", render: encodeHistory },
 };
 
 export interface ReportOptions {

@@ -92,7 +92,8 @@ export function batchFindings(folder: string): readonly Omit<Regression, "scenar
   ];
 }
 
-function readJson(path: string): unknown {
+/** @throws UsageError */
+export function readJson(path: string): unknown {
   const text = readTextSync(path, { maxBytes: SUMMARY_BYTES_MAX });
   try {
     return JSON.parse(text);

@@ -3,12 +3,14 @@
  * worker needs no scenario file. The worker sends the whole run folder back. Jobs are grouped by
  * lane: the queue of one system's simulated or real runs.
  */
+
 import { randomUUID } from "node:crypto";
 import { join, resolve } from "node:path";
 import * as v from "valibot";
 import { unpackFiles } from "../../../harness/bed/compose/packed-files.ts";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { isSimulated } from "../../../harness/record/beds.ts";
+import { recordRevision } from "../../../harness/record/project.ts";
 import { createRunFolder, RUN_FILES } from "../../../harness/record/run-folder.ts";
 import { readVerdict } from "../../../harness/record/verdict-file.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
@@ -164,7 +166,7 @@ async function entryFor({ job, value, why }: Finished<PlanJob>, place: Place): P
 function saveRecord(
   { task, plan }: PlanJob,
   { files }: PlanResult,
-  { cwd }: Place,
+  { cwd, env }: Place,
 ): Pick<RunOutcome, "folder" | "verdict"> {
   const { asked } = task.scenario;
   const { scenario, seed } = plan;
@@ -177,6 +179,7 @@ function saveRecord(
   const verdict = { ...sent, replay: replayCommand(asked, plan, folder, cwd) };
   writeDocument(join(folder, RUN_FILES.plan), plan, false);
   writeDocument(join(folder, RUN_FILES.verdict), verdict, false);
+  recordRevision(folder, { cwd, env });
   return { folder, verdict };
 }
 

@@ -2,9 +2,11 @@
  * Implements `startCluster` under Docker Compose. The real `Cluster` lives in a worker process in
  * the controller container. `openRemoteCluster` returns a proxy that forwards calls to it.
  */
+
 import { join, resolve } from "node:path";
 import type { ProjectContext } from "../../../harness/bed/compose/project.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
+import { recordRevision } from "../../../harness/record/project.ts";
 import { createRunFolder, RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import { writeDocument } from "../../../harness/record/writer.ts";
@@ -54,7 +56,7 @@ export async function openRemoteCluster(
     // Only the first VM's port is published.
     const vms: Cluster["vms"] = () =>
       mirror.latest.vms.map((vm, index) => ({ ...vm, clients: index === 0 ? clients : [] }));
-    return { clients, vms, ...proxyOf(session, mirror, folder) };
+    return { clients, vms, ...proxyOf(session, mirror, folder, env) };
   } catch (error: unknown) {
     await session.end(folder, true);
     throw error;
@@ -65,6 +67,7 @@ function proxyOf(
   session: Session,
   mirror: Mirror,
   folder: string,
+  env: ProjectContext["env"],
 ): Omit<ClusterDriver, "clients" | "vms"> {
   const { worker } = session;
   // JSON would turn an omitted argument into null, which gets no default.
@@ -76,6 +79,7 @@ function proxyOf(
       await remote("close")();
     } finally {
       await session.end(folder);
+      recordRevision(folder, { cwd: process.cwd(), env });
     }
   };
   let ending: Promise<void> | null = null;

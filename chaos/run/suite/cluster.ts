@@ -3,9 +3,11 @@
  * injects faults and calls `finish`, which applies the same checks as a scenario run. Each method
  * delegates to a `ScriptedSession` and its rig, the harness's handle on the cluster.
  */
+
 import { resolve } from "node:path";
 import * as v from "valibot";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
+import { revisionOf } from "../../../harness/record/project.ts";
 import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
 import { type SavedDisk, saveDisks } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
@@ -47,7 +49,7 @@ export async function openCluster(options: ClusterOptions, env: Env): Promise<Cl
     root: resolve(options.out ?? env[OUT_VARIABLE] ?? ".faultline"),
     startedAt: new Date(),
     plan,
-    environment: factsOfMachine(),
+    environment: { ...factsOfMachine(), project: revisionOf({ cwd: process.cwd(), env }) },
   });
   const { hostCommand, onProgress = () => undefined } = options;
   const run = { runDir: record.folder, scenario: plan.scenario, plan, onProgress };

@@ -91,7 +91,7 @@ async function judgeAll(plans: readonly HistoryPlan[]): Promise<readonly Judged[
 }
 
 /** Tells the largest resident size on a descriptor of its own, in KiB, when the process ends. */
-const PEAK =
+export const PEAK =
   'import{writeSync}from"node:fs";process.on("exit",()=>writeSync(3,String(process.resourceUsage().maxRSS)))';
 
 function judge(path: string): Promise<Judged> {

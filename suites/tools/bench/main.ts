@@ -18,6 +18,7 @@ import { divergenceCost } from "./divergence-cost.ts";
 import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { headline } from "./headline.ts";
+import { history } from "./history.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { migrations } from "./lockstep.ts";
@@ -80,6 +81,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     title: "False failovers at Level 3",
     measure: lockstepFalseFailovers,
   },
+  history: { title: "The history of many builds", measure: history },
   checker: {
     title: "The linearizability checker",
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),

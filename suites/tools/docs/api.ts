@@ -114,11 +114,16 @@ function bodyOf(node: ts.Statement): string {
   return text.includes("v.Infer") ? "" : fenced("ts", text);
 }
 
-/** Own members, then inherited ones. A base that is no interface is named instead. */
+/** Own members, then inherited ones. A base that is exported, or is no interface, is named instead. */
 function memberRows(node: ts.InterfaceDeclaration): readonly (readonly string[])[] {
   const bases = node.heritageClauses?.flatMap(({ types }) => types) ?? [];
   const inherited = bases.flatMap((base) => {
     const found = declarationOf(base.expression.getText(), node.getSourceFile());
+    const name = base.getText();
+    if (parse(ENTRY).statements.flatMap(exportedNames).includes(name))
+      return [
+        [`all of [${code(name)}](#${name.toLowerCase()})`, found === undefined ? "" : docOf(found)],
+      ];
     if (found !== undefined && ts.isInterfaceDeclaration(found)) return memberRows(found);
     return [[`all of ${code(base.getText())}`, found === undefined ? "" : docOf(found)]];
   });

@@ -1,0 +1,73 @@
+/**
+ * Writes the small summary of `--reporter history`, and reads a build from it or from a whole
+ * `summary.json` of any release.
+ */
+import * as v from "valibot";
+import { canonicalJson } from "../../../harness/record/json.ts";
+import { startedAtOf } from "../../../harness/record/run-folder.ts";
+import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
+import { verdictSchema } from "../../../harness/record/verdict-file.ts";
+import type { RunSummary } from "../../../reports/ci/summary.ts";
+import { type Build, pointOf } from "../../../reports/history/builds.ts";
+import { hashOf } from "./summary-file.ts";
+
+export interface StoredBuild extends Build {
+  /** It holds only one job's share of its build. */
+  readonly isShard: boolean;
+}
+
+const figure = v.nullable(v.pipe(v.number(), v.finite(), v.minValue(0)));
+
+export const dateSchema = v.pipe(
+  v.string(),
+  v.transform((text) => new Date(text)),
+  v.date(),
+  v.transform((date) => date.toISOString()),
+);
+
+export const projectSchema = v.nullish(
+  v.object({ commit: v.nullish(v.string(), null), branch: v.nullish(v.string(), null) }),
+  {},
+);
+
+const head = {
+  schema: v.literal(RECORD_SCHEMA),
+  date: v.optional(dateSchema),
+  project: projectSchema,
+  shard: v.nullish(v.object({}), null),
+};
+
+const pointSchema = v.object({
+  id: v.string(),
+  scenario: v.string(),
+  setting: v.string(),
+  verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
+  downtimeMs: figure,
+  resolutionMs: figure,
+  redundancyMs: figure,
+  peakBlocks: figure,
+});
+const entrySchema = v.object({ record: v.string(), verdict: verdictSchema });
+const smallSchema = v.object({ ...head, points: v.array(pointSchema) });
+const wholeSchema = v.object({ ...head, runs: v.array(entrySchema) });
+
+export function encodeHistory({ schema, command, date, project, shard, runs }: RunSummary): string {
+  const content = { schema, command, date, project, shard, points: runs.map(pointOf) };
+  return `${canonicalJson({ ...content, checksum: hashOf(content) })}\n`;
+}
+
+/** @returns the build, null if it recorded no run, or what is wrong with the document */
+export function buildIn(document: Readonly<Record<string, unknown>>): StoredBuild | string | null {
+  const { checksum, ...content } = document;
+  const schema = "points" in content ? smallSchema : wholeSchema;
+  const parsed = v.safeParse(schema, content, { abortEarly: true });
+  if (!parsed.success) return `"${v.getDotPath(parsed.issues[0])}" is missing or invalid`;
+  if (checksum !== hashOf(content)) return "its checksum does not match";
+  const { output } = parsed;
+  const runs = "points" in output ? output.points : output.runs.map(pointOf);
+  if (runs.length === 0) return null;
+  // Earlier releases stored the time only in the names of the run folders.
+  const date = output.date ?? runs.flatMap(({ id }) => startedAtOf(id) ?? []).sort()[0];
+  if (date === undefined) return '"date" is missing';
+  return { date, project: output.project, runs, isShard: output.shard !== null };
+}

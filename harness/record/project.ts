@@ -1,0 +1,63 @@
+/** The commit and branch of the user's project, which place a run in the project's history. */
+import { execFileSync } from "node:child_process";
+import { existsSync } from "node:fs";
+import { join } from "node:path";
+import { readDocument } from "./reader.ts";
+import { RUN_FILES } from "./run-folder.ts";
+import { writeDocument } from "./writer.ts";
+
+/** Null: unknown. */
+export interface Revision {
+  /** Ends in `-dirty` if tracked files had changes. */
+  readonly commit: string | null;
+  readonly branch: string | null;
+}
+
+interface Place {
+  readonly cwd: string;
+  readonly env: Readonly<Record<string, string | undefined>>;
+}
+
+/** Those of GitHub Actions, GitLab and Jenkins. They often check out a commit without its branch. */
+const CI_VARIABLES = {
+  commit: ["GITHUB_SHA", "CI_COMMIT_SHA", "GIT_COMMIT"],
+  branch: ["GITHUB_HEAD_REF", "GITHUB_REF_NAME", "CI_COMMIT_REF_NAME", "BRANCH_NAME"],
+} as const;
+
+/** By folder. A command's runs belong to one commit, even if the user commits meanwhile. */
+const statuses = new Map<string, string>();
+
+export function revisionOf({ cwd, env }: Place): Revision {
+  const status = statuses.get(cwd) ?? gitStatus(cwd);
+  statuses.set(cwd, status);
+  const fromCi = (names: readonly string[]): string | null =>
+    names.map((name) => env[name]).find(Boolean) ?? null;
+  const head = /^# branch\.oid ([0-9a-f]+)$/m.exec(status)?.[1];
+  const suffix = /^[12u] /m.test(status) ? "-dirty" : "";
+  const branch = /^# branch\.head (?!\(detached\)$)(.+)$/m.exec(status)?.[1];
+  return {
+    commit: head === undefined ? fromCi(CI_VARIABLES.commit) : `${head}${suffix}`,
+    branch: branch ?? fromCi(CI_VARIABLES.branch),
+  };
+}
+
+/** Completes a record from a container or a queue's worker, which cannot see the project. */
+export function recordRevision(folder: string, place: Place): void {
+  const path = join(folder, RUN_FILES.environment);
+  if (!existsSync(path)) return;
+  writeDocument(path, { ...readDocument(path), project: revisionOf(place) }, false);
+}
+
+function gitStatus(cwd: string): string {
+  const args = ["--no-optional-locks", "status", "--porcelain=v2", "--branch", "-uno"];
+  try {
+    return execFileSync("git", args, {
+      cwd,
+      encoding: "utf8",
+      stdio: ["ignore", "pipe", "ignore"],
+    });
+  } catch {
+    // No git, or no repository.
+    return "";
+  }
+}
