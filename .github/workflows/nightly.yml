@@ -31,7 +31,7 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run --${{ matrix.part }}
+      - run: .ci/nest-cgroups && .ci/run --${{ matrix.part }}
       - if: ${{ failure() }}
         uses: actions/upload-artifact@v6
         with:

@@ -1,0 +1,64 @@
+# Faultline's own static checks and tests. Projects that use Faultline need only chaos.yml.
+name: test
+
+on:
+  push:
+  pull_request:
+
+permissions:
+  contents: read
+
+concurrency:
+  group: test-${{ github.ref }}
+  cancel-in-progress: true
+
+jobs:
+  # What a contributor runs, as an ordinary user.
+  quick:
+    runs-on: ubuntu-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 20, cache: npm }
+      - run: npm ci
+      - run: npm run check
+      - run: npm test
+
+  full:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    # The same container as in nightly.yml, which gives the reasons.
+    container:
+      image: golang:bookworm
+      options: --privileged --init
+      volumes: ["/tmp", "/dev:/dev"]
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 20 }
+      - run: apt-get update -qq && apt-get install -y -qq bzip2
+      - uses: mamba-org/setup-micromamba@v2
+        with: { init-shell: none }
+      - run: git config --global --add safe.directory "$PWD"
+      - run: .ci/nest-cgroups && .ci/run
+      - if: ${{ failure() }}
+        uses: actions/upload-artifact@v6
+        with:
+          name: tap-output
+          path: .tap/last-run.tap
+          include-hidden-files: true
+
+  # .ci/run replaces every image with a stand-in. This job uses the runner's engine and the real ones.
+  real-images:
+    runs-on: ubuntu-latest
+    timeout-minutes: 40
+    env:
+      FAULTLINE_REQUIRE_TOOLS: "1"
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      - run: npm ci
+      - run: for image in node:24-slim postgres:18 redis:7.2-alpine; do docker pull -q "$image"; done
+      - run: npm test -- suites/e2e/compose/tour.test.ts suites/e2e/stacks/{shop,released}.test.ts
