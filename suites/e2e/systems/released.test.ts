@@ -37,7 +37,7 @@ await t.test("the fault takes effect, and the checker runs", needs("etcd"), asyn
 
 const needsGuest = needsMount().skip === false ? needsRedis : needsMount();
 
-for (const release of ["f1906709", "86958241"]) {
+for (const release of ["f1906709", "86958241", "cffc5150"]) {
   await t.test(`the Redis volume of ${release} opens with its data`, needsGuest, async (t) => {
     const cwd = userProject(t);
     unpackData(join(cwd, "data"), `${release}/volume`);
