@@ -27,10 +27,9 @@ function describeFiles(path) {
   return readdirSync(path).flatMap((name) => describeFiles(join(path, name)));
 }
 
-/** Includes Node's version and architecture, because the cached bytecode depends on both. */
 function fingerprint(paths, content = "") {
   const files = paths.flatMap((path) => describeFiles(join(ROOT, path)));
-  const text = [process.version, process.arch, ...files.sort()].join("\n");
+  const text = files.sort().join("\n");
   return createHash("sha256").update(text).update(content).digest("hex");
 }
 

@@ -21,7 +21,6 @@ import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { inspectBuild } from "./build-stamp.mjs";
-import { AS_SCRIPT, BYTECODE, cacheCode } from "./cache-code.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const DIST = join(ROOT, "dist");
@@ -66,6 +65,7 @@ function copyIfChanged(path) {
  * loading a hundred modules takes half of a host's start-up time.
  */
 const PROGRAMS = {
+  host: "node/main.js",
   "machine-worker": "node/io/machine-worker.js",
   workload: "harness/workload/main.js",
   holder: "harness/bed/containers/holder/main.js",
@@ -99,7 +99,6 @@ const FOR_NODE = {
 const LICENSES = "bin/LICENSES";
 const BUNDLED = new Set([
   LICENSES,
-  ...["js", "script", BYTECODE].map((extension) => `bin/host.${extension}`),
   "bin/agent.script",
   ...Object.keys(PROGRAMS).map((name) => `bin/${name}.js`),
 ]);
@@ -185,14 +184,14 @@ async function bundleHarness() {
   return metafile.inputs;
 }
 
-/** Hosts, quorum services and switches. A cluster starts at least four at once. */
-async function bundleHost() {
-  const outdir = join(DIST, "bin");
-  const entryPoints = inDist({ host: "node/main.js" });
-  const { metafile } = await build({ ...FOR_NODE, ...AS_SCRIPT, entryPoints, outdir });
-  cacheCode(outdir, "host");
-  return metafile.inputs;
-}
+/** esbuild's options for a script that evaluates to a function, which runs the program. */
+const AS_SCRIPT = {
+  format: "cjs",
+  outExtension: { ".js": ".script" },
+  banner: { js: '((require, moduleUrl) => {"use strict";' },
+  footer: { js: "})" },
+  define: { "import.meta.url": "moduleUrl" },
+};
 
 /** The agent of bed `ssh` is sent to a site as text, and runs there without a file. */
 async function bundleAgent() {
@@ -214,7 +213,7 @@ async function bundlePrograms() {
 }
 
 async function bundle() {
-  const parts = [bundleHost, bundleAgent, bundlePrograms, bundleHarness, bundleConsole];
+  const parts = [bundleAgent, bundlePrograms, bundleHarness, bundleConsole];
   const inputs = await Promise.all(parts.map((part) => part()));
   writeLicenses(inputs.flatMap(Object.keys));
 }

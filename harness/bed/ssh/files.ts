@@ -2,7 +2,7 @@
  * Copies an `--ssh` run's programs and configuration to a site, and its logs back. Files travel in
  * compressed parts, as calls to the agent: the harness's program at that site.
  */
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { appendFileSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
 import { gunzipSync, gzipSync } from "node:zlib";
 import { HarnessError } from "../../support/errors.ts";
@@ -21,12 +21,8 @@ const packedProxies = new Map<string, readonly string[]>();
 
 /** Sends the program of the hosts, switches and quorum services, and the guest. */
 export async function sendPrograms(site: OpenSite, guestFile: string): Promise<void> {
-  const host = builtFile("bin/host.js");
-  // The cached bytecode of another CPU type or Node version is ignored.
-  const bytecode = host.replace(/js$/, `${site.session.platform.cpu}.bytecode`);
-  const programs = [host, builtFile("bin/host.script"), builtFile("bin/machine-worker.js")];
-  for (const path of [...programs, ...(existsSync(bytecode) ? [bytecode] : [])])
-    await sendFile(site, basename(path), readFileSync(path));
+  for (const file of ["host.js", "machine-worker.js"])
+    await sendFile(site, file, readFileSync(builtFile(`bin/${file}`)));
   await sendFile(site, "package.json", Buffer.from('{ "type": "module" }\n'));
   await sendFile(site, GUEST_FILE, readFileSync(guestFile));
 }

@@ -38,7 +38,7 @@ export interface RealOptions extends Omit<BedSetup, "members" | "geography"> {
 
 /**
  * A small young generation shortens collections, and a killed process has less memory to free
- * before its sockets close. Any further V8 flag would void the cached bytecode (cache-code.mjs).
+ * before its sockets close.
  */
 const SMALL_HEAP = "--max-semi-space-size=2";
 /** Four processes compile at once. With Node's four threads each, they starve a small machine. */
