@@ -163,7 +163,7 @@ export async function readProxyVersion(url: string): Promise<string> {
   return (found?.[1] ?? text).trim();
 }
 
-function connect(url: string, logFile?: string): Toxiproxy {
+export function connect(url: string, logFile?: string): Toxiproxy {
   const server = new Toxiproxy(url);
   const hint =
     logFile === undefined ? `See that a Toxiproxy answers at ${url}.` : `Read ${logFile}.`;

@@ -9,7 +9,8 @@ import { pause } from "../process/deadline.ts";
 import { guarded, trashGuard } from "../process/guard.ts";
 import type { ProxySource } from "./find-proxy.ts";
 import { PROXY_VERSION } from "./install-proxy.ts";
-import { createProxyLinks, type ProxyLinks, readProxyVersion } from "./proxy-links.ts";
+import { connect, createProxyLinks, type ProxyLinks, readProxyVersion } from "./proxy-links.ts";
+import { tryToxics } from "./try-toxics.ts";
 
 /** A start takes 15 ms (2 cores, idle). */
 const READY_DEADLINE_MS = 5_000;
@@ -17,6 +18,12 @@ const READY_POLL_MS = 5;
 const END_DEADLINE_MS = 2_000;
 /** Toxiproxy hands each chunk to other goroutines. On one thread, that needs no wake-up. */
 const ONE_THREAD = { GOMAXPROCS: "1" };
+
+/** With a token, Toxiproxy 2.13 would refuse our calls. The user's is meant for another server. */
+const NO_TOKEN = { TOXIPROXY_AUTH_TOKEN: "" };
+
+/** The binaries that have passed their trial in this process. */
+const trusted = new Set<string>();
 
 /** A server that may not answer yet. */
 export interface SpawnedProxy {
@@ -26,7 +33,7 @@ export interface SpawnedProxy {
   /**
    * Waits until the server responds, and returns its name for records: `toxiproxy 2.12.0` or
    * `embedded (API of toxiproxy 2.12.0)`.
-   * @throws HarnessError PROXY_FAILED if it exits or does not respond in time
+   * @throws HarnessError PROXY_FAILED if it exits, does not respond in time or fails its trial
    */
   ready(): Promise<string>;
   /**
@@ -60,7 +67,7 @@ export async function spawnProxy(
   const child = await spawnChild({
     name: "toxiproxy",
     command: guarded([...program, "-host", address, "-port", String(port)], options.trash),
-    env: { ...ONE_THREAD, ...options.env },
+    env: { ...ONE_THREAD, ...options.env, ...NO_TOKEN },
     stderrFile: options.logFile,
     stdout: "stderr",
   });
@@ -70,10 +77,22 @@ export async function spawnProxy(
     async ready() {
       const version = await untilAnswers(child, url);
       if (source.kind === "embedded") return `embedded (API of toxiproxy ${PROXY_VERSION})`;
+      if (source.version === null) await requireToxics(source.path, version, url);
       return `toxiproxy ${source.version ?? version}`;
     },
     stop: () => stopServer(child),
   };
+}
+
+async function requireToxics(path: string, version: string, url: string): Promise<void> {
+  if (trusted.has(path)) return;
+  const failures = await tryToxics(connect(url), new URL(url).hostname);
+  if (failures.length > 0) {
+    const message = `toxiproxy ${version} at ${path} failed a trial of these faults: ${failures.join(", ")}`;
+    const hint = 'Set FAULTLINE_TOXIPROXY to the path of Toxiproxy 2.12 or 2.13, or to "embedded".';
+    throw new HarnessError("PROXY_FAILED", message, { hint });
+  }
+  trusted.add(path);
 }
 
 async function attachProxy(url: string, { trash, env }: SpawnProxyOptions): Promise<SpawnedProxy> {

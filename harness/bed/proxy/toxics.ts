@@ -19,10 +19,13 @@ export const STREAMS = {
   both: ["upstream", "downstream"],
 } as const satisfies Record<Direction, readonly Stream[]>;
 
-/** `timeout` 0 drops bytes and never closes; `bandwidth` 0 never sends. */
+/** A jam is a delay that outlasts any run: 23 days, which still fits a timer of Node. */
+export const JAM_MS = 2_000_000_000;
+
+/** `timeout` 0 drops bytes and never closes. */
 const CUTS = {
   blackhole: { type: "timeout", attributes: { timeout: 0 } },
-  jam: { type: "bandwidth", attributes: { rate: 0 } },
+  jam: { type: "latency", attributes: { latency: JAM_MS, jitter: 0 } },
 } as const;
 
 export function cutToxics(kind: keyof typeof CUTS, direction: Direction): readonly ToxicSpec[] {
@@ -33,7 +36,7 @@ export function cutToxics(kind: keyof typeof CUTS, direction: Direction): readon
   }));
 }
 
-export function isCut({ name }: ToxicSpec): boolean {
+export function isCut({ name }: Pick<ToxicSpec, "name">): boolean {
   return name.startsWith("cut-");
 }
 

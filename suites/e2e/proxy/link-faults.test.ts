@@ -218,6 +218,18 @@ for (const [title, source] of SOURCES) {
     t.same([...seen].sort(), ["prompt", "stalled"]);
   });
 
+  await t.test(`${title}: a jam on a lossy link adds no delay once it is healed`, async (t) => {
+    const { links, name, open } = await setUp(t, source, 1);
+    const lossy = { ...by(0), lossPercent: 0.001, hasHandshake: true };
+    await links.delay(name, lossy, lossy);
+    await links.cut(name, "jam", "both");
+    const fresh = await open();
+    fresh.send("queued");
+    t.ok(await isSilent(fresh));
+    await links.mend(name);
+    t.ok(await eventually(() => fresh.received() === "queued"));
+  });
+
   if (source.kind === "embedded") {
     await t.test(`${title}: a new connection waits for its handshake`, async (t) => {
       const { links, name, open } = await setUp(t, source, 1);

@@ -6,7 +6,7 @@ import {
 } from "../../../harness/bed/local/cluster-number.ts";
 import { listeningIn } from "../../../harness/bed/local/leftovers.ts";
 import { proxyNameOf } from "../../../harness/bed/local/link-names.ts";
-import { findProxy, type ProxySource } from "../../../harness/bed/proxy/find-proxy.ts";
+import { findOnPath, findProxy, type ProxySource } from "../../../harness/bed/proxy/find-proxy.ts";
 import type { ProxyLinks } from "../../../harness/bed/proxy/proxy-links.ts";
 import { type SpawnedProxy, spawnProxy } from "../../../harness/bed/proxy/proxy-server.ts";
 import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
@@ -22,8 +22,18 @@ export const REAL = await findProxy({ env: process.env, onProgress: (line) => t.
 const EMBEDDED = await findProxy({ env: { FAULTLINE_TOXIPROXY: "embedded" } });
 export const SOURCES: readonly (readonly [string, ProxySource])[] = [
   ["toxiproxy", REAL],
+  ...newerRelease(),
   ["embedded", EMBEDDED],
 ];
+
+function newerRelease(): readonly (readonly [string, ProxySource])[] {
+  const path = findOnPath("toxiproxy-2.13", process.env["PATH"]);
+  if (path !== null) return [["toxiproxy 2.13", { kind: "binary", path, version: null }]];
+  const why = "needs toxiproxy-2.13 on PATH, which .ci/build-toxiproxy builds";
+  if (process.env["FAULTLINE_REQUIRE_TOOLS"] === "1") throw new Error(why);
+  t.pass("toxiproxy 2.13", { skip: why });
+  return [];
+}
 
 interface Bench {
   readonly number: ClusterNumber;

@@ -3,6 +3,8 @@
  * (docs/internals/network-model.md has the details). A stage receives chunks and the end of the
  * stream, and decides when to forward them.
  */
+import { JAM_MS } from "../toxics.ts";
+
 export interface Chunk {
   readonly data: Buffer;
   /** The time it was read plus the delays applied so far, in `performance.now()` milliseconds. */
@@ -144,6 +146,8 @@ function paced(next: Sink, pace: Pace): Stage {
 /** Uniform around the latency, in whole milliseconds. */
 function latency(latencyMs: number, jitterMs: number): Pace {
   return ({ data, at }, now) => {
+    // A timer would keep the bytes of a closed connection in memory.
+    if (latencyMs >= JAM_MS) return { waitMs: Number.POSITIVE_INFINITY, bytes: 0, at };
     const drawn = jitterMs > 0 ? Math.floor(Math.random() * 2 * jitterMs) - jitterMs : 0;
     const due = at + Math.max(0, latencyMs + drawn);
     return { waitMs: due - now, bytes: data.length, at: due };

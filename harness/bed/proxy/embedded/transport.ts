@@ -4,6 +4,7 @@
  * for one connection: the handshake, and the recovery from lost packets.
  */
 import { LossyConnection } from "../../tcp/connection.ts";
+import { isCut } from "../toxics.ts";
 import type { Gate } from "./chain.ts";
 import type { Stream, Toxic } from "./toxic.ts";
 
@@ -60,7 +61,10 @@ export class Transport {
   }
 
   #attribute(stream: Stream, type: Toxic["type"], name: string): number {
-    const toxic = this.#toxics[stream].find((toxic) => toxic.type === type && toxic.toxicity > 0);
+    // A jam is a `latency` too, but no part of the round trip.
+    const toxic = this.#toxics[stream].find(
+      (toxic) => toxic.type === type && toxic.toxicity > 0 && !isCut(toxic),
+    );
     return toxic?.attributes[name] ?? 0;
   }
 
