@@ -257,6 +257,8 @@ export interface StartContext {
   readonly clockJumps?: "needed" | "wanted" | undefined;
   /** The share of simulated kills that wait for the middle of a host's next step. */
   readonly killAtEffectPerMille?: number;
+  /** A fixed time for each operation, in place of the simulator's random hardware delays. */
+  readonly processingMs?: number;
   /** A system that can be reused starts from here, and is parked here by its teardown. */
   readonly spare?: Spare | undefined;
   /** The cluster number to try first. It decides the addresses. */

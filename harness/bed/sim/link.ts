@@ -35,6 +35,8 @@ export interface LinkOptions {
   readonly draws: Draws;
   /** Added to every frame's own delay. */
   readonly delayUs: Micros;
+  /** Frames have no random delay of their own. */
+  readonly isExact?: boolean;
   readonly redialUs: Micros;
   readonly nextConn: () => number;
 }
@@ -92,7 +94,8 @@ export class SimLink<Forward, Backward> {
     this.#clock = options.clock;
     this.#draws = options.draws;
     this.#slow = createSlowness(options.draws, options.delayUs);
-    this.#baseUs = options.delayUs + options.draws.between(BASE_US.min, BASE_US.max);
+    const ownUs = options.isExact === true ? 0 : options.draws.between(BASE_US.min, BASE_US.max);
+    this.#baseUs = options.delayUs + ownUs;
   }
 
   /** Sets both ends. They are created after the link, because they send over it. */
@@ -218,6 +221,7 @@ export class SimLink<Forward, Backward> {
   }
 
   #delay(way: Way): Micros {
+    if (this.#options.isExact === true) return this.#baseUs + this.#slow.added(way);
     const own = this.#baseUs + this.#draws.below(JITTER_US) + this.#slow.added(way);
     return this.#draws.chance(SLOW.perMille) ? own + this.#draws.below(SLOW.maxUs) : own;
   }

@@ -21,6 +21,8 @@ export interface World {
   readonly vm: string;
   /** Whether frames are serialized and parsed. Otherwise they are passed as objects. */
   readonly isEncoded: boolean;
+  /** See `WorldOptions`. */
+  readonly processingMs?: number | undefined;
   /** If `act` throws, the process exits with the status of an invariant violation. */
   guarded(process: string, act: () => void): void;
   /** What `guarded` does with an error. A node's step calls it directly, to save a closure. */
@@ -34,13 +36,18 @@ export interface WorldOptions {
    * in one random run of eight.
    */
   readonly isEncoded?: boolean | undefined;
+  /**
+   * Each operation of a client takes this time, in place of the random delays of network cards,
+   * guests and block reads. Latency then follows from stated inputs alone.
+   */
+  readonly processingMs?: number | undefined;
 }
 
 const ENCODED_PER_MILLE = 125;
 
 /** `exit` ends a process that has thrown. */
 export function createWorld(
-  { seed, isEncoded }: WorldOptions,
+  { seed, isEncoded, processingMs }: WorldOptions,
   exit: (process: string, status: number) => void,
 ): World {
   tuneV8();
@@ -58,6 +65,7 @@ export function createWorld(
     cluster: `c-${forkDraws(seed, "cluster").id()}`,
     vm: "vm1",
     isEncoded: isEncoded ?? forkDraws(seed, "codecs").chance(ENCODED_PER_MILLE),
+    processingMs,
     threw,
     guarded(process, act) {
       try {

@@ -33,7 +33,7 @@ const READ_BLOCKS_US = { min: 20, max: 200 } as const;
 /** The share of block reads that are slow. */
 const SLOW_READ = { perMille: 300, maxUs: 5_000 } as const;
 
-export function createCommitQueue({ clock }: World, options: CommitQueueOptions) {
+export function createCommitQueue({ clock, processingMs }: World, options: CommitQueueOptions) {
   const { disk, store, draws, isAlive, dispatch } = options;
   let waiting: { readonly token: number; readonly ops: readonly DiskOp[] }[] = [];
   const reads: (() => void)[] = [];
@@ -71,7 +71,7 @@ export function createCommitQueue({ clock }: World, options: CommitQueueOptions)
 
   /** The result is delayed after the read, so later writes can make it stale. */
   function readBlocks(token: number, volume: VolumeId, lbas: readonly Lba[]): void {
-    const durationUs = drawBlockReadUs(draws);
+    const durationUs = processingMs === undefined ? drawBlockReadUs(draws) : READ_BLOCKS_US.min;
     const readAfterUs = draws.below(durationUs);
     clock.after(readAfterUs, () => {
       if (!isAlive()) return;

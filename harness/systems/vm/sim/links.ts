@@ -51,6 +51,7 @@ export function linkMaker(
       clock: world.clock,
       draws: drawsOf(drawnFrom, `link ${id}`),
       delayUs: millis(distanceOf({ dialler, listener, ...rest }, topology, spec)),
+      isExact: world.processingMs !== undefined,
       redialUs: millis(timing.redial),
       nextConn,
     });

@@ -47,6 +47,8 @@ export class SimMachine {
   readonly #clock: World["clock"];
   readonly #options: SimMachineOptions;
   readonly #mayStall: boolean;
+  /** The time of the guest is part of `World.processingMs`. */
+  readonly #runsAtOnce: boolean;
   #machine: Machine | null = null;
   /** Counts the stops. A timer of an earlier incarnation does nothing. */
   #incarnation = 0;
@@ -56,9 +58,10 @@ export class SimMachine {
   /** Tasks that complete when the machine resumes; null unless it is paused. */
   #pausedTasks: (() => void)[] | null = null;
 
-  constructor({ clock }: World, options: SimMachineOptions) {
+  constructor({ clock, processingMs }: World, options: SimMachineOptions) {
     this.#clock = clock;
     this.#options = options;
+    this.#runsAtOnce = processingMs !== undefined;
     this.#mayStall = options.stallMs > 0 && options.stalls.chance(STALLS.hosts);
   }
 
@@ -84,7 +87,8 @@ export class SimMachine {
       case "machine-run":
       case "machine-freeze":
       case "machine-read":
-        this.#enqueue(this.#drawStall(effect) + durationOf(effect, this.#options), effect);
+        if (this.#runsAtOnce && effect.kind === "machine-run") this.#enqueue(0, effect);
+        else this.#enqueue(this.#drawStall(effect) + durationOf(effect, this.#options), effect);
         return;
       default:
         unreachable(effect);

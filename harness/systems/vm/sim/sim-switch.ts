@@ -155,11 +155,13 @@ export class SimSwitch implements SimProcess {
 
   connect(vm: VmId, events: ClientSocketEvents): ClientSocket {
     this.#sessions += 1;
+    const { processingMs } = this.#world;
+    const fixedUs = processingMs === undefined ? null : Math.round((1_000 * processingMs) / 2);
     const lane = (arrive: (item: Item<Uint8Array>) => void): Lane<Uint8Array> =>
       createLane({
         clock: this.#world.clock,
         draws: this.#draws,
-        delay: () => this.#draws.between(CLIENT_US.min, CLIENT_US.max),
+        delay: () => fixedUs ?? this.#draws.between(CLIENT_US.min, CLIENT_US.max),
         sending: () => 0,
         stopped: () => undefined,
         arrive,
