@@ -125,6 +125,11 @@ export interface Disks {
    * that changed. Throws BAD_SCENARIO while the host runs.
    */
   replaceDisk(host: string, by: SavedDisk | null, vm?: string): Promise<number>;
+  /**
+   * Gives a dead host a new disk whose last `blocks` hold other data, so that a resync has much to
+   * copy without a guest that writes it first. Returns the number of blocks that changed.
+   */
+  giveUsedDisk?(host: string, blocks: number): number;
   /** Silently flips one bit at each offset. The host may be running. */
   rotDisk(host: string, offsets: readonly number[], vm?: string): Promise<Micros>;
   /** Zeroes whole sectors. A `length` of null truncates the disk of a dead host at `offset`. */

@@ -43,7 +43,7 @@ function clause(curve: Curve, { sweep, objectives }: Findings): string {
     ? ""
     : ", but that is undecided: no measured point is a yes with 95% confidence";
   if (limit !== null) {
-    const interval = `${distanceOfRtt(limit.low, sweep).toFixed(0)} to ${at(limit.high)}`;
+    const interval = `${Math.floor(distanceOfRtt(limit.low, sweep))} to ${Math.ceil(distanceOfRtt(limit.high, sweep))} ${sweep.unit}`;
     return `reaches ${at(limit.rttMs)} (${limit.rttMs.toFixed(1)} ms round trip, interval ${interval})${cause}${doubt}`;
   }
   const end = (rttMs: number): string => `${at(rttMs)} (${rttMs.toFixed(1)} ms round trip)`;
@@ -55,13 +55,14 @@ function clause(curve: Curve, { sweep, objectives }: Findings): string {
 }
 
 /** The farthest usable point is neither a yes nor a no. */
-export function endsUndecided({ points, range }: Curve): boolean {
-  return points.find(({ rttMs }) => rttMs === range?.to)?.answer === "undecided";
+export function endsUndecided({ points }: Curve): boolean {
+  return points.findLast(({ isOnCurve }) => isOnCurve)?.answer === "undecided";
 }
 
 function whyUnknown(points: readonly Point[]): string {
   if (points.length === 0) return "no point was measured";
   if (!points.some(({ usable }) => usable)) return "the machine was overloaded at every point";
+  if (!points.some(({ isOnCurve }) => isOnCurve)) return "no point could be checked";
   return "the sweep has too few samples for that percentile";
 }
 
@@ -74,6 +75,6 @@ export function describeFit({ fit, requestFit }: Curve): string {
 }
 
 export function describeSetup({ bed, proxy, routeFactor, conditions, system }: Sweep): string {
-  const links = isSimulated(bed) ? "modelled links and disks, no CPU cost" : proxy;
+  const links = isSimulated(bed) ? "modelled links, disks and processing time" : proxy;
   return `${[`Bed ${bed} (${links})`, `route factor ${routeFactor}`, ...conditions].join(", ")}.${system === undefined ? "" : " SIGKILL is not a power loss for this system."}`;
 }

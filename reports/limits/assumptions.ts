@@ -1,8 +1,7 @@
 /**
  * Lists the inputs that a `faultline limits` answer depends on, for the terminal and the HTML
- * report. It adds the known error of the test bed to those that the sweep stored.
+ * report.
  */
-import { describeError } from "./bed-error.ts";
 import type { Assumption, Sweep } from "./sweep.ts";
 
 /** Releases that stored no assumptions had no flags for these. */
@@ -11,10 +10,25 @@ const FIXED_IN_OLDER_SWEEPS: readonly Assumption[] = [
   { name: "flush", value: "the bed's own disk", flag: "--flush", isDefault: true },
 ];
 
-export function assumptionsOf(sweep: Sweep): Assumption[] {
-  const { assumptions = FIXED_IN_OLDER_SWEEPS, bed } = sweep;
-  const error = { name: `error of bed ${bed}`, value: describeError(sweep), isDefault: false };
-  return [...assumptions, error];
+/** The defaults that most often change an answer, in that order. */
+const DECISIVE = ["--base-latency", "--flush", "--route-factor", "--loss", "--jitter", "--rate"];
+
+export function assumptionsOf({ assumptions = [...FIXED_IN_OLDER_SWEEPS] }: Sweep): Assumption[] {
+  return assumptions;
+}
+
+/** One paragraph. The user knows what they typed, so it has only defaults. */
+export function describeDefaults(sweep: Sweep): string {
+  const defaults = assumptionsOf(sweep).filter(({ isDefault }) => isDefault);
+  const listed = DECISIVE.flatMap((flag) =>
+    defaults.filter((assumption) => assumption.flag === flag),
+  )
+    .filter(({ flag }) => flag !== "--base-latency" || sweep.basis?.source !== "measured")
+    .filter(({ flag }) => flag !== "--flush" || sweep.basis?.stated === undefined)
+    .map(({ flag, name, value }) =>
+      flag === "--base-latency" ? `${name}: ${value} (${flag})` : `${name}: ${value}`,
+    );
+  return listed.length === 0 ? "" : `Assumed ${listed.join("; ")}.`;
 }
 
 export function describeAssumption({ value, flag, isDefault }: Assumption): string {

@@ -6,10 +6,10 @@ import * as Plot from "@observablehq/plot";
 import { rttOfMiles } from "../../harness/record/fibre.ts";
 import { svg } from "../html/chart.ts";
 import { describeAsGiven, describeDistance, distanceOfRtt } from "./answer.ts";
-import type { Findings } from "./curves.ts";
+import type { Findings, Interval } from "./curves.ts";
 import { drPanel } from "./dr-chart.ts";
-import { type Estimate, estimateOf, type Metric, nameOf, type Objective } from "./objective.ts";
-import { askedRtt, isUsable, measuredRtt, type Sweep, scaledRtt } from "./sweep.ts";
+import { type Metric, nameOf, type Objective } from "./objective.ts";
+import { askedRtt, isOnMeasuredAxis } from "./sweep.ts";
 
 export const PANEL_HEIGHT = 420;
 const WIDTH = 760;
@@ -34,7 +34,7 @@ interface Panel {
   readonly colours: Palette;
 }
 
-interface Datum extends Estimate {
+interface Datum extends Interval {
   readonly rtt: number;
   readonly usable: boolean;
 }
@@ -63,19 +63,24 @@ export function renderChart(findings: Findings): string {
   );
 }
 
-function seriesOf(sweep: Sweep, level: number, metric: Metric): readonly Datum[] {
-  return sweep.measurements.flatMap((point) => {
-    const estimate = point.level === level ? estimateOf(metric, point) : null;
-    const usable = isUsable(point) && point.falseFailovers === 0;
-    const rtt = askedRtt(sweep) === null ? measuredRtt(point) : point.setRttMs;
-    return estimate === null ? [] : { ...estimate, rtt, usable };
+function seriesOf({ sweep, curves }: Findings, level: number, metric: Metric): readonly Datum[] {
+  const { points = [], cost } = curves.find((curve) => curve.level === level) ?? {};
+  const series = points.flatMap((point) => {
+    const estimate = point.estimates[nameOf(metric)];
+    const rtt = isOnMeasuredAxis(sweep) ? point.rttMs : point.setRttMs;
+    return estimate === undefined
+      ? []
+      : { ...estimate, rtt, usable: point.isOnCurve && point.falseFailovers === 0 };
   });
+  // A single distance gets its line from the time without distance.
+  if (series.length !== 1 || !cost?.baseMs || nameOf(cost.metric) !== nameOf(metric)) return series;
+  return [{ ...cost.baseMs, rtt: 0, usable: true }, ...series];
 }
 
 export function panel(of: Panel): Plot.PlotOptions {
   const { sweep } = of.findings;
   const { metric, bound } = of.objective;
-  const data = sweep.levels.flatMap((level) => seriesOf(sweep, level, metric));
+  const data = sweep.levels.flatMap((level) => seriesOf(of.findings, level, metric));
   const xMax = 1.05 * Math.max(10, askedRtt(sweep) ?? 0, ...data.map(({ rtt }) => rtt));
   // Two lines of labels must fit above the objective, also on a phone.
   const yMax = Math.max(1.4 * bound, ...data.map(({ value }) => 1.2 * value));
@@ -91,7 +96,7 @@ export function panel(of: Panel): Plot.PlotOptions {
     y: { domain: [0, yMax], grid: true, ...unitOf(metric, yMax), ...axis },
     marks: [
       Plot.axisX({
-        label: `${askedRtt(sweep) === null ? "measured " : ""}round trip (ms)`,
+        label: `${isOnMeasuredAxis(sweep) ? "measured " : ""}round trip (ms)`,
         labelOffset: 36,
         ...axis,
       }),
@@ -192,12 +197,10 @@ function levelMarks({ findings, objective, colours }: Panel, level: number): Plo
   const stroke = colours[level < 3 ? 2 : 3];
   const at = { x: "rtt", y: "value", stroke };
   const usable = { ...at, filter: "usable", sort: "rtt" };
-  const series = seriesOf(sweep, level, metric);
-  const medians = hasMedian(metric) ? seriesOf(sweep, level, { ...metric, percentile: 50 }) : [];
+  const series = seriesOf(findings, level, metric);
+  const medians = hasMedian(metric) ? seriesOf(findings, level, { ...metric, percentile: 50 }) : [];
   const limits = curves.flatMap(({ level: own, breaksFirst, limit }) =>
-    own === level && breaksFirst === text && limit !== null
-      ? scaledRtt(limit.rttMs, sweep, level)
-      : [],
+    own === level && breaksFirst === text && limit !== null ? limit.rttMs : [],
   );
   const [farthest] = curves.toSorted(
     (left, right) => (right.limit?.rttMs ?? 0) - (left.limit?.rttMs ?? 0),
@@ -239,7 +242,9 @@ function legend({ findings, objective, colours }: Panel, data: readonly Datum[])
   const { metric } = objective;
   const notes = [
     ...(hasMedian(metric) ? ["dashed: median"] : []),
-    ...("percentile" in metric ? ["bars: 95% confidence"] : []),
+    ...("percentile" in metric
+      ? [sweep.basis === undefined ? "bars: error" : "estimates with error bars"]
+      : []),
     ...(data.every(({ usable }) => usable) ? [] : ["hollow: left out"]),
   ];
   const corner = { frameAnchor: "bottom-left" } as const;

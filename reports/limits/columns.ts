@@ -4,7 +4,7 @@
  */
 import { distanceOfRtt } from "./answer.ts";
 import type { Point } from "./curves.ts";
-import { askedRtt, type Sweep } from "./sweep.ts";
+import { isOnMeasuredAxis, type Sweep } from "./sweep.ts";
 
 export interface ColumnGroup {
   readonly title: string;
@@ -12,7 +12,7 @@ export interface ColumnGroup {
 }
 
 export const LEGEND =
-  "Limits use the measured round trip. Clients are at the active site. " +
+  "The tables show what the clients saw in this bed, and the answer at each distance. Clients are at the active site. " +
   "Resync after a site loss: from its restart to redundancy, with the test's data only. A dash: not measured.";
 
 export const whole = (value: number | null): string => value?.toFixed(0) ?? "-";
@@ -41,13 +41,12 @@ export function columnsOf(sweep: Sweep): readonly ColumnGroup[] {
     "1 client": (point) => whole(point.writesPerSecond.at1),
     "32 clients": (point) => whole(point.writesPerSecond.at32),
   });
-  // A range's limit and chart are in measured distances.
   const places = group(sweep.unit, {
     set: (point) => whole(distanceOfRtt(point.setRttMs, sweep)),
     measured: (point) => whole(distanceOfRtt(point.rttMs, sweep)),
   });
   return [
-    askedRtt(sweep) === null ? places : placeOf(sweep),
+    isOnMeasuredAxis(sweep) ? places : placeOf(sweep),
     group("round trip ms", {
       set: (point) => ms(point.setRttMs),
       measured: (point) => ms(point.rttMs),

@@ -5,6 +5,7 @@
 import { KM_PER_MILE } from "../../harness/record/fibre.ts";
 import { csvField } from "../support/escape.ts";
 import type { Findings, Point } from "./curves.ts";
+import { nameOf } from "./objective.ts";
 
 const COLUMNS: Readonly<Record<string, (point: Point) => string | number | null>> = {
   miles: (point) => point.miles,
@@ -38,12 +39,18 @@ const REQUEST_COLUMNS: typeof COLUMNS = {
   request_p99_ms: (point) => point.requestMs?.p99 ?? null,
 };
 
-export function renderLimitsCsv({ sweep, curves, dr }: Findings): string {
+export function renderLimitsCsv({ sweep, curves, dr, objectives }: Findings): string {
   const columns: typeof COLUMNS = {
     ...COLUMNS,
     ...(dr.length === 0 ? {} : DR_COLUMNS),
     ...(sweep.request === undefined ? {} : REQUEST_COLUMNS),
     answer: (point) => point.answer,
+    ...Object.fromEntries(
+      objectives.map(({ metric }) => [
+        `estimated_${nameOf(metric).replaceAll(/\W/g, "_")}`,
+        (point: Point) => point.estimates[nameOf(metric)]?.value ?? null,
+      ]),
+    ),
   };
   const rows = [...curves, { level: "dr", points: dr }].flatMap(({ level, points }) =>
     points.map((point) => [level, ...Object.values(columns).map((read) => csvField(read(point)))]),

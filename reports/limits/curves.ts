@@ -6,10 +6,69 @@
  * `Limit` is the distance at which the first objective fails. A `Judgement` is the yes, no or
  * undecided for one objective or requirement.
  */
-import type { ResyncTimes } from "./capacity.ts";
-import type { Line } from "./limit.ts";
-import type { Estimate, Objective } from "./objective.ts";
-import type { Measurement, Sweep } from "./sweep.ts";
+import type { LatencyMetric, Objective } from "./objective.ts";
+import type { Basis, Measurement, Sweep } from "./sweep.ts";
+
+export interface Interval {
+  readonly value: number;
+  readonly low: number;
+  readonly high: number;
+}
+
+/** A figure with the errors of all its parts. */
+export interface Estimate extends Interval {
+  /** False if the samples cannot rule out a value above `high`. */
+  readonly isBounded: boolean;
+  /** A queue grew throughout, so a longer run would be slower still. */
+  readonly isQueueing?: boolean;
+}
+
+/** The parts of a latency, and what they leave of the objective. Null: too few samples. */
+export interface Cost {
+  readonly metric: LatencyMetric;
+  readonly rttMs: number;
+  readonly baseMs: Interval | null;
+  readonly baseSource: Basis["source"] | "stated";
+  /** Whole round trips in a typical request. */
+  readonly roundTrips: Interval;
+  /** The same as the bed counted them, before rounding. Null if that count failed. */
+  readonly countedRoundTrips: number | null;
+  readonly distanceMs: Interval;
+  /** From jitter, loss, queues, limited bandwidth and occasional extra round trips. */
+  readonly tailMs: Interval | null;
+  readonly totalMs: Interval | null;
+  /** `distanceMs`, and `tailMs` unless that is negative. */
+  readonly addedMs: number;
+  /** The longest time without distance that meets the objective. Null without an objective. */
+  readonly budgetMs: number | null;
+  /** What the clients saw in this bed. */
+  readonly observedMs: number | null;
+}
+
+export interface Line {
+  readonly slope: number;
+  readonly offsetMs: number;
+  /** Residual standard deviation; 0 for two points. */
+  readonly scatterMs: number;
+}
+
+export interface ResyncTimes {
+  /** The steady copy rate while the load runs. 0 if the load leaves no bandwidth. */
+  readonly bytesPerSecond: number;
+  /** The time to copy all of `--data-size`. Infinity if the load leaves no bandwidth. */
+  readonly firstCopyMs: number;
+  /** The time to catch up after an hour's outage. Null if the load's bytes were not counted. */
+  readonly catchUpMs: number | null;
+}
+
+/** Bytes a second between the sites. */
+export interface LinkUse {
+  readonly needed: number;
+  /** Null for a link without a limit. */
+  readonly link: number | null;
+  /** The share of the link that the load needs. Null unless its rate and the link are given. */
+  readonly share: number | null;
+}
 
 export type Answer = "yes" | "no" | "undecided";
 
@@ -25,6 +84,10 @@ export interface Judgement {
   readonly why: string | null;
   /** The code of `why`, if the answer is undecided for one of the usual reasons. */
   readonly doubt?: Doubt;
+  /** For an undecided answer, the input or run that would decide it. */
+  readonly remedy?: string;
+  /** The objective is also missed with both sites in one place. */
+  readonly isMissedWithoutDistance?: boolean;
   /** Set if this is about the worst period of the `--ping` file: when that period was. */
   readonly during?: string;
 }
@@ -36,22 +99,21 @@ export type Question = "latency" | "bandwidth" | "resync";
 export const DOUBTS = {
   few: "too few independent samples",
   close: "the bound lies inside the confidence interval",
-  error: "the margin is within this bed's measured error",
+  error: "the load is within the counting error of the link's capacity",
   queue: "the requests' queue kept growing",
-  time: "the time limit came first",
+  time: "the test reached its time limit",
   single: "one measurement, within 10 % of the bound",
-  short: "the test link was shorter than requested",
+  trips: "the number of round trips is uncertain",
+  base: "it depends on the time without distance",
+  spread: "it depends on how much the time without distance varies",
+  ramp: "the timed copy had no steady rate",
   busy: "the machine was busy",
-  stalls: "Toxiproxy makes a lost packet cost more than TCP does; try --bed sim or local",
+  stalls: "Toxiproxy makes a lost packet cost more than TCP does",
   firewall: "lost packets cost more across the distance than this bed can show",
-  tail: "this percentile may wait for TCP's timer more often than the model shows",
+  tail: "it depends on how often real TCP waits for a lost packet",
   missing: "not measured",
 } as const;
 export type Doubt = keyof typeof DOUBTS;
-
-export function canSamplesHelp({ doubt }: Judgement): boolean {
-  return doubt === "few" || doubt === "close";
-}
 
 export interface Latency {
   readonly n: number;
@@ -59,14 +121,19 @@ export interface Latency {
   readonly p99: number | null;
 }
 
-export interface Point
-  extends Omit<Measurement, "level" | "writesMs" | "readsMs" | "requests" | "writesPerSecondAt32"> {
-  /** The measured round trip: the x axis. */
+type RawSamples = "writesMs" | "readsMs" | "requests" | "counts" | "withoutDistance" | "model";
+
+export interface Point extends Omit<Measurement, "level" | "writesPerSecondAt32" | RawSamples> {
+  /** The measured round trip. */
   readonly rttMs: number;
   /** The requested distance. */
   readonly miles: number;
   readonly measuredMiles: number;
   readonly usable: boolean;
+  /** Whether the limit rests on this point. */
+  readonly isOnCurve: boolean;
+  /** Of each objective's metric and its median, by `nameOf`. The other figures are the bed's own. */
+  readonly estimates: Readonly<Record<string, Estimate>>;
   readonly writeMs: Latency;
   readonly readMs: Latency;
   readonly requestMs?: Latency & { readonly failed: number };
@@ -87,7 +154,7 @@ export interface Limit {
 
 /** The answer of one level at the distance that was asked about. */
 export interface Decision extends Judgement {
-  /** For a yes, the round trip up to which it holds. Null if nothing farther was measured. */
+  /** For a yes, the round trip up to which it holds. Null if that is not known. */
   readonly holdsUpToRttMs: number | null;
 }
 
@@ -104,11 +171,17 @@ export interface Curve {
   readonly answers?: Readonly<Partial<Record<Question, Answer>>>;
   /** With `--data-size`: the resync at the distance that was asked about. */
   readonly resync?: ResyncTimes;
-  /** The round trip to plan with: the limit less its noise and the test bed's known error. */
+  /** At the distance that was asked about, if its bytes were counted. */
+  readonly linkUse?: LinkUse;
+  /** At the distance that was asked about, or the farthest of a range. */
+  readonly cost?: Cost;
+  /** For a range: why it has no limit, or why its nearest point fails or another is undecided. */
+  readonly obstacle?: Judgement;
+  /** The round trip to plan with: the low end of the limit's interval. */
   readonly planRttMs?: number;
   /** Where the limit lies, relative to `range`. */
   readonly outcome: "within" | "beyond" | "below" | "unknown";
-  /** Measured round trips of the nearest and the farthest point that counts. */
+  /** Round trips of the nearest and the farthest point that counts. */
   readonly range: { readonly from: number; readonly to: number } | null;
   readonly limit: Limit | null;
   readonly breaksFirst: string | null;
@@ -122,9 +195,4 @@ export interface Findings {
   readonly curves: readonly Curve[];
   /** Empty without `--with-dr`. Objectives do not apply to these points. */
   readonly dr: readonly Point[];
-}
-
-/** Whether the requests were seen to take longer with distance. */
-export function crossesLink({ requestFit }: Pick<Curve, "requestFit">): boolean {
-  return (requestFit?.slope ?? 0) >= 0.5;
 }

@@ -1,13 +1,12 @@
 /**
  * Builds the summary of a `faultline limits` report for a single distance. It has four entries:
- * latency, bandwidth, disks and time to resync. The terminal and the HTML report both show it.
+ * latency, bandwidth, disks and time to resync.
  */
+import { isSimulated } from "../../harness/record/beds.ts";
 import type { Fact } from "../model/fact.ts";
-import { isLinkFull, resyncTimesOf, utilisationOf } from "./capacity.ts";
-import type { Answer, Curve, Findings, Question } from "./curves.ts";
-import { amountOf } from "./direct-answer.ts";
-import { estimateOf, nameOf, type Objective } from "./objective.ts";
-import { askedRtt, type Measurement, type Sweep, subjectOf } from "./sweep.ts";
+import type { Answer, Curve, Findings, Point, Question } from "./curves.ts";
+import { nameOf } from "./objective.ts";
+import { askedRtt, type Sweep, subjectOf } from "./sweep.ts";
 import { describeBitRate, describeBytes, describeTime } from "./units.ts";
 
 export const TONES = { yes: "pass", no: "fail", undecided: "unknown" } as const;
@@ -17,24 +16,46 @@ const ETCD_FLUSH_MS = 10;
 /** The results of one protection level at the distance that the user asked about. */
 interface Asked {
   readonly curve: Curve;
-  readonly point: Measurement;
+  readonly point: Point;
+}
+
+function askedOf({ sweep, curves }: Findings): readonly Asked[] {
+  return curves.flatMap((curve) => {
+    const point = curve.points.find(({ setRttMs }) => setRttMs === askedRtt(sweep));
+    return point === undefined ? [] : { curve, point };
+  });
 }
 
 /** Empty for a range of distances. */
 export function fourAnswersOf(findings: Findings): readonly Fact[] {
-  const { sweep, curves } = findings;
-  const asked = curves.flatMap((curve) => {
-    const point = sweep.measurements.find(
-      ({ level, setRttMs }) => level === curve.level && setRttMs === askedRtt(sweep),
-    );
-    return point === undefined ? [] : { curve, point };
-  });
+  const { sweep } = findings;
+  const asked = askedOf(findings);
   if (asked.length === 0) return [];
   return [
     fact("Latency", "latency", asked, latencyOf(asked, findings)),
     fact("Bandwidth", "bandwidth", asked, bandwidthOf(asked, sweep)),
     { label: "Disks", ...disksOf(sweep) },
     fact("Time to resync", "resync", asked, resyncOf(asked, sweep)),
+  ];
+}
+
+/** For a short answer: bandwidth and resync if the user's flags ask about them, and the site loss. */
+export function sideAnswersOf(findings: Findings): readonly Fact[] {
+  const asked = askedOf(findings);
+  const [, bandwidth, , resync] = fourAnswersOf(findings);
+  const isLoaded = asked.some(
+    ({ curve, point }) => curve.linkUse && (point.openLoop ?? curve.linkUse.link),
+  );
+  const lost = asked.filter(({ point }) => point.downtimeMs !== null);
+  const siteLoss = {
+    label: "Site loss",
+    value: eachLevel(lost, ({ point }) => describeTime(point.downtimeMs ?? 0)),
+    detail: `of downtime; writes lost: ${eachLevel(lost, ({ point }) => String(point.lostWrites ?? "not checked"))}.`,
+  };
+  return [
+    ...(bandwidth && isLoaded ? [bandwidth] : []),
+    ...(resync && findings.sweep.dataBytes !== undefined ? [resync] : []),
+    ...(lost.length > 0 ? [siteLoss] : []),
   ];
 }
 
@@ -50,46 +71,27 @@ function fact(label: string, question: Question, asked: readonly Asked[], text: 
 }
 
 /** Joins the distinct figures of the levels, in the same order as their answers. */
-function eachLevel(asked: readonly Asked[], figureOf: (point: Measurement) => string): string {
-  return [...new Set(asked.map(({ point }) => figureOf(point)))].join(", ");
-}
-
-function levelsOf(asked: readonly Asked[], sweep: Sweep): string {
-  const names = asked.map(({ point }) => subjectOf(point.level, sweep));
-  return names.length < 2 ? "" : ` (${names.join(", ")})`;
+function eachLevel(asked: readonly Asked[], figureOf: (level: Asked) => string): string {
+  return [...new Set(asked.map(figureOf))].join(", ");
 }
 
 function latencyOf(asked: readonly Asked[], { sweep, objectives }: Findings): Text {
-  const kind = sweep.request === undefined ? "write" : "request";
-  const median: Objective = {
-    text: "",
-    metric: { kind, percentile: 50 },
-    bound: 0,
-    isInclusive: false,
-  };
-  const latencies = objectives.filter(({ metric }) => "percentile" in metric);
-  const isDeciding = ({ text }: Objective): boolean =>
-    asked.some(({ curve }) => curve.decision?.objective === text);
-  const objective = latencies.find(isDeciding) ?? latencies[0] ?? median;
-  const figureOf = (point: Measurement | undefined): string => {
-    const estimate = point && estimateOf(objective.metric, point);
-    return estimate ? amountOf(estimate.value, objective) : "not measured";
-  };
-  const name = `${nameOf(objective.metric)}${levelsOf(asked, sweep)}`;
-  const bound =
-    objective === median ? "" : `; the objective is ${amountOf(objective.bound, objective)}`;
-  const usual = eachLevel(asked, figureOf);
-  const stretches = sweep.stretchMeasurements ?? [];
-  if (stretches.length === 0) return { value: usual, detail: `${name}${bound}.` };
-  const worst = eachLevel(asked, (point) =>
-    figureOf(stretches.find(({ level }) => level === point.level)),
-  );
-  return { value: worst, detail: `${name} in the worst stretch, and ${usual} overall${bound}.` };
+  const metric =
+    asked[0]?.curve.cost?.metric ??
+    objectives.find((objective) => "percentile" in objective.metric)?.metric;
+  if (metric === undefined) return { value: "no objective", detail: "" };
+  const name = nameOf(metric);
+  const value = eachLevel(asked, ({ curve: { cost }, point }) => {
+    const estimate = cost && nameOf(cost.metric) === name ? cost.totalMs : point.estimates[name];
+    return estimate ? describeTime(estimate.value) : "unknown";
+  });
+  const levels = asked.map(({ curve }) => subjectOf(curve.level, sweep)).join(", ");
+  return { value, detail: `${sweep.basis === undefined ? "" : "estimated "}${name} (${levels}).` };
 }
 
 function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
-  const first = asked[0]?.point;
-  if (first?.bandwidth === undefined)
+  const [first] = asked;
+  if (first?.curve.linkUse === undefined)
     return {
       value: "not measured",
       detail:
@@ -97,24 +99,37 @@ function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
           ? "Add --rate and --bandwidth, in bed sim or local."
           : "Add --rate to count what the load needs, and compare it with the bulk rate.",
     };
-  const { link } = first.bandwidth;
-  const value = eachLevel(asked, ({ bandwidth }) =>
-    bandwidth === undefined ? "not measured" : describeBitRate(bandwidth.needed),
-  );
-  const load = first.openLoop === undefined ? "one client without pauses" : "the load";
-  const needed = `needed by ${load}${levelsOf(asked, sweep)}, with overhead`;
+  const { link, share } = first.curve.linkUse;
+  const rateOf = (use: { readonly needed: number } | undefined): string =>
+    use === undefined ? "not measured" : describeBitRate(use.needed);
+  const value = eachLevel(asked, ({ curve }) => rateOf(curve.linkUse));
+  const hasBoth =
+    sweep.basis?.source === "simulated" && !isSimulated(sweep.bed) && first.point.bandwidth;
+  const real = hasBoth
+    ? ` (measured here: ${eachLevel(asked, ({ point }) => rateOf(point.bandwidth))})`
+    : "";
+  const needed = `needed${first.point.openLoop === undefined ? " by one client without pauses" : ""}${real}`;
   if (sweep.sites !== undefined)
     return { value, detail: `${needed}. Compare it with the bulk rate.` };
   if (link === null) return { value, detail: `${needed}. The link has no limit (--bandwidth).` };
-  const has = `${needed}, of the link's ${describeBitRate(link)}`;
-  if (utilisationOf(first) === null) return { value, detail: `${has}. Add --rate to check it.` };
-  const shares = eachLevel(asked, (point) => `${(100 * (utilisationOf(point) ?? 0)).toFixed(0)} %`);
+  const has = `${needed} of ${describeBitRate(link)}`;
+  if (share === null) return { value, detail: `${has}. Add --rate to check it.` };
+  const shares = eachLevel(
+    asked,
+    ({ curve }) => `${(100 * (curve.linkUse?.share ?? 0)).toFixed(0)} %`,
+  );
   return { value, detail: `${has}: ${shares}.` };
 }
 
-function disksOf({ flushes, bed }: Sweep): Text {
+function disksOf({ flushes, bed, basis }: Sweep): Text {
+  if (flushes === undefined && basis?.stated !== undefined)
+    return { value: "yours", detail: "The stated time without distance includes them." };
   if (flushes === undefined) {
-    const value = bed === "sim" ? "under 1 ms" : "this machine's";
+    const own = bed === "sim" ? "under 1 ms" : "this machine's";
+    const value =
+      basis === undefined || basis.source === "measured"
+        ? own
+        : describeTime(basis.flushMs[0] ?? 0);
     return { value, detail: "flush time, assumed. Give yours with --flush." };
   }
   const join = (times: readonly number[]): string =>
@@ -129,29 +144,22 @@ function disksOf({ flushes, bed }: Sweep): Text {
 }
 
 function resyncOf(asked: readonly Asked[], sweep: Sweep): Text {
-  const measured = asked.filter(({ point }) => point.resync !== undefined);
-  const resync = measured[0]?.point.resync;
-  if (resync === undefined) {
-    if (asked.some(({ point }) => isLinkFull(point)))
-      return { value: "no end", detail: "The load leaves no room for a resync." };
+  // Every resync runs at Level 2, so the levels share one.
+  const times = asked.find(({ curve }) => curve.resync)?.curve.resync;
+  if (
+    times?.bytesPerSecond === 0 ||
+    (!times && asked.some(({ curve }) => curve.answers?.bandwidth === "no"))
+  )
+    return { value: "no end", detail: "The load leaves no room for a resync." };
+  if (times === undefined) {
     const detail = sweep.dataBytes === undefined ? "Give the data's size with --data-size." : "";
     return { value: "not measured", detail };
   }
-  const timeOf = (key: "firstCopyMs" | "catchUpMs"): string =>
-    eachLevel(measured, (point) => {
-      const ms = resyncTimesOf(point)?.[key] ?? null;
-      if (ms === null) return "an unknown time";
-      return Number.isFinite(ms) ? describeTime(ms) : "no end";
-    });
-  const rates = eachLevel(
-    measured,
-    (point) => `${describeBytes(resyncTimesOf(point)?.bytesPerSecond ?? 0)}/s`,
-  );
+  const { firstCopyMs, catchUpMs, bytesPerSecond } = times;
+  const catchUp =
+    catchUpMs === null ? "" : `, and ${describeTime(catchUpMs)} to catch up after an hour's outage`;
   return {
-    value: timeOf("firstCopyMs"),
-    detail:
-      `for a first copy of ${describeBytes(resync.dataBytes)}, and ` +
-      `${timeOf("catchUpMs")} to catch up after an hour's outage. Extrapolated from ` +
-      `${describeBytes(resync.copiedBytes)} copied beside the load, at ${rates}.`,
+    value: describeTime(firstCopyMs),
+    detail: `estimated for ${describeBytes(sweep.dataBytes ?? 0)} at ${describeBytes(bytesPerSecond)}/s${catchUp}.`,
   };
 }

@@ -13,8 +13,9 @@ export function describeInterruption({ kind, forMs, when }: Interruption): strin
   return `${kind === "outage" ? "an outage" : "a stall"} of ${describeTime(forMs)} ${when}`;
 }
 
+/** A replay whose cut did not act counts as none. */
 export function replayOf({ forMs }: Interruption, point: Measurement): Replay | undefined {
-  return point.replays?.find((replay) => replay.forMs === forMs);
+  return point.replays?.find((replay) => replay.forMs === forMs && replay.didNotAct !== true);
 }
 
 export function describeCost({ stalledMs, unprotectedMs }: Replay): string {

@@ -19,6 +19,7 @@ import {
 import { assumptionsOf, describeAssumption } from "./assumptions.ts";
 import { PANEL_HEIGHT, type Palette, panel } from "./chart.ts";
 import { type ColumnGroup, columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
+import { partsTableOf } from "./cost.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { answerAt, answerOf, reasonOf } from "./direct-answer.ts";
 import { drPanel } from "./dr-chart.ts";
@@ -49,15 +50,15 @@ function originOf({ system, guest, conditions, bed, startedAt }: Sweep): string 
     system === undefined ? `${inVm}, on the mirrored pair` : (conditions[0] ?? system);
   const date =
     startedAt === undefined ? "" : ` on ${startedAt.slice(0, 16).replace("T", " at ")} UTC`;
-  return `Application: ${application}. ${isSimulated(bed) ? "Simulated" : "Measured"}${date} in bed ${bed}.`;
+  return `Application: ${application}. ${isSimulated(bed) ? "Simulated" : "Run"}${date} in bed ${bed}.`;
 }
 
 function notMeasured(sweep: Sweep): readonly string[] {
   const link = sweep.isImpaired === true ? "" : "jitter, packet loss, ";
   const isLoaded = sweep.measurements.some(({ openLoop }) => openLoop !== undefined);
   const emulated = [
-    isSimulated(sweep.bed)
-      ? "Your hardware: this is a simulation with modelled disks, and processors cost no time."
+    isSimulated(sweep.bed) || (sweep.basis?.source ?? "measured") !== "measured"
+      ? "Your hardware: its time is an input, and its processors are taken to keep up."
       : "Your hardware: both sites shared one machine's processors and disk.",
     sweep.link === undefined
       ? `A real network: ${link}congestion and rerouting.`
@@ -101,6 +102,8 @@ export function renderLimitsPage(findings: Findings): string {
   const loss = siteLossOf(findings);
   const warnings = warningsOf(findings);
   const answers = fourAnswersOf(findings);
+  const [partsHead, ...parts] = partsTableOf(findings);
+  const partsTable = partsHead !== undefined && html`<section>${table(partsHead, parts)}</section>`;
   const hidden = warnings.slice(WARNINGS_MAX);
   const more = hidden.length === 0 ? [] : [`${hidden.length} more in the details of report.html.`];
   const sheet = [
@@ -112,9 +115,7 @@ export function renderLimitsPage(findings: Findings): string {
     answers.length > 0 && html`<div class="answers">${cards(answers)}</div>`,
     cards(curves.map((curve) => cardOf(curve, findings))),
     warnings.length > 0 && list([...warnings.slice(0, WARNINGS_MAX), ...more], "callout unknown"),
-    sweep.sites === undefined ? chartOf(findings) : sitesOf(sweep, sweep.sites.simulate),
-    curves.some(({ decision, limit }) => decision?.answer === "yes" && limit !== null) &&
-      note("The chart marks the likeliest limit. The answer gives a more cautious one."),
+    html`<div class="beside">${partsTable}${sweep.sites === undefined ? chartOf(findings) : sitesOf(sweep, sweep.sites.simulate)}</div>`,
     loss !== null && section(loss.title, table(loss.head, loss.rows)),
     section(
       "Assumptions",
@@ -209,9 +210,5 @@ function cardOf(curve: Curve, findings: Findings): Fact {
     below: "not met",
     unknown: "unknown",
   };
-  const safe =
-    limit === null
-      ? ""
-      : `Plan with ${describeDistance(curve.planRttMs ?? limit.low, sweep)}, which allows for noise and the bed's error. `;
-  return { label: `${label} limit`, value: values[outcome], detail: safe + detail };
+  return { label: `${label} limit`, value: values[outcome], detail };
 }

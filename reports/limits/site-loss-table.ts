@@ -49,7 +49,7 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     title: `What losing a site costs${asked === null ? "" : ` at ${describeAsGiven(asked, sweep)}`}`,
     head: [
       "Option",
-      `Typical ${sweep.request === undefined ? "write" : "request"}`,
+      `Typical ${sweep.request === undefined ? "write" : "request"} in this bed`,
       "Downtime",
       "Confirmed writes lost",
     ],

@@ -13,6 +13,6 @@ export function siteFactsOf({ sites, measurements }: Sweep): readonly SiteFact[]
   const excessesMs = measurements.map((point) => measuredRtt(point) - point.setRttMs);
   if (excessesMs.length === 0) return facts;
   const added = describeTime(Math.max(0, Math.min(...excessesMs)));
-  const value = `adds ${added} to each round trip, with the proxy; the latencies include it`;
+  const value = `adds ${added} to each round trip, with the proxy; the measured latencies include it`;
   return [...facts, { name: "relay", value }];
 }

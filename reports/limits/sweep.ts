@@ -24,6 +24,8 @@ const replaySchema = v.object({
   unprotectedMs: amount,
   /** The machine was overloaded meanwhile. */
   isDisturbed: v.boolean(),
+  /** The cut stopped nothing, so the replay proves nothing. */
+  didNotAct: v.optional(v.boolean()),
 });
 
 /** A small resync beside the load, and the size to extrapolate it to. */
@@ -34,6 +36,38 @@ const resyncSchema = v.object({
   ms: v.nullable(amount),
   /** Bytes a second that the load needs at Level 2, at which every resync runs. Null: not counted. */
   needed: v.nullable(amount),
+  /** Bytes a second in the last two thirds of the copy, one figure each. Absent: not counted. */
+  lateRates: v.optional(v.tuple([amount, amount])),
+});
+
+const timed = v.picklist(["write", "read", "request"]);
+
+/** One client's latencies on two clean links, from which round trips are counted. */
+const countSchema = v.object({
+  nearRttMs: amount,
+  farRttMs: amount,
+  nearMs: v.pipe(samples, v.minLength(1)),
+  farMs: v.pipe(samples, v.minLength(1)),
+});
+
+/** The inputs that the decision needs beside the samples. */
+const basisSchema = v.object({
+  /**
+   * Where the time without distance comes from, unless it is `stated`. `simulated`: the guest runs
+   * in the simulator with `processingMs` and the flush times. `calculated`: the same inputs, added
+   * up for a built-in guest that cannot run there. `measured`: the user's application or sites.
+   */
+  source: v.picklist(["simulated", "calculated", "measured"]),
+  /** `--base-latency`: the time at the objective's percentile, and the median if it was given. */
+  stated: v.optional(v.object({ kind: timed, ms: amount, medianMs: v.optional(amount) })),
+  /** The operations of `--request`. */
+  operations: v.optional(v.array(v.picklist(["write", "read"]))),
+  processingMs: amount,
+  /** Successive flushes, each at the slower site. */
+  flushMs: v.pipe(samples, v.minLength(1)),
+  /** The slowest flush of `--flush`, and the time after which the hosts drop a disk. */
+  disk: v.optional(v.object({ slowestMs: amount, timeoutMs: amount })),
+  timeLimitMs: v.optional(amount),
 });
 
 const interruptionSchema = v.object({
@@ -65,7 +99,7 @@ const assumptionSchema = v.object({
   isDefault: v.boolean(),
 });
 
-const measurementSchema = v.object({
+const samplesSchema = v.object({
   level,
   /** The requested round trip. */
   setRttMs: amount,
@@ -79,6 +113,11 @@ const measurementSchema = v.object({
   readsMs: samples,
   /** Whole requests, with the application's own time `ownMs`. */
   requests: v.optional(v.object({ ms: samples, ownMs: amount, failed: amount })),
+  counts: v.optional(v.record(timed, countSchema)),
+  /** Latencies of the same load on the same cluster, with both sites in one place. */
+  withoutDistance: v.optional(v.record(timed, samples)),
+  /** One client made fixed operations on a clean link, so distance can only add round trips. */
+  isPlain: v.optional(v.boolean()),
   /** Set with `--rate`. It applies to the requests, or without them to the writes and reads. */
   openLoop: v.optional(v.object({ perSecond: amount, meanStallMs: amount })),
   /** The most bytes that one connection sent across the distance within a round trip. */
@@ -113,6 +152,12 @@ const measurementSchema = v.object({
   outages: v.optional(v.array(v.string())),
   /** Safety checks that failed. */
   violations: v.array(v.string()),
+});
+
+const measurementSchema = v.object({
+  ...samplesSchema.entries,
+  /** The same point in the simulator, for a `simulated` basis on real processes. */
+  model: v.optional(samplesSchema),
 });
 
 export const sweepSchema = v.object({
@@ -158,6 +203,8 @@ export const sweepSchema = v.object({
   isCutShort: v.optional(v.boolean()),
   /** `--time-limit` left out points. */
   isOutOfTime: v.optional(v.boolean()),
+  /** Absent in the sweeps of earlier releases, which have only what their bed measured. */
+  basis: v.optional(basisSchema),
   assumptions: v.optional(v.array(assumptionSchema)),
   /** The flush times of site a and site b, if `--flush` gave them. */
   flushes: v.optional(v.array(v.object({ p50Ms: amount, p99Ms: amount }))),
@@ -178,6 +225,8 @@ export const sweepSchema = v.object({
 });
 
 export type Measurement = v.InferOutput<typeof measurementSchema>;
+export type Basis = v.InferOutput<typeof basisSchema>;
+export type Count = v.InferOutput<typeof countSchema>;
 export type Replay = v.InferOutput<typeof replaySchema>;
 export type Interruption = v.InferOutput<typeof interruptionSchema>;
 export type LinkHistory = v.InferOutput<typeof linkHistorySchema>;
@@ -199,23 +248,15 @@ export function measuredRtt({ rttBeforeMs, rttAfterMs }: Measurement): number {
 }
 
 /**
- * Converts a measured round trip to the one from which a report computes the distance. The answer
- * for a single distance refers to the configured round trip, so there the delay that the test bed
- * adds is removed, by interpolation.
+ * A point's place on the distance axis. Estimates hold for the round trip that was asked for. A
+ * range without a basis has only measurements, which hold for the round trip of their link.
  */
-export function scaledRtt(rttMs: number, sweep: Sweep, level: number): number {
-  if (askedRtt(sweep) === null) return rttMs;
-  const points = sweep.measurements
-    .filter((point) => point.level === level)
-    .sort((left, right) => measuredRtt(left) - measuredRtt(right));
-  const after = points.find((point) => measuredRtt(point) >= rttMs) ?? points.at(-1);
-  const before = points.findLast((point) => measuredRtt(point) <= rttMs) ?? after;
-  if (before === undefined || after === undefined) return rttMs;
-  const share = (rttMs - measuredRtt(before)) / (measuredRtt(after) - measuredRtt(before));
-  return (
-    before.setRttMs +
-    (before === after || Number.isNaN(share) ? 0 : share * (after.setRttMs - before.setRttMs))
-  );
+export function axisRtt(point: Measurement, sweep: Sweep): number {
+  return isOnMeasuredAxis(sweep) ? measuredRtt(point) : point.setRttMs;
+}
+
+export function isOnMeasuredAxis(sweep: Sweep): boolean {
+  return sweep.basis === undefined && askedRtt(sweep) === null;
 }
 
 /** False if other work on the machine disturbed the measurement. */

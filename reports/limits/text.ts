@@ -1,19 +1,22 @@
 /**
- * Renders the results of `faultline limits` for the terminal: the answer, then the tables of each
- * protection level.
+ * Renders the results of `faultline limits` for the terminal: the answer with its parts and
+ * assumptions, and on request the tables of each protection level.
  */
 
+import { stripVTControlCharacters } from "node:util";
+import type { Fact } from "../model/fact.ts";
 import { plainText } from "../support/escape.ts";
 import { painter, type Screen, wrap } from "../support/screen.ts";
 import { describeFit, describeSetup } from "./answer.ts";
-import { assumptionsOf, describeAssumption } from "./assumptions.ts";
+import { assumptionsOf, describeAssumption, describeDefaults } from "./assumptions.ts";
 import { columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
+import { describeCost, partsTableOf } from "./cost.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
-import { answerOf, reasonsOf } from "./direct-answer.ts";
+import { answerOf, verdictOf } from "./direct-answer.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
-import { fourAnswersOf } from "./four-answers.ts";
+import { fourAnswersOf, sideAnswersOf } from "./four-answers.ts";
 import { siteFactsOf } from "./sites.ts";
-import { subjectOf } from "./sweep.ts";
+import { askedRtt, subjectOf } from "./sweep.ts";
 import { warningsOf } from "./warnings.ts";
 
 const TEXT_WIDTH_MIN = 20;
@@ -23,16 +26,100 @@ export function renderAnswer(findings: Findings, screen: Screen): string {
   return `${painter(screen)("bold", wrap(plainText(answerOf(findings)), screen.width).join("\n"))}\n`;
 }
 
-/** All that follows the answer. */
-export function renderLimits(findings: Findings, screen: Screen): string {
+/** A terminal's 24 lines. */
+const SCREEN_LINES = 24;
+
+interface Layout {
+  readonly isVerbose: boolean;
+  /** The last lines, with commands and paths. */
+  readonly footer: string;
+}
+
+/** All that follows the answer. Unless it is verbose, warnings give way until it fits one screen. */
+export function renderLimits(
+  findings: Findings,
+  screen: Screen,
+  { isVerbose, footer }: Layout,
+): string {
+  const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
+  const reasons = [
+    ...byLevel(findings, (curve) => verdictOf(curve, findings)),
+    ...byLevel(findings, (curve) => describeCost(curve, findings.sweep)),
+  ].map((reason) => `${paragraph(reason)}\n`);
+  const parts = partsOf(findings);
+  const compose = (blocks: readonly string[], gap = "\n"): string =>
+    reasons.join("") +
+    blocks
+      .filter((block) => block !== "")
+      .map((block) => `${gap}${block}\n`)
+      .join("") +
+    footer;
+  if (isVerbose) return compose([parts, ...detailsOf(findings, screen)]);
+  const sides = factsOf(sideAnswersOf(findings), screen);
+  const tradeOff = askedRtt(findings.sweep) === null ? paragraph(describeTradeOff(findings)) : "";
+  const warnings = warningsOf(findings);
+  const withWarnings = (count: number, gap: string, facts = sides): string => {
+    const hidden = warnings.length - count;
+    const more =
+      hidden === 0 ? [] : [`Warnings not shown: ${hidden}. See the page, or add --verbose.`];
+    const shown = [...warnings.slice(0, count), ...more].map((warning) =>
+      painter(screen)("yellow", paragraph(warning)),
+    );
+    const notes = [paragraph(describeDefaults(findings.sweep)), ...shown].join("\n").trim();
+    return compose([parts, facts, tradeOff, notes], gap);
+  };
+  const layouts = [
+    withWarnings(warnings.length, "\n"),
+    ...warnings.map((_, index) => withWarnings(warnings.length - index, "")),
+    withWarnings(0, ""),
+  ];
+  const answer = renderAnswer(findings, screen);
+  return (
+    layouts.find((layout) => heightOf(answer + layout, screen) <= SCREEN_LINES) ??
+    withWarnings(0, "", "")
+  );
+}
+
+function heightOf(text: string, { width }: Screen): number {
+  const lines = stripVTControlCharacters(text).trimEnd().split("\n");
+  return lines.reduce((sum, line) => sum + Math.max(1, Math.ceil(line.length / width)), 0);
+}
+
+/** One paragraph if all levels have the same, and otherwise one for each. */
+function byLevel({ curves, sweep }: Findings, textOf: (curve: Curve) => string): readonly string[] {
+  const [only = "", other] = new Set(curves.map(textOf));
+  if (other === undefined) return only === "" ? [] : [only.charAt(0).toUpperCase() + only.slice(1)];
+  return curves.flatMap((curve) =>
+    textOf(curve) === "" ? [] : `${subjectOf(curve.level, sweep)}: ${textOf(curve)}`,
+  );
+}
+
+function partsOf(findings: Findings): string {
+  const rows = partsTableOf(findings).map((row) => row.map(plainText));
+  const widthOf = (column: number): number =>
+    Math.max(...rows.map((row) => row[column]?.length ?? 0));
+  return rows
+    .map((row) =>
+      row
+        .map((cell, column) => cell.padEnd(widthOf(column)))
+        .join("  ")
+        .trimEnd(),
+    )
+    .join("\n");
+}
+
+function factsOf(facts: readonly Fact[], screen: Screen): string {
+  return labelled(
+    facts.map(({ label, value, detail }) => [label, joinFigure(value, detail)]),
+    screen,
+  );
+}
+
+function detailsOf(findings: Findings, screen: Screen): readonly string[] {
   const paint = painter(screen);
   const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
-  const reasons = reasonsOf(findings).map((reason) => `${paragraph(reason)}\n`);
-  const blocks = [
-    labelled(
-      fourAnswersOf(findings).map(({ label, value, detail }) => [label, joinFigure(value, detail)]),
-      screen,
-    ),
+  return [
+    factsOf(fourAnswersOf(findings), screen),
     paragraph(findings.sweep.understood ?? ""),
     findings.sweep.sites === undefined
       ? ""
@@ -59,7 +146,6 @@ export function renderLimits(findings: Findings, screen: Screen): string {
         ]),
     paint("dim", paragraph(`${LEGEND} ${describeSetup(findings.sweep)}`)),
   ];
-  return `${reasons.join("")}\n${blocks.filter((block) => block !== "").join("\n\n")}\n`;
 }
 
 /** A detail either continues its figure's sentence, or is a sentence of its own. */

@@ -1,18 +1,21 @@
 /**
  * Collects the warnings of a `faultline limits` report: failed safety checks, link outages, an
- * overloaded machine, too few samples, and known gaps between the test link and a real one.
+ * overloaded machine, and known gaps between the test link and a real one.
  */
 import { protectionLevelOf } from "../../harness/record/level.ts";
 import { INITIAL_WINDOW, SEGMENT_BYTES } from "../../harness/record/tcp.ts";
 import { describeDistance } from "./answer.ts";
-import { type Curve, canSamplesHelp, crossesLink, type Findings, type Point } from "./curves.ts";
+import type { Curve, Findings, Point } from "./curves.ts";
 import { describeInterruptions } from "./link-history.ts";
-import { estimateOf, samplesWanted } from "./objective.ts";
-import { askedRtt, FAILED_REQUEST_MS, type Measurement, subjectOf } from "./sweep.ts";
+import { askedRtt, FAILED_REQUEST_MS, subjectOf } from "./sweep.ts";
 
 const OPTIMISTIC =
   "Distance alone is optimistic: real links can take twice the estimated round trip. " +
   "Measure yours with ping, and pass the output to --ping.";
+
+const UNCOUNTED =
+  "This sweep has no count of round trips, so its answer holds only for the bed that ran it. " +
+  "Measure again for an estimate that holds elsewhere.";
 
 /** Failed safety checks come first. */
 export function warningsOf(findings: Findings): readonly string[] {
@@ -29,7 +32,7 @@ export function warningsOf(findings: Findings): readonly string[] {
       ...curve.points.flatMap((point) => ofPoint(point, curve, findings)),
       ...ofCurve(curve, findings),
     ]),
-    ...ofSamples(findings),
+    ...(sweep.basis === undefined ? [UNCOUNTED] : []),
     ...ofLinks(findings),
     ...(sweep.cautions ?? []),
     ...(sweep.given === "distance" ? [OPTIMISTIC] : []),
@@ -44,7 +47,7 @@ function ofSafety(point: Point, { level }: Curve, { sweep }: Findings): readonly
 function ofTime({ sweep }: Findings): readonly string[] {
   const points = [...sweep.measurements, ...(sweep.stretchMeasurements ?? [])];
   const isOutOfTime = [sweep, ...points].some((part) => part.isOutOfTime === true);
-  return isOutOfTime ? ["--time-limit ended the test, so this is what was known by then."] : [];
+  return isOutOfTime ? ["The test reached its time limit, so this is what was known by then."] : [];
 }
 
 function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly string[] {
@@ -62,23 +65,20 @@ function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly 
       `${where}: ${requestMs.failed} of ${requestMs.n} requests failed. Each counts as ${FAILED_REQUEST_MS / 1_000} s.`,
     );
   }
-  if (overload.length > 0) {
-    const effect = effectOfOverload(point, setRttMs === askedRtt(sweep));
-    warnings.push(`${where} ${effect}, machine overloaded: ${overload.join("; ")}.`);
+  // A point stays on the curve only if the machine's speed has no part in its estimates.
+  if (overload.length > 0 && !point.isOnCurve) {
+    const effect =
+      askedRtt(sweep) === null ? "It is left out of the curve." : "That may have slowed it.";
+    warnings.push(`${where}: machine overloaded (${overload.join("; ")}). ${effect}`);
   }
   return warnings;
-}
-
-function effectOfOverload({ answer }: Point, isAsked: boolean): string {
-  if (!isAsked) return "is left out of the curve";
-  return answer === "undecided" ? "is undecided" : "is decided only by its wide margin";
 }
 
 const INEXACT_LOSS = {
   stalls:
     "Toxiproxy stalls a lost packet for up to 400 ms, which is too long on a busy connection. A limit may be too short.",
   firewall:
-    "Lost packets are real, but are resent as on a LAN. A yes allows two more round trips for each; the figures and a limit do not.",
+    "Lost packets are real, but are resent as on a LAN. A yes allows two more round trips for each; the figures do not.",
 } as const;
 
 /** Costs of a real link that the delaying proxy does not reproduce. */
@@ -86,8 +86,8 @@ function ofLinks({ sweep: { measurements } }: Findings): readonly string[] {
   const bytes = Math.max(0, ...measurements.map(({ largestBurst = 0 }) => largestBurst));
   // Slow start doubles the window in each round trip.
   const trips = Math.ceil(Math.log2(1 + bytes / (INITIAL_WINDOW * SEGMENT_BYTES))) - 1;
-  const warnings: string[] = measurements.flatMap(({ inexactLoss }) =>
-    inexactLoss === undefined ? [] : INEXACT_LOSS[inexactLoss.by],
+  const warnings: string[] = measurements.flatMap(({ inexactLoss, model }) =>
+    inexactLoss === undefined || model !== undefined ? [] : INEXACT_LOSS[inexactLoss.by],
   );
   if (trips > 0) {
     warnings.push(
@@ -103,13 +103,8 @@ function ofLinks({ sweep: { measurements } }: Findings): readonly string[] {
 
 function ofCurve(curve: Curve, { sweep }: Findings): readonly string[] {
   const subject = subjectOf(curve.level, sweep);
-  const usable = curve.points.filter((point) => point.usable).sort((a, b) => a.rttMs - b.rttMs);
+  const usable = curve.points.filter((point) => point.isOnCurve).sort((a, b) => a.rttMs - b.rttMs);
   const answers = usable.map(({ answer }) => answer);
-  if (curve.requestFit !== null && !crossesLink(curve) && sweep.isExternal === true) {
-    return [
-      `${subject}: the requests do not slow down with distance. Check that the URL's service writes to the cluster under test.`,
-    ];
-  }
   if (answers.includes("no") && answers.lastIndexOf("yes") > answers.indexOf("no")) {
     return [
       `${subject} passes again beyond its first failing point, so noise may have set the limit. Repeat with more --samples.`,
@@ -119,31 +114,4 @@ function ofCurve(curve: Curve, { sweep }: Findings): readonly string[] {
   return [
     `${subject}: the limit's interval crosses an end of the measured range. Repeat with a wider range or more --samples.`,
   ];
-}
-
-function samplesTaken({ writesMs, readsMs, requests }: Measurement): number {
-  return Math.max(writesMs.length, readsMs.length, requests?.ms.length ?? 0);
-}
-
-function ofSamples({ sweep, curves, objectives }: Findings): readonly string[] {
-  const asked = askedRtt(sweep);
-  const isShort = (point: Measurement): boolean =>
-    objectives.some(({ metric, bound }) => {
-      const estimate = estimateOf(metric, point);
-      return estimate?.isBounded === false && estimate.isQueueing !== true && estimate.low < bound;
-    });
-  const isInDoubt = (point: Measurement): boolean => {
-    const decision = curves.find(({ level }) => level === point.level)?.decision;
-    return point.setRttMs === asked && !!decision && canSamplesHelp(decision);
-  };
-  const points = sweep.measurements.filter(asked === null ? isShort : isInDoubt);
-  if (points.some(({ isOutOfTime }) => isOutOfTime))
-    return ["More samples may decide it. Try a longer --time-limit."];
-  if (points.length === 0) return [];
-  const counts = points.map((point) =>
-    Math.max(samplesWanted(point, objectives), samplesTaken(point)),
-  );
-  const advice = `Try --samples ${Number((2 * Math.max(...counts)).toPrecision(2))}.`;
-  if (asked !== null) return [`More samples may decide it. ${advice}`];
-  return [`Some points have too few independent samples, so the interval is too narrow. ${advice}`];
 }

@@ -25,7 +25,7 @@ await t.test("--from gives the released figures, with exact intervals", async (t
   const released = JSON.parse(String(printed)) as Limits;
   t.hasStrict(JSON.parse(out), {
     ...released,
-    answer: released.answer.replace("457 to 466", "454 to 469").replace("459 to 468", "458 to 468"),
+    answer: released.answer.replace("457 to 466", "454 to 469").replace("459 to 468", "458 to 469"),
     curves: released.curves.map((curve, index) => {
       return { ...curve, limit: { ...curve.limit, ...INTERVALS[index] } };
     }),

@@ -6,7 +6,6 @@
 
 import { join, resolve } from "node:path";
 import { EXIT_STATUS } from "../../../harness/check/verdict.ts";
-import { isSimulated } from "../../../harness/record/beds.ts";
 import { commitOf, factsOfMachine } from "../../../harness/record/origin.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { FAULTLINE, quoted, shortPath } from "../../../harness/support/command-line.ts";
@@ -19,13 +18,14 @@ import {
 } from "../../../harness/systems/registry.ts";
 import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
-import { answerAt, reasonsOf } from "../../../reports/limits/direct-answer.ts";
+import { answerAt } from "../../../reports/limits/direct-answer.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
 import { renderAnswer, renderLimits } from "../../../reports/limits/text.ts";
 import { plainText } from "../../../reports/support/escape.ts";
 import { assumptionsOf } from "../../experiments/limits/assumptions.ts";
+import { basisOf, withStatedBase } from "../../experiments/limits/basis.ts";
+import { findingsOf } from "../../experiments/limits/decision/findings.ts";
 import { pointReplay } from "../../experiments/limits/failed-point.ts";
-import { findingsOf } from "../../experiments/limits/findings.ts";
 import { badFlag, flagOf, type SweepFlags } from "../../experiments/limits/flags.ts";
 import {
   documentOf,
@@ -59,6 +59,7 @@ export interface LimitsOptions extends SweepFlags {
   readonly from?: string;
   readonly out: string;
   readonly json: boolean;
+  readonly verbose?: boolean;
 }
 
 interface Obtained {
@@ -82,20 +83,22 @@ export async function limitsCommand(given: LimitsOptions, shell: Shell): Promise
   const isDrawn = !shell.signal.aborted;
   if (isDrawn) await writeReports(folder, findings, shell.cwd);
   else saveSweep(folder, sweep);
+  const isVerbose = options.verbose === true;
   const redraw = `To draw it: ${FAULTLINE} limits --from ${quoted(shortPath(folder, shell.cwd))}\n`;
   const simulate =
     sweep.sites &&
     `To repeat the question in the simulator:\n${plainText(sweep.sites.simulate)}\n\n`;
-  const paths = (["chart", "csv", "page"] as const).map(
+  const paths = (isVerbose ? (["chart", "csv", "page"] as const) : (["page"] as const)).map(
     (name) => `${name.padEnd(6)} ${shortPath(join(folder, SWEEP_FILES[name]), shell.cwd)}\n`,
   );
   // A later point that fails a safety check changes the answer.
   const answer = renderAnswer(findings, shell.outScreen);
-  const report = (answer === printed ? "" : answer) + renderLimits(findings, shell.outScreen);
+  const footer = `${commands}${simulate ?? ""}${isDrawn ? paths.join("") : redraw}`;
+  const report = renderLimits(findings, shell.outScreen, { isVerbose, footer });
   shell.out(
     options.json
       ? `${JSON.stringify(documentOf(findings, folder, shell.cwd), null, 2)}\n`
-      : `${report}\n${commands}${simulate ?? ""}${isDrawn ? paths.join("") : redraw}`,
+      : (answer === printed ? "" : answer) + report,
   );
   if (failure !== null) return reportFailure(failure, shell);
   if (shell.signal.aborted) return STATUS.interrupted;
@@ -137,7 +140,6 @@ async function measure(options: LimitsOptions, shell: Shell): Promise<Obtained> 
     const findings = findingsOf(sweep, settings.method.objectives);
     printed = renderAnswer(findings, shell.outScreen);
     shell.out(printed);
-    if (settings.isSearch && !isSimulated(bed)) reasonsOf(findings).forEach(onProgress);
   };
   printWorkloadNotes(workload?.name, shell);
   if (news !== "") onProgress(plainText(news));
@@ -155,7 +157,7 @@ interface Prepared {
   /** What a point's replay command repeats. */
   readonly flags: SweepFlags;
   readonly workload: WorkloadChoice | undefined;
-  /** What is known of the link before the first point. Empty if only flags describe it. */
+  /** What is known of the link and the disks before the first point. Empty without their files. */
   readonly news: string;
 }
 
@@ -171,8 +173,10 @@ async function prepare(
   const { flags, cautions, understood, history, stretch } = withLink(options, shell.cwd);
   const workload = await workloadFrom({ ...options, system, guest }, bed, shell.cwd);
   const settingsWith = (given: SweepFlags): Settings => {
-    const settings = { ...settingsOf({ ...given, system, guest }, workload, shell.cwd), stretch };
-    settings.description.assumptions = assumptionsOf(options, settings, bed);
+    const parsed = settingsOf({ ...given, system, guest }, workload, shell.cwd);
+    const method = { ...parsed.method, basis: basisOf(given, parsed, bed) };
+    const settings = { ...parsed, method, stretch };
+    settings.description.assumptions = assumptionsOf(options, settings);
     return settings;
   };
   const settings = settingsWith(ssh === undefined ? flags : { ...flags, rtt: "0" });
@@ -186,9 +190,10 @@ async function prepare(
   if (history !== undefined)
     settings.description.link = { ...history, timeoutMs: settings.timeoutMs };
   settings.description.cautions?.push(...cautions);
-  if (understood === undefined) return { settings, flags, workload, news: "" };
+  const ofFlushes = settings.method.flush?.cautions ?? [];
+  if (understood === undefined) return { settings, flags, workload, news: ofFlushes.join(" ") };
   settings.description.understood = understood;
-  return { settings, flags, workload, news: [understood, ...cautions].join(" ") };
+  return { settings, flags, workload, news: [understood, ...cautions, ...ofFlushes].join(" ") };
 }
 
 /** @throws HarnessError BAD_SCENARIO if the workload does not fit the system, guest or bed */
@@ -220,7 +225,7 @@ async function workloadFrom(
 
 /** Loads the sweep of `--from`. Its reports go to a new folder, leaving the stored ones intact. */
 function load(options: LimitsOptions & { readonly from: string }, shell: Shell): Obtained {
-  const { from, objective, out, json: _json, ...rest } = options;
+  const { from, objective, baseLatency, out, json: _json, verbose: _verbose, ...rest } = options;
   const [surplus] = Object.keys(rest);
   if (surplus !== undefined) {
     throw new UsageError(
@@ -234,8 +239,9 @@ function load(options: LimitsOptions & { readonly from: string }, shell: Shell):
   const hasDataSize = stored.dataBytes !== undefined;
   requireMeasured(parsed, { hasRequest: stored.request !== undefined, hasRate, hasDataSize });
   const objectives = parsed.map(({ text }) => text);
+  const sweep = baseLatency === undefined ? stored : withStatedBase(stored, baseLatency, parsed);
   const folder = newFolder(stored, resolve(shell.cwd, out));
-  return { sweep: { ...stored, objectives }, folder, failure: null, commands: "" };
+  return { sweep: { ...sweep, objectives }, folder, failure: null, commands: "" };
 }
 
 function newFolder({ bed, seed }: Pick<Sweep, "bed" | "seed">, root: string): string {

@@ -30,6 +30,7 @@ Objectives:
   "resync < 24h"          (a first copy of --data-size)
 
 Examples:
+  faultline limits --distance 150mi --base-latency 4ms
   faultline limits --distance 365km --loss 0.1% --failure-timeout 1s \\
     --request "12 writes, 3 reads, 40ms" --objective "request p99 < 200ms"
   faultline limits --ping ping.txt --bandwidth 200Mbit --request "10 writes" \\
@@ -63,6 +64,7 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
       "a disk flush: 2ms, or fio's output; a= or b= for one site",
       (text, earlier: string[] | undefined) => [...(earlier ?? []), text],
     )
+    .option("--base-latency <time>", "latency without distance: 4ms, or median first: 2ms,4ms")
     .option("--data-size <size>", "data that a resync must copy: 2TB")
     .option("--boot-ms <ms>", "extra boot time of the guest")
     .option(...SITE_FLAGS.routeFactor)
@@ -91,9 +93,10 @@ export function addLimits(program: Command, shell: Shell, end: End): void {
       "end with what is known (default: 3m for one distance)",
       parseTimeLimit,
     )
-    .option("--seed <n>", "seed of the simulated hardware (default: 1)", parseSeed)
+    .option("--seed <n>", "seed of the simulated link and load (default: 1)", parseSeed)
     .option("--from <folder>", "report on a stored sweep instead of measuring")
     .option("--out <dir>", "results go to <dir>/limits/", OUT_FOLDER)
+    .option("--verbose", "print every assumption, warning and table")
     .option(...JSON_ONLY)
     .addHelpText("after", LIMITS_HELP)
     .action(async (options) => {

@@ -4,9 +4,10 @@ import { ambiguousNumbersIn } from "../../../harness/support/input/separators.ts
 import { UsageError } from "../../../harness/support/usage-error.ts";
 
 /** The placeholders of the flags that take amounts. Shares have no thousands. */
-const AMOUNT = /<(?:n|ms|time|time\|file|rate|size|distance|range|MiB|name=value)>|^--request /;
+const AMOUNT =
+  /<(?:n|ms|time|time\|file|rate|size|distance|range|MiB|name=value)>|^--(?:request|objective) /;
 /** Tools print these milliseconds and factors with three decimals, and thousands are out of range. */
-const SMALL = /^--(?:(?:\w+-)?rtt|jitter|flush|route-factor|percent) /;
+const SMALL = /^--(?:(?:\w+-)?rtt|jitter|flush|base-latency|route-factor|percent) /;
 /** A list of two that looks like one number with its unit, such as `2,5ms`. */
 const PAIR = /^(\d+),(\d+) ?[a-zµμ]+$/i;
 const MICROSECONDS = /\d ?(?:[uµμ]s|micro)/i;
@@ -43,5 +44,5 @@ export function watchNumbers(command: CommandUnknownOpts, warn: (text: string) =
 /** The parts of a value that can be ambiguous. Paths and other texts are not among them. */
 function amountsOf({ flags }: Option, value: string): readonly string[] {
   if (SMALL.test(flags) && !MICROSECONDS.test(value)) return [];
-  return value.split("=").filter((part) => /^\s*[+-]?[\d.]/.test(part));
+  return value.split(/[=<>≤≥]/).filter((part) => /^\s*[+-]?[\d.]/.test(part));
 }

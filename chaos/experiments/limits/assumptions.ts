@@ -2,17 +2,17 @@
  * Lists the inputs that a `faultline limits` answer depends on, such as the write size and the
  * flush time. Each is marked as given by the user or as a default. The reports print the list.
  */
-import { isSimulated } from "../../../harness/record/beds.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import type { Assumption } from "../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../reports/limits/units.ts";
+import { DEFAULT_HARDWARE } from "./default-hardware.ts";
 import { flagOf, type SweepFlags } from "./flags.ts";
 import type { Settings } from "./settings.ts";
 
 /** @param flags as typed, without the values that a ping file supplies */
-export function assumptionsOf(flags: SweepFlags, settings: Settings, bed: string): Assumption[] {
+export function assumptionsOf(flags: SweepFlags, settings: Settings): Assumption[] {
   const { method, system, description, timeoutMs } = settings;
   const of = (name: string, flag: keyof SweepFlags, usual: string, unit = ""): Assumption => {
     const given = flags[flag] as string | number | readonly string[] | undefined;
@@ -26,12 +26,17 @@ export function assumptionsOf(flags: SweepFlags, settings: Settings, bed: string
       ? of(flag, flag, "none", unit)
       : { name: flag, value: `as in ${flags.ping}`, flag: flagOf(flag), isDefault: false };
   const isPair = hasCapability(system, "pair");
-  const ownDisk = isSimulated(bed) ? "0.1 to 0.8 ms" : "this machine's disk";
+  const isMeasured = method.basis?.source === "measured";
+  const ownDisk = isMeasured ? "this machine's disk" : describeTime(DEFAULT_HARDWARE.flushMs);
   const flush = of("flush", "flush", ownDisk);
-  if (!flush.isDefault && !isSimulated(bed)) flush.value += ", or this machine's if it is slower";
+  if (!flush.isDefault && isMeasured) flush.value += ", or this machine's if it is slower";
+  if (flush.isDefault && flags.baseLatency !== undefined)
+    flush.value += " in a resync; otherwise part of --base-latency";
+  const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush`;
   const hasOwnValues = traitsOf(method.workload?.name).replacesProbe;
   const { routeFactor, given } = description;
   return [
+    of("time without distance", "baseLatency", isMeasured ? "as measured" : processing),
     of("request", flags.workload === undefined ? "request" : "workload", "one write or read"),
     of("rate", "rate", "one client, without pauses", " a second"),
     ...(hasOwnValues ? [] : [of("write size", "valueBytes", `${VALUE_BYTES} bytes`, " bytes")]),

@@ -41,7 +41,7 @@ export async function watchBandwidth(
 }
 
 /** Returns a function that gives the bytes sent since, in the busier direction of each link. */
-async function countBytes(rig: Rig): Promise<() => Promise<number | null>> {
+export async function countBytes(rig: Rig): Promise<() => Promise<number | null>> {
   const read = () => Promise.all(linksBetweenSites(rig).map(async (link) => rig.carried?.(link)));
   const before = await read();
   return async () => {

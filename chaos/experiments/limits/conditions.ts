@@ -5,7 +5,11 @@
 import { PAYLOAD_SHARE } from "../../../harness/record/tcp.ts";
 import { has, type Rig } from "../../../harness/rig/rig.ts";
 import { isBetweenSites, siteOf } from "../../../harness/rig/sites.ts";
+import { DEFAULT_HARDWARE } from "./default-hardware.ts";
 import type { Experiment } from "./experiment.ts";
+
+/** A stated latency includes its flushes. The queue of a default disk would mask the link's delays. */
+const NEGLIGIBLE_FLUSH_MS = 0.01;
 
 export function linksBetweenSites({ topology }: Rig): readonly string[] {
   return [...topology.links, ...(topology.clientLinks ?? [])]
@@ -31,13 +35,16 @@ export async function impaired<Result>(
 }
 
 /**
- * Applies `--flush` to every later flush. With no distance between them, both hosts count as site
- * a.
+ * Applies `--flush` to every later flush. Without it, simulated disks take the default time. With no
+ * distance between them, both hosts count as site a.
  */
-export async function applyFlushTimes({ bed: { rig }, flush }: Experiment): Promise<void> {
-  if (flush === undefined || !has(rig, "drives")) return;
+export async function applyFlushTimes({ bed, flush, basis, trial }: Experiment): Promise<void> {
+  const { rig, isRealTime } = bed;
+  if ((flush === undefined && isRealTime) || !has(rig, "drives")) return;
+  const isStated = basis?.stated !== undefined && trial === undefined;
+  const usualMs = isStated ? NEGLIGIBLE_FLUSH_MS : DEFAULT_HARDWARE.flushMs;
   for (const host of rig.topology.hosts) {
-    const flushMs = flush[siteOf(host, rig.topology) ?? "a"];
+    const flushMs = flush?.[siteOf(host, rig.topology) ?? "a"] ?? [usualMs];
     await rig.brokenDisks.set(host, { kind: "timed", flushMs });
   }
 }

@@ -4,8 +4,9 @@
  */
 import type { LinkDelay } from "../../../harness/rig/rig.ts";
 import type { Objective } from "../../../reports/limits/objective.ts";
+import type { Basis, Measurement } from "../../../reports/limits/sweep.ts";
 import type { ScriptedSession } from "../../run/scripted-session.ts";
-import type { FlushTimes } from "./flush/flush.ts";
+import type { Flushes } from "./flush/flush.ts";
 import type { Load } from "./load.ts";
 import type { RequestShape } from "./request-shape.ts";
 import type { Testbed } from "./testbed.ts";
@@ -15,10 +16,13 @@ import type { WorkloadChoice } from "./workload-requests.ts";
  * A trial is an extra measurement for a point, on a cluster of its own. It times a resync to
  * extrapolate to `dataBytes`, replays link outages, or only counts the bytes that the load sends.
  */
-export type Trial =
-  | { readonly dataBytes: number }
-  | { readonly outages: Outages }
-  | { readonly isCountOnly: true };
+export type Trial = ResyncTrial | { readonly outages: Outages } | { readonly isCountOnly: true };
+
+export interface ResyncTrial {
+  readonly dataBytes: number;
+  /** Copies this many times as much as usual, to check the extrapolation. */
+  readonly scale?: number;
+}
 
 export interface Outages {
   /** Longest first. */
@@ -38,13 +42,17 @@ export interface Method {
   /** The user asked about this one distance, so sampling goes on while it can change the answer. */
   readonly isAsked?: boolean;
   readonly objectives?: readonly Objective[];
+  /** Without one, the point has only the bed's own latencies. */
+  readonly basis?: Basis | undefined;
+  /** The round trips, if another point of this level has counted them. */
+  readonly counts?: Measurement["counts"];
   readonly request?: RequestShape | undefined;
   readonly workload?: WorkloadChoice | undefined;
   /** Requests a second. Without `request` or `workload`, single writes or reads a second. */
   readonly rate?: number | undefined;
   /** The size of each written value. */
   readonly valueBytes?: number | undefined;
-  readonly flush?: FlushTimes | undefined;
+  readonly flush?: Flushes | undefined;
   /** Counts the bytes between the sites, even if that takes another proxy. */
   readonly isCounted?: boolean;
   /** Takes the place of the usual experiment. */

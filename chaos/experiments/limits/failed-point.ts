@@ -24,6 +24,7 @@ const NOT_REPEATED = new Set([
   "withDr",
   "out",
   "json",
+  "verbose",
 ]);
 const CHUNK = 64 * 1024;
 const ZEROS = Buffer.alloc(CHUNK);

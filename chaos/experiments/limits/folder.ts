@@ -66,6 +66,7 @@ export function documentOf(findings: Findings, folder: string, cwd: string): obj
   const {
     measurements: _measurements,
     stretchMeasurements: _stretches,
+    basis: _basis,
     drMeasurements,
     ...settings
   } = findings.sweep;

@@ -18,6 +18,8 @@ import { type RequestSource, workloadSource } from "./workload-requests.ts";
 
 const TRIAL_REQUESTS = 4;
 const WARM_UP_REQUESTS = 50;
+/** An open loop's first requests meet an idle cluster at full rate, which is no steady state. */
+const LEAD_IN_S = 0.1;
 const PROGRESS = { firstMs: 3_000, everyMs: 10_000 } as const;
 
 /**
@@ -57,10 +59,18 @@ export async function prepareRequests(experiment: Experiment): Promise<RequestSo
 }
 
 /** Single writes to a few keys, as the load of a sweep without requests. */
-export function writesOf({ load }: Experiment): Pick<RequestSource, "seat" | "next"> {
+export function writesOf(experiment: Experiment): Pick<RequestSource, "seat" | "next"> {
+  return singlesOf(experiment, "write");
+}
+
+export function singlesOf(
+  { load }: Experiment,
+  kind: "write" | "read",
+): Pick<RequestSource, "seat" | "next"> {
+  const request = kind === "write" ? load.overwrite : load.read;
   let index = 0;
-  const next = () => ({ choices: [load.overwrite.choose(index++)] });
-  return { seat: load.seatOf(load.overwrite, "a"), next };
+  const next = () => ({ choices: [request.choose(index++)] });
+  return { seat: load.seatOf(request, "a"), next };
 }
 
 export async function measureOperations(experiment: Experiment, point: Measurement): Promise<void> {
@@ -111,8 +121,9 @@ async function sample(
   const isCounted = isMainLoad && (experiment.isCounted === true || experiment.isAsked === true);
   const bandwidthSince = isCounted ? await watchBandwidth(experiment, timed) : null;
   const ownMs = kind === "request" ? (request?.ownMs ?? 0) : 0;
+  const leadIn = Math.floor(LEAD_IN_S * (rate ?? 0));
   const keep = (count: number): void => {
-    const latencies = timed.latencies.slice(0, Math.min(count, timed.endedInOrder));
+    const latencies = timed.latencies.slice(leadIn, Math.min(leadIn + count, timed.endedInOrder));
     // The application's time needs no connection, so it is added instead of waited for.
     const ms = latencies.map((latency) => Number((latency + ownMs).toFixed(3)));
     if (kind === "request") point.requests = { ms, ownMs, failed: timed.failed };
@@ -122,10 +133,11 @@ async function sample(
   const stopReporting = reportProgress(experiment, { kind, timed, ownMs, goal: () => goal ?? 0 });
   try {
     while (goal !== null) {
-      await timed.runTo(goal);
+      await timed.runTo(leadIn + goal);
       keep(goal);
-      if (timed.endedInOrder < goal) point.isOutOfTime = true;
-      goal = timed.endedInOrder < goal ? null : nextLook(experiment, point, kind, goal);
+      const isCutShort: boolean = timed.endedInOrder < leadIn + goal;
+      if (isCutShort) point.isOutOfTime = true;
+      goal = isCutShort ? null : nextLook(experiment, point, kind, goal);
     }
     await timed.finish();
   } finally {

@@ -19,6 +19,9 @@ export class Incomplete extends Error {
   override readonly name = "Incomplete";
 }
 
+/** The requests fell ever further behind their rate. */
+export class Backlogged extends Incomplete {}
+
 /** A kind of request. `isRecorded` says whether it enters the history that the checker reads. */
 export interface Request {
   readonly isRecorded: boolean;

@@ -1,7 +1,7 @@
 /**
  * Measures one point of a sweep (one distance at one protection level) on a running cluster. It
- * warms up, measures the round trip, latency and throughput, cuts the power of the active site, and
- * checks that no acknowledged write was lost. See docs/reference/limits.md.
+ * warms up, counts round trips, measures latency and throughput, cuts the power of the active site,
+ * and checks that no acknowledged write was lost. See docs/reference/limits.md.
  */
 import { median } from "simple-statistics";
 import { isEmbeddedProxy } from "../../../harness/bed/proxy/toxics.ts";
@@ -9,11 +9,12 @@ import { timingOf } from "../../../harness/rig/sites.ts";
 import { hostedGuestOf, systemOf } from "../../../harness/systems/registry.ts";
 import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
+import { countRoundTrips, isPlain, timeWithoutDistance } from "./calibration.ts";
 import { applyFlushTimes, impaired } from "./conditions.ts";
 import type { Experiment, Trial } from "./experiment.ts";
 import { countFailovers } from "./failovers.ts";
 import { measureOperations, measureRequests, prepareRequests } from "./latency.ts";
-import { Incomplete } from "./load.ts";
+import { Backlogged, Incomplete } from "./load.ts";
 import { replayOutages } from "./outage-trial.ts";
 import { driftOf, MachineWatch } from "./overload.ts";
 import { addFigures, checkTimedWrites } from "./point-checks.ts";
@@ -45,6 +46,7 @@ export function emptyPoint(experiment: Experiment): Measurement {
     overload: [],
     violations: [],
     incomplete: null,
+    ...(isPlain(experiment) && { isPlain: true }),
     ...flawsOf(experiment),
   };
 }
@@ -79,6 +81,15 @@ export async function measurePoint(
   } catch (error: unknown) {
     if (!(error instanceof Incomplete)) throw error;
     point.incomplete = error.message;
+    // The simulator shows whether the link carries the rate. This machine's capacity is no answer.
+    if (
+      error instanceof Backlogged &&
+      experiment.bed.isRealTime &&
+      experiment.basis?.source === "simulated"
+    ) {
+      point.incomplete = `this machine cannot serve ${experiment.rate} requests a second`;
+      point.isUnchecked = true;
+    }
     await settle(experiment);
   }
   addFigures(point, await session.judge(spec.dr === undefined ? "redundant" : "served"), session);
@@ -115,7 +126,7 @@ async function runTrial(
     await bed.rig.real?.calibrate();
     await applyFlushTimes(experiment);
     await machine.whileIdle(() => bed.rig.until(bed.rig.now() + IDLE_US));
-    if ("dataBytes" in trial) point.resync = await measureResync(experiment, trial.dataBytes);
+    if ("dataBytes" in trial) point.resync = await measureResync(experiment, trial);
     else if ("outages" in trial) {
       point.replays = [];
       await replayOutages(experiment, trial.outages, point.replays);
@@ -149,7 +160,7 @@ function flawsOf(experiment: Experiment): Partial<Measurement> {
 }
 
 async function measureSteadyState(experiment: Experiment, point: Measurement): Promise<void> {
-  const { bed, session } = experiment;
+  const { bed, session, basis } = experiment;
   const { rig } = bed;
   const machine = new MachineWatch();
   // Measured without jitter and loss. The result is the point's position on the distance axis, and
@@ -159,15 +170,23 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
     await machine.whileIdle(() => rig.until(rig.now() + IDLE_US));
     return Number(rttMs.toFixed(3));
   };
-  const startedAt = rig.now();
+  let startedAt = rig.now();
   let before: number | undefined;
   try {
     await untilRedundant(session, "its start");
     if (canWrite(experiment)) await warmUp(experiment);
     const requests = await prepareRequests(experiment);
+    if (basis !== undefined) {
+      await untilRedundant(session, "the warm-up");
+      point.counts = experiment.counts ?? (await countRoundTrips(experiment, requests));
+      // A failover on the longer links of the count says nothing about this distance.
+      startedAt = rig.now();
+    }
     // The start-up, during which the links were first calibrated, is the busiest time.
     await rig.real?.calibrate();
     await applyFlushTimes(experiment);
+    if (basis !== undefined)
+      point.withoutDistance = await timeWithoutDistance(experiment, requests);
     before = await roundTrip();
     point.rttBeforeMs = before;
     point.rttAfterMs = before;

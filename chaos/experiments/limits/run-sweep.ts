@@ -1,57 +1,30 @@
-/**
- * Runs the sweep of `faultline limits`. A sweep is a series of points, each one distance at one
- * protection level, measured on a fresh cluster. `runSweep` measures the planned points, and then
- * adds points near the limit, the distance at which the first objective fails.
- */
-import { rmSync } from "node:fs";
-import { join } from "node:path";
-import { setImmediate } from "node:timers/promises";
-import { isSimulated, usesContainers } from "../../../harness/record/beds.ts";
+import { isSimulated } from "../../../harness/record/beds.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
-import { HarnessError } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { describeDistance } from "../../../reports/limits/answer.ts";
-import { isLinkFull } from "../../../reports/limits/capacity.ts";
-import { brokenRequirement, meets } from "../../../reports/limits/limit.ts";
-import { samplesNeeded } from "../../../reports/limits/objective.ts";
-import {
-  askedRtt,
-  isUsable,
-  type Measurement,
-  type Sweep,
-  subjectOf,
-} from "../../../reports/limits/sweep.ts";
+import { askedRtt, isUsable, type Measurement, type Sweep } from "../../../reports/limits/sweep.ts";
 import type { Sites } from "../../plan/sites.ts";
-import { startSession } from "../../run/compose/session.ts";
 import { planOf } from "../../run/suite/options.ts";
+import { isLinkFull } from "./decision/capacity.ts";
+import { unmetRequirement } from "./decision/decision.ts";
+import { deciding } from "./decision/latency-parts.ts";
+import { isOnCurve, meets } from "./decision/limit.ts";
+import { objectivesOfStretch } from "./decision/link-decision.ts";
 import type { Method } from "./experiment.ts";
 import { saveSweep } from "./folder.ts";
-import { objectivesOfStretch } from "./link-decision.ts";
+import { type Job, PointRunner, type SweepRun } from "./point-runner.ts";
 import { resyncSpecOf } from "./resync-trial.ts";
-import { type PointJob, type PointResult, runPoint } from "./run-point.ts";
 import { nextRtt } from "./search.ts";
-import type { Settings } from "./settings.ts";
-import type { Context } from "./testbed.ts";
 import { TimeLimit } from "./time-limit.ts";
-
-export interface SweepRun extends Context {
-  readonly settings: Settings;
-  readonly origin: Pick<Sweep, "commit" | "environment" | "seed" | "startedAt"> &
-    Pick<PointJob, "bed">;
-  readonly folder: string;
-  readonly replayOf: (spec: ClusterSpec) => string;
-  /** Called once the distance that was asked about is measured, before any other point. */
-  readonly onAnswer: (sweep: Sweep) => void;
-  /** Called for each point that fails a safety check. */
-  readonly onFailed: (runDir: string, replay: string) => void;
-}
 
 /** A point that a busy machine disturbed is repeated, until this many repeats in a row fail too. */
 const FUTILE_REPEATS_MAX = 2;
-/** Enough for a median, which is all that a line through two points needs. */
-const BRIEF_SAMPLES = 100;
 /** The most outage and stall lengths to replay, longest first. Shorter ones cost no more. */
 const REPLAYS_MAX = 8;
+
+/** Rates depend on this machine's processors, so a guest that can be simulated is timed there. */
+function onDecidingBed(method: Method): Job {
+  return method.basis?.source === "simulated" ? { ...method, bed: "sim" } : method;
+}
 
 type CurveName = "measurements" | "drMeasurements" | "stretchMeasurements";
 
@@ -63,6 +36,7 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
     ...run.origin,
     proxy: "not started",
     ...description,
+    basis: method.basis,
     levels,
     objectives: method.objectives.map(({ text }) => text),
     rttsMs: sites.map(({ linkDelayMs }) => 2 * linkDelayMs),
@@ -75,7 +49,9 @@ export async function runSweep(run: SweepRun): Promise<{ sweep: Sweep; failure: 
     await sweeper.measurePlanned();
     // Other distances say nothing about a link that changes.
     const isSteady = sweep.link?.stretch === undefined;
-    if (run.settings.isSearch && isSteady) await sweeper.search();
+    // The budget of one distance says how far it holds, which is not worth another real cluster.
+    const isCheap = askedRtt(sweep) === null || isSimulated(sweep.bed);
+    if (run.settings.isSearch && isSteady && isCheap) await sweeper.search();
     sweep.isCutShort = false;
     return { sweep, failure: null };
   } catch (failure: unknown) {
@@ -97,18 +73,18 @@ async function describeSystem({
   };
 }
 
-const rttOf = ({ dr, linkDelayMs }: ClusterSpec): number => dr ?? 2 * linkDelayMs;
-
 class Sweeper {
   readonly #sweep: Sweep;
   readonly #run: SweepRun;
   readonly #clock: TimeLimit;
+  readonly #runner: PointRunner;
   #futileRepeats = 0;
 
   constructor(sweep: Sweep, run: SweepRun) {
     this.#sweep = sweep;
     this.#run = run;
     this.#clock = new TimeLimit(run.settings.timeLimitMs);
+    this.#runner = new PointRunner(sweep, run, this.#clock);
   }
 
   /** The levels take turns, so that a change in the machine's speed affects both alike. */
@@ -125,11 +101,15 @@ class Sweeper {
         const share = isAsked ? 1 / (levels.length - index) : 1;
         await this.#addLevel(this.#specOf(level, site), { ...method, isAsked }, label(), share);
       }
-      // A URL is known to cross the link only after a second distance.
-      if (isAsked && this.#sweep.isExternal !== true) this.#run.onAnswer(this.#sweep);
+      if (isAsked) this.#run.onAnswer(this.#sweep);
       if (!hasDr) continue;
       const spec = { ...this.#specOf(levels[0] ?? 2), dr: 2 * site.linkDelayMs };
-      await this.#add("drMeasurements", spec, { ...method, objectives: [] }, label());
+      await this.#add(
+        "drMeasurements",
+        spec,
+        { ...method, objectives: [], basis: undefined },
+        label(),
+      );
     }
   }
 
@@ -140,10 +120,6 @@ class Sweeper {
     const isLatency = method.objectives.every(
       ({ metric }) => metric.kind !== "downtime" && metric.kind !== "throughput",
     );
-    const isBrief =
-      askedRtt(sweep) !== null && !isSimulated(sweep.bed) && method.isAdaptive === true;
-    const needed = method.objectives.map(({ metric }) => samplesNeeded(metric));
-    const samples = isBrief ? Math.max(BRIEF_SAMPLES, ...needed) : method.samples;
     const searching = new Set(sweep.levels);
     while (searching.size > 0) {
       for (const level of searching) {
@@ -162,16 +138,11 @@ class Sweeper {
             point.setRttMs > 2 * sites.linkDelayMs &&
             point.downtimeMs !== null &&
             (askedRtt(sweep) !== null ||
-              method.objectives.every((objective) => meets(point, objective))),
+              method.objectives.every((objective) => meets(point, objective, sweep.basis))),
         );
-        const isSound = sweep.measurements.every((point) => brokenRequirement(point) === null);
-        const isLatencyOnly = isLatency && isSound && (isCovered || isBrief);
-        const own = { ...method, samples, isLatencyOnly, ...(isBrief && { isAdaptive: false }) };
-        await this.#addLevel(
-          this.#specOf(level, sites),
-          own,
-          isBrief ? "a brief look for the limit" : "search",
-        );
+        const isSound = sweep.measurements.every((point) => !unmetRequirement(point, sweep.basis));
+        const isLatencyOnly = isLatency && isSound && isCovered;
+        await this.#addLevel(this.#specOf(level, sites), { ...method, isLatencyOnly }, "search");
       }
     }
   }
@@ -204,15 +175,21 @@ class Sweeper {
       const outages = { lengthsMs: lengthsMs.slice(0, REPLAYS_MAX), timeoutMs: link.timeoutMs };
       await this.#addTrial(point, spec, { ...method, trial: { outages } }, "replaying outages");
     }
-    if (dataBytes !== undefined && brokenRequirement(point) === null) {
+    if (dataBytes !== undefined && !unmetRequirement(point, method.basis)) {
       // Every resync runs at Level 2, so the levels share one.
       const { resync } =
         this.#sweep.measurements.find(
           (other) => other.setRttMs === point.setRttMs && other.resync,
         ) ?? {};
-      const trial = { ...method, trial: { dataBytes } };
+      const trial = { ...onDecidingBed(method), trial: { dataBytes } };
       if (resync !== undefined) point.resync = resync;
-      else await this.#addTrial(point, resyncSpecOf(spec), trial, "timing a resync");
+      else
+        await this.#addTrial(
+          point,
+          resyncSpecOf(spec, trial.bed ?? this.#sweep.bed),
+          trial,
+          "timing a resync",
+        );
     }
     if (!hasStretch) return;
     // The stretch is the last part of this level's share, and the later levels keep theirs.
@@ -236,7 +213,7 @@ class Sweeper {
   ): Promise<Measurement | null> {
     const first = await this.#add("measurements", spec, method, label);
     if (first === null || askedRtt(this.#sweep) !== null) return first;
-    const isFinal = isUsable(first) || first.violations.length > 0;
+    const isFinal = isUsable(first) || isOnCurve(first, method.objectives ?? [], method.basis);
     const isFutile = this.#futileRepeats >= FUTILE_REPEATS_MAX || !this.#clock.hasTimeForPoint();
     if (isFinal || isFutile) return first;
     const again = `repeating (${first.overload.join(", ")})`;
@@ -253,7 +230,7 @@ class Sweeper {
     label: string,
   ): Promise<Measurement | null> {
     const suffix = { measurements: "", drMeasurements: "-dr", stretchMeasurements: "-stretch" };
-    const measurement = await this.#measure(spec, method, label, suffix[curve]);
+    const measurement = await this.#runner.measureWithModel(spec, method, label, suffix[curve]);
     if (measurement === null) return null;
     const isOther = ({ level, setRttMs }: Measurement): boolean =>
       level !== measurement.level || setRttMs !== measurement.setRttMs;
@@ -267,15 +244,24 @@ class Sweeper {
    * The count on a saturated link includes its backlog and the writes that were sent again.
    */
   async #recount(point: Measurement, spec: ClusterSpec, method: Method): Promise<void> {
-    const link = point.bandwidth?.link ?? null;
+    const link = deciding(point).bandwidth?.link ?? null;
     if (link === null || method.impairment === null) return;
     const impairment = { ...method.impairment, rateKBps: 0 };
-    const unlimited = { ...method, impairment, trial: { isCountOnly: true } } as const;
-    const result = await this.#measure(spec, unlimited, "counting the load's bytes", "-trial");
+    const unlimited = {
+      ...onDecidingBed(method),
+      impairment,
+      trial: { isCountOnly: true },
+    } as const;
+    const result = await this.#runner.measure(
+      spec,
+      unlimited,
+      "counting the load's bytes",
+      "-trial",
+    );
     point.violations.push(...(result?.violations ?? []));
     const needed = result?.bandwidth?.needed ?? 0;
     // The link was seen to be full, which a second, shorter count does not overturn.
-    if (needed >= link) point.bandwidth = { needed, link };
+    if (needed >= link) deciding(point).bandwidth = { needed, link };
     saveSweep(this.#run.folder, this.#sweep);
   }
 
@@ -286,7 +272,7 @@ class Sweeper {
     method: Method,
     label: string,
   ): Promise<void> {
-    const result = await this.#measure(spec, method, label, "-trial");
+    const result = await this.#runner.measure(spec, method, label, "-trial");
     if (result === null || result.isOutOfTime === true) point.isOutOfTime = true;
     if (result === null) return;
     const { resync, replays, violations, overload, incomplete } = result;
@@ -295,77 +281,5 @@ class Sweeper {
     if (isUsable(point)) point.overload = overload;
     if (result.isOutOfTime !== true) point.incomplete ??= incomplete;
     saveSweep(this.#run.folder, this.#sweep);
-  }
-
-  /** Null if the time ran out before there was anything to keep. */
-  async #measure(
-    spec: ClusterSpec,
-    method: Method,
-    label: string,
-    suffix: string,
-  ): Promise<Measurement | null> {
-    const sweep = this.#sweep;
-    const run = this.#run;
-    // A simulated point never yields to the event loop, which delivers signals.
-    await setImmediate(undefined, { signal: run.signal });
-    const endsAt = method.endsAt ?? this.#clock.endOf(1);
-    const isLate = (): boolean => Date.now() >= (endsAt ?? Infinity) && !run.signal.aborted;
-    const rtt = rttOf(spec);
-    const where = `${describeDistance(rtt, sweep)} (${rtt.toFixed(1)} ms round trip)`;
-    const subject = `${subjectOf(spec.level, sweep)}${spec.dr === undefined ? "" : " with DR"}`;
-    const name = `${sweep.system ?? `level${spec.level}`}${suffix}-${rtt}ms`;
-    const runDir = join(run.folder, "points", name);
-    const job = { ...method, endsAt, bed: run.origin.bed, spec, replay: run.replayOf(spec) };
-    // Only the first start has progress worth printing, such as the installation of Toxiproxy.
-    const onProgress = sweep.measurements.length === 0 ? run.onProgress : () => undefined;
-    const context = { ...run, onProgress, onStep: run.onProgress };
-    // The first start builds the images, which can take longer than the whole limit.
-    const excuse = (startMs: number): number =>
-      sweep.measurements.length === 0 ? this.#clock.extend(startMs) : 0;
-    const measure = (): Promise<PointResult> =>
-      usesContainers(job.bed)
-        ? runPointInCompose(job, runDir, context, excuse)
-        : runPoint(job, runDir, context);
-    let result: PointResult | null = null;
-    try {
-      if (!isLate()) {
-        run.onProgress(`${label}: ${subject} at ${where}`);
-        rmSync(runDir, { recursive: true, force: true });
-        result = await this.#clock.timed(measure);
-      }
-    } catch (error: unknown) {
-      // The time limit aborts a cluster's start. A failure of the harness still counts.
-      if (!isLate() || error instanceof HarnessError) throw error;
-    }
-    // A point that was stopped before its round trip was measured has no place on a curve.
-    const isEmpty =
-      method.trial === undefined &&
-      result?.measurement.isOutOfTime === true &&
-      result.measurement.rttBeforeMs === 0;
-    if (result === null || isEmpty) {
-      sweep.isOutOfTime = true;
-      return null;
-    }
-    sweep.proxy = result.proxy;
-    if (result.measurement.violations.length > 0) run.onFailed(runDir, job.replay);
-    else rmSync(method.trial ? runDir : join(runDir, "disks"), { recursive: true, force: true });
-    return result.measurement;
-  }
-}
-
-/** @param excuse takes the start-up time, and returns how much of it extends the deadline */
-async function runPointInCompose(
-  job: PointJob,
-  runDir: string,
-  context: Context,
-  excuse: (startMs: number) => number,
-): Promise<PointResult> {
-  const began = Date.now();
-  const session = await startSession<PointJob, PointResult>(job.spec, context);
-  try {
-    const excusedMs = excuse(Date.now() - began);
-    return await session.worker.measure({ ...job, endsAt: job.endsAt && job.endsAt + excusedMs });
-  } finally {
-    await session.end(runDir);
   }
 }

@@ -6,13 +6,10 @@ import { isSimulated } from "../../../harness/record/beds.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import type { Objective } from "../../../reports/limits/objective.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
-import { curveOf } from "./findings.ts";
+import { curveOf } from "./decision/findings.ts";
 
-/**
- * The most points to add to a level. If the user asked about a single distance, the limit is
- * optional and gets fewer, by whether the test bed is simulated or real.
- */
-const ADDED_MAX = { range: 6, simulated: 2, real: 1 } as const;
+/** The most points to add to a level. For a single distance the limit is optional. */
+const ADDED_MAX = { range: 6, single: 2 } as const;
 /** The limit's interval is narrow enough at this share of the swept range. */
 const TIGHT = 0.05;
 /** Toxiproxy delays in whole milliseconds. */
@@ -29,31 +26,18 @@ export function nextRtt(
   const asked = askedRtt(sweep);
   const added = points.length - sweep.rttsMs.length;
   const time = isSimulated(sweep.bed) ? "simulated" : "real";
-  if (added >= ADDED_MAX[asked === null ? "range" : time]) return null;
+  if (added >= ADDED_MAX[asked === null ? "range" : "single"]) return null;
   if (curve.outcome === "unknown" || points.some(({ violations }) => violations.length > 0))
     return null;
   const resolution = RESOLUTION_MS[time];
-  // The bed adds to the round trip that is set, but limits are in measured round trips.
-  const excess =
-    points.reduce((sum, point) => sum + point.rttMs - point.setRttMs, 0) / points.length;
-  const toSet = (rttMs: number): number => Math.max(0, rttMs - excess);
-  const candidates =
-    asked === null ? inRange(sweep, curve, objectives, toSet) : around(asked, curve, toSet);
+  const candidates = asked === null ? inRange(sweep, curve, objectives) : around(asked, curve);
   const isNew = (rtt: number): boolean =>
     points.every(({ setRttMs }) => Math.abs(setRttMs - rtt) >= resolution);
   return candidates.map((rtt) => Number(rtt.toFixed(2))).find(isNew) ?? null;
 }
 
-/** Converts a measured round trip to the one to configure on the link. */
-type ToSet = (measuredMs: number) => number;
-
 /** Candidate round trips within the swept range, best first. Empty if no more would help. */
-function inRange(
-  sweep: Sweep,
-  curve: Curve,
-  objectives: readonly Objective[],
-  toSet: ToSet,
-): number[] {
+function inRange(sweep: Sweep, curve: Curve, objectives: readonly Objective[]): number[] {
   const from = sweep.rttsMs[0] ?? 0;
   const to = sweep.rttsMs.at(-1) ?? 0;
   const { limit, points, level } = curve;
@@ -61,11 +45,11 @@ function inRange(
   if (limit === null) return points.length < 3 ? [(from + to) / 2] : [];
   const tight = TIGHT * (to - from);
   const width = limit.high - limit.low;
-  const isConfirmed = points.some(({ rttMs }) => Math.abs(rttMs - limit.rttMs) <= 2 * tight);
+  const isConfirmed = points.some(({ setRttMs }) => Math.abs(setRttMs - limit.rttMs) <= 2 * tight);
   const added = points.length - sweep.rttsMs.length;
   if (isConfirmed && added >= 1 && width <= tight) return [];
-  const below = points.findLast(({ rttMs }) => rttMs <= limit.rttMs);
-  const above = points.find(({ rttMs }) => rttMs > limit.rttMs);
+  const below = points.findLast(({ setRttMs }) => setRttMs <= limit.rttMs);
+  const above = points.find(({ setRttMs }) => setRttMs > limit.rttMs);
   const near = below?.setRttMs ?? 0;
   const far = above?.setRttMs ?? 0;
   // On a bend, interpolation keeps landing on one side of the limit.
@@ -78,21 +62,17 @@ function inRange(
     // The last point hardly helped: what remains is noise.
     if (before === null || width > 0.7 * (before.high - before.low)) return [];
   }
-  return [limit.rttMs, (limit.low + limit.high) / 2, limit.low, limit.high]
-    .map(toSet)
-    .filter((rtt) => rtt > from && rtt < to);
+  return [limit.rttMs, (limit.low + limit.high) / 2, limit.low, limit.high].filter(
+    (rtt) => rtt > from && rtt < to,
+  );
 }
 
 /**
  * Candidate round trips for a question about one distance. They show how much farther a yes holds,
  * or whether a shorter distance would turn a no into a yes.
  */
-function around(
-  asked: number,
-  { decision, answers, limit, points }: Curve,
-  toSet: ToSet,
-): number[] {
-  if (points.length > 1 && limit !== null) return [limit.rttMs, limit.low].map(toSet);
+function around(asked: number, { decision, answers, limit, points }: Curve): number[] {
+  if (points.length > 1 && limit !== null) return [limit.rttMs, limit.low];
   if (decision === null) return [];
   // The link's bandwidth and its outages decide these, and a shorter link would have the same.
   const isLinkBound = decision.estimate === null || answers?.resync === "no";

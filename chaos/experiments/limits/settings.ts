@@ -16,16 +16,13 @@ import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { CLUSTER_HOST } from "../../../harness/workload/clients/http.ts";
 import { isUrl } from "../../../harness/workload/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
-import {
-  type Objective,
-  parseObjective,
-  samplesNeeded,
-} from "../../../reports/limits/objective.ts";
+import type { Objective } from "../../../reports/limits/objective.ts";
 import type { Sweep } from "../../../reports/limits/sweep.ts";
 import { parseSites, type Sites } from "../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { DR_RTT_MAX_MS, parseClusterSpec } from "../../plan/topology.ts";
 import { planOf } from "../../run/suite/options.ts";
+import { samplesNeeded } from "./decision/samples.ts";
 import type { Method } from "./experiment.ts";
 import {
   badFlag,
@@ -39,6 +36,7 @@ import {
   type SweepFlags,
 } from "./flags.ts";
 import { flushTimesOf, summaryOf } from "./flush/flush.ts";
+import { parseObjective } from "./objectives.ts";
 import { parseRequest, REQUEST_EXAMPLE } from "./request-shape.ts";
 import { offeredBy } from "./workload-requests.ts";
 
@@ -203,7 +201,7 @@ function descriptionOf(
     }),
     ...(method.flush && { flushes: summaryOf(method.flush) }),
     ...(flags.dataSize !== undefined && { dataBytes: read("dataSize", flags.dataSize) }),
-    cautions: isHasty ? [HASTY] : [],
+    cautions: [...(isHasty ? [HASTY] : []), ...(method.flush?.cautions ?? [])],
   };
 }
 

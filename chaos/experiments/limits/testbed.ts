@@ -13,6 +13,7 @@ import { isBetweenSites } from "../../../harness/rig/sites.ts";
 import { startSystem } from "../../../harness/systems/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { bedStarter } from "../../run/beds.ts";
+import { DEFAULT_HARDWARE } from "./default-hardware.ts";
 
 export interface Testbed {
   readonly rig: Rig;
@@ -54,10 +55,18 @@ export async function startTestbed(
 export async function simulatedTestbed(plan: Plan, runDir: string): Promise<Testbed> {
   const { topology: spec, scenario } = plan;
   const { probePeriodMs } = plan.workload;
+  const { processingMs } = DEFAULT_HARDWARE;
   // A kill that waits for a host's next step would let the WAN drain, and understate the RPO.
   const kills = spec.dr === undefined ? {} : { killAtEffectPerMille: 0 };
   return testbedOf(
-    await startSystem(plan.bed, spec, { scenario, runDir, env: {}, probePeriodMs, ...kills }),
+    await startSystem(plan.bed, spec, {
+      scenario,
+      runDir,
+      env: {},
+      probePeriodMs,
+      processingMs,
+      ...kills,
+    }),
   );
 }
 

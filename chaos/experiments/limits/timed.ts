@@ -11,7 +11,7 @@ import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import type { Seat } from "../../../harness/workload/loops.ts";
 import { createSlotPool, type Slot } from "../../../harness/workload/recorder.ts";
 import { FAILED_REQUEST_MS } from "../../../reports/limits/sweep.ts";
-import { Incomplete, untilDone } from "./load.ts";
+import { Backlogged, untilDone } from "./load.ts";
 
 /** The operations of one request. Each starts when the one before has ended. */
 export interface Chain {
@@ -126,7 +126,7 @@ export class TimedRequests {
       // An open loop that waits for its next arrival has not stalled.
       () => (this.#started === this.#ended ? this.#rig.now() : this.#replies),
     );
-    if (isBehind()) throw new Incomplete(`it cannot serve ${this.#options.rate} requests a second`);
+    if (isBehind()) throw new Backlogged(`it cannot serve ${this.#options.rate} requests a second`);
   }
 
   #closedLoop(count: number): void {

@@ -8,13 +8,13 @@ import t from "tap";
 import * as v from "valibot";
 import { readIntactSummary } from "../../../chaos/experiments/batch/summary-file.ts";
 import { read } from "../../../chaos/experiments/limits/flags.ts";
+import { parseObjective } from "../../../chaos/experiments/limits/objectives.ts";
 import { parseRequest } from "../../../chaos/experiments/limits/request-shape.ts";
 import { parseDataFile } from "../../../chaos/plan/data-file.ts";
 import { expectationsSchema, limitFor } from "../../../chaos/plan/expectations-schema.ts";
 import { parseSites } from "../../../chaos/plan/sites.ts";
 import { DURATION_PATTERN, readDuration } from "../../../harness/support/input/duration.ts";
 import { duration } from "../../../harness/support/input/quantities.ts";
-import { parseObjective } from "../../../reports/limits/objective.ts";
 import { commandHere } from "./here.ts";
 
 const cwd = t.testdir();

@@ -4,7 +4,7 @@
  */
 import { join } from "node:path";
 import t from "tap";
-import { decide } from "../../../chaos/experiments/limits/decision.ts";
+import { decide } from "../../../chaos/experiments/limits/decision/decision.ts";
 import { runPoint } from "../../../chaos/experiments/limits/run-point.ts";
 import { settingsOf } from "../../../chaos/experiments/limits/settings.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
@@ -42,7 +42,7 @@ await t.test("a write waits for the slower of its own disk and the standby's", a
     ["a=10ms,b=30ms", 2 + 30],
   ] as const) {
     const { point } = await ask(dir, `${QUICK} --flush ${flush}`);
-    t.ok(isNear(point?.writeMs.p50, expectedMs), `${flush}: ${point?.writeMs.p50}`);
+    t.ok(isNear(point?.writeMs.p50, 1 + expectedMs), `${flush}: ${point?.writeMs.p50}`);
   }
 });
 
@@ -62,12 +62,12 @@ await t.test("an answer lists its assumptions, and marks the defaults", async (t
   const dir = t.testdir({});
   const { out } = await commandHere(
     dir,
-    ..."limits --bed sim --level 2 --flush 2ms".split(" "),
+    ..."limits --bed sim --level 2 --flush 2ms --verbose".split(" "),
     ...QUICK.split(" "),
   );
   t.match(out, /\n {2}write size +100 bytes \(default; --value-bytes\)\n/);
   t.match(out, /\n {2}flush +2ms\n/);
-  t.match(out, /\n {2}error of bed sim +up to 26 % too low/);
+  t.match(out, /\n {2}time without distance +1 ms an operation plus its flush/);
   t.ok(out.split("\n").every(({ length }) => length <= 80));
 });
 
@@ -97,7 +97,7 @@ await t.test(
         onProgress: () => undefined,
       };
       const { measurement } = await runPoint(job, join(dir, String(runs++)), context);
-      return decide(measurement, method.objectives, "sim").answer;
+      return decide(measurement, method.objectives).answer;
     };
     const firstAnswers: string[] = [];
     // Each input is about doubled in turn, so every walk crosses from yes to no somewhere.
@@ -147,5 +147,5 @@ await t.test("the time limit ends a test that would take hours", async (t) => {
   const flags = "--rtt 2ms --samples 200000 --request 1000writes --time-limit 3s";
   const { status, answer, warnings } = await ask(t.testdir({}), flags);
   t.same([status, answer], [2, "2 ms round trip: undecided"]);
-  t.match(warnings[0], /--time-limit ended the test/);
+  t.match(warnings[0], /reached its time limit/);
 });

@@ -55,7 +55,10 @@ await t.test("a sweep answers, stores its reports and can be checked again", asy
   t.match(readFileSync(join(folder, "limits.csv"), "utf8"), /\r\n3,150,3.549,/);
 
   const again = await commandHere(dir, ...STORED, "--objective", "read p50 < 8ms");
-  t.match(again.out.replaceAll("\n", " "), /^For read p50 < 8ms, Level 2 .* beyond .* 3 reaches 3/);
+  t.match(
+    again.out.replaceAll("\n", " "),
+    /^For read p50 < 8ms, Level 2 .* beyond .* 3 reaches 296 miles/,
+  );
   t.ok(again.out.split("\n").every(({ length }) => length <= 80));
   t.equal(readFileSync(join(folder, "limits.svg"), "utf8"), chart, "the first chart is kept");
 });

@@ -67,7 +67,10 @@ await t.test("a link that is too slow for five minutes of fifty gets a no", asyn
   const flags = "--ping ping.txt --request 10writes --samples 60 --objective";
   const slow = await ask(dir, flags, "request p90 < 200ms");
   t.equal(slow.answer, "4 ms round trip: no");
-  t.match(slow.reasons[0], /worst stretch, from 20m00s to 25m00s, request p90 is 2[456]\d ms/);
+  t.match(
+    slow.reasons[0],
+    /worst stretch, from 20m00s to 25m00s, request p90 is an estimated 2[456]\d ms/,
+  );
   t.equal((await ask(dir, flags, "request p90 < 400ms")).answer, "4 ms round trip: yes");
 });
 

@@ -34,7 +34,7 @@ await t.test("requests and rates are read as people write them", async (t) => {
 await t.test("loss costs a request a few round trips, which can decide it", async (t) => {
   const request = "12 writes, 3 reads, 40ms";
   const flags = "--km 365 --points 2 --failure-timeout 1s --loss";
-  const rare = await ask(t.testdir({}), `${flags} 0.1% --samples 350 --request`, request);
+  const rare = await ask(t.testdir({}), `${flags} 0.1% --samples 530 --request`, request);
   t.same([rare.status, rare.answer], [0, "365 km: yes"]);
   const { answer, point } = await ask(
     t.testdir({}),
@@ -55,9 +55,7 @@ await t.test("the answer is printed before the search for the limit", async (t) 
   t.match(lines.slice(0, 3), [/point 1 of 1/, /^100 km: yes\n$/, /search/]);
   t.equal(lines.join("").split("100 km: yes").length, 2, "and only once");
   const text = lines.join("").replaceAll("\n", " ");
-  const [, certain, limit] =
-    /at least up to .* round trip of ([\d.]+) ms\. .* limit is near ([\d.]+) ms/.exec(text) ?? [];
-  t.ok(Number(certain) < Number(limit), "the reach of the yes is not given as the limit", { text });
+  t.match(text, /The yes holds up to about 884 km/);
 });
 
 await t.test("a ping file sets the link, and a workload shows its round trips", async (t) => {
@@ -76,7 +74,7 @@ await t.test("a ping file sets the link, and a workload shows its round trips", 
   t.equal(curve?.requestFit?.slope.toFixed(0), "2");
   t.ok((point?.downtimeMs ?? 0) > 2_000, "the boot is part of the downtime");
   const holds = curve?.decision?.holdsUpToRttMs ?? 0;
-  t.ok(holds > 13 && holds < 16, `${holds}`);
+  t.ok(Math.abs(holds - 18) < 0.1, `two writes of 2 ms leave 18 ms each: ${holds}`);
   t.same(
     curve?.points.flatMap(({ incomplete }) => incomplete ?? []),
     [],

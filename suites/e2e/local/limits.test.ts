@@ -13,7 +13,10 @@ await t.test("an odd round trip is applied, and a silent site loss loses nothing
   const { out } = await inShell(t.testdir({}), (shell) =>
     runProgram(line, "0", { ...shell, env: process.env }),
   );
-  const point = (JSON.parse(out) as { curves: Curve[] }).curves[0]?.points[0];
+  const [curve] = (JSON.parse(out) as { curves: Curve[] }).curves;
+  const point = curve?.points[0];
+  t.equal(Math.round(curve?.cost?.countedRoundTrips ?? 0), 1);
+  t.equal(curve?.cost?.totalMs?.value, 5, "the estimate does not depend on this machine");
   t.has(point, { incomplete: null, lostWrites: 0, divergentBlocks: 0, writeMs: { n: 100 } });
   t.ok((point?.rttMs ?? 0) > 2.2);
   t.ok((point?.readMs.p50 ?? 0) > 2.2, "in lockstep a read waits for the standby");

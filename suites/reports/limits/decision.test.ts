@@ -2,29 +2,27 @@
  * Tests the yes, no or undecided of `faultline limits` on synthetic samples, and its search for the
  * limit: the distance at which an objective first fails.
  *
- * A point is the measurements at one distance. A bed is where the cluster ran, such as the
- * simulator. Each bed has a known measurement error, which a yes or a no must allow for.
+ * A point is the measurements at one distance. These have no count of round trips, so their
+ * samples decide as they are. parts.test.ts tests the estimate.
  */
-import { readFileSync } from "node:fs";
 import t from "tap";
-import { decide } from "../../../chaos/experiments/limits/decision.ts";
-import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
+import { decide } from "../../../chaos/experiments/limits/decision/decision.ts";
+import { findingsOf } from "../../../chaos/experiments/limits/decision/findings.ts";
 import { nextLook } from "../../../chaos/experiments/limits/looks.ts";
 import { nextRtt } from "../../../chaos/experiments/limits/search.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
-import { errorOfBed } from "../../../reports/limits/bed-error.ts";
 import { DOUBTS } from "../../../reports/limits/curves.ts";
 import { answerOf, reasonsOf } from "../../../reports/limits/direct-answer.ts";
 import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";
 import { warningsOf } from "../../../reports/limits/warnings.ts";
-import { point, sweepOf } from "./support.ts";
+import { MEASURED, point, sweepOf } from "./support.ts";
 
 const P99 = objectivesOf(["write p99 < 15ms"]);
 const series = (length: number, isSlow: (index: number) => boolean = () => false): number[] =>
   Array.from({ length }, (_, index) => (isSlow(index) ? 300 : 7));
 const decided = (more: Partial<Measurement>, objectives = P99) =>
-  decide(point(5, more), objectives, "sim");
+  decide(point(5, more), objectives);
 
 await t.test("a p99 needs 349 samples for a yes, but few for a no", async (t) => {
   t.has(decided({ writesMs: series(348) }), { answer: "undecided", why: DOUBTS.few });
@@ -56,71 +54,39 @@ await t.test("a system that just misses its objective seldom gets a yes", async 
   t.ok(yeses(2) >= 180);
 });
 
-await t.test("an answer inside the bed's measured error is undecided", async (t) => {
-  // Writes take 7 ms.
-  const answers = ["6ms", "6.2ms", "9.4ms", "9.5ms"].map(
+await t.test("a time that does not vary has no undecided band", async (t) => {
+  const answers = ["6.99ms", "7.01ms"].map(
     (bound) => decided({}, objectivesOf([`write p99 < ${bound}`])).answer,
   );
-  t.same(answers, ["no", "undecided", "undecided", "yes"]);
-  const close = objectivesOf(["write p99 < 8ms"]);
-  const findings = findingsOf(sweepOf([point(5)], { rttsMs: [4] }), close);
-  t.match(reasonsOf(findings), [/measured error \(up to 26 % too low/]);
-  t.same(warningsOf(findings), [], "more samples cannot help");
-  const requests = { ms: series(500).map((ms) => ms + 100), ownMs: 100, failed: 0 };
-  const own = decided({ requests }, objectivesOf(["request p99 < 110ms"]));
-  t.equal(own.answer, "yes", "the application's own time has no error");
+  t.same(answers, ["no", "yes"]);
 });
 
-await t.test("each bed's error covers the published accuracy table", async (t) => {
-  const page = readFileSync("docs/internals/measurements.md", "utf8");
-  const rows = page.split("\n").filter((line) => /^\| .*, \d+ ms, [\d.]+ % \|/.test(line));
-  const errors = rows.flatMap((row) => {
-    const [, name = "", , sim = "", local = ""] = row.split("|");
-    const modelledLoss = Number(/([\d.]+) %/.exec(name)?.[1]);
-    const level = name.includes("Level 2") ? 2 : 0;
-    const measured = point(5, { level, ...(modelledLoss > 0 && { modelledLoss }) });
-    return Object.entries({ sim, local }).flatMap(([bed, cell]) =>
-      [...cell.matchAll(/\(([+-]?\d+) %\)/g)].map(([, percent]) => {
-        return { name, bed, error: Number(percent) / 100, ...errorOfBed(bed, [measured]) };
-      }),
+await t.test(
+  "modelled loss is uncertain in how often requests wait, not in the rest",
+  async (t) => {
+    const withOneSlowIn = (count: number, modelledLoss = 0.1) =>
+      decided({ modelledLoss, writesMs: series(20_000, (index) => index % count === 0) });
+    t.same(
+      [50, 80, 130, 250].map((count) => withOneSlowIn(count).answer),
+      ["no", "undecided", "undecided", "yes"],
     );
-  });
-  t.equal(errors.length, 54);
-  const uncovered = errors.filter(
-    ({ error, tooLow, tooHigh }) => error < -tooLow || error > tooHigh,
-  );
-  t.same(uncovered, []);
-});
-
-await t.test("a server on a link with packet loss needs a wider margin", async (t) => {
-  // Writes take 7 ms.
-  const answerOn = (more: Partial<Measurement>, objectives = P99) =>
-    decide(point(5, more), objectives, "local").answer;
-  const lossy = { level: 0, modelledLoss: 0.1 } as const;
-  t.equal(answerOn(lossy), "undecided");
-  t.equal(answerOn(lossy, objectivesOf(["write p99 < 19ms"])), "yes");
-  t.equal(answerOn({ level: 0 }), "yes", "not without loss");
-  t.equal(answerOn({ ...lossy, level: 2 }), "yes", "and the pair does not");
-  const withOneSlowIn = (count: number) => {
-    const writesMs = series(20_000, (index) => index % count === 0);
-    return answerOn({ ...lossy, writesMs }, objectivesOf(["write p99 < 50ms"]));
-  };
-  t.equal(withOneSlowIn(150), "undecided", "twice as many slow writes would miss the objective");
-  t.equal(withOneSlowIn(250), "yes");
-});
+    t.match(withOneSlowIn(130), { doubt: "tail", remedy: /--ssh/ });
+    t.same(
+      [80, 130].map((count) => withOneSlowIn(count, 0).answer),
+      ["no", "yes"],
+    );
+  },
+);
 
 await t.test("throughput has an undecided band on both sides of its bound", async (t) => {
-  const answers = [700, 900, 1_000, 1_100, 1_400].map(
+  const answers = [850, 950, 1_000, 1_050, 1_150].map(
     (writesPerSecondAt32) =>
       decided({ writesPerSecondAt32 }, objectivesOf(["throughput > 1000/s"])).answer,
   );
   t.same(answers, ["no", "undecided", "undecided", "undecided", "yes"]);
 });
 
-await t.test("a short link or a single sample cannot give a close yes", async (t) => {
-  const close = objectivesOf(["write p99 < 9.5ms"]);
-  t.equal(decided({ setRttMs: 5 }, close).answer, "yes");
-  t.equal(decided({ setRttMs: 7 }, close).doubt, "short");
+await t.test("a single sample cannot give a close yes", async (t) => {
   t.equal(decided({ downtimeMs: 250 }, objectivesOf(["downtime < 260ms"])).doubt, "single");
 });
 
@@ -133,7 +99,7 @@ await t.test("a broken requirement is a no, unless it could not be checked", asy
 await t.test("the load must leave room on the link, for itself and for a resync", async (t) => {
   const openLoop = { perSecond: 1, meanStallMs: 0 };
   const using = (needed: number) => ({ openLoop, bandwidth: { needed, link: 1_000 } });
-  const answers = [700, 900, 1_000].map((needed) => decided(using(needed)).answer);
+  const answers = [900, 990, 1_000].map((needed) => decided(using(needed)).answer);
   t.same(answers, ["yes", "undecided", "no"]);
   const resync = { dataBytes: 1e6, copiedBytes: 1e3, ms: 1_000, needed: 700 };
   t.equal(decided({ ...using(700), resync }).answer, "yes");
@@ -146,21 +112,9 @@ await t.test("the load must leave room on the link, for itself and for a resync"
   t.equal(borrowed.answer, "no", "a copy gets no more than the load leaves");
 });
 
-await t.test("the level with the longer limit gets the longer planning distance", async (t) => {
-  const noisy = (rtt: number) => series(500).map((_, index) => rtt + (index === 0 ? 6 : 2));
-  const points = [1, 20].flatMap((rtt) => [
-    point(rtt, { writesMs: noisy(rtt) }),
-    point(rtt, { level: 3, writesMs: series(500).fill(rtt + 2.5) }),
-  ]);
-  const sweep = sweepOf(points, { rttsMs: [0, 19], levels: [2, 3] });
-  const [second, third] = findingsOf(sweep, P99).curves;
-  t.ok((second?.limit?.rttMs ?? 0) > (third?.limit?.rttMs ?? Infinity));
-  t.ok((second?.planRttMs ?? 0) > (third?.planRttMs ?? Infinity));
-});
-
 await t.test("sampling on a real bed stops early, and seldom gives a false yes", async (t) => {
   const random = forkRandom(2, "looks");
-  const bed = { isRealTime: true, rig: { bed: "local" } };
+  const bed = { isRealTime: true };
   const sampling = { bed, samples: 500, objectives: P99, isAdaptive: true, isAsked: true };
   const sampled = (isSlow: (index: number) => boolean): Measurement => {
     const measured = point(5, { writesMs: [] });
@@ -183,7 +137,6 @@ await t.test("sampling on a real bed stops early, and seldom gives a false yes",
       decide(
         sampled(() => random.below(1_000) < 10),
         P99,
-        "local",
       ).answer,
   );
   t.ok(answers.filter((answer) => answer === "yes").length <= 7, "at a true share of exactly 1 %");
@@ -194,7 +147,7 @@ await t.test("a busy machine still gives an answer if the margin dwarfs its nois
   const spread = (from: number, to: number): number[] =>
     Array.from({ length: 500 }, (_, index) => from + ((to - from) * ((37 * index) % 100)) / 100);
   t.equal(decided({ overload, writesMs: spread(7, 10) }).answer, "yes");
-  t.equal(decided({ overload, writesMs: spread(7, 14) }).why, DOUBTS.busy);
+  t.equal(decided({ overload, writesMs: spread(7, 16) }).why, DOUBTS.busy);
   t.equal(decided({ overload, writesMs: spread(20, 60) }).why, DOUBTS.busy);
   t.equal(decided({ overload, writesMs: spread(60, 70) }).answer, "no");
   t.equal(decided({ overload, falseFailovers: 1 }).why, DOUBTS.busy);
@@ -216,7 +169,9 @@ await t.test(
 
 await t.test("replies larger than TCP's first window get a warning", async (t) => {
   const warningsAt = (largestBurst: number) =>
-    warningsOf(findingsOf(sweepOf([point(5, { largestBurst })], { rttsMs: [4] }), P99));
+    warningsOf(
+      findingsOf(sweepOf([point(5, { largestBurst })], { rttsMs: [4], basis: MEASURED }), P99),
+    );
   t.same(warningsAt(14_000), []);
   t.match(warningsAt(300_000), [/300 kB .* 4 more round trips/]);
 });
@@ -225,7 +180,7 @@ await t.test("one distance gets a direct answer, and how far it holds", async (t
   const asked = { rttsMs: [4], unit: "km" } satisfies Partial<Sweep>;
   const findings = findingsOf(sweepOf([point(5), point(20)], asked), P99);
   t.equal(answerOf(findings), "272 km: yes");
-  t.match(reasonsOf(findings), [/8 ms \(53%\) under .* \d+ km, a measured round trip of 9.1 ms/]);
+  t.match(reasonsOf(findings), [/8 ms under .* holds up to about 816 km/]);
   const slow = point(5, { level: 3, writesMs: series(500, () => true) });
   const both = sweepOf([point(5), slow], { ...asked, levels: [2, 3] });
   t.equal(answerOf(findingsOf(both, P99)), "272 km: yes at Level 2, no at Level 3");
@@ -252,7 +207,7 @@ await t.test("the search closes in on a straight line, a bend and a cliff", asyn
     cliff: (rtt) => ({ writesMs: series(500), falseFailovers: rtt > 13 ? 1 : 0 }),
   };
   for (const [name, shape] of Object.entries(shapes)) {
-    const measure = (set: number): Measurement => point(set + 1, shape(set + 1));
+    const measure = (set: number): Measurement => point(set, { setRttMs: set, ...shape(set) });
     const sweep = sweepOf([0, 40].map(measure), { rttsMs: [0, 40] });
     for (let rtt = nextRtt(sweep, 2, P99); rtt !== null; rtt = nextRtt(sweep, 2, P99))
       sweep.measurements.push(measure(rtt));
@@ -265,7 +220,7 @@ await t.test("the search closes in on a straight line, a bend and a cliff", asyn
 });
 
 await t.test("a percentile that can expect a lost retransmission allows for it", async (t) => {
-  const lossy = { modelledLoss: 2, writesMs: series(4_000) };
+  const lossy = { modelledLoss: 2, writesMs: series(6_000) };
   const answerTo = (text: string, more = lossy) => decided(more, objectivesOf([text]));
   t.has(answerTo("write p99.9 < 15ms"), { answer: "undecided", why: DOUBTS.tail });
   t.equal(answerTo("write p99.9 < 15ms", { ...lossy, modelledLoss: 0.1 }).answer, "yes");

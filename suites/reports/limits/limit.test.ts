@@ -5,7 +5,7 @@
  */
 import fc from "fast-check";
 import t from "tap";
-import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
+import { findingsOf } from "../../../chaos/experiments/limits/decision/findings.ts";
 import { driftOf, MachineWatch, overloadOf } from "../../../chaos/experiments/limits/overload.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
 import { answerOf } from "../../../reports/limits/direct-answer.ts";
@@ -29,8 +29,10 @@ await t.test("each kind of objective is interpolated on the measured round trip"
     "throughput@1 >= 100",
     "downtime < 280ms",
   ]) {
-    t.same(check(LINE, objective).limit, { rttMs: 8, miles: 338.2, low: 8, high: 8 }, objective);
+    t.has(check(LINE, objective).limit, { rttMs: 8, miles: 338.2 }, objective);
   }
+  t.has(check(LINE, "write p99 < 10ms").limit, { low: 8, high: 8 });
+  t.has(check(LINE, "downtime < 280ms").limit, { low: 5.455, high: 11.111 }, "measured once");
   t.match(check(LINE, "write p50 < 9ms").fit, { slope: 1, offsetMs: 2 });
 });
 
@@ -55,7 +57,7 @@ await t.test("a limit outside the range is not extrapolated", async (t) => {
 });
 
 await t.test("a range does not pass if its farthest point is undecided", async (t) => {
-  t.match(check(LINE, "write p99 < 19ms").answer, /is undecided at .*16\.0 ms round trip/);
+  t.match(check(LINE, "downtime < 370ms").answer, /is undecided at .*16\.0 ms round trip/);
   t.match(check(LINE, "write p99 < 1s").answer, /passes up to .*16\.0 ms round trip/);
 });
 

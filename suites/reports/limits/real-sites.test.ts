@@ -1,8 +1,7 @@
 /** Tests what the reports of `faultline limits --ssh` say about the user's own sites. */
 import t from "tap";
-import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
+import { findingsOf } from "../../../chaos/experiments/limits/decision/findings.ts";
 import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
-import { describeError } from "../../../reports/limits/bed-error.ts";
 import { warningsOf } from "../../../reports/limits/warnings.ts";
 import { point, sweepOf } from "./support.ts";
 
@@ -13,9 +12,4 @@ await t.test("an unplanned outage gets a warning, even if the pair survived it",
   };
   t.match(warningsWith(["Unplanned outage: 600 ms."]), /^Level 2 .*: Unplanned outage: 600 ms/m);
   t.notMatch(warningsWith([]), /outage/);
-});
-
-await t.test("the error of bed ssh is not presented as measured", async (t) => {
-  t.match(describeError(sweepOf([], { bed: "ssh" })), /^assumed to be that of bed local, up to/);
-  t.match(describeError(sweepOf([], { bed: "local" })), /^up to/);
 });

@@ -2,7 +2,9 @@
  * Builds synthetic input for the reports of `faultline limits`. A point is the measurements at one
  * distance, and a sweep is a series of points.
  */
-import type { Measurement, Sweep } from "../../../reports/limits/sweep.ts";
+import type { Basis, Measurement, Sweep } from "../../../reports/limits/sweep.ts";
+
+export const MEASURED: Basis = { source: "measured", processingMs: 1, flushMs: [1] };
 
 /** Writes take the round trip plus 2 ms. The proxy adds 1 ms to what was requested. */
 export const point = (rtt: number, more: Partial<Measurement> = {}): Measurement => ({

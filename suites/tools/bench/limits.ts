@@ -1,115 +1,98 @@
-/** Accuracy, repeatability and cost of `faultline limits`. Needs redis-benchmark on PATH. */
-import { join } from "node:path";
+/** Whether `faultline limits` gives one answer in the simulator, on an idle machine and on a busy one. */
 import { execa } from "execa";
-import { median } from "simple-statistics";
-import { findingsOf } from "../../../chaos/experiments/limits/findings.ts";
-import { loadSweep } from "../../../chaos/experiments/limits/folder.ts";
-import { objectivesOf } from "../../../chaos/experiments/limits/settings.ts";
-import { packageRoot } from "../../../harness/support/package-paths.ts";
-import { startLocal } from "../../../harness/systems/pair/real/start-real.ts";
-import type { Curve, Point } from "../../../reports/limits/curves.ts";
+import type { Curve } from "../../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
-import { REFERENCE, untilRedundant } from "./pair.ts";
-import { fact, type Row } from "./row.ts";
+import { runLimits } from "./planning.ts";
+import { fact, type Row, within } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
-const OBJECTIVE = "write p50 < 10ms";
-export const PRINT_PEAK =
-  "data:text/javascript,process.on('exit',()=>console.error(process.resourceUsage().maxRSS))";
+const RIGHT_ANSWERS = { "150mi": "yes", "700mi": "no" } as const;
+const SETTINGS = [
+  { name: "`sim`", bed: "sim", loops: 0 },
+  { name: "`local`", bed: "local", loops: 0 },
+  { name: "`local` beside two busy loops", bed: "local", loops: 2 },
+] as const;
+const RUNS = 5;
+const TRIPS_TOLERANCE = 0.05;
+const BAND_MAX_PERCENT = 15;
 
-interface Swept {
-  readonly curves: readonly Curve[];
-  readonly seconds: number;
-  readonly peakMB: number;
-}
+export const LIMITS_COLUMNS = [
+  "Question",
+  "Right answers",
+  "Round trips counted",
+  "Estimated p99, ms",
+  "p99 in that bed, ms",
+];
 
-/** The sweeps stay in `.faultline/limits`, where `--from` can redraw them. */
-export async function limits(bench: Bench): Promise<readonly Row[]> {
-  const sim = await sweep("sim");
-  const local: Swept[] = [];
-  const n = bench.count(1, 3);
-  for (let nth = 1; nth <= n; nth += 1) {
-    bench.say(`limits: local sweep ${nth} of ${n}`);
-    local.push(await sweep("local"));
-  }
-  const slopes = (curves: readonly Curve[]): number[] => curves.map(({ fit }) => fit?.slope ?? NaN);
-  const curves = local.flatMap((it) => it.curves);
-  const rows = [
-    within("Slope of write p50 against round trip, `sim`", slopes(sim.curves), 0.95, 1.05),
-    within(`The same in \`local\`, n = ${n} for each level`, slopes(curves), 0.85, 1.15),
-  ];
-  for (const level of [2, 3] as const) {
-    const own = curves.filter((curve) => curve.level === level);
-    const reference = await redisBenchmarkP50(level);
-    const ratios = own.map(({ fit }) => (fit?.offsetMs ?? NaN) / reference);
-    const found = own.map(({ limit }) => limit?.rttMs ?? NaN);
-    const spread = Math.max(...found) - Math.min(...found);
-    const near = own.flatMap(({ points }) => points.filter(({ miles }) => miles === 150));
-    const ms = (read: (point: Point) => number | null): string =>
-      `${median(near.map((point) => read(point) ?? NaN)).toFixed(1)} ms`;
-    rows.push(
-      fact(
-        `Level ${level} at 150 miles, median of n = ${n}`,
-        `measured round trip ${ms((it) => it.rttMs)}; write p50 ${ms((it) => it.writeMs.p50)}, p99 ${ms((it) => it.writeMs.p99)}; read p50 ${ms((it) => it.readMs.p50)}; downtime ${ms((it) => it.downtimeMs)}`,
-      ),
-      fact(
-        `Level ${level}: limits for \`${OBJECTIVE}\`, miles`,
-        own.map(({ limit }) => limit?.miles.toFixed(0) ?? "none").join(", "),
-      ),
-      within(`Level ${level}: offset over one redis-benchmark client's p50`, ratios, 0, 1.5),
-      within(`Level ${level}: spread of the limits for \`${OBJECTIVE}\`, ms`, [spread], 0, 1),
-    );
-  }
-  const [seconds, peaks] = [local.map((it) => it.seconds), [sim, ...local].map((it) => it.peakMB)];
-  return [
-    ...rows,
-    within("Five distances in `sim`, seconds", [sim.seconds], 0, 30),
-    within("Five distances in `local`, seconds", seconds, 0, 180),
-    within("Peak memory of the harness, MB (`sim`, then `local`)", peaks, 0, 500),
-  ];
-}
-
-export function within(what: string, values: readonly number[], min: number, max: number): Row {
-  return fact(what, values.map((value) => value.toFixed(max < 10 ? 2 : 0)).join(", "), {
-    target: min === 0 ? `≤ ${max}` : `${min} to ${max}`,
-    isMet: values.every((value) => value >= min && value <= max),
-  });
-}
-
-async function sweep(bed: string): Promise<Swept> {
-  const command = [
-    join(packageRoot(), "harness/cli/bin.js"),
-    "limits",
-    "--bed",
-    bed,
-    "--points",
-    "5",
-    "--json",
-  ];
-  const ended = await execa(process.execPath, ["--import", PRINT_PEAK, ...command]);
-  const { folder } = JSON.parse(ended.stdout) as { folder: string };
-  const { curves } = findingsOf(loadSweep(folder), objectivesOf([OBJECTIVE]));
-  return {
-    curves,
-    seconds: ended.durationMs / 1_000,
-    peakMB: (Number(ended.stderr) * 1_024) / 1e6,
-  };
-}
-
-/** An independent client on the same cluster at zero distance. */
-function redisBenchmarkP50(level: 2 | 3): Promise<number> {
-  return withRecords(async (runDir) => {
-    const spec = { ...REFERENCE, switches: "two", level } as const;
-    const rig = await startLocal(spec, { runDir, scenario: "bench", env: process.env });
-    try {
-      await untilRedundant(rig);
-      const [vm] = rig.clients();
-      if (vm === undefined) throw new Error("the cluster has no client address");
-      const flags = `-h ${vm.address} -p ${vm.port} -t set -d 100 -c 1 -n 4000 -q`;
-      const { stdout } = await execa("redis-benchmark", flags.split(" "), { timeout: 60_000 });
-      return Number(/p50=([\d.]+)/.exec(stdout)?.[1]);
-    } finally {
-      await rig.teardown();
+export function limits(bench: Bench): Promise<readonly Row[]> {
+  return withRecords(async (folder) => {
+    const rows: Row[] = [];
+    for (const { name, bed, loops } of SETTINGS) {
+      for (const [distance, right] of Object.entries(RIGHT_ANSWERS)) {
+        const curves: Curve[] = [];
+        for (let seed = 1; seed <= RUNS; seed += 1) {
+          const flags = [
+            "--distance",
+            distance,
+            "--bed",
+            bed,
+            "--seed",
+            String(seed),
+            "--out",
+            folder,
+          ];
+          const ran = await besideLoops(loops, () => runLimits(flags));
+          bench.say(
+            `limits: ${name}: ${ran.answer}; ${ran.curves.map(({ cost }) => cost?.countedRoundTrips).join(", ")} round trips`,
+          );
+          curves.push(...ran.curves);
+        }
+        rows.push(rowOf(`At ${distance}, ${name}`, curves, right));
+      }
     }
+    const { curves } = await runLimits(["--bed", "sim", "--distance", "0..600mi", "--out", folder]);
+    const bands = curves.map(({ limit }) =>
+      limit ? (100 * (limit.high - limit.low)) / limit.rttMs : NaN,
+    );
+    return [...rows, within("Undecided band in `sim`, % of the limit", bands, 0, BAND_MAX_PERCENT)];
   });
+}
+
+async function besideLoops<Result>(count: number, work: () => Promise<Result>): Promise<Result> {
+  const loops = Array.from({ length: count }, () =>
+    execa(process.execPath, ["-e", "for (;;);"], { reject: false }),
+  );
+  try {
+    return await work();
+  } finally {
+    for (const loop of loops) loop.kill("SIGKILL");
+    await Promise.all(loops);
+  }
+}
+
+function rowOf(what: string, curves: readonly Curve[], right: string): Row {
+  const span = (values: readonly number[], digits: number): string =>
+    [
+      ...new Set([Math.min(...values), Math.max(...values)].map((value) => value.toFixed(digits))),
+    ].join(" to ");
+  const agreeing = curves.filter(({ decision }) => decision?.answer === right).length;
+  const trips = curves.map(({ cost }) => cost?.countedRoundTrips ?? NaN);
+  const cells = [
+    `${right}: ${agreeing} of ${curves.length}`,
+    span(trips, 2),
+    span(
+      curves.map(({ cost }) => cost?.totalMs?.value ?? NaN),
+      1,
+    ),
+    span(
+      curves.map(({ cost }) => cost?.observedMs ?? NaN),
+      1,
+    ),
+  ];
+  const isMet =
+    agreeing === curves.length && trips.every((count) => Math.abs(count - 1) <= TRIPS_TOLERANCE);
+  return {
+    ...fact(what, cells.join("; "), { target: "all; 0.95 to 1.05 round trips", isMet }),
+    cells,
+  };
 }

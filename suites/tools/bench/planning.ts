@@ -4,9 +4,11 @@ import { execa } from "execa";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
-import { PRINT_PEAK, within } from "./limits.ts";
-import { fact, type Row } from "./row.ts";
+import { releasedRoot } from "./released-build.ts";
+import { fact, type Row, within } from "./row.ts";
 
+const PRINT_PEAK =
+  "data:text/javascript,process.on('exit',()=>console.error(process.resourceUsage().maxRSS))";
 const REQUEST = ["--request", "12 writes, 3 reads, 40ms", "--objective"];
 
 export async function planning(bench: Bench): Promise<readonly Row[]> {
@@ -30,34 +32,44 @@ export async function planning(bench: Bench): Promise<readonly Row[]> {
   ];
 }
 
-export async function answerTime(): Promise<readonly Row[]> {
-  const question = ["limits", "--km", "365", "--request", "12 commits", "--guest", "postgres"];
-  const command = ["--import", PRINT_PEAK, join(packageRoot(), "harness/cli/bin.js"), ...question];
-  const began = performance.now();
-  const running = execa(process.execPath, command, { reject: false });
-  const seconds = { provisional: NaN, answer: NaN };
-  running.stderr.on("data", (text) => {
-    if (Number.isNaN(seconds.provisional) && /requests: .* provisional/.test(String(text)))
-      seconds.provisional = (performance.now() - began) / 1_000;
-  });
-  running.stdout.once("data", () => {
-    seconds.answer = (performance.now() - began) / 1_000;
-  });
-  const { stdout, stderr, durationMs } = await running;
-  if (stdout === "") throw new Error(`limits failed: ${stderr}`);
-  return [
-    fact("Answer for 12 commits of PostgreSQL at 365 km", stdout.split("\n")[0] ?? ""),
-    within("Time to a provisional median and p95, seconds", [seconds.provisional], 0, 30),
-    within("Time to the answer, seconds", [seconds.answer], 0, 180),
-    within("Time to the end, seconds", [durationMs / 1_000], 0, 180),
-    within("Peak memory, MB", [peakOf(stderr)], 0, 500),
-  ];
+/** The release that judged this machine's own latency, and so took many more samples. */
+const COMPARED_RELEASE = "cffc5150";
+const TIMED_QUESTIONS = [
+  { name: "150 miles", flags: ["--distance", "150mi"], ratioMax: 1 },
+  {
+    name: "12 commits of PostgreSQL at 365 km",
+    flags: ["--distance", "365km", "--request", "12 commits", "--guest", "postgres"],
+    ratioMax: 0.5,
+  },
+] as const;
+
+export async function answerTime(bench: Bench): Promise<readonly Row[]> {
+  const root = await releasedRoot(bench.say, COMPARED_RELEASE);
+  const rows: Row[] = [];
+  for (const { name, flags, ratioMax } of TIMED_QUESTIONS) {
+    const { answer, seconds, peakMB } = await runLimits(flags);
+    const released = await runLimits(flags, root);
+    rows.push(
+      fact(
+        `${name}: answer; time; peak memory`,
+        `${answer}; ${seconds.toFixed(0)} s; ${peakMB.toFixed(0)} MB`,
+        { target: "≤ 500 MB", isMet: peakMB <= 500 },
+      ),
+      within(
+        `${name}: time over that of ${COMPARED_RELEASE}`,
+        [seconds / released.seconds],
+        0,
+        ratioMax,
+      ),
+    );
+  }
+  return rows;
 }
 
 const peakOf = (stderr: string): number => (Number(stderr.split("\n").at(-1)) * 1_024) / 1e6;
 
-export async function runLimits(flags: readonly string[]) {
-  const command = [join(packageRoot(), "harness/cli/bin.js"), "limits", "--json", ...flags];
+export async function runLimits(flags: readonly string[], root = packageRoot()) {
+  const command = [join(root, "harness/cli/bin.js"), "limits", "--json", ...flags];
   // Exit status 2, undecided, still has figures.
   const ended = await execa(process.execPath, ["--import", PRINT_PEAK, ...command], {
     reject: false,

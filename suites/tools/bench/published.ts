@@ -3,6 +3,7 @@
  * docs/internals/measurements.md. Any other row or group is printed only.
  */
 import { HEADLINE_COLUMNS } from "./headline.ts";
+import { LIMITS_COLUMNS } from "./limits.ts";
 import type { Selection } from "./report.ts";
 
 /** The downtime of the active host's failure is left to `headline`, so that it appears once. */
@@ -16,13 +17,19 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   stalls: { rows: /longest stall|first alert/ },
   "false-failovers": { rows: /^false failovers/ },
   "lockstep-false-failovers": { rows: /^false failovers/ },
-  limits: { rows: /^Slope|^The same|at 150 miles|, miles$/ },
+  limits: { rows: /^At /, columns: LIMITS_COLUMNS },
   accuracy: {
-    rows: /^(Level 2|PostgreSQL),/,
-    columns: ["System, round trip, loss", "Packets: p50, p99", "`sim`", "`local`"],
+    rows: /^(Level \d|PostgreSQL),/,
+    columns: [
+      "Question",
+      "`--base-latency`",
+      "Packets, ms",
+      "Estimate, ms",
+      "Answers at +25 %, -25 %",
+    ],
   },
-  capacity: { rows: /^Packets|errors|^Time|^Peak/ },
-  "answer-time": { rows: /^Answer|^Time|^Peak/ },
+  capacity: { rows: /^Packets|error of|^Copy|^Time|^Peak/ },
+  "answer-time": { rows: /: answer; / },
   "guest-latency": { rows: /^guest p99/ },
   "resync-rate": { rows: /./ },
   native: { rows: /slope|pgbench|against/ },

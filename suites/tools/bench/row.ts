@@ -103,3 +103,10 @@ function missOf(
   if (value < atLeast) return `${of} by ${word(atLeast - value)}`;
   return null;
 }
+
+export function within(what: string, values: readonly number[], min: number, max: number): Row {
+  return fact(what, values.map((value) => value.toFixed(max < 10 ? 2 : 0)).join(", "), {
+    target: min === 0 ? `≤ ${max}` : `${min} to ${max}`,
+    isMet: values.every((value) => value >= min && value <= max),
+  });
+}

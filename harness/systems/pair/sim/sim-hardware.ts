@@ -38,6 +38,7 @@ export function simDisksOf(bed: SimBed, cluster: Cluster): Disks {
         )
         .reduce((sum, blocks) => sum + blocks, 0);
     },
+    giveUsedDisk: (name, blocks) => hostOf(cluster, name).giveUsedDisk(blocks),
     async eraseDisk(name, { offset, length }, vm) {
       const host = hostOf(cluster, name, vm);
       if (host.isAlive() && length !== null) return host.rawDisk().erase(offset, length);

@@ -44,6 +44,7 @@ import type { Watch } from "../invariants/watch.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
 import { type LinkOwner, pathEnd, SimWan, serviceEnd, switchEnd } from "./host-ends.ts";
+import { usedDisk } from "./used-disk.ts";
 
 export interface SimHostOptions {
   readonly config: HostConfig;
@@ -188,6 +189,10 @@ export class SimHost implements SimProcess {
     const before = this.#disk.save();
     this.#disk.replace(by);
     return before.countDifferent(this.#disk.save());
+  }
+
+  giveUsedDisk(blocks: number): number {
+    return this.replaceDisk(usedDisk(this.#options.config, blocks));
   }
 
   attachPath(id: string, outlet: Outlet<PeerFrame>): LinkEnd<PeerFrame> {

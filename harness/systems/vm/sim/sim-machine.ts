@@ -87,7 +87,9 @@ export class SimMachine {
       case "machine-run":
       case "machine-freeze":
       case "machine-read":
-        if (this.#runsAtOnce && effect.kind === "machine-run") this.#enqueue(0, effect);
+        // Tasks that end at the same instant would run in random order.
+        if (this.#runsAtOnce && effect.kind === "machine-run")
+          this.#enqueue(Math.min(1, this.#pendingTasks), effect);
         else this.#enqueue(this.#drawStall(effect) + durationOf(effect, this.#options), effect);
         return;
       default:

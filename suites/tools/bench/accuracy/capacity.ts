@@ -5,13 +5,13 @@
  */
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { resyncTimesOf } from "../../../../reports/limits/capacity.ts";
-import { describeBitRate, describeTime } from "../../../../reports/limits/units.ts";
+import { resyncTimesOf } from "../../../../chaos/experiments/limits/decision/capacity.ts";
+import type { Measurement } from "../../../../reports/limits/sweep.ts";
+import { describeBitRate, describeBytes, describeTime } from "../../../../reports/limits/units.ts";
 import { pingFile } from "../../../chaos/limits/support.ts";
 import type { Bench } from "../bench.ts";
-import { within } from "../limits.ts";
 import { runLimits } from "../planning.ts";
-import { fact, type Row } from "../row.ts";
+import { fact, type Row, within } from "../row.ts";
 import { withRecords } from "../scenario-batch.ts";
 import type { Cell } from "./cell.ts";
 import { cellRunnerIn } from "./run-cell.ts";
@@ -40,14 +40,7 @@ export function capacity(bench: Bench): Promise<readonly Row[]> {
     for (const rttMs of DISTANCES_MS) {
       const measure = async (bed: Cell["bed"]) => {
         bench.say(`capacity: ${bed} at ${rttMs} ms`);
-        const point = await runCell({
-          system: "pair",
-          bed,
-          rttMs,
-          lossPercent: 0,
-          writes: 100,
-          load: LOAD,
-        });
+        const point = await runCell({ bed, requests: 100, flags: { ...LOAD, rtt: `${rttMs}ms` } });
         return {
           needed: point.resync?.needed ?? NaN,
           copyMs: resyncTimesOf(point)?.firstCopyMs ?? NaN,
@@ -64,7 +57,12 @@ export function capacity(bench: Bench): Promise<readonly Row[]> {
           (ratio) => 100 * (ratio - 1),
         );
         rows.push(
-          within(`… their errors in \`${bed}\`, %`, errors, -TOLERANCE_PERCENT, TOLERANCE_PERCENT),
+          within(
+            `… error of the bandwidth, then of the time, in \`${bed}\`, %`,
+            errors,
+            -TOLERANCE_PERCENT,
+            TOLERANCE_PERCENT,
+          ),
         );
       }
     }
@@ -82,9 +80,26 @@ export function capacity(bench: Bench): Promise<readonly Row[]> {
     ]);
     return [
       ...rows,
+      await longCopy(runCell),
       fact("Latency, bandwidth, disks and resync at once, `sim`", answer),
       within("Time to that answer, seconds", [seconds], 0, 20),
       within("Peak memory, MB", [peakMB], 0, 500),
     ];
   });
+}
+
+/** The rate that a short copy predicts, against the whole time of one that is ten times as long. */
+async function longCopy(runCell: (cell: Cell) => Promise<Measurement>): Promise<Row> {
+  const flags = { rtt: "10ms", bandwidth: "1Gbit", flush: ["8ms"], dataSize: "2TB" };
+  const cell = { bed: "sim", requests: 100, flags } as const;
+  const rate = resyncTimesOf(await runCell(cell))?.bytesPerSecond ?? NaN;
+  const { resync } = await runCell({ ...cell, scale: 10 });
+  const bytes = resync?.copiedBytes ?? NaN;
+  const predictedMs = (1_000 * bytes) / rate;
+  const tookMs = resync?.ms ?? NaN;
+  return fact(
+    `Copy of ${describeBytes(bytes)} at 1 Gbit/s and 10 ms in \`sim\`: predicted from a tenth of it; timed`,
+    `${describeTime(predictedMs)}; ${describeTime(tookMs)}`,
+    { target: "within 10 %", isMet: Math.abs(predictedMs / tookMs - 1) <= 0.1 },
+  );
 }

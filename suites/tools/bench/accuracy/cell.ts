@@ -1,6 +1,6 @@
 /**
- * Measures one cell of the accuracy table: one system on one test bed, at a given round trip and
- * packet loss. It prints the `Measurement`.
+ * Measures one cell of the accuracy table: one system on one test bed, with a given link and
+ * load. It prints the `Measurement`.
  * Usage: unshare --net --mount node cell.js <Cell as JSON> <built packet-link.c> <empty folder>
  */
 import { execFileSync } from "node:child_process";
@@ -14,34 +14,25 @@ import { planOf } from "../../../../chaos/run/suite/options.ts";
 import { startPacketLink } from "./packet-link.ts";
 
 export interface Cell {
-  readonly system: "pair" | "postgres";
   readonly bed: "packets" | "sim" | "local";
-  readonly rttMs: number;
-  readonly lossPercent: number;
-  /** Single writes, one after another. */
-  readonly writes: number;
-  /** Times a resync beside this load instead. */
-  readonly load?: SweepFlags;
+  /** The system, its link and its load. With `dataSize`, a resync is timed instead of requests. */
+  readonly flags: SweepFlags;
+  readonly requests: number;
+  /** Copies this many times as much in a resync. */
+  readonly scale?: number;
 }
 
 const [json = "", program = "", folder = ""] = process.argv.slice(2);
-const { system, bed, rttMs, lossPercent, writes, load } = JSON.parse(json) as Cell;
+const { bed, flags, requests, scale = 1 } = JSON.parse(json) as Cell;
 if (Object.keys(networkInterfaces()).length > 0) throw new Error("needs a new network namespace");
 execFileSync("ip", ["link", "set", "lo", "up"]);
 // The table is about the network. Cells that run side by side must not share a disk's queue.
 execFileSync("mount", ["-t", "tmpfs", "-o", "mode=1777", "cell", folder]);
 const proxy = bed === "packets" ? await startPacketLink(program) : undefined;
-const settings = settingsOf({
-  system,
-  rtt: String(rttMs),
-  loss: String(lossPercent),
-  failureTimeout: "5s",
-  request: "1 write",
-  samples: String(writes),
-  ...load,
-});
+const settings = settingsOf({ failureTimeout: "5s", request: "1 write", ...flags });
+const realBed = bed === "sim" ? "sim" : "local";
 const { dataBytes } = settings.description;
-const { topology } = planOf({ seed: 1, level: 2 });
+const { topology } = planOf({ seed: 1, level: flags.level === "3" ? 3 : 2 });
 const spec = { ...topology, ...settings.sites[0], ...settings.system };
 const { measurement } = await runPoint(
   {
@@ -53,11 +44,14 @@ const { measurement } = await runPoint(
       { text: "", metric: { kind: "request", percentile: 99.999 }, bound: 1, isInclusive: false },
     ],
     // A real bed takes twice this many while it is undecided.
-    samples: bed === "sim" ? writes : Math.ceil(writes / 2),
+    samples: Math.ceil(requests / 2),
     isLatencyOnly: true,
-    bed: bed === "sim" ? "sim" : "local",
+    bed: realBed,
     spec,
-    ...(dataBytes !== undefined && { trial: { dataBytes }, spec: resyncSpecOf(spec) }),
+    ...(dataBytes !== undefined && {
+      trial: { dataBytes, scale },
+      spec: resyncSpecOf(spec, realBed, scale),
+    }),
     replay: "",
   },
   join(folder, "run"),

@@ -6,7 +6,7 @@
  * changes a link:
  *
  *     <address> <port> <upstream address> <delay out, us> <delay back, us> <loss out, ppm> <loss back, ppm>
- *     <bytes/s out, or 0> <bytes/s back, or 0>
+ *     <bytes/s out, or 0> <bytes/s back, or 0> <jitter out, us> <jitter back, us>
  *
  * The reply on stdout is a line with the bytes that the link has carried out and back.
  */
@@ -33,7 +33,8 @@ enum { BUFFER_US = 50000 };
 struct link {
   in_addr_t address, upstream, clients[65536]; /* the last by the client's port */
   unsigned short port;
-  long delay_us[2], loss_ppm[2], rate[2], carried[2];
+  long delay_us[2], loss_ppm[2], rate[2], jitter_us[2], carried[2];
+  long last_due_us[2];  /* jitter keeps the order of packets, as a queue does */
   double free_at_us[2]; /* when the last packet has been sent */
 };
 
@@ -61,9 +62,9 @@ static struct link *link_at(in_addr_t address) {
 
 static void configure(void) {
   char address[16], upstream[16];
-  long port, delay[2], loss[2], rate[2];
-  if (scanf("%15s %ld %15s %ld %ld %ld %ld %ld %ld", address, &port, upstream, delay, delay + 1, loss,
-            loss + 1, rate, rate + 1) != 9)
+  long port, delay[2], loss[2], rate[2], jitter[2];
+  if (scanf("%15s %ld %15s %ld %ld %ld %ld %ld %ld %ld %ld", address, &port, upstream, delay,
+            delay + 1, loss, loss + 1, rate, rate + 1, jitter, jitter + 1) != 11)
     exit(0);
   struct link *link = link_at(inet_addr(address));
   if (link == NULL && link_count == LINKS_MAX) exit(1);
@@ -74,6 +75,7 @@ static void configure(void) {
   memcpy(link->delay_us, delay, sizeof delay);
   memcpy(link->loss_ppm, loss, sizeof loss);
   memcpy(link->rate, rate, sizeof rate);
+  memcpy(link->jitter_us, jitter, sizeof jitter);
   printf("%ld %ld\n", link->carried[OUT], link->carried[BACK]);
   fflush(stdout);
 }
@@ -110,7 +112,10 @@ static int admit(struct packet *packet) {
   tcp->check = patched(tcp->check, ip->saddr, to);
   ip->saddr = link->address;
   ip->daddr = to;
-  packet->due_us = sent_us + link->delay_us[way];
+  long jitter_us = random() % (2 * link->jitter_us[way] + 1) - link->jitter_us[way];
+  packet->due_us = sent_us + link->delay_us[way] + jitter_us;
+  if (packet->due_us < link->last_due_us[way]) packet->due_us = link->last_due_us[way];
+  link->last_due_us[way] = packet->due_us;
   struct packet **place = &queue;
   while (*place != NULL && (*place)->due_us <= packet->due_us) place = &(*place)->next;
   packet->next = *place;

@@ -49,6 +49,7 @@ export async function startPacketLink(program: string): Promise<string> {
     const path = [...both("latency", "latency", 1_000), ...both("tcp", "lossPerMillion", 1)];
     // A proxy's rate is that of the payload, and this link counts whole frames.
     path.push(...both("bandwidth", "rate", 1_000 / PAYLOAD_SHARE).map(Math.round));
+    path.push(...both("latency", "jitter", 1_000));
     stdin.write(`${[...listen.split(":"), upstream.split(":")[0], ...path].join(" ")}\n`);
     return replies.next();
   };
@@ -74,8 +75,9 @@ export async function startPacketLink(program: string): Promise<string> {
     if (link === undefined || part !== "toxics") return { ...link, ...(body as object) };
     const toxic = body as ToxicSpec & { toxicity: number };
     // Calibration corrects a proxy in whole milliseconds, which would shorten this exact link.
-    const isSet = (link.toxics.get(toxic.name)?.attributes["latency"] ?? 0) > 0;
-    if (!isSet) await apply({ ...link, toxics: link.toxics.set(toxic.name, toxic) });
+    const latency = link.toxics.get(toxic.name)?.attributes["latency"] ?? 0;
+    const kept = latency > 0 ? { ...toxic, attributes: { ...toxic.attributes, latency } } : toxic;
+    await apply({ ...link, toxics: link.toxics.set(toxic.name, kept) });
     return toxic;
   };
   const server = createServer((request, response) => {

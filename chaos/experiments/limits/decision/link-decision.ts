@@ -3,17 +3,18 @@
  * (consecutive lost pings), its stalls (very late replies) and its worst stretch (the sustained
  * period with the most delay and loss).
  */
-import type { Judgement } from "../../../reports/limits/curves.ts";
-import { REQUIREMENTS } from "../../../reports/limits/limit.ts";
+import type { Judgement } from "../../../../reports/limits/curves.ts";
 import {
   describeCost,
   describeInterruption,
   replayOf,
-} from "../../../reports/limits/link-history.ts";
-import { estimateOf, type Objective } from "../../../reports/limits/objective.ts";
-import type { LinkHistory, Measurement, Sweep } from "../../../reports/limits/sweep.ts";
-import { describeTime } from "../../../reports/limits/units.ts";
-import { decide, ofRequirement } from "./decision.ts";
+} from "../../../../reports/limits/link-history.ts";
+import type { Objective } from "../../../../reports/limits/objective.ts";
+import type { Basis, LinkHistory, Measurement, Sweep } from "../../../../reports/limits/sweep.ts";
+import { describeTime } from "../../../../reports/limits/units.ts";
+import { adviceForOutage } from "../ping/advice.ts";
+import { decide, ofRequirement, REQUIREMENTS, undecided } from "./decision.ts";
+import { figureOf } from "./estimate.ts";
 
 /**
  * The objectives that apply during the worst stretch. A stretch lasts minutes, so it changes
@@ -26,15 +27,15 @@ export function objectivesOfStretch(objectives: readonly Objective[]): readonly 
 /** Checks the measurement that reproduced the worst stretch. Empty if the link has none. */
 export function judgeStretch(
   sweep: Sweep,
-  level: number,
+  asked: Measurement,
   objectives: readonly Objective[],
 ): readonly Judgement[] {
   const stretch = sweep.link?.stretch;
   if (stretch === undefined) return [];
-  const point = sweep.stretchMeasurements?.find((measured) => measured.level === level);
+  const point = sweep.stretchMeasurements?.find((measured) => measured.level === asked.level);
   if (point === undefined)
-    return [ofRequirement("the link's worst stretch", "undecided", "it was not measured")];
-  return [{ ...decide(point, objectivesOfStretch(objectives), sweep.bed), during: stretch.when }];
+    return [undecided("the link's worst stretch", "time", asked, sweep.basis)];
+  return [{ ...decide(point, objectivesOfStretch(objectives), sweep.basis), during: stretch.when }];
 }
 
 /**
@@ -46,7 +47,7 @@ export function judgeInterruptions(
   point: Measurement,
 ): readonly Judgement[] {
   const longestMs = Math.max(0, ...interruptions.map(({ atMostMs }) => atMostMs));
-  const advice = `Try --failure-timeout ${Math.ceil(longestMs / 1_000) + 1}s, which waits it out`;
+  const advice = adviceForOutage(longestMs);
   return interruptions.flatMap((interruption) => {
     const replay = replayOf(interruption, point);
     const event = `the link had ${describeInterruption(interruption)}`;
@@ -59,8 +60,8 @@ export function judgeInterruptions(
         `${event}; ${describeCost(replay)}. ${advice}`,
       );
     if (interruption.atMostMs < timeoutMs) return [];
-    const why = `${event}, which may outlast the failure timeout of ${describeTime(timeoutMs)}. ${advice}`;
-    return ofRequirement(REQUIREMENTS.stability, "undecided", why);
+    const why = `${event}, which may outlast the failure timeout of ${describeTime(timeoutMs)}`;
+    return { ...ofRequirement(REQUIREMENTS.stability, "undecided", why), remedy: advice };
   });
 }
 
@@ -72,11 +73,12 @@ export function judgeWaits(
   { interruptions, spanMs }: LinkHistory,
   point: Measurement,
   objectives: readonly Objective[],
+  basis: Basis | undefined,
 ): readonly Judgement[] {
   return objectives.flatMap(({ metric, bound, text }) => {
     // At Level 2 a read does not cross the link.
     if (!("percentile" in metric) || (metric.kind === "read" && point.level === 2)) return [];
-    const usualMs = estimateOf({ ...metric, percentile: 50 }, point)?.value ?? bound;
+    const usualMs = figureOf({ ...metric, percentile: 50 }, point, basis)?.value ?? bound;
     if (usualMs >= bound) return [];
     const missedMs = interruptions.reduce((sum, interruption) => {
       const stalledMs = replayOf(interruption, point)?.stalledMs ?? interruption.forMs;

@@ -2,18 +2,8 @@
  * Computes distribution-free confidence bounds for a latency percentile. Slow samples often come in
  * bursts, so the sample count is first reduced to an effective number of independent samples.
  */
-import { median, sampleVariance } from "simple-statistics";
-
-/** A measured value with its sampling interval. */
-export interface Estimate {
-  readonly value: number;
-  readonly low: number;
-  readonly high: number;
-  /** False if the samples cannot rule out a value above `high`. */
-  readonly isBounded: boolean;
-  /** A queue grew throughout, so a longer run would be slower still. */
-  readonly isQueueing?: boolean;
-}
+import { sampleVariance } from "simple-statistics";
+import type { Estimate } from "../../../../reports/limits/curves.ts";
 
 /** The accepted chance that a bound is wrong, each time that the samples are checked. */
 const RISK = 0.01;
@@ -80,14 +70,6 @@ function burstSize(samples: readonly number[], threshold: number): number {
   const share = slow.reduce((sum, count) => sum + count, 0) / samples.length;
   const independent = (samples.length / BATCHES) * share * (1 - share);
   return independent === 0 ? 1 : sampleVariance(slow) / independent;
-}
-
-/** Whether a queue built up throughout, so that a longer run would be slower still. */
-export function isGrowing(samples: readonly number[]): boolean {
-  if (samples.length < BATCHES) return false;
-  const medians = partsOf(samples, 4).map((part) => median(part));
-  const [first = 0, , , last = 0] = medians;
-  return last > 1.5 * first && medians.every((ms, index) => ms > (medians[index - 1] ?? 0));
 }
 
 function partsOf(samples: readonly number[], count: number): readonly number[][] {

@@ -1,0 +1,61 @@
+/**
+ * Computes how much of the link between the sites the load uses, and how long a resync takes on the
+ * remaining bandwidth. The pair of hosts has no redundancy until a resync ends.
+ */
+import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
+import type { LinkUse, ResyncTimes } from "../../../../reports/limits/curves.ts";
+import type { Measurement } from "../../../../reports/limits/sweep.ts";
+import { between, exact, type Figure } from "./figure.ts";
+import { deciding } from "./latency-parts.ts";
+
+const OUTAGE_S = 3_600;
+/** The thirds of a steady copy differ by up to this share, because it is sent in bursts. */
+const BURSTINESS = 0.15;
+
+/** A slow machine batches more writes and so sends fewer bytes. The simulator's count does not vary. */
+export function linkUseOf(point: Measurement): LinkUse | null {
+  const { bandwidth, openLoop } = deciding(point);
+  if (bandwidth === undefined) return null;
+  const { needed, link } = bandwidth;
+  return { needed, link, share: link === null || openLoop === undefined ? null : needed / link };
+}
+
+export function isLinkFull(point: Measurement): boolean {
+  return (linkUseOf(point)?.share ?? 0) >= 1;
+}
+
+/** The steady rate of a resync in bytes a second. Null if none was timed. */
+export function resyncRateOf(point: Measurement): Figure | null {
+  const { resync, openLoop } = point;
+  if (resync === undefined) return null;
+  if (resync.ms === null) return exact(0);
+  // A short copy can take bandwidth from the load, whose queue then grows. A long copy cannot.
+  const usedBytes = openLoop === undefined ? 0 : (resync.needed ?? 0);
+  const spare = Math.max(0, (linkUseOf(point)?.link ?? Infinity) - usedBytes) * PAYLOAD_SHARE;
+  const capped = (rate: number): number => Math.min(rate, spare);
+  const average = capped((1_000 * resync.copiedBytes) / resync.ms);
+  const [earlier, later] = resync.lateRates?.map(capped) ?? [];
+  const atLeast = (rate: number, doubt: "ramp" | "busy"): Figure =>
+    between(exact(rate), doubt, rate, Math.min(spare, Number.MAX_SAFE_INTEGER));
+  if (earlier === undefined || later === undefined) return atLeast(average, "ramp");
+  if (later > (1 + BURSTINESS) * earlier)
+    return between(atLeast(later, "ramp"), "ramp", earlier, later);
+  const steady = spare === 0 ? 0 : 2 / (1 / earlier + 1 / later);
+  const isBusy = deciding(point).overload.length > 0;
+  return between(isBusy ? atLeast(steady, "busy") : exact(steady), "ramp", earlier, later);
+}
+
+/** Extrapolates the steady rate to the user's data. Null if no resync was timed. */
+export function resyncTimesOf(point: Measurement): ResyncTimes | null {
+  const { resync } = point;
+  if (resync === undefined) return null;
+  const bytesPerSecond = resyncRateOf(point)?.value ?? 0;
+  const timeFor = (bytes: number): number => (1_000 * bytes) / bytesPerSecond;
+  // At worst no block is written twice, so all that the load would have sent is left to copy.
+  const changed = resync.needed === null ? null : OUTAGE_S * resync.needed * PAYLOAD_SHARE;
+  return {
+    bytesPerSecond,
+    firstCopyMs: timeFor(resync.dataBytes),
+    catchUpMs: changed === null ? null : timeFor(Math.min(changed, resync.dataBytes)),
+  };
+}

@@ -1,0 +1,191 @@
+/**
+ * Decides whether one point (the measurements at one distance) meets the user's objectives, such as
+ * `write p99 < 15ms`, and the fixed requirements, such as data safety.
+ *
+ * A yes or a no must hold across the errors of the figure's parts. Any other result is "undecided",
+ * with the error that is in the way and a remedy.
+ */
+import {
+  type Answer,
+  DOUBTS,
+  type Doubt,
+  type Interval,
+  type Judgement,
+} from "../../../../reports/limits/curves.ts";
+import type { Objective } from "../../../../reports/limits/objective.ts";
+import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
+import { describeBitRate, describeTime } from "../../../../reports/limits/units.ts";
+import { TIMEOUT_MAX_MS } from "../../../plan/sites.ts";
+import { linkUseOf, resyncTimesOf } from "./capacity.ts";
+import { figureOf } from "./estimate.ts";
+import { type Figure, intervalOf, toEstimate } from "./figure.ts";
+import { deciding, partsOf } from "./latency-parts.ts";
+import { remedyFor } from "./remedies.ts";
+
+/** What every point must meet, whatever the objectives. */
+export const REQUIREMENTS = {
+  safety: "data safety",
+  bandwidth: "enough bandwidth",
+  stability: "no false failover",
+  service: "service and recovery",
+  room: "room for a resync",
+} as const;
+
+/** The bytes that a bed counts are within this share of those of real packets. */
+const BYTES_ERROR = 0.02;
+const WORST_FIRST: readonly Answer[] = ["no", "undecided", "yes"];
+
+/** Checks every requirement and objective, and returns the worst result. */
+export function decide(
+  point: Measurement,
+  objectives: readonly Objective[],
+  basis?: Basis,
+): Judgement {
+  const unmet = unmetRequirement(point, basis);
+  const judgements = objectives.map((objective) => judge(point, objective, basis));
+  return worstOf(unmet ? [unmet, ...judgements] : judgements) ?? ofRequirement("", "yes", null);
+}
+
+/** The worst requirement, if it is broken or undecided. */
+export function unmetRequirement(point: Measurement, basis?: Basis): Judgement | undefined {
+  const [violation] = point.violations;
+  if (violation !== undefined) return ofRequirement(REQUIREMENTS.safety, "no", violation);
+  const all = [
+    ...judgeBandwidth(point, basis),
+    ...judgeDisk(basis),
+    ...(point.model === undefined ? [] : judgeService(point.model, basis)),
+    ...judgeService(point, basis),
+    ...judgeRoom(point, basis),
+  ];
+  return worstOf(all.filter(({ answer }) => answer !== "yes"));
+}
+
+/** The worst answer. Among equal ones a requirement comes first, then the smallest margin. */
+export function worstOf(judgements: readonly Judgement[]): Judgement | undefined {
+  const rank = ({ answer }: Judgement): number => WORST_FIRST.indexOf(answer);
+  // Requirements have no margin. One that is met sorts last. One that is not sorts first, because
+  // it is the likely cause of any missed objective.
+  const marginOf = ({ answer, margin }: Judgement): number =>
+    margin ?? (answer === "yes" ? Number.MAX_VALUE : -Number.MAX_VALUE);
+  return judgements.toSorted(
+    (left, right) => rank(left) - rank(right) || Math.sign(marginOf(left) - marginOf(right)),
+  )[0];
+}
+
+export function ofRequirement(name: string, answer: Answer, why: string | null): Judgement {
+  return { objective: name, answer, estimate: null, margin: null, why };
+}
+
+export function undecided(
+  name: string,
+  doubt: Doubt,
+  point: Measurement,
+  basis?: Basis,
+): Judgement {
+  return {
+    ...ofRequirement(name, "undecided", DOUBTS[doubt]),
+    doubt,
+    remedy: remedyFor(doubt, point, basis),
+  };
+}
+
+/** A broken requirement is a no, unless the machine was busy, which can break one by itself. */
+function broken(point: Measurement, name: string, why: string, basis?: Basis): Judgement {
+  return isUsable(point) ? ofRequirement(name, "no", why) : undecided(name, "busy", point, basis);
+}
+
+function judgeService(point: Measurement, basis?: Basis): readonly Judgement[] {
+  const { falseFailovers, incomplete, isUnchecked, isOutOfTime, model } = point;
+  // The simulator shows whether the link causes false failovers. Others are this machine's.
+  if (falseFailovers > 0 && model === undefined) {
+    const why = incomplete ?? "the cluster lost protection without a fault";
+    return [broken(point, REQUIREMENTS.stability, why, basis)];
+  }
+  if (incomplete === null) return [];
+  if (isUnchecked !== true && falseFailovers === 0)
+    return [broken(point, REQUIREMENTS.service, incomplete, basis)];
+  const doubt = isOutOfTime === true ? "time" : "missing";
+  return [{ ...undecided(REQUIREMENTS.service, doubt, point, basis), why: incomplete }];
+}
+
+/** A flush that is too rare for a short test still ends protection if the hosts give up on it. */
+function judgeDisk(basis?: Basis): readonly Judgement[] {
+  const disk = basis?.disk;
+  if (disk === undefined || disk.slowestMs < disk.timeoutMs) return [];
+  const seconds = Math.ceil(disk.slowestMs / 1_000);
+  const advice =
+    1_000 * seconds <= TIMEOUT_MAX_MS
+      ? `Try --failure-timeout ${seconds}s, which waits it out`
+      : "No failure timeout waits it out";
+  const why = `a flush took ${describeTime(disk.slowestMs)}, and the hosts drop a disk after ${describeTime(disk.timeoutMs)}. ${advice}`;
+  return [ofRequirement(REQUIREMENTS.stability, "no", why)];
+}
+
+/** Whether the load fits into the link. Empty unless both `--rate` and `--bandwidth` are given. */
+export function judgeBandwidth(point: Measurement, basis?: Basis): readonly Judgement[] {
+  const use = linkUseOf(point);
+  if (use === null || use.share === null) return [];
+  const why = `the load needs ${describeBitRate(use.needed)}, and the link has ${describeBitRate(use.link ?? 0)}`;
+  if (use.share >= 1) return [ofRequirement(REQUIREMENTS.bandwidth, "no", why)];
+  if (use.share < 1 - BYTES_ERROR) return [ofRequirement(REQUIREMENTS.bandwidth, "yes", null)];
+  return [undecided(REQUIREMENTS.bandwidth, "error", point, basis)];
+}
+
+/** Whether the load leaves enough bandwidth for a resync. Empty unless a resync was measured. */
+export function judgeRoom(point: Measurement, basis?: Basis): readonly Judgement[] {
+  const times = resyncTimesOf(point);
+  if (times === null) return [];
+  if (times.bytesPerSecond > 0) return [ofRequirement(REQUIREMENTS.room, "yes", null)];
+  return [
+    broken(deciding(point), REQUIREMENTS.room, "a small resync did not end beside the load", basis),
+  ];
+}
+
+/** By how much a value misses. Throughput counts as time per write, which is linear in distance. */
+export function excessOf(value: number, { metric, bound }: Objective): number {
+  return metric.kind === "throughput" ? 1 / value - 1 / bound : value - bound;
+}
+
+export function isMet(value: number, objective: Objective): boolean {
+  return excessOf(value, objective) < 0 || (objective.isInclusive && value === objective.bound);
+}
+
+function answerFor({ low, high }: Interval, objective: Objective): Answer {
+  if (isMet(low, objective) !== isMet(high, objective)) return "undecided";
+  return isMet(low, objective) ? "yes" : "no";
+}
+
+export function judge(point: Measurement, objective: Objective, basis?: Basis): Judgement {
+  const { metric, bound, text } = objective;
+  const open = (doubt: Doubt): Judgement => ({
+    ...undecided(text, doubt, point, basis),
+    remedy: remedyFor(doubt, point, basis, objective),
+  });
+  const figure = figureOf(metric, point, basis, bound);
+  if (figure === null)
+    return open((point.isOutOfTime ?? point.model?.isOutOfTime) === true ? "time" : "missing");
+  const estimate = toEstimate(figure);
+  const sign = metric.kind === "throughput" ? -1 : 1;
+  const figures = { estimate, margin: (sign * (bound - estimate.value)) / bound };
+  const answer = answerFor(estimate, objective);
+  if (answer === "no") {
+    const base = basis && "percentile" in metric ? partsOf(metric, point, basis)?.base : undefined;
+    const isAlways = base === undefined ? point.setRttMs === 0 : !isMet(base.value, objective);
+    return {
+      ...ofRequirement(text, "no", null),
+      ...figures,
+      ...(isAlways && { isMissedWithoutDistance: true }),
+    };
+  }
+  if (estimate.isQueueing === true) return { ...open("queue"), ...figures };
+  if (answer === "undecided") return { ...open(doubtOf(figure, objective)), ...figures };
+  return { ...(estimate.isBounded ? ofRequirement(text, "yes", null) : open("few")), ...figures };
+}
+
+/** Sampling, if enough samples would decide. Otherwise the largest error towards the bound. */
+function doubtOf({ value, errors }: Figure, objective: Objective): Doubt {
+  const lasting = errors.filter(({ doubt }) => doubt !== "close");
+  if (answerFor(intervalOf({ value, errors: lasting }), objective) !== "undecided") return "close";
+  const side = value < objective.bound ? "above" : "below";
+  return lasting.reduce((largest, next) => (next[side] > largest[side] ? next : largest)).doubt;
+}

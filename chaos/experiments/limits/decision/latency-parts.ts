@@ -1,0 +1,211 @@
+/**
+ * Estimates a latency as the sum of three parts:
+ *
+ * - the base: the time without distance, which is stated, assumed or measured (see `Basis`)
+ * - the distance: the counted round trips times the round trip that was asked for
+ * - the tail: what jitter, loss, queues and occasional extra round trips add
+ *
+ * The test machine's own speed enters only where the base is measured.
+ */
+import { min, quantile, sum } from "simple-statistics";
+import type { LatencyMetric, Timed } from "../../../../reports/limits/objective.ts";
+import {
+  type Basis,
+  isUsable,
+  type Measurement,
+  measuredRtt,
+} from "../../../../reports/limits/sweep.ts";
+import { added, between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
+import { countsOf, extraTrips, wholeTrips } from "./round-trips.ts";
+import { latenciesOf, percentileOf, sampledLatency, samplesNeeded } from "./samples.ts";
+
+export type Parts = Readonly<Record<"base" | "tail" | "total", Figure>>;
+
+/** A time without distance that was not sampled. */
+interface Base {
+  readonly time: Figure;
+  /** The percentile less the median. Null if it is unknown. */
+  readonly spreadMs: number | null;
+}
+
+const MEDIAN = 50;
+
+/** The measurement whose samples decide: the simulator's, where there is one. */
+export function deciding(point: Measurement): Measurement {
+  return point.model ?? point;
+}
+
+/** Real processes have the last word. Where they allow the simulator's exact count, it is used. */
+export function roundTripsOf(kind: Timed, point: Measurement, basis: Basis): Figure | null {
+  const [real = null, simulated = null] = [point, deciding(point)].map((own) => {
+    const counts = countsOf(kind, own, basis);
+    return counts && wholeTrips(counts);
+  });
+  if (real === null || simulated === null) return real ?? simulated;
+  const { low, high } = intervalOf(real);
+  return simulated.value >= low && simulated.value <= high ? simulated : real;
+}
+
+/** Null without a count of round trips, or with too few samples. */
+export function partsOf(
+  metric: LatencyMetric,
+  point: Measurement,
+  basis: Basis,
+  bound = Infinity,
+): Parts | null {
+  const own = deciding(point);
+  const counts = countsOf(metric.kind, own, basis);
+  const trips = roundTripsOf(metric.kind, point, basis);
+  if (counts === null || trips === null) return null;
+  const distance = mapped(trips, (count) => count * point.setRttMs);
+  const given = givenBase(metric, point, basis, trips.value);
+  const extra =
+    own.isPlain === true && basis.source !== "simulated"
+      ? mapped(extraTrips(counts, metric.percentile), (count) => count * point.setRttMs)
+      : null;
+  if (given !== null && extra !== null) {
+    const tail = beyondSpread(extra, given);
+    return { base: given.time, tail, total: added(given.time, distance, tail) };
+  }
+  // The samples hold the round trips of the bed's link, which is never quite as long as asked. An
+  // error in their number only moves time between the distance and the tail.
+  const sampledTrips = wholeTrips(counts).value;
+  const linkMs = sampledTrips * measuredRtt(own);
+  const restAt = (percentile: number): Figure | null => {
+    const known = { trips: sampledTrips, ...(given === null && { bound }) };
+    const figure = sampledLatency({ ...metric, percentile }, own, known);
+    return figure && { ...figure, value: figure.value - linkMs };
+  };
+  const rest = restAt(metric.percentile);
+  if (rest === null) return null;
+  const reference = referenceOf(metric, own);
+  if (given === null) {
+    const base = reference && percentileOf(reference, metric.percentile);
+    return { ...split(rest, base, extra, basis), total: added(rest, exact(distance.value)) };
+  }
+  const middle = restAt(Math.min(MEDIAN, metric.percentile)) ?? rest;
+  const { shift, spread } = linkEffect({ rest, middle, reference, metric }, own);
+  // A slow simulated disk can hide round trips, but the disk behind a stated time need not.
+  const hiddenMs = basis.source === "simulated" ? Math.max(-distance.value, shift.value) : 0;
+  const later = mapped(shift, (ms) => Math.max(0, ms));
+  const tail = added(
+    hiddenMs < 0 ? between(later, "base", hiddenMs, 0) : later,
+    beyondSpread(spread, given),
+  );
+  return { base: given.time, tail, total: added(given.time, exact(distance.value), tail) };
+}
+
+function referenceOf(metric: LatencyMetric, point: Measurement): readonly number[] | null {
+  const ms = point.withoutDistance?.[metric.kind] ?? [];
+  return ms.length < samplesNeeded(metric) ? null : ms;
+}
+
+/** Divides the sampled time beyond the round trips into base and tail. */
+function split(
+  rest: Figure,
+  base: Figure | null,
+  extra: Figure | null,
+  { source }: Basis,
+): Omit<Parts, "total"> {
+  // In the simulator a negative tail is real: a slow local disk hides the round trip.
+  if (base !== null && (source === "simulated" || base.value <= rest.value))
+    return { base, tail: { ...rest, value: rest.value - base.value } };
+  const tailMs = Math.max(0, Math.min(extra?.value ?? 0, rest.value));
+  return { base: { ...rest, value: rest.value - tailMs }, tail: exact(tailMs) };
+}
+
+interface Sampled {
+  /** The time beyond the round trips, at the metric's percentile and at the median. */
+  readonly rest: Figure;
+  readonly middle: Figure;
+  /** The same load without distance. Real sites have none. */
+  readonly reference: readonly number[] | null;
+  readonly metric: LatencyMetric;
+}
+
+/** Takes the bed's own time out of the samples. What is left shifts the median, or spreads above it. */
+function linkEffect(
+  { rest, middle, reference, metric }: Sampled,
+  point: Measurement,
+): Record<"shift" | "spread", Figure> {
+  const isTail = metric.percentile > MEDIAN;
+  // The median only divides the percentile in two, so the errors of that suffice.
+  const usual = isTail ? exact(middle.value) : rest;
+  const whole = isTail ? { ...rest, value: rest.value - middle.value } : exact(0);
+  if (reference === null) {
+    const { openLoop, ownMs } = latenciesOf(metric.kind, point);
+    const queuedMs = openLoop === undefined ? 0 : usual.value - ownMs;
+    return {
+      shift: between(exact(0), "base", 0, queuedMs),
+      spread: between(whole, "base", 0, whole.value),
+    };
+  }
+  const ownUsual = percentileOf(reference, Math.min(MEDIAN, metric.percentile));
+  const shift = added(
+    usual,
+    mapped(ownUsual, (ms) => -ms),
+  );
+  const ownTail = intervalOf(percentileOf(reference, metric.percentile));
+  const less = (ms: number, ownMs: number): number =>
+    Math.sqrt(Math.max(0, Math.max(0, ms) ** 2 - (ownMs - ownUsual.value) ** 2));
+  const spread = mapped(whole, (ms) => less(ms, ownTail.value));
+  const widened = between(
+    spread,
+    "close",
+    less(whole.value, ownTail.high),
+    less(whole.value, ownTail.low),
+  );
+  if (isUsable(point)) return { shift, spread: widened };
+  // On a busy machine the two runs may have met different noise, which can cause or hide an effect.
+  return {
+    shift: between(shift, "busy", 0, usual.value - min([...reference])),
+    spread: between(widened, "busy", 0, whole.value),
+  };
+}
+
+/**
+ * What the link's spread adds to a percentile of the base. The two vary independently, and seldom
+ * peak together, so their spreads add in quadrature. A base of unknown spread counts as constant,
+ * which gives the most.
+ */
+function beyondSpread(link: Figure, { time, spreadMs }: Base): Figure {
+  const beyond = (linkMs: number, ownMs: number): number =>
+    Math.hypot(Math.max(0, linkMs), ownMs) - ownMs;
+  const tail = mapped(link, (ms) => beyond(ms, spreadMs ?? 0));
+  return spreadMs === null
+    ? between(tail, "spread", beyond(link.value, time.value), tail.value)
+    : tail;
+}
+
+/** Null where the base is part of the samples. */
+function givenBase(
+  { kind, percentile }: LatencyMetric,
+  point: Measurement,
+  basis: Basis,
+  trips: number,
+): Base | null {
+  const { stated, source, flushMs, operations } = basis;
+  if (stated?.kind === kind) {
+    const { ms, medianMs } = stated;
+    if (percentile <= MEDIAN) return { time: exact(medianMs ?? ms), spreadMs: 0 };
+    return { time: exact(ms), spreadMs: medianMs === undefined ? null : ms - medianMs };
+  }
+  if (source !== "calculated") return null;
+  // Each round trip of a guest on the mirrored disk is one flush.
+  const sums = flushMs.map((_, first) =>
+    sum(
+      Array.from(
+        { length: trips },
+        (_none, index) => flushMs[(first + index) % flushMs.length] ?? 0,
+      ),
+    ),
+  );
+  const { ownMs, openLoop } = latenciesOf(kind, point);
+  const count = kind === "request" ? (operations?.length ?? Math.max(1, trips)) : 1;
+  const diskMs = quantile(sums, percentile / 100);
+  const usualDiskMs = quantile(sums, MEDIAN / 100);
+  const ms = ownMs + count * basis.processingMs + diskMs;
+  // Under load each flush may first wait for the one in progress.
+  const time = between(exact(ms), "base", ms, openLoop === undefined ? ms : ms + usualDiskMs);
+  return { time, spreadMs: Math.max(0, diskMs - usualDiskMs) };
+}

@@ -1,0 +1,65 @@
+/** For each reason of an undecided answer, the input or run that would decide it. */
+import type { Doubt } from "../../../../reports/limits/curves.ts";
+import type { Objective } from "../../../../reports/limits/objective.ts";
+import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
+import { deciding } from "./latency-parts.ts";
+import { samplesWanted } from "./samples.ts";
+
+/** The most that `--samples` takes. */
+const SAMPLES_MAX = 200_000;
+const MINUTE_MS = 60_000;
+const ON_REAL_LINK = "Measure it between your sites, with --ssh";
+
+/** A sentence without its full stop. */
+export function remedyFor(
+  doubt: Doubt,
+  point: Measurement,
+  basis: Basis | undefined,
+  objective?: Objective,
+): string {
+  const again =
+    basis?.source === "simulated" ? "Run it with --bed sim" : "Repeat it on an idle machine";
+  const minutes = Math.ceil((3 * (basis?.timeLimitMs ?? 3 * MINUTE_MS)) / MINUTE_MS);
+  const longer = `Allow more time with --time-limit ${minutes}m`;
+  const sample =
+    deciding(point).isOutOfTime === true ? longer : moreSamples(deciding(point), objective);
+  // Only the pair runs on real sites.
+  const onLink = point.level === 0 ? "Time these requests across the real link" : ON_REAL_LINK;
+  const remedies: Record<Doubt, string> = {
+    few: sample,
+    close: sample,
+    queue: sample,
+    time: longer,
+    error: onLink,
+    single: "Time many runs with faultline compare",
+    trips: again,
+    busy: again,
+    base:
+      basis?.stated === undefined
+        ? "State that time with --base-latency"
+        : "Leave out --base-latency to judge the cluster as it ran",
+    spread: `Give its median too, as in --base-latency ${(basis?.stated?.ms ?? 0) / 2}ms,${basis?.stated?.ms}ms`,
+    ramp: basis === undefined ? "Measure it again, without --from" : rampRemedy(point),
+    stalls: "Run it with --bed local and FAULTLINE_TOXIPROXY=embedded",
+    firewall: onLink,
+    tail: onLink,
+    missing: objective === undefined ? again : `Measure again with --objective "${objective.text}"`,
+  };
+  return remedies[doubt];
+}
+
+function rampRemedy(point: Measurement): string {
+  const hasLimit = (deciding(point).bandwidth?.link ?? null) !== null;
+  return hasLimit
+    ? "Time a full copy across the real link"
+    : "Give the link's capacity with --bandwidth";
+}
+
+function moreSamples(point: Measurement, objective: Objective | undefined): string {
+  const { writesMs, readsMs, requests, counts } = point;
+  const lists = [writesMs, readsMs, requests?.ms ?? [], counts?.write?.farMs ?? []];
+  const taken = Math.max(...lists.map(({ length }) => length));
+  if (taken >= SAMPLES_MAX) return "This distance is the limit itself, so ask about a shorter one";
+  const wanted = 2 * Math.max(2 * taken, samplesWanted(point, objective ? [objective] : []));
+  return `Try --samples ${Math.min(SAMPLES_MAX, Number(wanted.toPrecision(2)))}`;
+}

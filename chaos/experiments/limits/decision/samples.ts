@@ -1,0 +1,157 @@
+/**
+ * Reads a percentile from the samples of one point, with the errors of sampling, of the bed's packet
+ * loss and of a busy machine.
+ */
+import { median, min } from "simple-statistics";
+import { isQueueGrowing } from "../../../../harness/check/queueing.ts";
+import { RTO_MIN_MS } from "../../../../harness/rig/rig.ts";
+import type { Estimate } from "../../../../reports/limits/curves.ts";
+import type {
+  LatencyMetric,
+  Metric,
+  Objective,
+  Timed,
+} from "../../../../reports/limits/objective.ts";
+import { isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
+import { estimatePercentile, samplesToBound } from "./confidence.ts";
+import { between, exact, type Figure } from "./figure.ts";
+
+/**
+ * The model of TCP has the right waits for a lost packet, but real packets may meet them this much
+ * more or less often. See docs/internals/network-model.md.
+ */
+const LOSS_WAIT_FACTOR = 1.5;
+/** The segments of a mirrored write and its reply. */
+const SEGMENTS_PER_TRIP = 4;
+/** What a loss can cost on a long link. Behind the delaying proxy it is resent as on a LAN. */
+const TRIPS_OF_A_LOSS = 2;
+
+interface Latencies {
+  readonly ms: readonly number[];
+  /** The application's share of each. */
+  readonly ownMs: number;
+  readonly openLoop: Measurement["openLoop"];
+}
+
+export function latenciesOf(kind: Timed, point: Measurement): Latencies {
+  const { requests, openLoop } = point;
+  if (kind === "request") return { ms: requests?.ms ?? [], ownMs: requests?.ownMs ?? 0, openLoop };
+  const ms = kind === "write" ? point.writesMs : point.readsMs;
+  return { ms, ownMs: 0, openLoop: requests === undefined ? openLoop : undefined };
+}
+
+/**
+ * How many samples one stall can delay. In an open loop (`--rate`), it delays every request in
+ * flight and every one that arrives during it.
+ */
+function overlapOf(kind: Timed, point: Measurement): number {
+  const { ms, ownMs, openLoop } = latenciesOf(kind, point);
+  if (openLoop === undefined || ms.length === 0) return 1;
+  return 1 + (openLoop.perSecond * (median([...ms]) - ownMs + openLoop.meanStallMs)) / 1_000;
+}
+
+/** How many samples it takes to bound every percentile objective. 0 if there is none. */
+export function samplesWanted(point: Measurement, objectives: readonly Objective[]): number {
+  const counts = objectives.map(({ metric }) =>
+    "percentile" in metric
+      ? samplesToBound(metric.percentile / 100) * overlapOf(metric.kind, point)
+      : 0,
+  );
+  return Math.ceil(Math.max(0, ...counts));
+}
+
+/** With fewer samples none lies above the percentile, so it says nothing about the tail. */
+export function samplesNeeded(metric: Metric): number {
+  return "percentile" in metric ? Math.round(100 / (100 - metric.percentile)) : 1;
+}
+
+/** @param ms not empty */
+export function percentileOf(ms: readonly number[], percentile: number): Figure {
+  const { value, low, high } = estimatePercentile(ms, percentile / 100);
+  return between(exact(value), "close", low, high);
+}
+
+/**
+ * Null where the point has too few samples.
+ * @param known.bound the value that the samples will be compared with
+ * @param known.trips the round trips of a request. By default, all of its time is distance.
+ */
+export function sampledLatency(
+  metric: LatencyMetric,
+  point: Measurement,
+  known: { readonly bound?: number; readonly trips?: number } = {},
+): Figure | null {
+  const { ms, ownMs, openLoop } = latenciesOf(metric.kind, point);
+  if (ms.length < samplesNeeded(metric)) return null;
+  const { setRttMs, inexactLoss } = point;
+  const usualMs = median([...ms]);
+  const fastestMs = min([...ms]);
+  const { bound = Infinity, trips = setRttMs === 0 ? 0 : (usualMs - ownMs) / setRttMs } = known;
+  const overlap = overlapOf(metric.kind, point);
+  const at = (share: number): Estimate => estimatePercentile(ms, share, { overlap, bound });
+  let figure = withLossError(at, metric.percentile / 100, trips, point);
+  const { value } = figure;
+  if (inexactLoss?.by === "firewall")
+    figure = between(
+      figure,
+      "firewall",
+      value,
+      value + TRIPS_OF_A_LOSS * Math.max(1, trips) * setRttMs,
+    );
+  // Toxiproxy's stalls and other work only slow requests down, and the fastest ones least.
+  if (inexactLoss?.by === "stalls") figure = between(figure, "stalls", fastestMs, value);
+  if (!isUsable(point)) {
+    const leastMs = ownMs + (known.trips ?? 0) * setRttMs;
+    figure = between(
+      figure,
+      "busy",
+      Math.max(leastMs, fastestMs - 2 * (usualMs - fastestMs)),
+      value,
+    );
+  }
+  const waitsMs = ms.map((total) => total - ownMs);
+  const isQueueing =
+    openLoop !== undefined && isQueueGrowing(waitsMs, (1_000 * ms.length) / openLoop.perSecond);
+  return isQueueing ? { ...figure, isBounded: false, isQueueing } : figure;
+}
+
+/** If slow requests are more frequent than in the model, a higher percentile of it applies. */
+function withLossError(
+  at: (share: number) => Estimate,
+  share: number,
+  trips: number,
+  { modelledLoss = 0, setRttMs }: Measurement,
+): Figure {
+  const middle = at(share);
+  if (modelledLoss === 0)
+    return between(
+      { ...exact(middle.value), isBounded: middle.isBounded },
+      "close",
+      middle.low,
+      middle.high,
+    );
+  const withOdds = (own: number, factor: number): number => own / (own + (1 - own) * factor);
+  const best = at(withOdds(share, LOSS_WAIT_FACTOR));
+  const often = at(withOdds(share, 1 / LOSS_WAIT_FACTOR));
+  // Real TCP also waits for its timer when a retransmission is lost, which the model rarely does.
+  // Those requests either take up places beyond the percentile, or move it by that wait.
+  const lostTwice = trips * SEGMENTS_PER_TRIP * (modelledLoss / 100) ** 2;
+  const timerMs = RTO_MIN_MS + setRttMs;
+  const waited = { ...often, value: often.value + timerMs, high: often.high + timerMs };
+  const displaced =
+    share + lostTwice < 1 ? at(withOdds(share + lostTwice, 1 / LOSS_WAIT_FACTOR)) : waited;
+  const worstMs = Math.min(displaced.value, waited.value);
+  const highMs =
+    displaced.isBounded || !often.isBounded ? Math.min(displaced.high, waited.high) : waited.high;
+  const sampling = {
+    doubt: "close",
+    below: best.value - best.low,
+    above: highMs - worstMs,
+  } as const;
+  return between(
+    { value: middle.value, errors: [sampling], isBounded: often.isBounded },
+    "tail",
+    best.value,
+    worstMs,
+  );
+}
