@@ -53,6 +53,7 @@ export const breakDisk = defineFault({
     restart: RESTART_FLAG,
   },
   words: { phrase: "gets a faulty disk", noun: "full disk" },
+  healed: ({ how }) => (how === "full" ? "had free space again" : "had a working disk again"),
   cause: ({ how }) => (["offline", "write-error", "full"].includes(how) ? "write-error" : "other"),
   columns: [
     {

@@ -9,7 +9,7 @@ import type { FaultPeriod } from "../../harness/check/causes/incidents.ts";
 import type { Disruption } from "../../harness/check/events.ts";
 import type { FaultWords } from "../../harness/record/fault-index.ts";
 import type { Micros } from "../../harness/record/types.ts";
-import type { Capability, RigWith, SavedDisk } from "../../harness/rig/rig.ts";
+import type { Capability, RigWith, SavedDisk, SiteName } from "../../harness/rig/rig.ts";
 import { duration } from "../../harness/support/input/quantities.ts";
 import type { Random } from "../../harness/workload/forked-random.ts";
 import type { Column } from "./column.ts";
@@ -44,6 +44,10 @@ export interface Fault<
   readonly proves: string;
   /** How reports tell it. Without these they use `name`. */
   readonly words?: FaultWords;
+  /** What its target had after the heal, if the target's own errors would suggest otherwise. */
+  healed?(spec: SpecOf<Fields>): string;
+  /** The site whose clients cannot reach the VM until the heal, however well the system works. */
+  strands?(spec: SpecOf<Fields>, places: Places): SiteName | null;
   /** Its class among the likely causes of lost writes and stale reads. Default `other`. */
   cause?(spec: SpecOf<Fields>): FaultPeriod["effect"];
   /** Its columns in the table of a compose file. */

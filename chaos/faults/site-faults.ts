@@ -60,6 +60,12 @@ export const isolateSite = defineFault({
   words: { phrase: "is cut off, with its whole site" },
   targets: A_SITE,
   impairs: linksLeaving,
+  strands({ on }, places) {
+    const { name, services } = resolveSite(on, places);
+    // With a quorum service of its own, or without any, the isolated site may be the one to go on.
+    const mayGoOn = services.length > 0 || places.topology.services.length === 0;
+    return mayGoOn ? null : siteOf(name, places.topology);
+  },
   inject: async ({ on, cut }, rig) => cutLinks(resolveSite(on, rig), cut, rig),
 });
 
@@ -79,6 +85,7 @@ export const cutSitePower = defineFault({
   targets: A_SITE,
   impairs: (spec, places) => [spec.on, ...linksLeaving(spec, places)],
   isPowerLoss: true,
+  strands: ({ on }, places) => siteOf(resolveSite(on, places).name, places.topology),
   async inject({ on }, rig) {
     const site = resolveSite(on, rig);
     const { name: host } = site;

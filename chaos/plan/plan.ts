@@ -8,7 +8,7 @@
 
 import * as v from "valibot";
 import { type Gates, RECORD_SCHEMA } from "../../harness/record/types.ts";
-import type { ClusterSpec } from "../../harness/rig/rig.ts";
+import type { ClusterSpec, SiteName } from "../../harness/rig/rig.ts";
 import { wholeNumber } from "../../harness/support/input/quantities.ts";
 import { wordSchema } from "../../harness/support/user-module.ts";
 import { failoverMsOf, systemOf } from "../../harness/systems/registry.ts";
@@ -16,6 +16,7 @@ import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { VALUE_BYTES } from "../../harness/workload/generator.ts";
 import { sharedProbePeriodMs } from "../../harness/workload/places.ts";
 import { BEDS, type BedName, MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "./choices.ts";
+import { clientSitesOf } from "./client-sites.ts";
 import { parseDataFile } from "./data-file.ts";
 import { type Expectations, expectationsSchema, gatesSchema } from "./expectations-schema.ts";
 import { type LoadSettings, mergeLoads, withLoad } from "./load.ts";
@@ -152,7 +153,7 @@ export function planRun(scenario: Scenario, options: PlanOptions): Plan {
     seed,
     bed,
     topology,
-    workload: sharedByVms(loadOf(scenario, options), topology),
+    workload: sharedByVms(loadOf(scenario, options, clientSitesOf(scenario, topology)), topology),
     ...stepsOf(scenario, seed),
     converge: scenario.converge,
     budget: scenario.budget,
@@ -212,11 +213,12 @@ export function sharedByVms<Load extends { readonly probePeriodMs: number }>(
 function loadOf(
   { clients, calmMs, workload, swarm, system, guest }: Scenario,
   options: PlanOptions,
+  sites: readonly SiteName[],
 ): { readonly probePeriodMs: number; readonly [field: string]: unknown } {
   const { seed, bed } = options;
   const name = options.workload ?? workload;
-  const { count, thinkMs, idle = 0, ...places } = clients;
-  const load = workloadFor(name, { bed, seed, clients: places, swarm, system, guest });
+  const { count, thinkMs, idle = 0, keys } = clients;
+  const load = workloadFor(name, { bed, seed, clients: { sites, keys }, swarm, system, guest });
   const { spec } = load;
   // A scenario that sets the baseline's length wants fixed times.
   const enough = calmMs === undefined && !swarm ? enoughFor(name, { bed, system, guest }) : null;

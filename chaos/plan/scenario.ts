@@ -55,6 +55,8 @@ export const clientsEntries = {
 };
 const clientsSchema = v.strictObject({
   ...clientsEntries,
+  /** The default depends on the steps (client-sites.ts). */
+  sites: v.optional(clientsEntries.sites.wrapped),
   /** Closed-loop clients, besides those that measure downtime. The default depends on the bed. */
   count: v.optional(wholeNumber(1, 256)),
   /** Connections that stay open and silent until the end. */
@@ -209,7 +211,7 @@ const scenarioSchema = v.pipe(
   ),
   v.forward(
     v.check(
-      ({ topology, clients }) => topology.switches === "two" || !clients.sites.includes("b"),
+      ({ topology, clients }) => topology.switches === "two" || !clients.sites?.includes("b"),
       "clients at site b need `switches: two`",
     ),
     ["clients"],
@@ -227,7 +229,7 @@ export function refusalsOf(
   const demands = { ...given, steps: given.steps as readonly ScenarioStep[] };
   const unsupported = unsupportedIn(demands, systemOf(given));
   if (unsupported.length > 0) return unsupported;
-  const unplaced = refusalOfClients(given, given.clients.sites);
+  const unplaced = refusalOfClients(given, given.clients.sites ?? []);
   if (unplaced !== null) return [{ keys: ["clients", "sites"], why: unplaced }];
   const untaken = given.steps.flatMap((step, index): Refusal[] => {
     if (!isAction<ScenarioStep>(step)) return [];

@@ -15,6 +15,7 @@ const OF_RECOVERY: ReadonlyMap<string, Concern> = new Map([
   ["liveness", "time"],
   ["restart-bound", "time"],
   ["reads", "time"],
+  ["capacity", "time"],
   ["convergence", "outcome"],
   ["processes", "exits"],
   ["stability", "exits"],

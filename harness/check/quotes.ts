@@ -11,6 +11,7 @@ import type {
   RunEvent,
   VerdictDocument,
 } from "../record/types.ts";
+import { announcedWaitUs, type LogLine } from "./announced-retry.ts";
 import { isErrorLine } from "./error-lines.ts";
 import { faultsOf } from "./events.ts";
 
@@ -25,12 +26,6 @@ interface Seen {
   readonly events: readonly RunEvent[];
 }
 
-interface LogLine {
-  readonly at: Micros;
-  readonly process: string;
-  readonly text: string;
-}
-
 interface Start {
   /** When the first request was sent. */
   readonly loadAt: Micros;
@@ -38,11 +33,17 @@ interface Start {
   readonly from: Micros;
 }
 
-/** Absent if there is nothing to quote. */
-export function quotesOf({ lines, events }: Seen): Pick<VerdictDocument, "quotes"> {
+/**
+ * Absent if there is nothing to quote.
+ * @param isStuck the system did not recover, so a log without errors is evidence too
+ */
+export function quotesOf(
+  { lines, events }: Seen,
+  isStuck = false,
+): Pick<VerdictDocument, "quotes"> {
   const from = faultsOf(events)[0]?.at ?? 0;
   const loadAt = lines.find((line) => line.type === "invoke")?.at ?? 0;
-  const quotes = [...repliesIn(lines, from), ...logsIn(events, { loadAt, from })];
+  const quotes = [...repliesIn(lines, from), ...logsIn(events, { loadAt, from }, isStuck)];
   return quotes.length === 0 ? {} : { quotes };
 }
 
@@ -89,8 +90,9 @@ function repliesIn(lines: readonly HistoryLine[], from: Micros): readonly Quote[
   return [...byGist.values()].sort((left, right) => right.count - left.count).slice(0, REPLIES_MAX);
 }
 
-/** First the logs of processes that ended by themselves, and then those with the latest errors. */
-function logsIn(events: readonly RunEvent[], start: Start): readonly Quote[] {
+/** First the logs of processes that exited, then those with errors, then the faults' targets. */
+function logsIn(events: readonly RunEvent[], start: Start, isStuck: boolean): readonly Quote[] {
+  const targets = faultsOf(events).flatMap(({ target }) => target.split(/[ ,]+/));
   const teardownAt = eventsNamed(events, "teardown")[0]?.at ?? Infinity;
   const all = eventsNamed(events, "log")
     .map(({ at, process = "", line = "" }): LogLine => ({ at, process, text: line }))
@@ -105,14 +107,16 @@ function logsIn(events: readonly RunEvent[], start: Start): readonly Quote[] {
     // A process may exit without logging an error. Its last lines are then quoted instead.
     const lastWords =
       exitAt === undefined ? [] : own.filter(({ at }) => at >= start.from && at <= exitAt);
-    return { hasExited: exitAt !== undefined, lines: errors.length > 0 ? errors : lastWords };
+    // One that hangs logs nothing at all, and its last lines show how far it got.
+    const lines = [errors, lastWords, isStuck ? own : []].find(({ length }) => length > 0) ?? [];
+    const reasons = [exitAt !== undefined, errors.length > 0, targets.includes(name), true];
+    return { rank: reasons.indexOf(true), lines };
   });
   return logs
     .filter(({ lines }) => lines.length > 0)
     .sort(
       (left, right) =>
-        Number(right.hasExited) - Number(left.hasExited) ||
-        (right.lines.at(-1)?.at ?? 0) - (left.lines.at(-1)?.at ?? 0),
+        left.rank - right.rank || (right.lines.at(-1)?.at ?? 0) - (left.lines.at(-1)?.at ?? 0),
     )
     .slice(0, LOGS_MAX)
     .flatMap(({ lines }) => lastDistinct(lines));
@@ -135,5 +139,8 @@ function lastDistinct(lines: readonly LogLine[]): readonly Quote[] {
     byGist.delete(gist);
     byGist.set(gist, { kind: "log", source: process, text: clipped(text), count });
   }
-  return [...byGist.values()].slice(-LINES_MAX);
+  const all = [...byGist.values()];
+  // The line that names the next attempt explains a wait, however many errors follow it.
+  const retry = all.slice(0, -LINES_MAX).findLast(({ text }) => announcedWaitUs(text) !== null);
+  return retry === undefined ? all.slice(-LINES_MAX) : [retry, ...all.slice(1 - LINES_MAX)];
 }

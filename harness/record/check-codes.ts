@@ -14,6 +14,8 @@ export const CHECK_CODES = [
   "writes-lost",
   /** `durability`: writes are missing, and one made after the faults did not appear either. */
   "writes-stalled",
+  /** `durability`: the reads of some writes keep failing, while a newer write can be read. */
+  "writes-destroyed",
   /** `durability`: the read could not show the missing writes, even if they are stored. */
   "writes-unreadable",
 ] as const;

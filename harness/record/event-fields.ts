@@ -142,6 +142,10 @@ interface HarnessEvents {
   /** Only in records from before `mute-ports`. */
   "ping-unanswered": { ports: readonly number[] };
   "no-baseline": { why: string };
+  /** The requests that an application served at once after the faults, and on a fresh copy. */
+  capacity: { slots: number; fresh: number; waitedMs: number };
+  /** The deadline of the recovery counts from `dueAtUs`, when this log line promised a retry. */
+  "retry-announced": { process: string; line: string; dueAtUs: number };
   /**
    * A line of a server's output. Its source is `server a`. An adapter's node is stamped when the
    * harness read it. A container's sample is added when the run ends, with Docker's timestamps.

@@ -6,6 +6,9 @@
 /** Starts the error of a read that could not show a write, even if that write is stored. */
 export const UNREADABLE = "UNREADABLE: ";
 
+/** Starts the error of a read that keeps failing, although a newer write can be read. */
+export const DESTROYED = "DESTROYED: ";
+
 /** A `read` of this key finds nothing if a write made after the faults did not appear either. */
 export const NEW_WRITE_KEY = "new write";
 

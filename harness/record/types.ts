@@ -116,7 +116,7 @@ export interface CheckResult {
   readonly code?: CheckCode;
   /** `data`, `time`, `outcome` or `exits`. Present if the name does not say what it concerns. */
   readonly concern?: Concern;
-  /** What made a failure `unknown`: `starved`, `link-outage` or `fault-did-not-act`. */
+  /** What made a failure `unknown`: `starved`, `link-outage`, `fault-did-not-act`, `rate-limit`. */
   readonly excuse?: Excuse;
   /** With the code `rule-broken`: the name of the invariant. */
   readonly rule?: string;

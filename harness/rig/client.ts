@@ -68,6 +68,8 @@ export interface ProbeStatus {
   readonly replies: number;
   /** Slots that ended otherwise. */
   readonly failures: number;
+  /** Those failures that a rate limit caused. */
+  readonly rateLimited: number;
   readonly isSteady: boolean;
   /** The first reply since the latest failures. Null while they are still recent. */
   readonly servedSince: Micros | null;

@@ -3,6 +3,7 @@
  * connections. They are the same in the simulator and with real servers.
  */
 import type { Socket } from "node:net";
+import type { EventFields } from "../record/event-fields.ts";
 import type { Json, Micros } from "../record/types.ts";
 
 /** `body` is the start of the HTTP reply that reported the failure. */
@@ -102,6 +103,12 @@ export interface ReusableDeployment {
   readonly redact?: (text: string) => string;
   /** Starts another copy of the system, with data of its own. The caller must stop it. */
   startCopy?(): Promise<{ readonly tunnel: Endpoint["tunnel"]; stop(): Promise<unknown> }>;
+  /** For the comparison of its capacity with that copy's (workload/requests/slots.ts). */
+  readonly slots?: {
+    /** How many requests it may get at once. 0 if the comparison does not apply. */
+    clients(): number;
+    report(found: EventFields["capacity"]): void;
+  };
 }
 
 /** How the fixed-rate client (the probe) and the final reads use an endpoint. */

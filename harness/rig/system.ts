@@ -6,6 +6,7 @@
  */
 
 import type { OperatorCommand as HostCommand } from "../../node/core/pair/contract/contract.ts";
+import type { LogLine } from "../check/announced-retry.ts";
 import type { Checker } from "../check/checker.ts";
 import type { DivergenceSample } from "../record/divergence.ts";
 import type { DrStatus } from "../record/dr.ts";
@@ -43,6 +44,8 @@ export interface System {
   hasRepliedSince?(at: Micros): boolean;
   /** How long the first start took from healthy to steady service. Null before the baseline. */
   firstWarmUpMs?(): number | null;
+  /** What the services have logged so far. Present where that reaches the events only at the end. */
+  readLogs?(): Promise<readonly LogLine[]>;
   /** Stops accepting work and writes out what is queued, so that stored data can be inspected. */
   quiesce(): Promise<void>;
   /** Undoes `quiesce`. Idempotent. */

@@ -5,6 +5,7 @@
  */
 import type { Micros } from "../record/types.ts";
 import type { Clock, SystemSession } from "../rig/connection.ts";
+import { isRateLimited } from "./rate-limit.ts";
 
 /**
  * At half its capacity, an application clears an outage's backlog in as long as the outage took.
@@ -67,10 +68,13 @@ async function throughputOf(clients: number, clock: Clock, search: RateSearch): 
   const began = clock.now();
   const enough = (SPARE_FACTOR * rateMax * TRIAL.us) / 1_000_000;
   let served = 0;
+  let isLimited = false;
   let running = clients;
   let endedAt = began;
   const send = (count: number): void =>
-    session.invoke("ping", [], ({ kind }) => {
+    session.invoke("ping", [], (ending) => {
+      const { kind } = ending;
+      isLimited ||= isRateLimited(ending);
       endedAt = clock.now();
       if (kind === "ok") served += 1;
       const isOver = served >= enough || endedAt - began >= TRIAL.us;
@@ -81,6 +85,8 @@ async function throughputOf(clients: number, clock: Clock, search: RateSearch): 
   for (let client = 0; client < clients; client += 1) send(1);
   // Each request ends by its timeout.
   await clock.until(() => running === 0, Number.POSITIVE_INFINITY);
+  // An application that enforces a limit has started, so there is nothing to wait for.
+  if (served === 0 && isLimited) return RATE_MIN;
   // A few quick replies before a refusal, as from a rate limit, show no capacity beyond themselves.
   const spanUs = served >= enough ? endedAt - began : Math.max(TRIAL.us, endedAt - began);
   return (1_000_000 * served) / Math.max(1, spanUs);

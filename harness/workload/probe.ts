@@ -11,6 +11,7 @@ import type { Backlog } from "./backlog.ts";
 import { type Choice, outcomeOf } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 import { type Loop, type Seat, startTimetable } from "./loops.ts";
+import { isRateLimited } from "./rate-limit.ts";
 import { createSlotPool } from "./recorder.ts";
 import { SteadinessMeter } from "./steadiness.ts";
 
@@ -71,6 +72,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   let hasOpened = false;
   let slot = 0;
   let replies = 0;
+  let rateLimited = 0;
   const opened = (): void => {
     hasOpened = true;
   };
@@ -87,6 +89,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
       const now = clock.now();
       if (choice.f === "write" && ending.kind !== "fail") live.push(choice.key);
       if (ending.kind === "ok") replies += 1;
+      if (isRateLimited(ending)) rateLimited += 1;
       measure(isServed(ending), now);
       if (isAdmitted) backlog?.ended(ending, sentAt, now);
       if (backlog !== undefined && meter.status(now).isSteady) backlog.clear();
@@ -99,6 +102,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     replies: () => replies,
     status: () => ({
       ...meter.status(clock.now()),
+      rateLimited,
       backlogUs: backlog?.drainUs(meter.periodUs) ?? 0,
     }),
     phase: (name) => (name === "calm" ? meter.beginBaseline() : meter.endBaseline()),

@@ -91,7 +91,7 @@ export class SteadinessMeter {
     this.#tolerated = this.#failuresAt(Math.min(FAILED_SHARE_MAX, failures / Math.max(1, all)));
   }
 
-  status(now: Micros): Omit<ProbeStatus, "backlogUs"> {
+  status(now: Micros): Omit<ProbeStatus, "backlogUs" | "rateLimited"> {
     const latencies = this.#window.filter(({ isServed }) => isServed).map(latencyOf);
     return {
       periodUs: this.periodUs,
@@ -153,6 +153,7 @@ export function worstStatus(all: readonly ProbeStatus[]): ProbeStatus | null {
     periodUs: Math.max(one.periodUs, other.periodUs),
     replies: Math.min(one.replies, other.replies),
     failures: Math.max(one.failures, other.failures),
+    rateLimited: Math.max(one.rateLimited, other.rateLimited),
     isSteady: one.isSteady && other.isSteady,
     servedSince: later(one.servedSince, other.servedSince),
     settledTo: Math.min(one.settledTo, other.settledTo),

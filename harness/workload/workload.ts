@@ -224,6 +224,7 @@ export class RunningLoad implements Workload {
     };
     for (const { requests, places } of this.#spaces)
       await requests?.readBack(places[0].recorder.slot(), onProgress);
+    await this.#spaces[0]?.requests?.checkSlots(onProgress);
     if (traitsOf(spec.workload).data !== "ids")
       await (replicas ? readFromReplicas(clock, replicas, { read, isClosed }) : read());
     if (isClosed()) return;

@@ -147,11 +147,17 @@ function damageOf(run: VerdictDocument): string {
   const fate = isStalled ? "missing, and new ones no longer appear" : "lost";
   const parts = [
     ...(acknowledged > 0 ? [`${counted(acknowledged, "acknowledged write")} ${fate}`] : []),
-    ...(recoveredOf(run) === "no" ? ["did not recover"] : []),
+    ...(recoveredOf(run) === "no" ? [shortfallOf(run)] : []),
     ...(recoveredOf(run) === "late" ? ["recovered late"] : []),
   ];
   const checks = figuresOf(run).problems.map(({ name }) => name);
   return parts.join(", ") || (run.broken?.code ?? `${checks.join(", ")} did not pass`);
+}
+
+function shortfallOf({ checks }: VerdictDocument): string {
+  const failed = checks.filter((check) => isAboutRecovery(check) && check.verdict === "fail");
+  const isServing = failed.every(({ name }) => name === "capacity");
+  return isServing ? "did not regain its capacity" : "did not recover";
 }
 
 function recoveredOf({ checks, system }: VerdictDocument): string {

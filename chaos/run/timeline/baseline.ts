@@ -11,13 +11,14 @@ import type { Micros } from "../../../harness/record/types.ts";
 import type { ProbeStatus } from "../../../harness/rig/client.ts";
 import type { Rig, Workload } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import { RATE_LIMIT_ADVICE } from "../../../harness/workload/rate-limit.ts";
 import { FAILED_SHARE_MAX } from "../../../harness/workload/steadiness.ts";
 import { readyMsOf } from "../../../harness/workload/workload.ts";
 import type { Plan } from "../../plan/plan.ts";
 
 /**
- * The end of a warm-up can spoil one baseline. A second `partial` one in a row means that the
- * probe's rate is too high.
+ * The end of a warm-up can spoil one baseline. A second `partial` or `limited` one in a row means
+ * that the probe's rate is too high.
  */
 const PARTIAL_BASELINES_MAX = 2;
 
@@ -30,9 +31,10 @@ export interface BaselineRun {
 
 /**
  * `partial`: some probes were served, but others failed or a queue grew or drained.
+ * `limited`: most of its failures were due to the application's rate limit.
  * `cold`: no probe was served, or the baseline began before the first reply.
  */
-type Health = "healthy" | "partial" | "cold";
+type Health = "healthy" | "partial" | "limited" | "cold";
 
 /**
  * Returns at the start of the fault phase.
@@ -54,12 +56,20 @@ export async function takeBaseline(run: BaselineRun, startedAt: Micros): Promise
     onProgress(`warming up for up to ${withinMs / 1_000} s, until the service is steady`);
   for (; health !== "healthy"; health = await measure(run, deadline)) {
     if (rig.now() >= deadline) throw await noBaseline(run, health, withinMs);
-    partialBaselines = health === "partial" ? partialBaselines + 1 : 0;
-    if (load.choosesRate !== true || partialBaselines < PARTIAL_BASELINES_MAX) continue;
-    workload.slowDown?.();
-    partialBaselines = 0;
+    partialBaselines = health === "cold" ? 0 : partialBaselines + 1;
+    const isLasting = partialBaselines >= PARTIAL_BASELINES_MAX;
+    if (!isLasting && health !== "limited") continue;
+    if (slowDown(run)) partialBaselines = 0;
+    else if (isLasting && health === "limited") throw await noBaseline(run, health, withinMs);
   }
   await workload.phase("fault");
+}
+
+/** False if the user has set the rate, or it is the lowest. */
+function slowDown({ load, workload }: BaselineRun): boolean {
+  const periodUs = workload.probeStatus?.()?.periodUs;
+  if (load.choosesRate === true) workload.slowDown?.();
+  return workload.probeStatus?.()?.periodUs !== periodUs;
 }
 
 /** Ends early after `replies` more replies, if the workload counts them. */
@@ -98,6 +108,8 @@ async function measure(run: BaselineRun, deadline: Micros): Promise<Health> {
   if (isServedWell && !wasCold) return "healthy";
   // A baseline of no length would not move the clock.
   await rig.waitFor(() => false, began + after.periodUs);
+  const limited = after.rateLimited - before.rateLimited;
+  if (!isServedWell && 2 * limited > after.failures - before.failures) return "limited";
   return isServedWell || after.replies === before.replies ? "cold" : "partial";
 }
 
@@ -107,7 +119,9 @@ async function noBaseline(run: BaselineRun, health: Health, withinMs: number): P
   const isOverloaded = health === "partial" || (run.workload.probeStatus?.()?.backlogUs ?? 0) > 0;
   const advice = isOverloaded ? ". If the load is too high, lower --rate" : "";
   const waited = ` (waited ${withinMs / 1_000} s)`;
-  const why = `too few probes succeeded before the first fault: ${found}${waited}${advice}`;
+  const orRate = run.load.choosesRate === true ? "" : ", or lower --rate";
+  const next = health === "limited" ? `. ${RATE_LIMIT_ADVICE}${orRate}` : `${waited}${advice}`;
+  const why = `too few probes succeeded before the first fault: ${found}${next}`;
   run.rig.report("no-baseline", { why });
   const hint = "Check the client's write(), and the servers' logs in the run folder.";
   return new HarnessError("WORKLOAD_FAILED", why, { hint });

@@ -5,6 +5,8 @@
  *
  * `budget: "inside"` means that the plan's faults are ones that the system promises to survive.
  */
+
+import { pendingRetry } from "../../../harness/check/announced-retry.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import { TIMEOUT_MS } from "../../../harness/rig/connection.ts";
@@ -32,7 +34,7 @@ export interface RecoveryRun {
   readonly injections: Pick<Injections, "all" | "open">;
   /** Null if the run has no load. */
   readonly workload: Workload | null;
-  readonly onProgress: (line: string) => void;
+  readonly onProgress: (line: string, isLongWait?: boolean) => void;
 }
 
 /** The plan with its final deadline. A service that restarted may have to warm up again. */
@@ -53,9 +55,10 @@ export async function awaitRecovery(run: RecoveryRun): Promise<boolean> {
     ({ after }) => after === "recovered",
   );
   const deadline = settledAt + (isDead ? 0 : patienceUs(plan));
-  const inStateAt = await waitForConvergence(rig, plan, deadline);
-  const isServed =
-    inStateAt !== null && (await awaitService(run, { settledAt, inStateAt, deadline }));
+  let reached = await awaitUntil(run, settledAt, deadline);
+  const extended = reached.isServed || isDead ? null : await deadlineAfterRetry(run, settledAt);
+  if (extended !== null) reached = await awaitUntil(run, settledAt, extended);
+  const { inStateAt, isServed } = reached;
   const late = isServed ? null : await awaitLateRecovery(run, settledAt);
   const found = { converge: plan.converge, hosts: describeHosts(rig) };
   if (late !== null) {
@@ -79,6 +82,36 @@ export async function awaitRecovery(run: RecoveryRun): Promise<boolean> {
   });
   onProgress(isServed ? "converged" : "the service was not steady in time");
   return true;
+}
+
+async function awaitUntil(
+  run: RecoveryRun,
+  settledAt: Micros,
+  deadline: Micros,
+): Promise<{ readonly inStateAt: Micros | null; readonly isServed: boolean }> {
+  const inStateAt = await waitForConvergence(run.rig, run.plan, deadline);
+  const isServed =
+    inStateAt !== null && (await awaitService(run, { settledAt, inStateAt, deadline }));
+  return { inStateAt, isServed };
+}
+
+/**
+ * A service cannot notice the heal before its next attempt. If its log says when that is, and the
+ * user has set no deadline, the deadline counts from then. Null if that gains no time.
+ */
+async function deadlineAfterRetry(
+  { rig, plan, injections, onProgress }: RecoveryRun,
+  settledAt: Micros,
+): Promise<Micros | null> {
+  if (plan.isDeadlineOpen !== true || rig.readLogs === undefined) return null;
+  const from = injections.all[0]?.at ?? settledAt;
+  const retry = pendingRetry(await rig.readLogs(), { from, to: settledAt });
+  const deadline = (retry?.dueAtUs ?? 0) + patienceUs(plan);
+  if (retry === undefined || deadline <= rig.now()) return null;
+  rig.report("retry-announced", retry);
+  const seconds = Math.ceil((deadline - rig.now()) / 1e6);
+  onProgress(`waiting up to ${seconds} s more for a retry that ${retry.process} has logged`, true);
+  return deadline;
 }
 
 /** Every probe that was sent before `settledAt` has ended, and the service is steady. */

@@ -22,6 +22,21 @@ export function withCause(check: CheckResult, seen: Seen): CheckResult {
   return cause === "" ? check : { ...check, why: `${check.why}. ${cause}` };
 }
 
+/** Adds to a missed recovery that its fault was over, where a reader might doubt that. */
+export function withHeal(
+  check: CheckResult,
+  { injected, events, watchedTo }: Evidence,
+): CheckResult {
+  const last = injected.at(-1);
+  if (last === undefined || watchedTo === null) return check;
+  const fault = nameOfStep(last.step);
+  const state = faultOf(fault)?.healed?.(last.step);
+  const forUs = watchedTo - healedAt({ ...last, fault }, events);
+  if (state === undefined || forUs <= 0) return check;
+  const why = `${check.why}; ${last.target} ${state} for the last ${(forUs / 1e6).toFixed(1)} s`;
+  return { ...check, why };
+}
+
 /** A lost write also makes reads stale, so those count only where nothing was lost. */
 export function incidentsOf(check: string, seen: Seen): readonly Incident[] {
   if (check !== "durability" && check !== "linearizability") return [];

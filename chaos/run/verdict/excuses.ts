@@ -7,6 +7,7 @@ import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Concern, Excuse } from "../../../harness/record/excuse.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
+import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../harness/workload/rate-limit.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 
@@ -23,7 +24,7 @@ export function excused<Result extends CheckResult | GateResult>(
   evidence: Evidence,
 ): Result {
   if (result.verdict !== "fail") return result;
-  const all = [starvationIn(evidence), linkOutageIn(evidence), idleFaultIn(evidence)];
+  const all = [starvationIn, linkOutageIn, idleFaultIn, rateLimitIn].map((find) => find(evidence));
   const cause = all.find((found) => found?.explains.some((explained) => explained === concern));
   if (cause === undefined) return result;
   const why = `${result.why}; ${cause.why}`;
@@ -61,4 +62,16 @@ function idleFaultIn({ plan, injected }: Evidence): Disturbance | undefined {
     why: `${nameOfStep(first.step)} of ${first.target} did not take effect`,
     explains: idle.length === injected.length ? ["time", "outcome"] : ["outcome"],
   };
+}
+
+/** A limit with a large burst lets the baseline pass, and refuses the same load later. */
+function rateLimitIn({ lines, events, watchedTo }: Evidence): Disturbance | undefined {
+  const from = eventsNamed(events, "fault").findLast(({ at }) => at < (watchedTo ?? 0))?.at ?? 0;
+  const failures = lines.flatMap((line) =>
+    "error" in line && line.at > from && line.at <= (watchedTo ?? 0) ? line : [],
+  );
+  const limited = failures.filter(({ type, error }) => isRateLimited({ kind: type, error })).length;
+  if (2 * limited <= failures.length) return undefined;
+  const why = `${limited} requests after the faults got status 429. ${RATE_LIMIT_ADVICE}`;
+  return { excuse: "rate-limit", why, explains: ["time", "outcome"] };
 }

@@ -30,6 +30,8 @@ export interface ExpectationInput {
   readonly events: readonly RunEvent[];
   readonly faults: readonly SeenFault[];
   readonly recovery: readonly Recovery[];
+  /** The longest gap before the first fault, which measures machine noise. 0 in `sim`. */
+  readonly calmGapMs: number;
   /** Client operations by outcome. */
   readonly operations: VerdictDocument["operations"];
 }
@@ -147,9 +149,16 @@ function judgeMismatches(expected: Expectations["boots"], events: readonly RunEv
   return count("lockstep mismatches", expected, () => seen).map((found) => ({ ...found, concern }));
 }
 
-function judgeInterruption({ recovery }: ExpectationInput, limitMs: number): Found {
-  const { verdict, why } = compareTime("maxDowntimeMs", recovery, limitMs);
-  return { verdict, why, concern: "time" };
+/** The stages of a failover: detect, arbitrate, boot, serve. */
+const STAGES = 4;
+
+/** Unlike a gate, this limit lets each stage be as late as a reply was in the baseline. */
+function judgeInterruption({ recovery, calmGapMs }: ExpectationInput, limitMs: number): Found {
+  const { verdict, value, why } = compareTime("maxDowntimeMs", recovery, limitMs);
+  if (verdict !== "fail") return { verdict, why };
+  if ((value ?? 0) > limitMs + STAGES * calmGapMs) return { verdict, why, concern: "time" };
+  const noise = `replies stalled for ${calmGapMs.toFixed(1)} ms before any fault`;
+  return { verdict: "unknown", why: `${why}; the machine is too busy to tell: ${noise}` };
 }
 
 function judgeResync(events: readonly RunEvent[], kind: "delta" | "full"): Found {

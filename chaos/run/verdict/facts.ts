@@ -45,6 +45,8 @@ export interface Facts extends Evidence, RunFacts {
   readonly problems: readonly CheckResult[];
   readonly own: VmFindings | undefined;
   readonly figures: Omit<Judged, "verdict" | "checks">;
+  /** The longest gap between replies before the first fault, which measures machine noise. */
+  readonly calmGapMs: number;
 }
 
 /** Empty figures for an unchecked run. */
@@ -100,6 +102,7 @@ export function factsOf(evidence: Evidence): Facts {
     own,
     isSimulated: isSimulated(plan.bed),
     measured: { durability: durability.check, recovery: check, audit: audit?.check ?? NOT_AUDITED },
+    calmGapMs: isSimulated(plan.bed) ? 0 : (timed?.calmGapMs ?? 0),
     figures: {
       ...(own?.figures(lost) ?? { lost }),
       recovery,

@@ -3,7 +3,7 @@
  * record, and merges the results.
  */
 
-import { concernOf } from "../../../harness/check/concerns.ts";
+import { concernOf, isAboutRecovery } from "../../../harness/check/concerns.ts";
 import { markUnchecked } from "../../../harness/check/loss.ts";
 import { mergeVmChecks, type VmCheck } from "../../../harness/check/merge-vms.ts";
 import { operationsOf } from "../../../harness/check/operations.ts";
@@ -15,6 +15,7 @@ import type { CheckResult, VmVerdict } from "../../../harness/record/types.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { vmsOf } from "../../../harness/systems/vm/vms.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { withHeal } from "./causes.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
 import { excused, starvationIn } from "./excuses.ts";
 import { factsOf, type Judged } from "./facts.ts";
@@ -28,7 +29,9 @@ export function judge(evidence: Evidence): Judged {
   const judged = markUnchecked(judgeByVm(evidence));
   const whole = { ...judged, ...splitSkipped(judged.checks), ...(starved !== null && { starved }) };
   if (whole.verdict === "pass") return { ...whole, tested: testedBy(evidence, whole) };
-  return { ...whole, ...quotesOf(evidence) };
+  const stuck = whole.checks.find((check) => isAboutRecovery(check) && check.verdict === "fail");
+  const checks = whole.checks.map((check) => (check === stuck ? withHeal(check, evidence) : check));
+  return { ...whole, checks, ...quotesOf(evidence, stuck !== undefined) };
 }
 
 function judgeOneVm(evidence: Evidence): Judged {

@@ -50,7 +50,7 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
   },
   {
     name: "expectations",
-    check: ({ plan: { bed, expect }, events, injected, figures: { recovery }, all }) => {
+    check: ({ plan: { bed, expect }, events, injected, figures: { recovery }, calmGapMs, all }) => {
       const operations = countOperations(all.filter(isUndeclined));
       return checkExpectations({
         bed,
@@ -58,6 +58,7 @@ const REGISTRY: readonly RunChecker<CheckInput>[] = [
         events,
         faults: injected,
         recovery,
+        calmGapMs,
         operations,
       });
     },

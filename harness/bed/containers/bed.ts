@@ -7,6 +7,7 @@
  * so that the next run's bed can take them over.
  */
 import { join } from "node:path";
+import type { LogLine } from "../../check/announced-retry.ts";
 import type { Hit, Traffic } from "../../record/event-fields.ts";
 import type { Micros } from "../../record/types.ts";
 import type { Bed, RealFacilities } from "../../rig/bed.ts";
@@ -24,7 +25,7 @@ import { RealTime } from "../local/real-time.ts";
 import type { Deployment, Env } from "./deployment.ts";
 import { Containers } from "./engine/containers.ts";
 import { RunProject } from "./engine/project.ts";
-import type { StampedLine } from "./engine/saved-log.ts";
+import { type StampedLine, sampleOf } from "./engine/saved-log.ts";
 import { flowsBetween } from "./network/flows.ts";
 import { HolderLinks } from "./network/links.ts";
 import { HolderNetwork } from "./network/network.ts";
@@ -234,10 +235,25 @@ export class ContainerBed extends RealTime implements Bed {
     return this.ending;
   }
 
+  /** The sample of each log that the record would get if the run ended now. */
+  async readLogs(): Promise<readonly LogLine[]> {
+    const logs = this.containers.all.map(async ({ name, node }) =>
+      sampleOf(await this.containers.stampedLog(name)).map(({ timeMs, text }) => ({
+        at: this.#runTimeOf(timeMs),
+        process: node.name,
+        text,
+      })),
+    );
+    return (await Promise.all(logs)).flat();
+  }
+
   /** An engine in a VM may have another clock, so the time is kept within the run. */
+  #runTimeOf(timeMs: number): Micros {
+    return Math.max(0, this.now() - Math.max(0, 1_000 * (Date.now() - timeMs)));
+  }
+
   #recordLog(process: string, { timeMs, text }: StampedLine): void {
-    const ageUs = Math.max(0, 1_000 * (Date.now() - timeMs));
-    const at = Math.max(0, this.now() - ageUs);
+    const at = this.#runTimeOf(timeMs);
     this.log.add({ at, source: `server ${process}`, what: "log", process, line: text });
   }
 

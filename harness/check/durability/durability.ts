@@ -92,6 +92,10 @@ function summarize(found: {
       const why = `new writes no longer appear: ${missing}; e.g. ${example}${failures}`;
       return { name, verdict: "fail", code: "writes-stalled", why };
     }
+    if (first.outcome.isDestroyed) {
+      const why = `${describeDestroyed(found.lost)}; e.g. ${example}${failures}`;
+      return { name, verdict: "fail", code: "writes-destroyed", why };
+    }
     const count = `${found.lost.length} lost, up to ${found.oldestMs} ms old`;
     const why = `${share} checked: ${count}; e.g. ${example}${failures}`;
     return { name, verdict: "fail", code: "writes-lost", why };
@@ -116,6 +120,12 @@ function summarize(found: {
       ? `${coverage}: none missing or changed`
       : `${kept}; ${grouped(rest)} others cannot be checked: overwritten, deleted or not read`;
   return { name, verdict: "pass", why };
+}
+
+function describeDestroyed(lost: readonly AcknowledgedWrite[]): string {
+  const seconds = lost.map(({ ackedAt }) => ackedAt / 1e6).sort((left, right) => left - right);
+  const range = `from ${seconds[0]?.toFixed(1)} s to ${seconds.at(-1)?.toFixed(1)} s of the run`;
+  return `${counted(lost.length, "acknowledged write")} can no longer be read, ${range}, although a newer one can`;
 }
 
 function errorsOf(writes: readonly AcknowledgedWrite[]): readonly string[] {

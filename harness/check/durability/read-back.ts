@@ -1,5 +1,5 @@
 /** Decides whether each acknowledged write was still present at its last read-back. */
-import { NEW_WRITE_KEY } from "../../record/read-back-codes.ts";
+import { DESTROYED, NEW_WRITE_KEY } from "../../record/read-back-codes.ts";
 import type { Micros } from "../../record/types.ts";
 import { listValue, registerValue } from "../linearizability/models.ts";
 import type { Operation } from "../operations.ts";
@@ -13,6 +13,8 @@ export type WriteOutcome =
       readonly found: string;
       /** A write made after the faults did not appear either. */
       readonly isStalled?: true;
+      /** `found` is the error with which its read keeps failing. */
+      readonly isDestroyed?: true;
     }
   /** Every read-back failed or got no reply. */
   | { readonly kind: "unanswered"; readonly errors: readonly string[] }
@@ -92,7 +94,10 @@ function outcomeOf(write: Operation, ackedAt: Micros, use: KeyUse): WriteOutcome
     if (end.kind !== "ok") errors.push(end.error ?? "no reply");
     if (last !== null && at < last.at) continue;
     if (end.kind === "ok") last = { at, outcome: compare(write, read, at) };
-    else if (end.kind === "fail" && end.error.startsWith(OTHER_TYPE)) {
+    else if (end.kind === "fail" && end.error.startsWith(DESTROYED)) {
+      const found = JSON.stringify(end.error.slice(DESTROYED.length));
+      last = { at, outcome: { kind: "lost", seenAt: at, found, isDestroyed: true } };
+    } else if (end.kind === "fail" && end.error.startsWith(OTHER_TYPE)) {
       const outcome = { kind: "lost", seenAt: at, found: "another type of value" } as const;
       last = { at, outcome: isOfOneType ? outcome : UNCHECKED };
     }

@@ -266,7 +266,7 @@ function summarize(found: {
   // A service that acknowledges writes and keeps none of them has not recovered.
   if (forgotten > 0) {
     const loss = `all ${forgotten} writes acknowledged after the last fault were lost`;
-    return { name, verdict: "fail", why: `${why}; ${loss}` };
+    return { name, verdict: "fail", concern: "data", why: `${why}; ${loss}` };
   }
   return { name, verdict: isSilent ? "unknown" : "pass", why };
 }

@@ -124,6 +124,17 @@ function checkProxied(events: readonly RunEvent[]): CheckResult {
   return { name, verdict: "pass", why: `${counted(proxied, "connection")}, none bypassed a proxy` };
 }
 
+/** Empty unless the application refuses some parallel requests, and so has a limit to compare. */
+function checkCapacity(events: readonly RunEvent[]): readonly CheckResult[] {
+  const name = "capacity";
+  return eventsNamed(events, name).map(({ slots = 0, fresh = 0, waitedMs = 0 }) => {
+    const served = `it serves ${counted(slots, "request")} at once`;
+    if (slots >= fresh) return { name, verdict: "pass", why: `${served}, as a fresh copy does` };
+    const why = `${served} and refuses more, while a fresh copy serves ${fresh}; that did not change in ${Math.round(waitedMs / 1_000)} s (option drainMs). A pool may leak on errors`;
+    return { name, verdict: "fail", why };
+  });
+}
+
 export function findingsOf({ spec, events, lines }: SystemRecord): SystemFindings {
   const reported = eventsNamed(events, "stack").at(-1);
   const { name, warnings = [], notes = [], withoutPolicy = [] } = reported ?? {};
@@ -140,13 +151,21 @@ export function findingsOf({ spec, events, lines }: SystemRecord): SystemFinding
     ...(hasData ? [] : [scope]),
     ...(warning === undefined ? [] : [warning]),
     ...warnings,
+    ...eventsNamed(events, "retry-announced").map(
+      ({ process, line }) => `the run waited for a retry that ${process} had logged: ${line}`,
+    ),
   ];
   const crashes = crashesIn(events);
   return {
     ...exercise,
     ...(crashes.length === 0 ? {} : { crashes }),
     ...(withoutPolicy.length === 0 ? {} : { withoutPolicy }),
-    checks: [checkProxied(events), ...exercise.checks, ...checkStability(events)],
+    checks: [
+      checkProxied(events),
+      ...exercise.checks,
+      ...checkStability(events),
+      ...checkCapacity(events),
+    ],
     ...(name === undefined ? {} : { name }),
     ...(hasPeers || eventsNamed(events, "promoted").length === 0
       ? {}

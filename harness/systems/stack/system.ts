@@ -8,8 +8,9 @@ import type { ContainerBed } from "../../bed/containers/bed.ts";
 import { notReady } from "../../bed/containers/bring-up.ts";
 import { networkOwner } from "../../bed/containers/deployment.ts";
 import { flowsBetween } from "../../bed/containers/network/flows.ts";
+import { faultsOf } from "../../check/events.ts";
 import type { Micros } from "../../record/types.ts";
-import type { Address } from "../../rig/connection.ts";
+import { type Address, type ReusableDeployment, TIMEOUT_MS } from "../../rig/connection.ts";
 import type { Spare, StartContext } from "../../rig/definition.ts";
 import {
   type ClientAddress,
@@ -93,10 +94,14 @@ export class StackSystem {
         containers.all.every((container) => containers.isReady(container)) && !bed.links.hasCuts,
       onMisuse: (message) => this.#servers.onMisuse(message),
     });
-    const deployment = {
+    const deployment: ReusableDeployment = {
       identity: bed.project,
       redact: stack.redact,
       startCopy: () => this.#copy.start(),
+      slots: {
+        clients: () => this.#parallelClients(),
+        report: (found) => bed.report("capacity", found),
+      },
     };
     this.#copy = new FreshCopy(context, startCopy);
     this.volumes = new Volumes(bed, stack, spec.seed, context);
@@ -144,6 +149,7 @@ export class StackSystem {
       ...this.#clients.rigMembers(),
       isServed: () => this.#isServed(),
       firstWarmUpMs: () => bed.firstWarmUpMs,
+      readLogs: () => bed.readLogs(),
       startWorkload: (load: WorkloadSpec) => this.#startLoad(load),
       terminate: (...nodes: readonly string[]) => bed.terminate(...nodes),
       crash: (...nodes: readonly string[]) => bed.crash(...nodes),
@@ -262,6 +268,16 @@ export class StackSystem {
         site: name,
       })),
     );
+  }
+
+  /**
+   * As many as the probe keeps waiting during an outage. None without a fault, or while a service is
+   * down, which rightly costs capacity.
+   */
+  #parallelClients(): number {
+    const periodUs = this.#clients.load?.probeStatus()?.periodUs ?? Number.POSITIVE_INFINITY;
+    const applies = faultsOf(this.#bed.events()).length > 0 && this.#watch.isRedundant();
+    return applies ? Math.floor((1_000 * TIMEOUT_MS) / periodUs) : 0;
   }
 
   #primary(): string | null {

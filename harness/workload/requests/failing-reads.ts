@@ -11,9 +11,15 @@ import { writeAndRead } from "./capacity.ts";
 import type { ReadBack } from "./missing-writes.ts";
 import { Search } from "./search.ts";
 
+export interface FailingRead {
+  /** For the history's read of `FAILING_READ_KEY`. */
+  readonly error?: string;
+  /** The ids of writes that the application fails to read, although it reads a newer one. */
+  readonly destroyed?: ReadonlySet<number>;
+}
+
 /**
- * Returns the error for the history's read of `FAILING_READ_KEY`. Undefined if the read works, or
- * if writes fail too: the probe has then measured the outage.
+ * Empty if the read works, or if writes fail too: the probe has then measured the outage.
  *
  * @param search has waited `drainMs` for the writes
  */
@@ -21,27 +27,38 @@ export async function failingReadOf(
   search: Search,
   writes: readonly Write[],
   how: ReadBack,
-): Promise<string | undefined> {
+): Promise<FailingRead> {
   const { reader, read, drainMs } = how;
   const suspects = search.unserved(writes);
-  if (suspects.length === 0 || reader.isClosed()) return undefined;
+  if (suspects.length === 0 || reader.isClosed()) return {};
   const again = new Search(reader, read);
-  if ((await again.addOne()) === null) return undefined;
+  const newWrite = await again.addOne();
+  if (newWrite === null) return {};
   await again.look(suspects);
   const unserved = again.unserved(suspects);
   const [first] = unserved;
-  if (first === undefined || reader.isClosed()) return undefined;
+  if (first === undefined || reader.isClosed()) return {};
+  const { isListing } = reader.application.file;
+  // A read without any reply may only be slow.
+  if (
+    !isListing &&
+    again.counts.has(newWrite.id) &&
+    unserved.every(({ id }) => again.rejected.has(id))
+  )
+    return { destroyed: new Set(unserved.map(({ id }) => id)) };
   const error = JSON.stringify(again.errors.get(first.id));
   const seen = `writes succeed, but the read of ${counted(unserved.length, "acknowledged write")} still fails after ${drainMs / 1_000} s (option drainMs): ${error}`;
-  if (!reader.application.file.isListing) return `${seen}. It worked before the faults`;
+  if (!isListing) return { error: `${seen}. It worked before the faults` };
 
   // A listing may also fail because the load has made it too long.
   how.onProgress("the read keeps failing: testing it on a fresh copy, without a fault");
   try {
     await how.withCopy((copy) => writeAndRead(copy, reader.application.writesSent, how));
-    return `${seen}. It works on a fresh copy with as many writes`;
+    return { error: `${seen}. It works on a fresh copy with as many writes` };
   } catch (failure: unknown) {
     const [why] = messageOf(failure).split("\n");
-    return `${UNREADABLE}${seen}. The listing may have grown too long (${why}). Read by id to decide`;
+    return {
+      error: `${UNREADABLE}${seen}. The listing may have grown too long (${why}). Read by id to decide`,
+    };
   }
 }

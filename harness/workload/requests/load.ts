@@ -7,7 +7,12 @@
  * the key `<id>`. If the file's read is a listing, which returns all writes, the history has an
  * `append` for each write and one `list`.
  */
-import { FAILING_READ_KEY, NEW_WRITE_KEY, UNREADABLE } from "../../record/read-back-codes.ts";
+import {
+  DESTROYED,
+  FAILING_READ_KEY,
+  NEW_WRITE_KEY,
+  UNREADABLE,
+} from "../../record/read-back-codes.ts";
 import type { Clock, Ending, Endpoint, SystemSession } from "../../rig/connection.ts";
 import { hideSecrets } from "../../support/secrets.ts";
 import { type Choice, readBack } from "../choice.ts";
@@ -22,6 +27,7 @@ import { nextId } from "./ids.ts";
 import { searchFor } from "./missing-writes.ts";
 import { firstWrite, prove } from "./proof.ts";
 import { READ_TIMEOUT_MS, type Reader } from "./search.ts";
+import { compareSlots } from "./slots.ts";
 
 /**
  * How long to wait for missing writes after the faults. BullMQ redelivers a job after up to 60 s,
@@ -135,7 +141,7 @@ export class RequestLoad {
       onProgress,
     };
     const { search, absence } = await searchFor(this.#acknowledged, how);
-    const failingRead = await failingReadOf(search, this.#acknowledged, how);
+    const { error: failingRead, destroyed } = await failingReadOf(search, this.#acknowledged, how);
     if (this.#isClosed) return;
     if (failingRead !== undefined)
       record(slot, readBack("read", FAILING_READ_KEY), { kind: "fail", error: failingRead });
@@ -143,6 +149,7 @@ export class RequestLoad {
       if (search.counts.has(id)) return undefined;
       const why = absence.kind === "unreadable" ? absence.why : doubt;
       const error = search.errors.get(id) ?? (why && `${UNREADABLE}${why}`);
+      if (destroyed?.has(id)) return { kind: "fail", error: `${DESTROYED}${error}` };
       return error === undefined ? undefined : { kind: "fail", error };
     };
     if (absence.kind === "stalled")
@@ -157,6 +164,16 @@ export class RequestLoad {
       const value = search.counts.has(write.id) ? String(write.id) : null;
       record(slot, readBack("read", String(write.id)), failureOf(write) ?? { kind: "ok", value });
     }
+  }
+
+  /** Tests whether the faults have cost the application some of its capacity. Call it last. */
+  async checkSlots(onProgress: (line: string) => void = () => undefined): Promise<void> {
+    const { slots } = this.#setting.target.deployment ?? {};
+    const clients = slots?.clients() ?? 0;
+    const times = { drainMs: this.#drainMs, readyMs: this.#readyMs };
+    const how = { ...times, clients, withCopy: this.#withCopy, onProgress };
+    const found = await compareSlots(this.#reader, how);
+    if (found !== null && !this.#isClosed) slots?.report(found);
   }
 
   close(): void {

@@ -3,6 +3,8 @@
  * succeed, the read must find it, and the read must not find an id that was never written. If the
  * read is a listing, which returns all writes, it must also hold a burst of them.
  */
+
+import { isRateLimited, RATE_LIMIT_ADVICE } from "../rate-limit.ts";
 import { type Exchange, lacking } from "./application.ts";
 import { isSuccess } from "./expectations.ts";
 import { idsIn, nextId } from "./ids.ts";
@@ -158,7 +160,9 @@ async function untilServed(
     const mayBeStarting = !isRefused || reply.status === 404 || isSuccess(reply.status);
     if (reader.now() - began > (mayBeStarting ? readyMs : REFUSED_FOR_MS)) {
       const why = `${request.at}: the ${noun} failed before any fault (${failure.error})`;
-      const advice = "Correct the request. If this reply means success, say so with # @expect.";
+      const advice = isRateLimited(failure)
+        ? `${RATE_LIMIT_ADVICE}.`
+        : "Correct the request. If this reply means success, say so with # @expect.";
       if (isRefused) throw refusal(reader, why, [done], advice);
       const hint = "Check the URL and its port, and the logs in the run folder.";
       throw refusal(reader, why, [done], hint, "WORKLOAD_FAILED");

@@ -46,5 +46,8 @@ export function blockNamed(blocks: readonly Block[], name: string): Block | unde
   const [found, second] =
     named.length > 0 ? named : blocks.filter((block) => nameOf(block) === wanted);
   if (second === undefined) return found;
-  throw mistake(second.names[0] ?? second.start, `there is already a request named ${name}`);
+  const hint = wanted.startsWith("setup")
+    ? "Give each a name that starts with setup, such as setup-user and setup-login. They run in the file's order."
+    : "Rename one. A request whose name starts with setup runs once, before the load.";
+  throw mistake(second.names[0] ?? second.start, `there is already a request named ${name}`, hint);
 }

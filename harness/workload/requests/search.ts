@@ -64,6 +64,8 @@ export class Search {
   readonly counts = new Map<number, number>();
   /** Why a write is neither found nor known to be absent. */
   readonly errors = new Map<number, string>();
+  /** The last read of each of these writes got a reply, which was a failure. */
+  readonly rejected = new Set<number>();
   listing: Listing = { counts: new Map(), rows: 0 };
   /** A new row has pushed an old one out of the listing, which therefore has a size limit. */
   hasDisplaced = false;
@@ -182,6 +184,8 @@ export class Search {
       const error = said === "" ? failure.error : `${failure.error}: ${said}`;
       for (const { id } of writes) {
         this.errors.set(id, error);
+        if (reply === null) this.rejected.delete(id);
+        else this.rejected.add(id);
         if (isRefusal(reply)) this.#failing.delete(id);
         else this.#failing.add(id);
       }

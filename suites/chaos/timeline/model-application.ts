@@ -5,6 +5,7 @@
 import { type Plan, planRun } from "../../../chaos/plan/plan.ts";
 import { scenarioFrom } from "../../../chaos/plan/scenario.ts";
 import { takeBaseline } from "../../../chaos/run/timeline/baseline.ts";
+import type { Injection } from "../../../chaos/run/timeline/injections.ts";
 import { awaitRecovery } from "../../../chaos/run/timeline/recovery.ts";
 import { evidenceOf } from "../../../chaos/run/verdict/evidence.ts";
 import { checkConvergence } from "../../../chaos/run/verdict/steps.ts";
@@ -44,6 +45,12 @@ export interface Model {
   readonly rate?: number;
   /** It refuses the requests of each second beyond these. */
   readonly rateLimit?: number;
+  /** Of its refusals. Default 503. */
+  readonly status?: number;
+  /** It logs this line at the fault. */
+  readonly logs?: string;
+  /** As without `--deadline`. */
+  readonly isDeadlineOpen?: boolean;
   /**
    * Its requests contend for a lock. They get it in random order, and each takes this many times as
    * long while over ten are waiting.
@@ -106,7 +113,7 @@ class Application {
     const reply = (ending: Ending): void =>
       this.#clock.after(1_000 * this.#model.latencyMs, () => end(ending));
     this.#clock.after(1_000 * TIMEOUT_MS, () => end({ kind: "info", error: "TIMEOUT" }));
-    if (this.#refuses()) reply({ kind: "fail", error: "status 503" });
+    if (this.#refuses()) reply({ kind: "fail", error: `status ${this.#model.status ?? 503}` });
     else this.longestQueue = Math.max(this.longestQueue, this.#queue.push(reply));
     this.#work();
   }
@@ -149,12 +156,12 @@ class Application {
   }
 }
 
-function planOf({ rate }: Model): Plan {
+function planOf({ rate, isDeadlineOpen = false }: Model): Plan {
   const steps = [{ atMs: 0, fault: "pause-host", on: "a", forMs: 1_000 }];
   const fields = { system: "etcd", steps, converge: "redundant", calmMs: 1_500 };
   const plan = planRun(scenarioFrom("model", fields), { seed: 1, bed: "local" });
   const workload = { ...plan.workload, choosesRate: rate === undefined };
-  return { ...plan, workload, deadlineMs: DEADLINE_MS };
+  return { ...plan, workload, deadlineMs: DEADLINE_MS, isDeadlineOpen };
 }
 
 async function startLoad(model: Model, application: Application, clock: Clock) {
@@ -211,6 +218,7 @@ export async function runModel(model: Model) {
     waitFor: clock.until.bind(clock),
     report,
     events: () => events,
+    readLogs: async () => [{ at: fault.atInjectUs, process: "a", text: model.logs ?? "" }],
   };
   const state = { isRedundant: () => true, hosts: () => [], topology: { hosts: [] } };
   const rig = { ...members, ...state } as unknown as Rig;
@@ -225,7 +233,7 @@ export async function runModel(model: Model) {
   report("fault", { ...fault, state: "healed" });
   if (Number.isFinite(model.outageMs))
     clock.after(1_000 * model.outageMs, () => application.setDown(false));
-  const injections = { all: [], open: () => [] };
+  const injections = { all: [{ at: fault.atInjectUs } as Injection], open: () => [] };
   await awaitRecovery({ rig, plan, injections, workload, onProgress });
   await workload.finish(clock.now() + 1_000 * TIMEOUT_MS);
 

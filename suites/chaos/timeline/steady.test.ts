@@ -187,3 +187,29 @@ await t.test(
     t.equal(deadlineAfter("started", 70_000, false), 20_000);
   },
 );
+
+await t.test("a rate limit that no rate fits is named without the long wait", async (t) => {
+  const limited = { ...SLOW, workMs: 1, status: 429 };
+  // The service would be steady after 15 s, so a run that had waited would go on.
+  const strict = { ...limited, warmUpMs: 15_000 };
+  await t.rejects(runModel(strict), { message: /raise that limit for the test$/ });
+  await t.rejects(runModel({ ...strict, rate: 20 }), { message: /test, or lower --rate$/ });
+  t.match(await runModel({ ...limited, rateLimit: 8 }), { verdict: "pass" }, "a rate that fits");
+});
+
+await t.test("the deadline counts from a retry that the service has logged", async (t) => {
+  const model: Model = { ...SLOW, outage: "refuse", outageMs: 59_000, isDeadlineOpen: true };
+  const verdictOf = async (changes: Partial<Model>): Promise<string> =>
+    (await runModel({ ...model, logs: "Retry in 60 secs.", ...changes })).verdict;
+  for (const logs of [
+    "Retry in 60 secs.",
+    "reconnecting in 60000ms",
+    "retrying the write in 1m0s",
+    "waiting 1 minute before retrying",
+  ])
+    t.equal(await verdictOf({ logs }), "pass", logs);
+  for (const logs of ["served in 60 s", "retry in 60 ms", "retry in 60 minutes"])
+    t.equal(await verdictOf({ logs }), "fail", logs);
+  t.equal(await verdictOf({ outageMs: Infinity }), "fail", "the line alone proves nothing");
+  t.equal(await verdictOf({ isDeadlineOpen: false }), "fail", "the user's deadline holds");
+});

@@ -1,6 +1,7 @@
 /**
  * A scenario's `expect` section is evaluated correctly against what the run recorded. Each test
- * builds a few events and figures by hand, with the first fault at 100 µs.
+ * builds a few events and figures by hand, with the first fault at 100 µs. `calmGapMs` is the
+ * longest gap between replies before that fault.
  */
 import t from "tap";
 import {
@@ -19,6 +20,7 @@ function judge(given: Given): string {
     events: [],
     faults: [{ target: "a", at: 100 }],
     recovery: [],
+    calmGapMs: 10,
     operations: { ok: 1, fail: 0, info: 0 },
     ...given,
   });
@@ -71,10 +73,21 @@ await t.test("a fault that missed its intended moment gives unknown, not fail", 
   t.end();
 });
 
-await t.test("a downtime above the bed's limit fails, as it does for a gate", (t) => {
-  const expect = { interruptionMaxMs: { sim: 60, local: 300 } };
-  t.match(judge({ expect, recovery: [interrupted(300)] }), /^pass/);
-  t.match(judge({ expect, recovery: [interrupted(301)] }), /^fail/);
+await t.test("a downtime excess that a busy machine could explain is unknown", (t) => {
+  const taken = (interruptionMs: number, calmGapMs: number) =>
+    judge({
+      expect: { interruptionMaxMs: { sim: 60, local: 300 } },
+      recovery: [interrupted(interruptionMs)],
+      calmGapMs,
+    });
+  t.match(taken(300, 20), /^pass/);
+  t.match(
+    taken(380, 20),
+    /^unknown: .*too busy/,
+    "four stages, each as late as a reply in the baseline phase",
+  );
+  t.match(taken(381, 20), /^fail/);
+  t.match(taken(301, 0), /^fail/, "simulated time waits for no processor");
   t.end();
 });
 
@@ -86,8 +99,8 @@ await t.test("a downtime that is certainly too long fails, however late the clie
     });
   const coarse = (measuredMs: number) => seen({ measuredMs, resolutionMs: 26 });
   t.match(coarse(5_000), /^fail: downtime 4974\.0 ms to 5026\.0 ms, limit 300 ms/);
-  t.match(coarse(327), /^fail/);
-  t.match(coarse(326), /^unknown/);
+  t.match(coarse(367), /^fail/);
+  t.match(coarse(366), /^unknown: .*too busy/);
   t.match(coarse(290), /^unknown/, "it may be above or below");
   t.match(coarse(274), /^pass/);
   const unseen = { measuredMs: null, resolutionMs: null };

@@ -45,6 +45,8 @@ const EDITS: Readonly<Record<string, (record: Pinned, rest: string) => Partial<P
   truncate: () => ({ tail: '{"type":"inv' }),
   /** Changes nothing: it names a figure to print, by its path in the verdict. */
   show: () => ({}),
+  /** Changes nothing: it prints whether the reason of a check has this text. */
+  says: () => ({}),
 };
 
 export function readPinned(folder: string): Pinned {
@@ -69,7 +71,11 @@ export function resultOf(pinned: Pinned, commands: readonly string[], scratch: s
   writeFileSync(join(scratch, RUN_FILES.events), ndjson(events));
   const run = recheckRun(scratch, scratch);
   const paths = commands.flatMap((command) => /^show (.*)/.exec(command)?.[1] ?? []);
-  return [...statusesOf(run), ...paths.map((path) => `${path}: ${figureOf(run, path)}`)].join("\n");
+  const figures = paths.map((path) => `${path}: ${figureOf(run, path)}`);
+  const said = commands
+    .flatMap((command) => /^says (.*)/.exec(command)?.[1] ?? [])
+    .map((text) => `said: ${run.checks.some(({ why }) => why.includes(text))}`);
+  return [...statusesOf(run), ...figures, ...said].join("\n");
 }
 
 function edited(record: Pinned, command: string): Pinned {

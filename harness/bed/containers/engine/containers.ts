@@ -247,12 +247,16 @@ export class Containers {
     this.#logsSince = endedAt;
   }
 
+  /** This run's part of a container's log, with secrets hidden. */
+  async stampedLog(name: string): Promise<readonly StampedLine[]> {
+    // One stream may end inside a line, as after a prompt.
+    const { stdout, stderr } = await this.#readLog(name, "--timestamps");
+    return stampedLinesOf(`${stdout}\n${stderr}`, this.#project.deployment.redact);
+  }
+
   async #saveLogs(runDir: string): Promise<void> {
     const save = async ({ node, name }: Container): Promise<void> => {
-      const { redact } = this.#project.deployment;
-      // One stream may end inside a line, as after a prompt.
-      const { stdout, stderr } = await this.#readLog(name, "--timestamps");
-      const lines = stampedLinesOf(`${stdout}\n${stderr}`, redact);
+      const lines = await this.stampedLog(name);
       for (const line of sampleOf(lines)) this.#observer.onLog(node.name, line);
       writeFileSync(
         join(runDir, `${node.name}.log`),

@@ -40,6 +40,7 @@ const probeStatus = v.object({
   settledTo: v.number(),
   fastestUs: v.nullable(v.number()),
   backlogUs: v.number(),
+  rateLimited: v.number(),
 });
 const LineSchema = v.union([
   v.object({ ready: v.literal(true) }),

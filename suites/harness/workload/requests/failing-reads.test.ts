@@ -68,12 +68,23 @@ for (const read of sampled([BY_NUMBER, LIST], 1)) {
   });
 }
 
-await t.test("one write that can no longer be read fails, with the reply", async (t) => {
+await t.test("one write that can no longer be read is lost, with the reply", async (t) => {
   const shop = new Shop();
   const load = await proved(t, shop, fileOf(BY_NUMBER));
   await load.write(3);
   answer(shop, "GET /orders/2", CORRUPT);
-  t.match(await load.judge(), { reads: /^fail: .* of 1 acknowledged write .*Unexpected end/ });
+  const durability =
+    /^fail: 1 acknowledged write can no longer be read, from [\d.]+ s to .*Unexpected end/;
+  t.match(await load.judge(), { lost: 1, code: "writes-destroyed", durability, reads: undefined });
+  t.same(brokenRules(load.history.lines), []);
+});
+
+await t.test("a read that gets no reply shows no loss", async (t) => {
+  const shop = new Shop();
+  const load = await proved(t, shop, fileOf(BY_NUMBER));
+  await load.write(3);
+  answer(shop, "GET /orders/2", null);
+  t.match(await load.judge(), { lost: 0, reads: /^fail: .* of 1 acknowledged write/ });
 });
 
 await fullSizeTest("a listing that the load may have made too long is unknown", async (t) => {

@@ -227,3 +227,16 @@ await t.test("a listing counts rows, not the places where a row shows its id", (
   t.same(counts(`a%20${a} \\u0022${b} ${b}`), [1, 2, 0]);
   t.end();
 });
+
+await t.test("two requests named setup are refused with names that work", async (t) => {
+  const parse = (second: string) => {
+    const setups = ["setup", second].map((name) => `# @name ${name}\nPOST http://shop/\n###\n`);
+    const write = "POST http://shop/{{setup.response.body.$.a}}";
+    return parseRequestFile(setups.join("") + write, "/a.http", {});
+  };
+  t.throws(() => parse("setup"), {
+    code: "BAD_SCENARIO",
+    hint: /such as setup-user and setup-login/,
+  });
+  t.equal(parse("setup-login").setup.length, 2);
+});

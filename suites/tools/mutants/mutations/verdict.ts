@@ -13,16 +13,16 @@ function mutant(name: string, file: string, find: string, replace: string): Muta
 }
 
 export const VERDICT_MUTATIONS: readonly Mutation[] = [
-  mutant("a starved machine excuses nothing", EXCUSES, "[starvationIn(evidence), ", "["),
+  mutant("a starved machine excuses nothing", EXCUSES, "[starvationIn, ", "["),
   mutant("every machine counts as starved", EXCUSES, "const [starved]", "const [starved = {}]"),
-  mutant("an outage of the real link excuses nothing", EXCUSES, "linkOutageIn(evidence), ", ""),
+  mutant("an outage of the real link excuses nothing", EXCUSES, "linkOutageIn, ", ""),
   mutant(
     "every run counts as hit by an outage of the real link",
     EXCUSES,
     'verdict === "pass"',
     "false",
   ),
-  mutant("a fault that did not act excuses nothing", EXCUSES, ", idleFaultIn(evidence)", ""),
+  mutant("a fault that did not act excuses nothing", EXCUSES, ", idleFaultIn", ""),
   mutant("every fault counts as not having acted", EXCUSES, " && proof?.hasBitten === false", ""),
   mutant(
     "a fault that did not act excuses the downtime of another",
@@ -68,4 +68,6 @@ export const VERDICT_MUTATIONS: readonly Mutation[] = [
     '"budget" in step && step.budget === "outside"',
     "true",
   ),
+  mutant("a rate limit excuses nothing", EXCUSES, ", rateLimitIn", ""),
+  mutant("every error counts as a rate limit", EXCUSES, "2 * limited <= failures.length", "false"),
 ];
