@@ -21,23 +21,29 @@ const DOTS_MAX = 60;
 
 /** For summaries without their run folders. */
 export function renderHistory(trends: readonly Trend[], leftOut: readonly string[]): string {
-  const builds = new Set(trends.flatMap((trend) => trend.builds));
+  const builds = buildsIn(trends);
   const days = [...builds].map(({ date }) => date.slice(0, 10)).sort();
   const title = `History of ${counted(builds.size, "build")}`;
   const scenarios = counted(new Set(trends.map(({ scenario }) => scenario)).size, "scenario");
   return page(title, [
     header(title, `${scenarios} · ${days[0]} to ${days.at(-1)}`),
     leftOut.map((why) => callout("unknown", "Left out", why)),
-    historySections(trends),
+    changesSection(trends),
+    historySection(trends),
   ]);
 }
 
-export function historySections(trends: readonly Trend[]): Content {
+export function buildsIn(trends: readonly Trend[]): ReadonlySet<Build> {
+  return new Set(trends.flatMap((trend) => trend.builds));
+}
+
+export function changesSection(trends: readonly Trend[]): Content {
+  return trends.length > 0 && section("Changes", changeTable(trends));
+}
+
+export function historySection(trends: readonly Trend[]): Content {
   return (
-    trends.length > 0 && [
-      section("Changes", changeTable(trends)),
-      section("History", legend(Object.values(MARKS)), trends.map(trendCharts)),
-    ]
+    trends.length > 0 && section("History", legend(Object.values(MARKS)), trends.map(trendCharts))
   );
 }
 

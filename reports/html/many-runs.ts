@@ -15,7 +15,7 @@ import { serviceTableOf } from "../model/service-table.ts";
 import { summaryView } from "../model/summary.ts";
 import { testedByAll } from "../model/tested.ts";
 import { totalsOf, worstFirst } from "../model/totals.ts";
-import { historySections } from "./history.ts";
+import { buildsIn, changesSection, historySection } from "./history.ts";
 import { matrixSection } from "./matrix.ts";
 import { badge, callout, cards, header, note, searchable, section, table } from "./parts.ts";
 import { runPage } from "./run.ts";
@@ -55,6 +55,7 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
   const scenarios = counted(new Set(runs.map(({ scenario }) => scenario)).size, "scenario");
   const commits = [...new Set(runs.map(({ commit }) => commit))];
   const origin = commits.length === 1 ? `commit ${commits[0]}` : counted(commits.length, "commit");
+  const builds = buildsIn(batch.trends).size;
   const services = serviceTableOf(runs, batch.slower, batch.skipped);
   const tested = batch.verdict === "pass" ? testedByAll(runs) : null;
   const failed = runs
@@ -68,18 +69,19 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
         " ",
         runs.length === 0 ? "No run records" : counted(runs.length, "run"),
       ],
-      runs.length > 0 && `${scenarios} · ${origin}`,
+      runs.length > 0 && `${scenarios} · ${builds > 0 ? counted(builds, "build") : origin}`,
     ),
     batch.notes.map((text) =>
       batch.verdict === "pass" ? note(text) : callout("unknown", "Note", text),
     ),
     tested !== null && callout("pass", "Exercised", tested),
-    historySections(batch.trends),
+    changesSection(batch.trends),
     services !== null && [
       tableSection(services, link),
       findingsOf(services, link),
       gateSection(runs, link),
       callMap(services.calls),
+      historySection(batch.trends),
     ],
     failed.map((run) =>
       callout(run.verdict, run.verdict, [
@@ -92,6 +94,7 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
         cards(totalsOf(runs)),
         gateSection(runs, link),
         matrixSection(matrixOf(runs), link),
+        historySection(batch.trends),
         runList(runs, link),
       ],
     services === null &&
