@@ -82,10 +82,10 @@ await t.test("two clusters of a suite run side by side", options, async (t) => {
   for (const client of cluster.clients) t.equal(await askGuest(client, "SET", "mine", "1"), "OK");
   for (const client of other.clients) t.equal(await askGuest(client, "GET", "mine"), null);
   await other.close();
+  await cluster.load("short");
   await t.rejects(cluster.inject({ fault: "kill-host", on: String("z") }), {
     code: "BAD_SCENARIO",
   });
-  await cluster.load("short");
   const fault = await cluster.inject({ fault: "pause-host", on: "a" });
   await cluster.waitFor(() => cluster.hosts().some(({ host, runs }) => host === "b" && runs));
   t.ok(fault.proof().hasBitten);
