@@ -113,7 +113,8 @@ await t.test(
     const body = `
     const cluster = await startCluster({ system: "postgres" });
     await cluster.inject({ fault: "pause-host", on: "standby" });
-    console.log("paused");`;
+    console.log("paused");
+    await cluster.run("60s");`;
     const harness = execa("env", ["-u", "NODE_OPTIONS", process.execPath, ...script(body)], {
       cwd: userProject(t),
       reject: false,

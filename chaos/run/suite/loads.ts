@@ -1,4 +1,5 @@
 /** Starts a suite's one load: the workload that it names, or the probe beside its own client. */
+import { isAbsolute } from "node:path";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import type { ScriptedSession } from "../scripted-session.ts";
@@ -33,9 +34,12 @@ export function loadsOf(
         process.emitWarning(`${message}. ${hint}`, { code: "FAULTLINE_LATE_LOAD" });
     },
     async ensureProbe() {
-      if (startedBy !== null) return;
+      const isChosen = (options.workload ?? options.load) !== undefined;
+      // A guest from the user's file may speak only to the user's client.
+      const isOwnGuest = isAbsolute(session.plan.topology.guest ?? "");
+      if (startedBy !== null || (isOwnGuest && !isChosen)) return;
       startedBy = "fault";
-      if ((options.workload ?? options.load) !== undefined) {
+      if (isChosen) {
         await session.startLoad(workloadOfSuite(session.plan, options));
         return;
       }
