@@ -11,7 +11,15 @@ const FIXED_IN_OLDER_SWEEPS: readonly Assumption[] = [
 ];
 
 /** The defaults that most often change an answer, in that order. */
-const DECISIVE = ["--base-latency", "--flush", "--route-factor", "--loss", "--jitter", "--rate"];
+const DECISIVE = [
+  "--base-latency",
+  "--flush",
+  "--route-factor",
+  "--bandwidth",
+  "--loss",
+  "--jitter",
+  "--rate",
+];
 
 export function assumptionsOf({ assumptions = [...FIXED_IN_OLDER_SWEEPS] }: Sweep): Assumption[] {
   return assumptions;

@@ -23,13 +23,24 @@ export function describeCost({ cost }: Curve, sweep: Sweep): string {
     time(addedMs) === time(distanceMs.value)
       ? hidden
       : `, and ${time(addedMs)} at p${metric.percentile}`;
-  const adds = `${describeAsGiven(cost.rttMs, sweep)} adds ${time(distanceMs.value)} to each ${metric.kind}${more}.`;
+  const adds = `${describeAsGiven(cost.rttMs, sweep)} adds ${time(distanceMs.value)} to ${isMixed(sweep) ? "a quick" : "each"} ${metric.kind}${more}.`;
   if (budgetMs === null) return adds;
   if (budgetMs <= 0) return `${adds} That alone misses the objective.`;
   const subject = sweep.objectives.length > 1 ? `The ${nameOf(metric)} objective` : "The objective";
   const holds = tailMs === null ? "can hold only" : "holds";
   const there = askedRtt(sweep) === null ? " there" : "";
   return `${adds} ${subject} ${holds}${there} if a ${metric.kind} takes under ${time(budgetMs)} without distance.`;
+}
+
+/** A workload's requests differ, and the count is that of its quicker ones. */
+function isMixed({ request, basis }: Sweep): boolean {
+  return request !== undefined && basis?.operations === undefined;
+}
+
+function tailNameOf(costs: readonly Cost[], sweep: Sweep): string {
+  if (costs.some(({ tailMs }) => time(tailMs?.value ?? 0).startsWith("-")))
+    return "+ change in queues";
+  return isMixed(sweep) ? "+ more trips, loss and queues" : "+ jitter, loss and queues";
 }
 
 const SOURCES: Readonly<Record<Cost["baseSource"], string>> = {
@@ -81,7 +92,7 @@ export function partsTableOf({ sweep, curves }: Findings): readonly (readonly st
       "+ round trips",
       ({ roundTrips, rttMs }) => `${withError(roundTrips, String)} × ${time(rttMs)}`,
     ),
-    row("+ jitter, loss and queues", ({ tailMs }) => withError(tailMs)),
+    row(tailNameOf(costs, sweep), ({ tailMs }) => withError(tailMs)),
     row("= estimate", ({ totalMs }) => withError(totalMs)),
     ...(isSimulated(sweep.bed) ? [] : [row(`measured ${where}`, observed)]),
   ];

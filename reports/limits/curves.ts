@@ -102,7 +102,7 @@ export const DOUBTS = {
   error: "the load is within the counting error of the link's capacity",
   queue: "the requests' queue kept growing",
   time: "the test reached its time limit",
-  single: "one measurement, within 10 % of the bound",
+  single: "it was measured once, and varies by more than its margin",
   trips: "the number of round trips is uncertain",
   base: "it depends on the time without distance",
   spread: "it depends on how much the time without distance varies",
@@ -171,6 +171,8 @@ export interface Curve {
   readonly answers?: Readonly<Partial<Record<Question, Answer>>>;
   /** With `--data-size`: the resync at the distance that was asked about. */
   readonly resync?: ResyncTimes;
+  /** The bytes a second that the link must have to spare for the objective of a resync. */
+  readonly resyncNeeds?: number;
   /** At the distance that was asked about, if its bytes were counted. */
   readonly linkUse?: LinkUse;
   /** At the distance that was asked about, or the farthest of a range. */

@@ -38,14 +38,22 @@ export function reasonOf(curve: Curve, findings: Findings): string {
 /** Why the level got its answer, and how far a yes holds. Empty for a range with a clear limit. */
 export function verdictOf(curve: Curve, findings: Findings): string {
   const judgement = curve.decision ?? curve.obstacle;
-  if (judgement === undefined) return "";
+  if (judgement === undefined) return describePlan(curve, findings);
   const { during, remedy } = judgement;
   const when = during === undefined ? "" : `in the link's worst stretch, ${during}, `;
   const sentences = [
+    describePlan(curve, findings),
     when + describeMargin(judgement, findings),
     remedy === undefined ? describeReach(curve, findings) : `${remedy}.`,
   ];
   return sentences.join(" ").trim();
+}
+
+/** Empty unless a range's limit has an interval that reaches below it. */
+function describePlan({ decision, limit, planRttMs = 0 }: Curve, { sweep }: Findings): string {
+  if (decision !== null || limit === null || planRttMs === 0) return "";
+  const plan = describeAsGiven(planRttMs, sweep);
+  return plan === describeAsGiven(limit.rttMs, sweep) ? "" : `Plan with ${plan}.`;
 }
 
 function describeMargin(judgement: Judgement, { objectives, sweep }: Findings): string {
@@ -56,7 +64,7 @@ function describeMargin(judgement: Judgement, { objectives, sweep }: Findings): 
     estimate === null ||
     (answer === "undecided" && askedRtt(sweep) === null)
   )
-    return `"${text}" ${answer === "no" ? "is broken" : "is undecided"}: ${why}.`;
+    return `"${text}" ${answer === "no" ? "is broken" : `is undecided${askedRtt(sweep) === null ? " in part of the range" : ""}`}: ${why}.`;
   const { metric, bound } = objective;
   const amount = (value: number): string => amountOf(value, objective);
   const isObserved =

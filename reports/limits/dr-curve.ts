@@ -40,7 +40,7 @@ export function describeTradeOff({ sweep, curves: [curve], dr }: Findings): stri
   const slow = `${mirrored.writeMs.p50?.toFixed(1)} ms`;
   const fast = `${far.writeMs.p50?.toFixed(1)} ms`;
   return [
-    `At ${describeDistance(far.setRttMs, sweep)} a write takes ${slow} (p50) with synchronous`,
+    `At ${describeDistance(far.setRttMs, sweep)} a write in this bed took ${slow} (p50) with synchronous`,
     `Level ${curve?.level} and ${fast} with DR. Acknowledged writes lost with the site:`,
     `${mirrored.lostWrites} and ${far.lostWrites}.`,
     ...problems,

@@ -112,13 +112,13 @@ function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
   if (sweep.sites !== undefined)
     return { value, detail: `${needed}. Compare it with the bulk rate.` };
   if (link === null) return { value, detail: `${needed}. The link has no limit (--bandwidth).` };
-  const has = `${needed} of ${describeBitRate(link)}`;
+  const has = `${needed}; the link has ${describeBitRate(link)}`;
   if (share === null) return { value, detail: `${has}. Add --rate to check it.` };
   const shares = eachLevel(
     asked,
     ({ curve }) => `${(100 * (curve.linkUse?.share ?? 0)).toFixed(0)} %`,
   );
-  return { value, detail: `${has}: ${shares}.` };
+  return { value, detail: `${has} (${shares} used).` };
 }
 
 function disksOf({ flushes, bed, basis }: Sweep): Text {
@@ -155,11 +155,18 @@ function resyncOf(asked: readonly Asked[], sweep: Sweep): Text {
     const detail = sweep.dataBytes === undefined ? "Give the data's size with --data-size." : "";
     return { value: "not measured", detail };
   }
+  const { resyncNeeds, linkUse } = asked[0]?.curve ?? {};
+  const isUnlimited = (linkUse?.link ?? null) === null && sweep.sites === undefined;
+  const needs =
+    resyncNeeds === undefined
+      ? ""
+      : `; the objective needs ${describeBitRate(resyncNeeds)} to spare`;
+  const caution = isUnlimited ? ` That is on a link without a limit (--bandwidth)${needs}.` : "";
   const { firstCopyMs, catchUpMs, bytesPerSecond } = times;
   const catchUp =
     catchUpMs === null ? "" : `, and ${describeTime(catchUpMs)} to catch up after an hour's outage`;
   return {
     value: describeTime(firstCopyMs),
-    detail: `estimated for ${describeBytes(sweep.dataBytes ?? 0)} at ${describeBytes(bytesPerSecond)}/s${catchUp}.`,
+    detail: `estimated for ${describeBytes(sweep.dataBytes ?? 0)} at ${describeBytes(bytesPerSecond)}/s${catchUp}.${caution}`,
   };
 }

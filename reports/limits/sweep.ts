@@ -67,6 +67,8 @@ const basisSchema = v.object({
   flushMs: v.pipe(samples, v.minLength(1)),
   /** The slowest flush of `--flush`, and the time after which the hosts drop a disk. */
   disk: v.optional(v.object({ slowestMs: amount, timeoutMs: amount })),
+  /** The known parts of the pair's downtime, and the heartbeat interval by which it varies. */
+  failover: v.optional(v.object({ timeoutMs: amount, bootMs: amount, heartbeatMs: amount })),
   timeLimitMs: v.optional(amount),
 });
 

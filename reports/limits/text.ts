@@ -16,7 +16,7 @@ import { answerOf, verdictOf } from "./direct-answer.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
 import { fourAnswersOf, sideAnswersOf } from "./four-answers.ts";
 import { siteFactsOf } from "./sites.ts";
-import { askedRtt, subjectOf } from "./sweep.ts";
+import { subjectOf } from "./sweep.ts";
 import { warningsOf } from "./warnings.ts";
 
 const TEXT_WIDTH_MIN = 20;
@@ -55,8 +55,7 @@ export function renderLimits(
       .join("") +
     footer;
   if (isVerbose) return compose([parts, ...detailsOf(findings, screen)]);
-  const sides = factsOf(sideAnswersOf(findings), screen);
-  const tradeOff = askedRtt(findings.sweep) === null ? paragraph(describeTradeOff(findings)) : "";
+  const sides = [factsOf(sideAnswersOf(findings), screen), paragraph(describeTradeOff(findings))];
   const warnings = warningsOf(findings);
   const withWarnings = (count: number, gap: string, facts = sides): string => {
     const hidden = warnings.length - count;
@@ -66,17 +65,18 @@ export function renderLimits(
       painter(screen)("yellow", paragraph(warning)),
     );
     const notes = [paragraph(describeDefaults(findings.sweep)), ...shown].join("\n").trim();
-    return compose([parts, facts, tradeOff, notes], gap);
+    return compose([parts, ...facts, notes], gap);
   };
   const layouts = [
     withWarnings(warnings.length, "\n"),
     ...warnings.map((_, index) => withWarnings(warnings.length - index, "")),
     withWarnings(0, ""),
+    withWarnings(0, "", sides.slice(0, 1)),
   ];
   const answer = renderAnswer(findings, screen);
   return (
     layouts.find((layout) => heightOf(answer + layout, screen) <= SCREEN_LINES) ??
-    withWarnings(0, "", "")
+    withWarnings(0, "", [])
   );
 }
 

@@ -32,7 +32,7 @@ export function assumptionsOf(flags: SweepFlags, settings: Settings): Assumption
   if (!flush.isDefault && isMeasured) flush.value += ", or this machine's if it is slower";
   if (flush.isDefault && flags.baseLatency !== undefined)
     flush.value += " in a resync; otherwise part of --base-latency";
-  const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush`;
+  const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush${method.rate === undefined ? "" : " and the disk's queue"}`;
   const hasOwnValues = traitsOf(method.workload?.name).replacesProbe;
   const { routeFactor, given } = description;
   return [

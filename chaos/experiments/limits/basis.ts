@@ -17,7 +17,7 @@ const EXAMPLE = "--distance 150mi --base-latency 4ms, or with its median: --base
 
 /** @throws UsageError */
 export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: string): Basis {
-  const { method, sites, timeLimitMs } = settings;
+  const { method, sites, timeLimitMs, timeoutMs, system, description } = settings;
   const { request, flush, objectives } = method;
   const { a = [DEFAULT_HARDWARE.flushMs], b = a } = flush ?? {};
   const flushMs = Array.from({ length: Math.max(a.length, b.length) }, (_, index) =>
@@ -28,6 +28,12 @@ export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: st
       slowestMs: Math.max(flush.maxMs.a, flush.maxMs.b),
       timeoutMs: timingOf(sites[0]).diskStall,
     };
+  const failover = sites[0] &&
+    hasCapability(system, "pair") && {
+      timeoutMs,
+      bootMs: description.bootMs ?? 0,
+      heartbeatMs: timingOf(sites[0]).beat,
+    };
   return {
     source: sourceOf(settings, bed),
     ...(baseLatency !== undefined && {
@@ -36,6 +42,7 @@ export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: st
     ...(request && { operations: [...request.operations] }),
     processingMs: DEFAULT_HARDWARE.processingMs,
     flushMs,
+    ...(failover && { failover }),
     ...(disk && { disk }),
     ...(Number.isFinite(timeLimitMs) && { timeLimitMs }),
   };

@@ -71,5 +71,7 @@ export interface Experiment extends Method {
   readonly samplingEndsAt?: number | undefined;
   /** Called before each request of a closed loop. The request waits for the returned promise. */
   readonly pause?: (() => Promise<void> | null) | undefined;
+  /** Watches the machine while samples are taken. */
+  readonly watch?: (work: () => Promise<void>) => Promise<void>;
   readonly onStep?: ((line: string) => void) | undefined;
 }

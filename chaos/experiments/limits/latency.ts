@@ -109,6 +109,7 @@ async function sample(
   source: Pick<RequestSource, "seat" | "next"> & { readonly rate: number | undefined },
 ): Promise<void> {
   const { bed, session, impairment, request, workload, pause, samplingEndsAt } = experiment;
+  const { watch = (work) => work() } = experiment;
   const { rate } = source;
   if (rate !== undefined) {
     const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
@@ -133,9 +134,10 @@ async function sample(
   const stopReporting = reportProgress(experiment, { kind, timed, ownMs, goal: () => goal ?? 0 });
   try {
     while (goal !== null) {
-      await timed.runTo(leadIn + goal);
+      const count: number = leadIn + goal;
+      await watch(() => timed.runTo(count));
       keep(goal);
-      const isCutShort: boolean = timed.endedInOrder < leadIn + goal;
+      const isCutShort: boolean = timed.endedInOrder < count;
       if (isCutShort) point.isOutOfTime = true;
       goal = isCutShort ? null : nextLook(experiment, point, kind, goal);
     }

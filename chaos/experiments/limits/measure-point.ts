@@ -191,11 +191,9 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
     point.rttBeforeMs = before;
     point.rttAfterMs = before;
     await impaired(experiment, async () => {
-      await machine.whileMeasuring(async () => {
-        const watched = { ...experiment, pause: () => (bed.isRealTime ? machine.pause() : null) };
-        if (canWrite(experiment)) await measureOperations(watched, point);
-        if (requests !== null) await measureRequests(watched, point, requests);
-      });
+      const watched = bed.isRealTime ? watchedBy(machine, experiment, point) : experiment;
+      if (canWrite(experiment)) await measureOperations(watched, point);
+      if (requests !== null) await measureRequests(watched, point, requests);
       if (canWrite(experiment) && experiment.isLatencyOnly !== true)
         point.writesPerSecondAt32 = await measureThroughput(experiment);
     });
@@ -206,6 +204,18 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
     point.rttBeforeMs = before ?? point.rttAfterMs;
     if (bed.isRealTime) point.overload = machine.overload(driftOf(point, rig.bed));
   }
+}
+
+/** Keeps `point.overload` current, so that sampling does not stop on an answer that it would undo. */
+function watchedBy(machine: MachineWatch, experiment: Experiment, point: Measurement): Experiment {
+  return {
+    ...experiment,
+    pause: () => machine.pause(),
+    async watch(work) {
+      await machine.whileMeasuring(work);
+      point.overload = machine.overload(0);
+    },
+  };
 }
 
 /** A system that is reached only through a URL has no client for writes and reads. */

@@ -74,7 +74,7 @@ export class MachineWatch {
   async whileMeasuring(work: () => Promise<void>): Promise<void> {
     const { latesMs, stealShare } = await this.#readingOf(work);
     this.#latesMs = this.#latesMs.concat(latesMs);
-    this.#stolen = stealShare;
+    this.#stolen = Math.max(this.#stolen, stealShare);
   }
 
   overload(driftMs: number): string[] {

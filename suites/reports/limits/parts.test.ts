@@ -150,3 +150,12 @@ await t.test("a flush that outlasts the hosts' patience is a no, however rare", 
   t.equal(withSlowest(900).answer, "yes");
   t.match(withSlowest(2_600), { answer: "no", why: /--failure-timeout 3s/ });
 });
+
+await t.test("a stated boot time adds no error to the downtime", async (t) => {
+  const basis = { ...SIMULATED, failover: { timeoutMs: 200, bootMs: 45_000, heartbeatMs: 25 } };
+  const answers = ["45.2s", "45.3s", "45.4s"].map(
+    (bound) =>
+      decide(point(5, { downtimeMs: 45_290 }), objectivesOf([`downtime < ${bound}`]), basis).answer,
+  );
+  t.same(answers, ["no", "undecided", "yes"]);
+});

@@ -9,7 +9,7 @@ import { deciding, partsOf, roundTripsOf } from "./latency-parts.ts";
 import { countsOf, unroundedTrips } from "./round-trips.ts";
 import { latenciesOf, sampledLatency } from "./samples.ts";
 
-/** The error of a figure that is measured once. A downtime varies by about one heartbeat. */
+/** The error of a figure that is measured once. */
 const SINGLE_ERROR = 0.1;
 const WRITE_MEDIAN = { kind: "write", percentile: 50 } as const;
 
@@ -24,7 +24,9 @@ export function figureOf(
   bound = Infinity,
 ): Figure | null {
   if (metric.kind === "downtime")
-    return point.downtimeMs === null ? null : unlessBusy(measuredOnce(point.downtimeMs), point);
+    return point.downtimeMs === null
+      ? null
+      : unlessBusy(downtimeOf(point.downtimeMs, point.level, basis), point);
   if (metric.kind === "resync") {
     const rate = resyncRateOf(point);
     // A resync without an end breaks a requirement instead.
@@ -38,6 +40,14 @@ export function figureOf(
   // Without a count, the bed's own time cannot be replaced.
   const isReplaced = basis.source === "calculated" || basis.stated?.kind === metric.kind;
   return isReplaced ? null : sampledLatency(metric, deciding(point), { bound });
+}
+
+/** The failure timeout and a stated boot time have no error. In lockstep the guest does not boot. */
+function downtimeOf(ms: number, level: number, basis: Basis | undefined): Figure {
+  const { timeoutMs = 0, bootMs = 0, heartbeatMs = 0 } = basis?.failover ?? {};
+  const knownMs = Math.min(ms, timeoutMs + (level === 2 ? bootMs : 0));
+  const errorMs = heartbeatMs + SINGLE_ERROR * (ms - knownMs);
+  return between(exact(ms), "single", ms - errorMs, ms + errorMs);
 }
 
 function measuredOnce(ms: number): Figure {

@@ -5,6 +5,7 @@
  * has the yes, no or undecided for that distance.
  */
 import { milesOfRtt } from "../../../../harness/record/fibre.ts";
+import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import type {
   Cost,
   Curve,
@@ -82,6 +83,12 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
     sweep,
   );
   const resync = resyncTimesOf(asked);
+  const boundsMs = objectives.flatMap(({ metric, bound }) =>
+    metric.kind === "resync" ? bound : [],
+  );
+  const resyncNeeds = Math.round(
+    (1_000 * (sweep.dataBytes ?? 0)) / Math.min(...boundsMs) / PAYLOAD_SHARE,
+  );
   const linkUse = linkUseOf(asked);
   return {
     ...curve,
@@ -89,6 +96,7 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
     answers: answersOf(sweep, asked, objectives),
     ...(cost && { cost }),
     ...(resync && { resync }),
+    ...(resyncNeeds > 0 && { resyncNeeds }),
     ...(linkUse && { linkUse }),
   };
 }
@@ -129,7 +137,7 @@ function mainCostOf(
   );
 }
 
-/** Points within a limit's interval are undecided by its nature, and need no explanation. */
+/** An undecided point also explains why a limit's interval is wide. */
 function obstacleOf(
   measured: readonly Measurement[],
   objectives: readonly Objective[],
@@ -138,11 +146,6 @@ function obstacleOf(
 ): Judgement | undefined {
   const judgements = measured.map((point) => decide(point, objectives, sweep.basis));
   if (curve.outcome === "below") return judgements[0];
-  const isClear =
-    curve.outcome === "within" &&
-    !curve.marginal &&
-    judgements.some(({ answer }) => answer === "yes");
-  if (isClear) return undefined;
   return (
     judgeCrossing(sweep, curve)[0] ?? judgements.findLast(({ answer }) => answer === "undecided")
   );
@@ -231,7 +234,9 @@ function calculatedReach(
   const reaches = objectives.map(({ metric, bound }) => {
     const cost = "percentile" in metric ? costOf(metric, bound, asked, basis) : null;
     if (!cost?.totalMs || !cost.tailMs) return Number.NaN;
-    const trips = cost.roundTrips.high + Math.max(0, cost.tailMs.high) / asked.setRttMs;
+    // In the simulator the tail's error is that of the flushes, which does not grow with distance.
+    const extraMs = basis.source === "simulated" ? cost.tailMs.value : cost.tailMs.high;
+    const trips = cost.roundTrips.high + Math.max(0, extraMs) / asked.setRttMs;
     return cost.roundTrips.high === 0
       ? Infinity
       : asked.setRttMs + (bound - cost.totalMs.high) / trips;

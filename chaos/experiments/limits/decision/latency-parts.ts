@@ -9,12 +9,7 @@
  */
 import { min, quantile, sum } from "simple-statistics";
 import type { LatencyMetric, Timed } from "../../../../reports/limits/objective.ts";
-import {
-  type Basis,
-  isUsable,
-  type Measurement,
-  measuredRtt,
-} from "../../../../reports/limits/sweep.ts";
+import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
 import { added, between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
 import { countsOf, extraTrips, wholeTrips } from "./round-trips.ts";
 import { latenciesOf, percentileOf, sampledLatency, samplesNeeded } from "./samples.ts";
@@ -70,7 +65,7 @@ export function partsOf(
   // The samples hold the round trips of the bed's link, which is never quite as long as asked. An
   // error in their number only moves time between the distance and the tail.
   const sampledTrips = wholeTrips(counts).value;
-  const linkMs = sampledTrips * measuredRtt(own);
+  const linkMs = sampledTrips * linkRttOf(own);
   const restAt = (percentile: number): Figure | null => {
     const known = { trips: sampledTrips, ...(given === null && { bound }) };
     const figure = sampledLatency({ ...metric, percentile }, own, known);
@@ -93,6 +88,11 @@ export function partsOf(
     beyondSpread(spread, given),
   );
   return { base: given.time, tail, total: added(given.time, exact(distance.value), tail) };
+}
+
+/** The round trip that was known while sampling, unless a busy machine may have lengthened it. */
+function linkRttOf(point: Measurement): number {
+  return isUsable(point) ? point.rttBeforeMs : Math.min(point.rttBeforeMs, point.rttAfterMs);
 }
 
 function referenceOf(metric: LatencyMetric, point: Measurement): readonly number[] | null {

@@ -1,4 +1,5 @@
 /** For each reason of an undecided answer, the input or run that would decide it. */
+import { protectionLevelOf } from "../../../../harness/record/level.ts";
 import type { Doubt } from "../../../../reports/limits/curves.ts";
 import type { Objective } from "../../../../reports/limits/objective.ts";
 import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
@@ -24,14 +25,15 @@ export function remedyFor(
   const sample =
     deciding(point).isOutOfTime === true ? longer : moreSamples(deciding(point), objective);
   // Only the pair runs on real sites.
-  const onLink = point.level === 0 ? "Time these requests across the real link" : ON_REAL_LINK;
+  const onLink =
+    protectionLevelOf(point) === null ? "Time these requests across the real link" : ON_REAL_LINK;
   const remedies: Record<Doubt, string> = {
     few: sample,
     close: sample,
     queue: sample,
     time: longer,
     error: onLink,
-    single: "Time many runs with faultline compare",
+    single: "Repeat it with several values of --seed, and plan with the worst",
     trips: again,
     busy: again,
     base:
@@ -43,7 +45,10 @@ export function remedyFor(
     stalls: "Run it with --bed local and FAULTLINE_TOXIPROXY=embedded",
     firewall: onLink,
     tail: onLink,
-    missing: objective === undefined ? again : `Measure again with --objective "${objective.text}"`,
+    missing:
+      objective === undefined
+        ? again
+        : `It takes a complete run with --objective "${objective.text}"`,
   };
   return remedies[doubt];
 }
