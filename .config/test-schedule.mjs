@@ -10,7 +10,7 @@
 import { existsSync, readFileSync } from "node:fs";
 
 const REAL_TIME = [
-  /^(e2e|package|node\/io|harness\/(local|workload|adapter))\//,
+  /^(e2e|project\/package|node\/io|harness\/(local|workload|adapter))\//,
   /^reports\/limits\/page\./,
   /^long\/(?!simulated\/)/,
 ];

@@ -19,7 +19,7 @@ const COMMANDS = {
 export function tierOf(file) {
   if (file.startsWith("long/applications/")) return "applications";
   if (file.startsWith("long/")) return "long";
-  if (file.startsWith("package/")) return "package";
+  if (file.startsWith("project/package/")) return "package";
   if (file.includes("/quick/")) return "quick";
   if (file.includes("/slow/")) return "slow";
   return SLOW.some((folder) => file.startsWith(`${folder}/`)) ? "slow" : "quick";
