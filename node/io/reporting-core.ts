@@ -7,7 +7,7 @@ import type { HostCore } from "../core/pair/host/host.ts";
 import type { HostPeek } from "../core/pair/host/peek.ts";
 
 /** Each report costs a message. A host that dies leaves this much of its writing unreported. */
-const REPORT_EVERY_MS = 25;
+const REPORT_EVERY_MS = 100;
 
 export class ReportingCore implements HostCore {
   readonly #core: HostCore;

@@ -13,7 +13,7 @@ import type { Micros } from "../../../record/types.ts";
 import { CopyTable, PAIR_DIFFERS, recoveryDiffersFrom, writtenAloneBy } from "./copy-table.ts";
 
 /** The shortest time between two samples, unless a host enters or leaves the pair. */
-export const SAMPLE_EVERY_US = 50_000;
+const SAMPLE_EVERY_US = 50_000;
 
 export class DivergenceMeter {
   readonly #hosts: readonly string[];

@@ -3,7 +3,10 @@
 import type { ControlChecksums } from "../../../../node/wire/control.ts";
 import type { RealBed } from "../../../bed/local/real-bed.ts";
 import type { DivergenceSample } from "../../../record/divergence.ts";
-import { DivergenceMeter, SAMPLE_EVERY_US } from "../divergence/meter.ts";
+import { DivergenceMeter } from "../divergence/meter.ts";
+
+/** Reports drive the sampling. This only catches the last change before a quiet period. */
+const FLUSH_EVERY_MS = 250;
 
 type Listener = (vm: string, sample: DivergenceSample) => void;
 
@@ -35,7 +38,7 @@ export class RealDivergence {
       this.#latest.set(vm, sample);
       for (const listener of this.#listeners) listener(vm, sample);
     });
-    const timer = setInterval(() => meter.sampleIfDue(bed.now()), SAMPLE_EVERY_US / 1_000).unref();
+    const timer = setInterval(() => meter.sampleIfDue(bed.now()), FLUSH_EVERY_MS).unref();
     bed.closeAtEnd(() => clearInterval(timer));
     this.#meters.set(vm, meter);
     return meter;
