@@ -130,7 +130,7 @@ function hostLanes(timeline: Timeline): Html {
           Plot.barX(states, {
             ...bar,
             insetBottom: 6,
-            fill: ({ state }: HostSpan) => views.get(state)?.colour,
+            fill: ({ state }: HostSpan) => views.get(stateView(state).label)?.colour,
             title: (span: HostSpan) =>
               during(`${laneLabel(span.host, timeline)} ${stateView(span.state).label}`, span),
           }),

@@ -21,21 +21,21 @@ export function stateView(state: string): { readonly label: string; readonly col
   return { label: stateName(state), colour: `var(--${found?.[0] ?? "grey"})` };
 }
 
-/** Gives each state of a timeline its own shade. The longest of a colour keeps the pure one. */
+/** A shade for each state of a timeline, by its label. The longest of a colour keeps it pure. */
 export function distinctViews(
   spans: readonly { readonly state: string; readonly from: number; readonly to: number }[],
 ): ReadonlyMap<string, ReturnType<typeof stateView>> {
   const longestFirst = spans.toSorted(
     (left, right) => right.to - right.from - (left.to - left.from),
   );
-  const states = [...new Set(longestFirst.map(({ state }) => state))];
+  const states = [...new Map(longestFirst.map(({ state }) => [stateName(state), state])).values()];
   const families = groupBy(states, (state) => stateView(state).colour);
   return new Map(
     [...families].flatMap(([pure, family]) =>
       family.map((state, rank) => {
         const share = Math.round((100 * rank) / family.length);
         const colour = rank === 0 ? pure : `color-mix(in srgb, ${pure}, var(--text) ${share}%)`;
-        return [state, { label: stateName(state), colour }] as const;
+        return [stateName(state), { label: stateName(state), colour }] as const;
       }),
     ),
   );
