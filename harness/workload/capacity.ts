@@ -68,13 +68,13 @@ async function throughputOf(clients: number, clock: Clock, search: RateSearch): 
   const began = clock.now();
   const enough = (SPARE_FACTOR * rateMax * TRIAL.us) / 1_000_000;
   let served = 0;
-  let isLimited = false;
+  let limited = 0;
   let running = clients;
   let endedAt = began;
   const send = (count: number): void =>
     session.invoke("ping", [], (ending) => {
       const { kind } = ending;
-      isLimited ||= isRateLimited(ending);
+      if (isRateLimited(ending)) limited += 1;
       endedAt = clock.now();
       if (kind === "ok") served += 1;
       const isOver = served >= enough || endedAt - began >= TRIAL.us;
@@ -86,7 +86,7 @@ async function throughputOf(clients: number, clock: Clock, search: RateSearch): 
   // Each request ends by its timeout.
   await clock.until(() => running === 0, Number.POSITIVE_INFINITY);
   // An application that enforces a limit has started, so there is nothing to wait for.
-  if (served === 0 && isLimited) return RATE_MIN;
+  if (served === 0 && limited > 0) return RATE_MIN;
   // A few quick replies before a refusal, as from a rate limit, show no capacity beyond themselves.
   const spanUs = served >= enough ? endedAt - began : Math.max(TRIAL.us, endedAt - began);
   return (1_000_000 * served) / Math.max(1, spanUs);
