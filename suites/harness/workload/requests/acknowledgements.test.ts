@@ -106,16 +106,18 @@ await t.test("a form that redirects alike without a login is refused", async (t)
   });
 });
 
-await t.test("a read's `errors` mean a loss only if they did for an unwritten id", async (t) => {
+await t.test("a read's `errors` mean a loss only for that id, not for every read", async (t) => {
   for (const [message, expected] of [
     ["no such order", { lost: 1, code: "writes-lost" }],
+    ["corrupt row", { lost: 1, code: "writes-destroyed" }],
     ["database is down", { lost: 0, durability: /^unknown.*database is down/ }],
   ] as const) {
     let error = "no such order";
     const shop: Shop = shopWith(({ line }, usual) => {
       if (line.startsWith("POST")) return usual();
       const order = `tea-${line.split("/").at(-1)}`;
-      return [200, shop.orders.includes(order) ? { order } : { errors: [`${order}: ${error}`] }];
+      const isFound = shop.orders.includes(order) && error !== "database is down";
+      return [200, isFound ? { order } : { errors: [`${order}: ${error}`] }];
     });
     const load = await proved(t, shop, fileOf("/find/{{id}}"));
     await load.write(3);
