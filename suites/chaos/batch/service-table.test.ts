@@ -183,7 +183,7 @@ await t.test("findings come first, worst first, and the table fits 80 columns", 
   t.match(text, /\n failed +1,118 × 502 +1,118 × 502\n/);
   t.equal(Math.max(...text.split("\n").map(({ length }) => length)), 80);
   const page = renderReport(summary.runs);
-  t.match(page, /270 acknowledged writes lost[\s\S]*Services against faults[\s\S]*Who called whom/);
+  t.match(page, /Services against faults[\s\S]*270 acknowledged writes lost[\s\S]*Who called whom/);
   t.notMatch(page, "<db>");
 });
 
