@@ -6,7 +6,7 @@ import t from "tap";
 import { plant } from "../../tools/mutants/plant.ts";
 
 const ROOT = process.cwd();
-const FLAGS = "--bed sim --level 2 --ping ping.txt --failure-timeout 1s --samples 20 --json";
+const FLAGS = "--bed sim --level 2 --ping ping.txt --failure-timeout 1s --samples 350 --json";
 /** A minute of pings, of which three in a row are lost. */
 const PINGS = Array.from({ length: 60 }, (_, index) => index + 1)
   .filter((number) => number < 20 || number > 22)
@@ -20,8 +20,8 @@ await t.test("a replayed cut that stops nothing is marked, and a real one is not
   const cwd = t.testdir({ "ping.txt": PINGS.join("") });
   const sweepOf = async (program: string): Promise<string> => {
     const words = [join(program, "dist/chaos/cli/main.js"), "limits", ...FLAGS.split(" ")];
-    const options = { cwd, reject: false, env: { NODE_OPTIONS: "" } };
-    return (await execa(process.execPath, words, options)).stdout;
+    const options = { cwd, all: true, reject: false, env: { NODE_OPTIONS: "" } } as const;
+    return (await execa(process.execPath, words, options)).all;
   };
   t.match(await sweepOf(mutant), /"didNotAct": ?true/);
   const real = await sweepOf(ROOT);
