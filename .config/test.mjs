@@ -13,8 +13,9 @@ import { tiersFor } from "./test-tiers.mjs";
 
 const RAW_TAP = ".tap/last-run.tap";
 
-/** These measure speed, so nothing runs beside them. */
-const isTimed = (file) => /\/e2e\/failover\/recovery-time\.|\/long\/same-plans\./.test(file);
+/** These skip on a starved machine, so nothing runs beside them. */
+const isTimed = (file) =>
+  /\/e2e\/(failover\/recovery-time|stacks\/cells)\.|\/long\/same-plans\./.test(file);
 
 const { values: flags, positionals: named } = parseArgs({
   options: { slow: { type: "boolean" }, package: { type: "boolean" }, long: { type: "boolean" } },

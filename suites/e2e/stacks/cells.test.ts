@@ -14,13 +14,11 @@ const disks = { skip: skipWithoutVolumeDisks, timeout };
 /** On a starved machine a missed deadline is `unknown`, which finds no bug. */
 function assertNoRecovery(t: Test, dir: string): void {
   const verdict = latestVerdict(dir);
-  const skip = verdict.starved ?? false;
+  const skip = verdict.verdict === "unknown" && (verdict.starved ?? false);
   t.match(checksOf(verdict), { recovery: /^fail: .*did not recover/ }, "it stays down", { skip });
 }
 
-// The runs mostly wait.
-// tap keeps a test's output in its options, so tests that start together each need a copy.
-t.jobs = 2;
+// The runs take turns, because one that starts its stack can starve another.
 await Promise.all([
   t.test(
     "a new address breaks an application that resolves a name once",
