@@ -35,6 +35,7 @@ export function interruptibleRig(rig: Rig, signal: AbortSignal): Rig {
     ...(workload.warmUpWithinMs !== undefined && { warmUpWithinMs: workload.warmUpWithinMs }),
     slowDown: () => workload.slowDown?.(),
     commonestErrors: async () => (await workload.commonestErrors?.()) ?? "",
+    stop: async () => workload.stop?.(),
     live: workload.live && guardedHistory(workload.live),
     finish: (deadline, onProgress) => wait(() => workload.finish(deadline, onProgress)),
   });

@@ -6,6 +6,7 @@
  * A session drives a rig, the harness's handle on a started cluster. The probe is a client that
  * writes at a fixed rate to measure downtime.
  */
+import { rmSync } from "node:fs";
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
 import { has, type Rig, type Workload } from "../../harness/rig/rig.ts";
@@ -52,6 +53,7 @@ export class RunSession {
   /** Detects a starved test machine in the fault phase. Null before it, and in the simulator. */
   machine: MachineWatch | null = null;
   #workload: Workload | null = null;
+  #probeKeys: { readonly firstProbeKey?: number } = {};
 
   /** Takes over a started rig. The caller must `stop` the session. */
   constructor(rig: Rig, options: SessionOptions) {
@@ -90,7 +92,12 @@ export class RunSession {
     const { spec, probePeriodMs, choosesRate } = load;
     const startedAt = rig.now();
     this.plan = { ...this.plan, workload: load };
-    const workload = await rig.startWorkload({ ...spec, probePeriodMs, choosesRate });
+    const workload = await rig.startWorkload({
+      ...spec,
+      ...this.#probeKeys,
+      probePeriodMs,
+      choosesRate,
+    });
     this.#workload = workload;
     const started = atCurrentRate(load, workload);
     onProgress(describeLoad(started, probePeriodMs));
@@ -102,6 +109,17 @@ export class RunSession {
     if (settled !== load) this.#revise({ ...this.plan, workload: settled });
     if (rig.real !== undefined) this.machine = watchMachine();
     return workload;
+  }
+
+  /** Stops the clients and drops their history, so that another load can start. Real beds only. */
+  async discardLoad(): Promise<void> {
+    this.machine?.stop();
+    await this.#workload?.stop?.();
+    this.#workload = null;
+    rmSync(this.record.historyPath, { force: true });
+    // The old probe's keys remain, and would hide the loss of a new write to the same key. It wrote
+    // fewer than one a microsecond.
+    this.#probeKeys = { firstProbeKey: Math.ceil(this.rig.now()) };
   }
 
   /** Ends the fault phase and collects the evidence for the verdict. The cluster keeps running. */

@@ -26,6 +26,8 @@ export interface Client {
 }
 
 export interface WorkloadSpec {
+  /** The number of the probe's first key. Default 0. */
+  readonly firstProbeKey?: number;
   readonly kind: "reference" | "probe" | "none";
   /** A built-in name, a loaded file or a URL (harness/workload/registry.ts). Default `reference`. */
   readonly workload?: string | undefined;
@@ -98,6 +100,8 @@ export interface Workload {
   commonestErrors?(): Promise<string>;
   /** Present where the clients run in this process, against external servers. */
   readonly live?: LiveHistory | undefined;
+  /** Stops the load and closes its history without reading back. Absent in `sim`. */
+  stop?(): Promise<void>;
   /** Stops the load, then reads every key with role `readback` to complete the history. */
   finish(deadline: Micros, onProgress?: (line: string) => void): Promise<void>;
 }

@@ -325,6 +325,7 @@ export class RunningLoad implements Workload {
 
   #startProbe(place: ClientPlace<Endpoint>, periodUs: number): Probing {
     const { spec, clock, liveMax = LIVE_MAX } = this.#options;
+    const { firstProbeKey = 0 } = spec;
     const requests = this.#requestsAt(place);
     const target = requests?.endpoint(place.target) ?? place.target;
     const { operations, pace } = target;
@@ -340,7 +341,7 @@ export class RunningLoad implements Workload {
         : undefined,
       choose: (slot) =>
         requests?.choose() ??
-        (operations.includes("write") ? probeWrite(place.prefix, slot) : PING),
+        (operations.includes("write") ? probeWrite(place.prefix, firstProbeKey + slot) : PING),
       late: (lateUs) => this.#lag?.observe(lateUs),
       ended: ({ kind }) => {
         if (kind === "ok") this.lastAckAt = clock.now();

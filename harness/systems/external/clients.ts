@@ -255,6 +255,10 @@ export class ExternalClients {
         follow: (listener) => history.follow(listener),
         read: (reads, deadline) => load.readNow(reads, deadline),
       },
+      stop: async () => {
+        this.#isProbing = false;
+        this.#endHistory();
+      },
       finish: (deadline, onProgress) => {
         this.#isProbing = false;
         return load.finish(deadline, onProgress).finally(() => this.#endHistory());

@@ -4,6 +4,7 @@ import { execa } from "execa";
 import { Redis } from "ioredis";
 import t from "tap";
 import { assertGates, startCluster } from "../../../chaos/index.ts";
+import { readHistory } from "../../../harness/record/reader.ts";
 import { readVerdict } from "../../../harness/record/verdict-file.ts";
 
 t.setTimeout(180_000);
@@ -18,12 +19,48 @@ await t.test("a suite with only its own client gets downtime and divergence", as
   await cluster.waitFor("served");
   t.equal(await client.incr("n"), 2);
   client.disconnect();
-  await t.rejects(cluster.load("bank"), { code: "BAD_SCENARIO" });
   const result = await cluster.finish("served");
   t.ok((result.recovery[0]?.measuredMs ?? 0) > 0);
   t.ok((result.divergence.peakBlocks ?? 0) > 0);
   assertGates(result, { maxLostWrites: 0 });
 });
+
+for (const [name, options] of [
+  ["bank", { guest: "sqlite" }],
+  ["short", { workload: "reference" }],
+] as const) {
+  await t.test(`load("${name}") after a fault replaces the probe`, async (t) => {
+    await using cluster = await startCluster({ ...options, seed: 1, out: t.testdir() });
+    t.ok(cluster.clients.length > 0);
+    await cluster.inject({ fault: "kill-host", on: "active" });
+    await cluster.waitFor("served");
+    await cluster.load(name);
+    await t.rejects(cluster.load(name), /already running/);
+    const { checks, folder } = await cluster.finish("served");
+    t.same(
+      checks.filter(({ verdict }) => verdict === "fail"),
+      [],
+    );
+    t.match(
+      checks.find((check) => check.name === "durability"),
+      { verdict: "pass" },
+    );
+    const { lines } = readHistory(join(folder, "history.ndjson"));
+    const calls = lines.filter((line) => line.type === "invoke");
+    t.ok(
+      calls.some(({ role }) => role === "load"),
+      "the workload's clients ran",
+    );
+    t.equal(
+      calls.some(({ f }) => f === "transfer"),
+      name === "bank",
+    );
+    t.notOk(
+      calls.some(({ key }) => key === "p0"),
+      "the first probe's keys are not reused",
+    );
+  });
+}
 
 await t.test("a node:test file ends although a test threw and left its cluster open", async (t) => {
   const cwd = t.testdir({

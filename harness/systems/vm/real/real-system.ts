@@ -71,7 +71,12 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
       hasWorkload = true;
       // The clients' process imports what the spec names, so the user must have named it.
       workloadOf(spec.workload);
-      return startClients(nodes, run, spec);
+      const workload = await startClients(nodes, run, spec);
+      const stop = async (): Promise<void> => {
+        await workload.stop?.();
+        hasWorkload = false;
+      };
+      return { ...workload, stop };
     },
   };
 }

@@ -100,6 +100,10 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
     inFlightWrites: () => received.inFlightWrites,
     probeReplies: () => received.probeReplies,
     probeStatus: () => received.probeStatus,
+    async stop() {
+      child.kill();
+      await within(child.ended, FINISH_GRACE_MS, () => failed(child, "it did not stop"));
+    },
     async finish(deadline) {
       child.stdin.write(`finish ${deadline}\n`);
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
