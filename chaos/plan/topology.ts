@@ -91,7 +91,7 @@ export const topologyEntries = {
 };
 
 export const topologySchema = v.pipe(v.strictObject(topologyEntries), resolveSites());
-/** The topology fields of docs/reference/scenarios.md and docs/reference/scenarios.md. */
+/** The topology fields of docs/reference/scenarios.md. */
 export type TopologyOptions = v.InferInput<typeof topologySchema>;
 type Run = Pick<ClusterSpec, "seed" | "level" | "system" | "options" | "guest">;
 

@@ -16,7 +16,7 @@ const FOLDER = "suites/long/applications";
 const IMAGES = ["postgres", "mariadb", "rabbitmq", "miniflux", "wordpress", "gitea", "celery"];
 /**
  * `cells` counts the cells of the five quick columns, which every service has. `weak` names those
- * that must lose writes, as the gallery of docs/guides/finding-bugs.md explains.
+ * that must lose writes, as docs/guides/bugs-found.md explains.
  */
 const APPLICATIONS = [
   { name: "miniflux", cells: 10, control: "crash/db" },
