@@ -159,3 +159,11 @@ await t.test("a stated boot time adds no error to the downtime", async (t) => {
   );
   t.same(answers, ["no", "undecided", "yes"]);
 });
+
+await t.test("a busy machine casts no doubt on a miss by the known parts alone", async (t) => {
+  const clean = measuredOn(2, 10);
+  const writesMs = clean.writesMs.map((ms, index) => ms + (index % 20));
+  const busy = { ...clean, isPlain: false, writesMs, overload: ["busy"] };
+  t.has(decide(busy, P99, stating(6)), { answer: "no", estimate: { low: 16 } });
+  t.has(decide(busy, P99, stating(4)), { doubt: "busy" });
+});

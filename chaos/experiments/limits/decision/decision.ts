@@ -183,9 +183,11 @@ export function judge(point: Measurement, objective: Objective, basis?: Basis): 
 }
 
 /** Sampling, if enough samples would decide. Otherwise the largest error towards the bound. */
-function doubtOf({ value, errors }: Figure, objective: Objective): Doubt {
+function doubtOf(figure: Figure, objective: Objective): Doubt {
+  const { value, errors } = figure;
   const lasting = errors.filter(({ doubt }) => doubt !== "close");
-  if (answerFor(intervalOf({ value, errors: lasting }), objective) !== "undecided") return "close";
+  if (answerFor(intervalOf({ ...figure, errors: lasting }), objective) !== "undecided")
+    return "close";
   const side = value < objective.bound ? "above" : "below";
   return lasting.reduce((largest, next) => (next[side] > largest[side] ? next : largest)).doubt;
 }

@@ -14,6 +14,8 @@ export interface FigureError {
 
 export interface Figure extends Omit<Estimate, "low" | "high"> {
   readonly errors: readonly FigureError[];
+  /** The part that is known, below which no sum of errors can take the figure. */
+  readonly least?: number | undefined;
 }
 
 export function exact(value: number): Figure {
@@ -42,15 +44,19 @@ export function mapped(figure: Figure, map: (value: number) => number): Figure {
   return errors.reduce<Figure>(
     (result, { doubt, below, above }) =>
       between(result, doubt, map(value - below), map(value + above)),
-    { ...figure, value: map(value), errors: [] },
+    { ...figure, value: map(value), errors: [], least: undefined },
   );
 }
 
-/** All errors may point the same way. None takes a time or a rate below zero. */
-export function intervalOf({ value, errors }: Pick<Figure, "value" | "errors">): Interval {
+/** All errors may point the same way. */
+export function intervalOf({ value, errors, least = 0 }: Figure): Interval {
   const low = value - sum(errors.map(({ below }) => below));
   const high = value + sum(errors.map(({ above }) => above));
-  return { value: round(value), low: round(Math.max(low, Math.min(0, value))), high: round(high) };
+  return {
+    value: round(value),
+    low: round(Math.max(low, Math.min(least, value))),
+    high: round(high),
+  };
 }
 
 export function toEstimate(figure: Figure): Estimate {

@@ -60,7 +60,8 @@ export function partsOf(
       : null;
   if (given !== null && extra !== null) {
     const tail = beyondSpread(extra, given);
-    return { base: given.time, tail, total: added(given.time, distance, tail) };
+    const least = intervalOf(added(given.time, distance)).low;
+    return { base: given.time, tail, total: { ...added(given.time, distance, tail), least } };
   }
   // The samples hold the round trips of the bed's link, which is never quite as long as asked. An
   // error in their number only moves time between the distance and the tail.
@@ -76,7 +77,10 @@ export function partsOf(
   const reference = referenceOf(metric, own);
   if (given === null) {
     const base = reference && percentileOf(reference, metric.percentile);
-    return { ...split(rest, base, extra, basis), total: added(rest, exact(distance.value)) };
+    return {
+      ...split(rest, base, extra, basis),
+      total: { ...added(rest, exact(distance.value)), least: intervalOf(distance).low },
+    };
   }
   const middle = restAt(Math.min(MEDIAN, metric.percentile)) ?? rest;
   const { shift, spread } = linkEffect({ rest, middle, reference, metric }, own);
@@ -87,7 +91,12 @@ export function partsOf(
     hiddenMs < 0 ? between(later, "base", hiddenMs, 0) : later,
     beyondSpread(spread, given),
   );
-  return { base: given.time, tail, total: added(given.time, exact(distance.value), tail) };
+  const least = intervalOf(added(given.time, distance)).low + Math.min(0, hiddenMs);
+  return {
+    base: given.time,
+    tail,
+    total: { ...added(given.time, exact(distance.value), tail), least },
+  };
 }
 
 /** The round trip that was known while sampling, unless a busy machine may have lengthened it. */
