@@ -65,7 +65,7 @@ function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly 
       `${where}: ${requestMs.failed} of ${requestMs.n} requests failed. Each counts as ${FAILED_REQUEST_MS / 1_000} s.`,
     );
   }
-  // A point stays on the curve only if the machine's speed has no part in its estimates.
+  // A point stays on the curve only if the machine's speed cannot have changed its answer.
   if (overload.length > 0 && !point.isOnCurve) {
     const effect =
       askedRtt(sweep) === null ? "It is left out of the curve." : "That may have slowed it.";

@@ -61,14 +61,15 @@ await t.test("a range does not pass if its farthest point is undecided", async (
   t.match(check(LINE, "write p99 < 1s").answer, /passes up to .*16\.0 ms round trip/);
 });
 
-await t.test("an overloaded point is left out, unless it lost data", async (t) => {
+await t.test("an overloaded point is left out, unless it passed or lost data", async (t) => {
   const busy = { overload: ["busy"], writesMs: Array<number>(100).fill(99) };
   t.match(check([...LINE, point(3, busy)], "write p50 < 10ms"), {
     limit: { rttMs: 8 },
     fit: { slope: 1 },
     warnings: [/left out/],
   });
-  t.match(check([point(3, busy)], "write p50 < 1s"), { outcome: "unknown", answer: /overloaded/ });
+  t.match(check([point(3, busy)], "write p50 < 9ms"), { outcome: "unknown", answer: /overloaded/ });
+  t.has(check([point(3, busy)], "write p50 < 1s"), { outcome: "beyond" }, "a yes stands");
   t.match(check([...LINE, point(3, { ...busy, violations: ["lost"] })], "write p50 < 1s"), {
     limit: { rttMs: 1 },
     breaksFirst: "data safety",

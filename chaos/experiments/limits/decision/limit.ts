@@ -13,7 +13,7 @@ import {
   type Measurement,
   type Sweep,
 } from "../../../../reports/limits/sweep.ts";
-import { excessOf, isMet, unmetRequirement } from "./decision.ts";
+import { decide, excessOf, isMet, unmetRequirement } from "./decision.ts";
 import { figureOf } from "./estimate.ts";
 import { intervalOf, round } from "./figure.ts";
 
@@ -35,7 +35,7 @@ export function fitLine(pairs: Pair[]): Line | null {
   return { slope: m, offsetMs: b, scatterMs: Math.sqrt(squares / Math.max(1, pairs.length - 2)) };
 }
 
-/** False if a requirement could not be checked, or a busy machine affects one of the estimates. */
+/** False if a requirement could not be checked, or a busy machine may have prevented a yes. */
 export function isOnCurve(
   point: Measurement,
   objectives: readonly Objective[],
@@ -43,6 +43,7 @@ export function isOnCurve(
 ): boolean {
   const unmet = unmetRequirement(point, basis);
   if (unmet !== undefined) return unmet.answer === "no";
+  if (decide(point, objectives, basis).answer === "yes") return true;
   const errors = objectives.flatMap(({ metric }) => figureOf(metric, point, basis)?.errors ?? []);
   return !errors.some(({ doubt }) => doubt === "busy");
 }
