@@ -21,6 +21,7 @@ import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { inspectBuild } from "./build-stamp.mjs";
+import { refreshFaultIndex } from "./fault-index.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
 const DIST = join(ROOT, "dist");
@@ -218,6 +219,19 @@ async function bundle() {
   writeLicenses(inputs.flatMap(Object.keys));
 }
 
+function compile(flags) {
+  return spawnSync(
+    process.execPath,
+    [
+      join(ROOT, "node_modules/typescript-native/bin/tsc"),
+      "-p",
+      join(ROOT, ".config/tsconfig.build.json"),
+      ...flags,
+    ],
+    { stdio: ["ignore", "inherit", "inherit"] },
+  );
+}
+
 const flags = process.argv.slice(2);
 const last = inspectBuild(flags);
 if (last.isCurrent) process.exit(0);
@@ -227,18 +241,10 @@ if (!last.isIntact) rmSync(join(DIST, ".tsbuildinfo"), { force: true });
 
 const start = performance.now();
 process.stderr.write("building ...\n");
-const compiler = spawnSync(
-  process.execPath,
-  [
-    join(ROOT, "node_modules/typescript-native/bin/tsc"),
-    "-p",
-    join(ROOT, ".config/tsconfig.build.json"),
-    ...flags,
-  ],
-  { stdio: ["ignore", "inherit", "inherit"] },
-);
+let compiler = compile(flags);
 for (const path of filesIn("dist").filter(isStale)) rmSync(join(ROOT, path));
 for (const path of assetsIn("")) copyIfChanged(path);
+if (compiler.status === 0 && (await refreshFaultIndex())) compiler = compile(flags);
 if (compiler.status === 0) await bundle();
 
 const seconds = ((performance.now() - start) / 1000).toFixed(1);

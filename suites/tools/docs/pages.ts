@@ -5,7 +5,6 @@ import { readSection } from "../bench/section.ts";
 import { apiReference } from "./api.ts";
 import { catalogue } from "./catalogue.ts";
 import { cliReference } from "./cli.ts";
-import { FAULT_INDEX, faultIndex } from "./fault-index.ts";
 import { faultReference } from "./faults.ts";
 import { code, table, withGenerated } from "./markdown.ts";
 
@@ -24,7 +23,7 @@ export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
       path,
       withGenerated(readFileSync(path, "utf8"), text),
     ]),
-  ).set(FAULT_INDEX, faultIndex());
+  );
 }
 
 function errorTable(): string {
