@@ -6,6 +6,7 @@ import type { RealRig } from "../../harness/rig/rig.ts";
 import type { GuestDefinition } from "../../harness/systems/vm/guests/guest.ts";
 import type { Level } from "../plan/system.ts";
 import type { HandFaults } from "../run/timeline/by-hand.ts";
+import type { MachineLog } from "./alerts/machine-log.ts";
 import type { IncidentWatch } from "./incidents/watch.ts";
 
 export interface LiveContext {
@@ -15,6 +16,7 @@ export interface LiveContext {
   /** The faults that the user has injected. */
   readonly faults: HandFaults;
   readonly incidents: IncidentWatch;
+  readonly machine: MachineLog;
   /** The level that the cluster started with. */
   readonly level: number;
   /** By VM, the level that was last requested. */

@@ -20,6 +20,7 @@ import type { AnyFault } from "../faults/registry.ts";
 import type { LeftBehind } from "../run/run.ts";
 import { HandFaults } from "../run/timeline/by-hand.ts";
 import type { Injection } from "../run/timeline/injections.ts";
+import { MachineLog } from "./alerts/machine-log.ts";
 import type { LiveContext } from "./context.ts";
 import { clusterFolder, removeClusterFile, writeClusterFile } from "./control/cluster-file.ts";
 import type { ClusterStatus, ControlRequest } from "./control/control.ts";
@@ -56,6 +57,7 @@ export class ClusterService implements LiveContext {
   readonly rig: RealRig;
   readonly faults: HandFaults;
   readonly incidents: IncidentWatch;
+  readonly machine: MachineLog;
   readonly level: number;
   readonly levels: Map<string, number>;
   readonly routeFactor: number;
@@ -104,6 +106,7 @@ export class ClusterService implements LiveContext {
         });
       },
     );
+    this.machine = new MachineLog(rig);
     this.incidents = new IncidentWatch({
       rig,
       status: () => stateOf(this),
@@ -149,6 +152,7 @@ export class ClusterService implements LiveContext {
   close(): void {
     this.#server?.close();
     this.incidents.close();
+    this.machine.close();
     this.faults.close();
     if (this.#isPublished) removeClusterFile(this.#folder, this.name);
   }

@@ -16,9 +16,9 @@ import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
-  const { rig, incidents } = context;
+  const { rig, incidents, machine } = context;
   const status = stateOf(context);
-  const alerts = alertsOf(status, rig, (vm) => incidents.silentSites(vm));
+  const alerts = alertsOf(status, rig, (vm) => incidents.silentSites(vm), machine);
   return { ...status, alerts, incidents: incidents.list() };
 }
 

@@ -52,8 +52,8 @@ export function card(page: Page, hasText: RegExp): Promise<string> {
   return page.locator(".cards > div", { hasText }).innerText();
 }
 
-/** A cluster without problems also counts as healthy while it reports that the machine is busy. */
+/** A cluster without problems also counts as healthy while it reports a past stall. */
 export function becomes(page: Page, state: string): Promise<string> {
-  const hasText = state === "healthy" ? /healthy|machine busy/ : state;
+  const hasText = state === "healthy" ? /healthy|machine busy|host stalled/ : state;
   return page.locator("h1", { hasText }).innerText();
 }

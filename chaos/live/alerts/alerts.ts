@@ -9,6 +9,7 @@ import type { RealRig } from "../../../harness/rig/rig.ts";
 import { STALE_LAG_MS } from "../../../node/core/dr/site.ts";
 import type { ClusterAlert, ClusterStatus, HostHealth, VmStatus } from "../control/control.ts";
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
+import type { MachineLog } from "./machine-log.ts";
 import { recentAlerts } from "./recent.ts";
 
 const AWAIT_COPY =
@@ -21,6 +22,7 @@ export function alertsOf(
   status: ClusterStatus,
   rig: RealRig,
   silentSites: SilentSites,
+  machine: MachineLog,
 ): readonly ClusterAlert[] {
   const exits = unplannedExits(rig);
   const isFaulted = status.faults.some(({ state }) => state === "active");
@@ -40,7 +42,7 @@ export function alertsOf(
     ...drAlerts(status, cure),
     ...healthAlerts(status, cure).filter(({ code }) => !(isOnlyFrozen && code === "link-down")),
     ...poolAlerts(status, cure),
-    ...recentAlerts(rig),
+    ...recentAlerts(rig, machine),
   ];
 }
 

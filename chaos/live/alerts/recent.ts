@@ -10,7 +10,10 @@ import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { HINTS } from "../../../node/core/pair/contract/health.ts";
 import type { ClusterAlert } from "../control/control.ts";
+import type { MachineLog } from "./machine-log.ts";
 
+/** A stall without a fault. It becomes `machine-busy` if the machine was busy at the time. */
+export const HOST_STALLED = "host-stalled";
 export const MACHINE_BUSY = "machine-busy";
 
 const SHOWN_US = 30_000_000;
@@ -28,12 +31,15 @@ const AFTER_TAKEOVER = "announcement-ignored";
 
 const BUSY_HINT =
   "Unless you paused a process yourself, this machine is too busy for the cluster's timeouts. Stop other programs, or start the cluster with a longer --failure-timeout.";
+const STALL_HINT =
+  "No load on this machine explains it. Look for a paused process, a CPU limit, a slow disk or a network outage, or start the cluster with a longer --failure-timeout.";
 const SAVE_HINT = "Free space beside the disks. The host then tries again.";
 const DAMAGE_HINT = "No action is needed now. Replace the disk if the damage recurs.";
 /** `blocks-repaired` ends these alerts of the same host, whose advice no longer applies. */
 const ENDED_BY_REPAIR = ["bad-block", "torn-block"];
 const ADVICE: Readonly<Record<string, string>> = {
   [MACHINE_BUSY]: BUSY_HINT,
+  [HOST_STALLED]: STALL_HINT,
   "save-failed": SAVE_HINT,
   "dr-save-failed": SAVE_HINT,
   "blocks-repaired": DAMAGE_HINT,
@@ -75,8 +81,8 @@ const foldOf = eventFold<Folded>(
     const isExplained = state.openFaults > 0 || at - state.disturbedAt < EXPLAINED_US;
     if (stall !== null) {
       if (isExplained) return state;
-      const key = `${MACHINE_BUSY} ${source} ${event.what}`;
-      state.raised.set(key, { code: MACHINE_BUSY, source, detail: stall, at });
+      const key = `${HOST_STALLED} ${source} ${event.what}`;
+      state.raised.set(key, { code: HOST_STALLED, source, detail: stall, at });
     } else if (isEvent(event, "alert") && !LASTING.has(event.code)) {
       const { code, detail } = event;
       if (code === AFTER_TAKEOVER && isExplained) return state;
@@ -96,7 +102,7 @@ function disturb(state: Folded, event: RunEvent): void {
   state.disturbedAt = event.at;
   // A host may notice a fault before the harness has reported it.
   for (const [key, { code, at }] of state.raised) {
-    if (code === MACHINE_BUSY && event.at - at < EXPLAINED_US) state.raised.delete(key);
+    if (code === HOST_STALLED && event.at - at < EXPLAINED_US) state.raised.delete(key);
   }
 }
 
@@ -110,8 +116,23 @@ function stallIn(event: RunEvent, { paired }: Folded): string | null {
     : null;
 }
 
-export function recentAlerts(rig: Pick<Rig, "events" | "now">): readonly ClusterAlert[] {
-  const shown = [...foldOf(rig).raised.values()].filter(({ at }) => rig.now() - at < SHOWN_US);
+type Machine = Pick<MachineLog, "noiseBefore">;
+
+/** A stall is shown once the machine's reading for its time is known. */
+function withCause(raised: Raised, machine: Machine): readonly Raised[] {
+  const noise = raised.code === HOST_STALLED ? machine.noiseBefore(raised.at) : [];
+  if (noise === null) return [];
+  if (noise.length === 0) return [raised];
+  return [{ ...raised, code: MACHINE_BUSY, detail: `${raised.detail} (${noise.join(", ")})` }];
+}
+
+export function recentAlerts(
+  rig: Pick<Rig, "events" | "now">,
+  machine: Machine,
+): readonly ClusterAlert[] {
+  const shown = [...foldOf(rig).raised.values()]
+    .filter(({ at }) => rig.now() - at < SHOWN_US)
+    .flatMap((raised) => withCause(raised, machine));
   return [...new Set(shown.map(({ code }) => code))].map((code) => {
     const own = shown.filter((raised) => raised.code === code);
     const process = own[0]?.source.split(" ")[1];

@@ -20,7 +20,7 @@ import type {
 import type { Fact } from "../../../reports/model/fact.ts";
 import { counted, ms, whole } from "../../../reports/model/format.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
-import { MACHINE_BUSY } from "../alerts/recent.ts";
+import { HOST_STALLED, MACHINE_BUSY } from "../alerts/recent.ts";
 import { type CommandPlace, withCommandsAt } from "../commands.ts";
 import type { LiveContext } from "../context.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
@@ -75,8 +75,9 @@ function overallState({ vms = [], alerts = [] }: ClusterStatus, hasProblem: bool
   if (vms.some(({ active }) => active === null)) return bad("outage");
   const isExposed = vms.some(({ level, redundant }) => level !== null && !redundant);
   if (isExposed || hasProblem) return degraded("degraded");
-  const isBusy = alerts.some(({ code }) => code === MACHINE_BUSY);
-  return isBusy ? degraded("machine busy") : good("healthy");
+  const codes = alerts.map(({ code }) => code);
+  if (codes.includes(MACHINE_BUSY)) return degraded("machine busy");
+  return codes.includes(HOST_STALLED) ? degraded("host stalled") : good("healthy");
 }
 
 function redundancyFact({ vms = [] }: ClusterStatus): Fact {

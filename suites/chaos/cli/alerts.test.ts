@@ -9,6 +9,7 @@ import { alertLines } from "../../../chaos/cli/cluster/alert-text.ts";
 import { errorAt, placeOf } from "../../../chaos/cli/cluster/place.ts";
 import { startCluster } from "../../../chaos/index.ts";
 import { healthAlerts } from "../../../chaos/live/alerts/alerts.ts";
+import { MachineLog } from "../../../chaos/live/alerts/machine-log.ts";
 import { recentAlerts } from "../../../chaos/live/alerts/recent.ts";
 import { withCommandsAt } from "../../../chaos/live/commands.ts";
 import { rotateLogs } from "../../../chaos/live/logs.ts";
@@ -23,6 +24,7 @@ import { fullSizeTest } from "../../support/size.ts";
 const out = t.testdir();
 const SECOND = 1e6;
 const SCREEN = { width: 80, isTty: false, colour: false };
+const BUSY = { noiseBefore: () => ["0.0 of 4 cores idle"] };
 
 async function idlePair() {
   const spec = parseClusterSpec({ volumeBlocks: 4_096 }, { seed: 1, level: 2 });
@@ -34,14 +36,14 @@ async function idlePair() {
 
 await fullSizeTest("a stall that nobody caused is reported for a while", async (t) => {
   const { rig, wait } = await idlePair();
-  t.same(recentAlerts(rig), []);
+  t.same(recentAlerts(rig, BUSY), []);
   const stall = async () => {
     await rig.pause("a");
     await wait(1.5);
     await rig.resume("a");
     await wait(1);
   };
-  const busy = () => recentAlerts(rig).find(({ code }) => code === "machine-busy");
+  const busy = () => recentAlerts(rig, BUSY).find(({ code }) => code === "machine-busy");
   await stall();
   t.match(busy(), {
     details: [/^host b: its peer was silent/, /^host a: this host was stalled/],
@@ -55,18 +57,59 @@ await fullSizeTest("a stall that nobody caused is reported for a while", async (
   t.equal(busy(), undefined, "a fault explains the same stall");
 });
 
+await t.test("a stall is blamed on the machine only if the sampler found it busy", async (t) => {
+  const quiet = {
+    cores: 4,
+    idleCores: 3,
+    waitShare: 0,
+    stealShare: 0,
+    stallShare: 0,
+    latesMs: [1],
+  };
+  const stall = {
+    at: 2.5 * SECOND,
+    source: "host a",
+    what: "alert",
+    code: "watcher-starved",
+    detail: "stalled",
+  } as const;
+  /** Each reading covers one second. */
+  const alertsAfter = (readings: readonly object[], bed: "local" | "ssh" = "local"): string => {
+    let seconds = 0;
+    const rig = { bed, now: () => seconds * SECOND, events: () => [stall] };
+    const log = new MachineLog(rig, () => ({
+      stop: () => ({ ...quiet, ...readings[seconds - 1] }),
+    }));
+    for (seconds = 1; seconds <= readings.length; seconds += 1) log.endPeriod();
+    log.close();
+    return recentAlerts(rig, log)
+      .map(({ code, details }) => `${code}: ${details.join()}`)
+      .join();
+  };
+  const full = { idleCores: 0 };
+  t.equal(alertsAfter([{}, {}, full]), "machine-busy: host a: stalled (0.0 of 4 cores idle)");
+  t.match(alertsAfter([{}, { latesMs: [900] }, {}]), /^machine-busy.*timers 900 ms late/);
+  t.equal(
+    alertsAfter([full, {}, {}, full]),
+    "host-stalled: host a: stalled",
+    "busy at other times",
+  );
+  t.equal(alertsAfter([{}, {}]), "", "the reading is not known yet");
+  t.match(alertsAfter([full, full, full], "ssh"), /^host-stalled/, "the hosts run elsewhere");
+});
+
 await t.test("a host that the user froze raises no alert about the machine", async (t) => {
   const { rig, wait } = await idlePair();
   await rig.pause("a");
   await wait(1.2);
   rig.report("frozen", { process: "a" });
   await wait(6);
-  t.same(recentAlerts(rig), []);
+  t.same(recentAlerts(rig, BUSY), []);
   await rig.resume("a");
   await wait(0.2);
   rig.report("thawed", { process: "a" });
   await wait(1);
-  t.same(recentAlerts(rig), []);
+  t.same(recentAlerts(rig, BUSY), []);
 });
 
 await t.test("slow mirror links are not blamed on the management link", async (t) => {
@@ -128,7 +171,7 @@ await fullSizeTest("an alert about a corrupt block ends when the block is repair
   await cluster.load("bulky");
   await cluster.run(600);
   const log = { events: () => cluster.events(), now: () => cluster.events().at(-1)?.at ?? 0 };
-  const damageAlerts = () => recentAlerts(log).filter(({ code }) => code.includes("block"));
+  const damageAlerts = () => recentAlerts(log, BUSY).filter(({ code }) => code.includes("block"));
   const outage = { first: "a", forMs: 50, secondAfterMs: 2_000 };
   await cluster.inject({ fault: "damage-disk", on: "a", place: 500, ...outage });
   await cluster.run(1_000);
