@@ -92,8 +92,11 @@ async function confirmedIncreases(
   for (let round = 0; round < CONFIRMATIONS && suspects.length > 0; round += 1) {
     const again = await rerun(now);
     const failed = again.find((run) => !hasPassed(run));
-    if (failed !== undefined)
-      return { reasons: [...reasons(), `a repeat did not pass: ${failed.record}`] };
+    if (failed !== undefined) {
+      // An `unknown` or `broken` repeat says nothing about the system.
+      const isUnconfirmed = !again.some(({ verdict }) => verdict.verdict === "fail");
+      return { reasons: [...reasons(), `a repeat did not pass: ${failed.record}`], isUnconfirmed };
+    }
     if (again.length < now.length) {
       const unfinished = "the repeats that confirm it did not finish";
       return { reasons: [...reasons(), unfinished], isUnconfirmed: true };
