@@ -1,11 +1,16 @@
 /** Reads a pinned record, applies a case's edits to it, and prints the verdict that it gets now. */
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { gunzipSync } from "node:zlib";
+import { compareWithBaseline } from "../../../chaos/experiments/batch/baseline.ts";
 import { recheckRun } from "../../../chaos/run/verdict/recheck.ts";
 import { RUN_FILES } from "../../../harness/record/run-folder.ts";
 import type { HistoryLine, RunEvent, VerdictDocument } from "../../../harness/record/types.ts";
+import type { RunEntry } from "../../../reports/ci/summary.ts";
 import { findingsIn } from "../../../reports/model/service-table.ts";
+import { audited } from "../run/audited.ts";
+
+export const PINNED = resolve("suites/chaos/verdict/pinned");
 
 interface Pinned {
   readonly plan: object;
@@ -15,8 +20,10 @@ interface Pinned {
   readonly tail?: string;
 }
 
+type Edit = (record: Pinned, rest: string) => Partial<Pinned> | Promise<Partial<Pinned>>;
+
 /** By the first word of a case's line. Each gets the rest of that line. */
-const EDITS: Readonly<Record<string, (record: Pinned, rest: string) => Partial<Pinned>>> = {
+const EDITS: Readonly<Record<string, Edit>> = {
   plan: ({ plan }, fields) => ({ plan: { ...plan, ...(JSON.parse(fields) as object) } }),
   event: ({ events }, fields) => {
     const event = { at: 0, source: "harness", ...(JSON.parse(fields) as object) } as RunEvent;
@@ -31,6 +38,24 @@ const EDITS: Readonly<Record<string, (record: Pinned, rest: string) => Partial<P
         line.type === "ok" && reads.has(line.op) ? { ...line, value: null } : line,
       ),
     };
+  },
+  /** Leaves out the repeated reads of the read-back. */
+  "read-back-once": ({ lines }) => {
+    const keys = new Set<unknown>();
+    const repeats = new Set<number>();
+    for (const line of lines) {
+      if (line.type !== "invoke" || line.role !== "readback") continue;
+      if (keys.has(line.key)) repeats.add(line.op);
+      keys.add(line.key);
+    }
+    return { lines: lines.filter((line) => !("op" in line && repeats.has(line.op))) };
+  },
+  /** A record has an audit's result but no disks, so this audits two that differ in block 7. */
+  audit: async ({ events }, fields) => {
+    const { dirty, isRedundant } = JSON.parse(fields) as { dirty: number[]; isRedundant: boolean };
+    const result = await audited(dirty, isRedundant);
+    const first = events.find(({ what }) => what === "audit");
+    return { events: events.map((event) => (event === first ? { ...event, ...result } : event)) };
   },
   "refuse-everything": ({ lines }) => ({
     lines: lines.map((line) =>
@@ -47,11 +72,15 @@ const EDITS: Readonly<Record<string, (record: Pinned, rest: string) => Partial<P
   show: () => ({}),
   /** Changes nothing: it prints whether the reason of a check has this text. */
   says: () => ({}),
+  /** Changes nothing: it names the pinned record to compare with, as `--baseline` does. */
+  baseline: () => ({}),
+  /** Changes nothing: it names the pinned record of a repeat. Any further repeat is interrupted. */
+  repeat: () => ({}),
 };
 
-export function readPinned(folder: string): Pinned {
+export function readPinned(name: string): Pinned {
   const read = (file: string): string =>
-    gunzipSync(readFileSync(join(folder, `${file}.gz`))).toString();
+    gunzipSync(readFileSync(join(PINNED, name, `${file}.gz`))).toString();
   const linesOf = (file: string): unknown =>
     JSON.parse(`[${read(file).trim().split("\n").join()}]`);
   return {
@@ -62,27 +91,66 @@ export function readPinned(folder: string): Pinned {
 }
 
 /** Checks the edited record in the folder `scratch`, as `faultline check` does. */
-export function resultOf(pinned: Pinned, commands: readonly string[], scratch: string): string {
-  const { plan, lines, events, tail = "" } = commands.reduce(edited, pinned);
+async function verdictOf(
+  pinned: Pinned,
+  commands: readonly string[],
+  scratch: string,
+): Promise<VerdictDocument> {
+  let record = pinned;
+  for (const command of commands) record = await edited(record, command);
+  const { plan, lines, events, tail = "" } = record;
   const ndjson = (all: readonly object[]): string =>
     all.map((line) => `${JSON.stringify(line)}\n`).join("");
   writeFileSync(join(scratch, RUN_FILES.plan), JSON.stringify(plan));
   writeFileSync(join(scratch, RUN_FILES.history), ndjson(lines) + tail);
   writeFileSync(join(scratch, RUN_FILES.events), ndjson(events));
-  const run = recheckRun(scratch, scratch);
+  return recheckRun(scratch, scratch);
+}
+
+export async function resultOf(
+  pinned: Pinned,
+  commands: readonly string[],
+  scratch: string,
+): Promise<string> {
+  const run = await verdictOf(pinned, commands, scratch);
   const paths = commands.flatMap((command) => /^show (.*)/.exec(command)?.[1] ?? []);
   const figures = paths.map((path) => `${path}: ${figureOf(run, path)}`);
   const said = commands
     .flatMap((command) => /^says (.*)/.exec(command)?.[1] ?? [])
     .map((text) => `said: ${run.checks.some(({ why }) => why.includes(text))}`);
-  return [...statusesOf(run), ...figures, ...said].join("\n");
+  const compared = await comparisonOf(run, commands, scratch);
+  return [...statusesOf(run), ...figures, ...said, ...compared].join("\n");
 }
 
-function edited(record: Pinned, command: string): Pinned {
+/** The records of the baseline and the repeats get the same edits. */
+async function comparisonOf(
+  run: VerdictDocument,
+  commands: readonly string[],
+  scratch: string,
+): Promise<readonly string[]> {
+  const [baseline] = commands.flatMap((command) => /^baseline (.*)/.exec(command)?.[1] ?? []);
+  if (baseline === undefined) return [];
+  const repeats = commands.flatMap((command) => /^repeat (.*)/.exec(command)?.[1] ?? []);
+  const entryOf = (verdict: VerdictDocument): RunEntry => ({
+    title: "",
+    record: scratch,
+    tookMs: 0,
+    verdict,
+  });
+  const runsOf = async (name: string | undefined): Promise<readonly RunEntry[]> =>
+    name === undefined ? [] : [entryOf(await verdictOf(readPinned(name), commands, scratch))];
+  const before = { commit: "earlier", runs: await runsOf(baseline) };
+  const { compared, regressions } = await compareWithBaseline([entryOf(run)], before, () =>
+    runsOf(repeats.shift()),
+  );
+  return compared.map(() => `against the baseline: ${regressions[0]?.verdict ?? "pass"}`);
+}
+
+async function edited(record: Pinned, command: string): Promise<Pinned> {
   const [word = ""] = command.split(" ");
   const edit = EDITS[word];
   if (edit === undefined) throw new Error(`there is no edit "${word}"`);
-  return { ...record, ...edit(record, command.slice(word.length)) };
+  return { ...record, ...(await edit(record, command.slice(word.length))) };
 }
 
 /** Without passes and wording, so that a new check or a better sentence changes no pin. */

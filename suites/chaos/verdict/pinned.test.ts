@@ -4,23 +4,22 @@
  * (pinned-record.ts), a line of dashes and the result. `PINS=rewrite` stores today's results.
  */
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join } from "node:path";
 import t from "tap";
-import { readPinned, resultOf } from "./pinned-record.ts";
+import { PINNED, readPinned, resultOf } from "./pinned-record.ts";
 
-const PINNED = resolve("suites/chaos/verdict/pinned");
 const DASHES = "\n----\n";
 const scratch = t.testdir();
 
 for (const name of readdirSync(PINNED)) {
   await t.test(name, async (t) => {
     const file = join(PINNED, name, "expected.txt");
-    const record = readPinned(join(PINNED, name));
+    const record = readPinned(name);
     const results: string[] = [];
     for (const text of readFileSync(file, "utf8").trimEnd().split("\n\n")) {
       const [input = "", expected] = text.split(DASHES);
       const [title = "", ...commands] = input.split("\n");
-      const result = resultOf(record, commands, scratch);
+      const result = await resultOf(record, commands, scratch);
       t.equal(result, expected, title.replace("# ", ""));
       results.push(`${input}${DASHES}${result}\n`);
     }
