@@ -78,7 +78,11 @@ export { galera } from "../harness/systems/galera/galera.ts";
 export { nats } from "../harness/systems/nats.ts";
 export { postgres } from "../harness/systems/postgres/postgres.ts";
 export { redisSentinel } from "../harness/systems/redis-sentinel.ts";
-export type { GuestNode, NativeGuest } from "../harness/systems/vm/guests/native/contract.ts";
+export type {
+  GuestFile,
+  GuestNode,
+  NativeGuest,
+} from "../harness/systems/vm/guests/native/contract.ts";
 export type {
   Call,
   Client,

@@ -170,6 +170,12 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
   const isSelfSufficient =
     traitsOf(name).replacesProbe || (workloadOf(name).connect !== undefined && offered.length > 0);
   if (!offered.includes("write") && !isSelfSufficient) {
+    const guest = hostedGuestOf(topology);
+    if (guest !== undefined && guest.imageBytes === undefined) {
+      const hint =
+        "Give a request file with --workload ./requests.http, or add connect to the guest's file.";
+      return [`needs a client for the guest ${guest.name}`, hint];
+    }
     const hint =
       "Give a URL, such as --workload http://app:8080/ or --option client=redis://cache.";
     return [`needs a client for ${system.name}`, hint];

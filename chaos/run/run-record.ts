@@ -2,7 +2,7 @@
  * Writes a run's record: the folder with its plan, environment, events and verdict. Callers open it
  * before the run, `follow` the cluster's events, and `close` it with the verdict.
  */
-import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { isSimulated } from "../../harness/record/beds.ts";
 import { copyEvents } from "../../harness/record/event-copy.ts";
@@ -10,6 +10,7 @@ import { createRunFolder, RUN_FILES } from "../../harness/record/run-folder.ts";
 import type { RunEvent, VerdictDocument } from "../../harness/record/types.ts";
 import { openEvents, writeDocument } from "../../harness/record/writer.ts";
 import { hasSecrets, hideSecrets } from "../../harness/support/secrets.ts";
+import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../plan/plan.ts";
 
 /** A run's folder. It is written incrementally and stays readable however the run ends. */
@@ -37,7 +38,16 @@ export interface RunRecord {
 export function openRunRecord(options: RecordOptions & { readonly root: string }): RunRecord {
   const { root, startedAt, plan } = options;
   const { scenario, seed } = plan;
-  return recordIn(createRunFolder({ root, startedAt, scenario, seed }).path, options);
+  const record = recordIn(createRunFolder({ root, startedAt, scenario, seed }).path, options);
+  return {
+    ...record,
+    close(verdict, facts) {
+      record.close(verdict, facts);
+      // A native guest's disks are sparse, but an upload or a copy reads all 16 GiB of each.
+      if (verdict.verdict === "pass" && guestOf(plan.topology).program !== undefined)
+        rmSync(join(record.folder, "disks"), { recursive: true, force: true });
+    },
+  };
 }
 
 interface RecordOptions {

@@ -125,7 +125,14 @@ interface HarnessEvents {
     /** It has one node, and so no links between nodes. */
     isSingle?: boolean;
   };
-  guest: { name: string; version: string | null; mount: "loop" | "fuse2fs" | "kvm" | "tcg" };
+  guest: {
+    name: string;
+    version: string | null;
+    mount: "loop" | "fuse2fs" | "kvm" | "tcg";
+    data?: string;
+  };
+  /** The files that an isolated program wrote outside the volume. */
+  "guest-files": { host: string; count: number; latest: readonly string[] };
   /** `skipped`: the copy does not claim to be complete, or a fault has damaged its blocks. */
   fsck: { host: string; result: "clean" | "errors" | "skipped" | "failed"; why: string };
   promoted: { host: string };
@@ -222,6 +229,7 @@ interface HostEvents {
   "guest-booted": None;
   /** A native guest ended by itself. The trap that follows has the same `why`. */
   "guest-exited": { why: string };
+  "guest-not-started": { cause: "exit" | "timeout" | "port-taken"; why: string };
   "guest-io": { spanUs: number; flushes: number; bytes: number };
   state: { derived: string; level?: number; why?: string };
   resync: {

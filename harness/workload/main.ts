@@ -11,6 +11,7 @@
  * - `{"inFlightWrites":n}` and `{"probeReplies":n}`, when they change
  * - `{"probeStatus":status}` before `ready`, and when it changes
  * - `{"finishing":true}` every second from `finish` on
+ * - `{"progress":line}` during a long read-back
  * - `{"failed":message,"hint":text,"code":code}` before it exits, if it finds no service or the
  *   workload is broken
  * - `{"done":true,"operations":{"ok":n,"fail":n,"info":n}}` once the history is complete
@@ -190,7 +191,7 @@ async function main(): Promise<void> {
 
   async function finish(running: RunningLoad, deadline: number): Promise<void> {
     setInterval(() => tell({ finishing: true }), HEARTBEAT_MS);
-    await running.finish(deadline);
+    await running.finish(deadline, (progress) => tell({ progress }));
     clearInterval(telling);
     history.close();
     tell({ done: true, operations: recorder.counts() }, () => process.exit(0));

@@ -2,10 +2,12 @@
  * Reads the written keys back at the end of a run, so that the checkers can find lost writes. Each
  * read is retried until it succeeds or the system stops replying.
  */
+
 import type { Micros } from "../record/types.ts";
 import { type Clock, notConnected, type SystemSession } from "../rig/connection.ts";
 import type { Bulk } from "./bulk.ts";
 import type { Choice } from "./choice.ts";
+import { readProgress } from "./read-progress.ts";
 import { createSlotPool, type Recorder } from "./recorder.ts";
 
 export interface Reading {
@@ -59,9 +61,13 @@ export async function readBack(
   clock: Clock,
   readings: readonly Reading[],
   by: { readonly deadline: Micros; readonly patienceUs: Micros; isClosed(): boolean },
+  onProgress?: (line: string) => void,
 ): Promise<Micros> {
   let { deadline } = by;
+  const total = readings.reduce((sum, { choices }) => sum + choices.length, 0);
+  const onRead = readProgress(total, () => clock.now() / 1_000, onProgress);
   const served = (): void => {
+    onRead();
     deadline = Math.max(deadline, clock.now() + by.patienceUs);
   };
   const started = readings.map((reading) => {

@@ -220,7 +220,8 @@ export class RunningLoad implements Workload {
       if (replicas !== undefined) renewed = clock.now() + patienceUs;
       const readings = this.#spaces.flatMap((space) => this.#readingsOf(space, keys));
       this.#bulks.push(...readings.map(({ bulk }) => bulk));
-      renewed = await readBack(clock, readings, { deadline: renewed, patienceUs, isClosed });
+      const by = { deadline: renewed, patienceUs, isClosed };
+      renewed = await readBack(clock, readings, by, onProgress);
     };
     for (const { requests, places } of this.#spaces)
       await requests?.readBack(places[0].recorder.slot(), onProgress);

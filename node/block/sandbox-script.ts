@@ -17,6 +17,9 @@
  * Each line on stdin names a signal for all processes, and EOF ends them. Fd 4 reports `mounted`,
  * and `exit <status>` when the program or an earlier step ends.
  */
+import type { Isolation } from "../ports/process-file.ts";
+import { attachData, copyData, enterView, mountView, startNetwork } from "./isolation-script.ts";
+import { line, quote } from "./shell.ts";
 import { withSyncRelay } from "./sync-relay.ts";
 
 /** A private tmpfs is mounted here, so the program's POSIX shared memory ends with the sandbox. */
@@ -44,6 +47,7 @@ export interface SandboxProgram {
    * program may then mount the device too, through `LOOP_LINK`. Only for root.
    */
   readonly isBare?: boolean | undefined;
+  readonly isolation?: Isolation | undefined;
 }
 
 export interface SandboxPlan extends SandboxProgram {
@@ -53,16 +57,24 @@ export interface SandboxPlan extends SandboxProgram {
   readonly isRoot: boolean;
 }
 
-const quote = (word: string): string => `'${word.replaceAll("'", "'\\''")}'`;
-const line = (words: readonly string[]): string => words.map(quote).join(" ");
 const waitFor = (test: string): string => `until ${test}; do kill -0 $!; sleep 0.005; done`;
 
+/**
+ * The owner of the files is the same with and without root, so either can open a data folder. An
+ * isolated program instead keeps the user's id, as in a shell, if fuse2fs can store it in 16 bits.
+ */
+function ownerOf({ isUnprivileged, isolation }: SandboxPlan): number {
+  if (isUnprivileged) return NOBODY;
+  return isolation === undefined ? 0 : Math.min(process.getuid?.() ?? 0, NOBODY);
+}
+
 export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]] {
-  // The owner of the files is the same with and without root, so either can open a data folder.
-  const owner = plan.isUnprivileged ? NOBODY : 0;
+  const { isolation } = plan;
+  const owner = ownerOf(plan);
   const user = plan.isRoot ? [] : [`--map-user=${owner}`, `--map-group=${owner}`, "--keep-caps"];
   const script = `
     (set -e
+    ${isolation === undefined ? "" : startNetwork(isolation)}
     mount -t tmpfs tmpfs ${ROOT}
     mkdir -m 755 ${ROOT}/device ${VOLUME}
     nbdfuse -s -P ${ROOT}/nbdfuse.pid ${DISK} --fd 3 4>&- &
@@ -73,10 +85,11 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
     exec unshare --mount sh -ec ${quote(programScript(plan, owner))}) </dev/null
     echo "exit $?" >&4`;
   const init = `sh -c ${quote(script)} &
-    exec 3<&- 4>&-
+    exec 3<&- 4>&- 5<&-
     while read -r signal; do kill -s "$signal" -- -1; done`;
   const spaces = ["--mount", "--ipc", "--pid", "--mount-proc", "--fork", "--kill-child"];
-  return ["unshare", ...user, ...spaces, "sh", "-c", init];
+  const network = isolation === undefined ? [] : ["--net"];
+  return ["unshare", ...user, ...spaces, ...network, "sh", "-c", init];
 }
 
 /** The device reads as zeros, so neither the inode tables nor the journal need clearing. */
@@ -131,13 +144,17 @@ function programScript(plan: SandboxPlan, owner: number): string {
   if (plan.isBare === true) return bareScript(plan);
   const ids = plan.isRoot ? [`--reuid=${owner}`, `--regid=${owner}`, "--clear-groups"] : [];
   const drop = ["setpriv", ...ids, "--inh-caps=-all", "--ambient-caps=-all", "--"];
-  const as = plan.keepsPrivileges === true ? "" : line(drop);
+  const { isolation } = plan;
+  const enter = isolation === undefined ? [] : enterView(isolation);
+  const as = line([...enter, ...(plan.keepsPrivileges === true ? [] : drop)]);
+  const attach = isolation === undefined ? ":" : attachData(isolation, DATA_DIR);
   // fuse2fs flushes its whole device, but only for the fsync of a file that is open for writing.
   const sync = (file: string): string =>
     `sync -f ${VOLUME}; dd if=/dev/null of=${file} conv=fsync status=none`;
   const installed = `${VOLUME}/${INSTALLED}`;
   const command = plan.isRoot ? plan.command : withSyncRelay(installed, plan.command);
   return `${plan.isRoot ? MOUNT_LOOP : ""}
+    ${isolation === undefined ? "" : mountView(isolation)}
     echo mounted >&4
     exec 4>&-
     trap ${quote(REPORT_FULL)} EXIT
@@ -146,10 +163,14 @@ function programScript(plan: SandboxPlan, owner: number): string {
       mkdir -m 700 ${DATA_DIR}
       chown ${owner}:${owner} ${DATA_DIR}
       : >${VOLUME}/installing
+      ${isolation === undefined ? "" : copyData(isolation, DATA_DIR, owner === 0 ? null : owner)}
+      ${attach}
       ${plan.install === undefined ? "" : `(cd ${DATA_DIR}; exec ${as} ${line(plan.install)})`}
       ${sync(`${VOLUME}/installing`)}
       mv ${VOLUME}/installing ${installed}
       ${sync(installed)}
+    else
+      ${attach}
     fi
     cd ${DATA_DIR}
     ${as} ${line(command)}`;

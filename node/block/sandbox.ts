@@ -3,11 +3,21 @@
  * starts the script of sandbox-script.ts in private namespaces, and returns a handle that can
  * freeze the program or cut its power.
  */
-import { spawn } from "node:child_process";
+import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
+import type { Server } from "node:net";
 import { createInterface } from "node:readline";
 import type { Duplex, Readable } from "node:stream";
 import { type NbdDevice, serveNbd } from "./nbd-server.ts";
 import { DATA_DIR, type SandboxProgram, sandboxCommand } from "./sandbox-script.ts";
+
+export interface RelayOptions {
+  /** The relay inherits this socket, so the caller closes its own copy. */
+  readonly listener: Server;
+  /** The program accepts connections. */
+  readonly onOpen: () => void;
+  /** Until then, receives the ports on which it listens instead. */
+  readonly onOtherPorts: (ports: readonly string[]) => void;
+}
 
 export interface SandboxOptions extends SandboxProgram {
   /** The device is formatted unless it holds an ext4 file system. */
@@ -15,6 +25,8 @@ export interface SandboxOptions extends SandboxProgram {
   /** The PATH of the tools and the program. They inherit no other variable. */
   readonly path: string;
   readonly onMounted: () => void;
+  /** Required with `isolation`. */
+  readonly relay?: RelayOptions | undefined;
   /** Receives each line of stdout and stderr, also those of the tools. */
   readonly onOutput: (line: string) => void;
   /** Called at most once, after the last output, and never after `cutPower`. */
@@ -37,19 +49,25 @@ function isBlank(device: NbdDevice): boolean {
   return Buffer.from(device.read(EXT4_MAGIC.offset, 2)).readUInt16LE() !== EXT4_MAGIC.value;
 }
 
+/** Node has no public way to let a child inherit a listening socket. */
+function descriptorOf(listener: Server): number {
+  return (Reflect.get(listener, "_handle") as { readonly fd: number }).fd;
+}
+
 /**
  * The sandbox ends with this process. It stays in this process group, so a signal to the group
  * reaches it too.
  */
 export function startSandbox(options: SandboxOptions): Sandbox {
-  const { device } = options;
+  const { device, relay, isolation } = options;
   const isRoot = process.getuid?.() === 0;
   const [file, ...args] = sandboxCommand({ ...options, isRoot, isBlank: isBlank(device) });
+  const inherited = relay === undefined ? [] : [descriptorOf(relay.listener)];
   const child = spawn(file, args, {
     cwd: "/",
-    env: { PATH: options.path, HOME: DATA_DIR, LC_ALL: "C.UTF-8" },
-    stdio: ["pipe", "pipe", "pipe", "pipe", "pipe"],
-  });
+    env: { PATH: options.path, HOME: isolation?.home ?? DATA_DIR, LC_ALL: "C.UTF-8" },
+    stdio: ["pipe", "pipe", "pipe", "pipe", "pipe", ...inherited],
+  }) as ChildProcessWithoutNullStreams;
   // Node's pipes are socket pairs, so fd 3 carries both directions.
   const disk = child.stdio[3] as Duplex;
   const reports = child.stdio[4] as Readable;
@@ -69,6 +87,8 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   }
   createInterface({ input: reports }).on("line", (line) => {
     if (line === "mounted") return options.onMounted();
+    if (line === "open") return relay?.onOpen();
+    if (line.startsWith("ports")) return relay?.onOtherPorts(line.split(" ").slice(1));
     hasExitStatus = line.startsWith("exit");
     how = line.replace("exit", "exit status");
     return void child.stdin.destroy();

@@ -6,6 +6,7 @@
  * which the host calls only while it may serve. Clients do not pass through this class. They are
  * forwarded straight to the program while the host holds its lease (node/route).
  */
+import type { Server } from "node:net";
 import { setTimeout as sleep } from "node:timers/promises";
 import { startEmulator } from "../block/emulator.ts";
 import { NotReadable, RETRY_MS } from "../block/nbd-server.ts";
@@ -14,7 +15,7 @@ import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { ProgramLog } from "./program-log.ts";
-import { isPortFree, untilReachable, untilReady } from "./readiness.ts";
+import { claimPort, untilReachable, untilReady } from "./readiness.ts";
 import { MirroredVolume, type StoredVolume } from "./volume.ts";
 
 export interface NativeHost {
@@ -40,6 +41,9 @@ export class NativeMachine {
   #isStarting = true;
   /** An image's operating system answers on the network. */
   #hasBooted = false;
+  #hasPortOpened = false;
+  /** The ports on which an isolated program listens while its own is closed. */
+  #otherPorts: readonly string[] = [];
   #isWoken = false;
   #isFrozen = false;
   #failure: string | null = null;
@@ -58,23 +62,28 @@ export class NativeMachine {
 
   /** Mounts the volume and starts the program, or boots the image. */
   async start(): Promise<void> {
-    const file = this.#file;
-    const isFree = await isPortFree(file.listen);
-    if (!isFree)
-      this.fail(`${file.name} cannot start: another program listens on port ${file.listen.port}`);
+    const { name, listen } = this.#file;
+    const listener = await claimPort(listen);
+    if (listener === null) {
+      const why = `${name} cannot start: another program listens on port ${listen.port}`;
+      this.#failToStart("port-taken", why);
+      return;
+    }
+    if (this.#file.isolation === undefined) listener.close();
     while (!this.#ending.signal.aborted && this.#failure === null) {
       try {
-        this.#launch();
-        return;
+        this.#launch(listener);
+        break;
       } catch (error: unknown) {
         if (!(error instanceof NotReadable)) throw error;
       }
       await sleep(RETRY_MS);
     }
+    if (listener.listening) listener.close();
   }
 
   /** @throws NotReadable before anything is started */
-  #launch(): void {
+  #launch(listener: Server): void {
     const file = this.#file;
     const isImage = file.imageBytes !== undefined;
     // An image of another size would see a disk that is cut short.
@@ -90,6 +99,13 @@ export class NativeMachine {
       onOutput: (line: string) => this.#takeOutput(line),
       onExit: (how: string, hasExitStatus: boolean) => this.#takeExit(how, hasExitStatus),
     };
+    const relay = file.isolation && {
+      listener,
+      onOpen: () => void this.#awaitReady(),
+      onOtherPorts: (ports: readonly string[]) => {
+        this.#otherPorts = ports;
+      },
+    };
     this.#sandbox = isImage
       ? startEmulator({
           ...shared,
@@ -97,8 +113,9 @@ export class NativeMachine {
           onInstalled: (done) => this.volume.markInstalled(owner, done),
           onStarted: () => void this.#awaitStart("guest-booted"),
         })
-      : startSandbox({ ...shared, onMounted: () => void this.#awaitStart("guest-mounted") });
-    this.#timer = setTimeout(() => this.fail(this.#explained(this.#late())), file.startMs);
+      : startSandbox({ ...shared, relay, onMounted: () => void this.#awaitStart("guest-mounted") });
+    const giveUp = (): void => this.#failToStart("timeout", this.#explained(this.#late()));
+    this.#timer = setTimeout(giveUp, file.startMs);
     this.#sandbox.setFrozen(this.#isFrozen);
   }
 
@@ -108,15 +125,29 @@ export class NativeMachine {
     if (signal.aborted) return;
     this.#hasBooted = true;
     this.#host.report(event, {});
-    await untilReady(this.#file, signal);
+    // A relay's port is always open, so the relay reports when the program's is.
+    if (this.#file.isolation === undefined) await this.#awaitReady();
+  }
+
+  async #awaitReady(): Promise<void> {
+    await untilReady(this.#file, this.#ending.signal, () => {
+      this.#hasPortOpened = true;
+    });
     this.#serve();
+  }
+
+  #failToStart(cause: "exit" | "timeout" | "port-taken", why: string): void {
+    if (this.#ending.signal.aborted || this.#failure !== null) return;
+    this.#host.report("guest-not-started", { cause, why });
+    this.fail(why);
   }
 
   #takeExit(how: string, hasExitStatus: boolean): void {
     const why = this.#explained(`${this.#file.name} ${this.#ended()} (${how})`);
     const hasRun = this.#hasBooted || this.#file.imageBytes === undefined;
     if (hasExitStatus && hasRun) this.#host.report("guest-exited", { why });
-    this.fail(why);
+    if (hasExitStatus && this.#isStarting) this.#failToStart("exit", why);
+    else this.fail(why);
   }
 
   #ended(): string {
@@ -129,10 +160,20 @@ export class NativeMachine {
   #late(): string {
     const { name, startMs, imageBytes } = this.#file;
     const time = `${startMs / 1_000} s`;
-    if (imageBytes === undefined) return `${name} was not ready after ${time}`;
+    if (imageBytes === undefined)
+      return `${name} was not ready after ${time}, ${this.#whyNotReady()}`;
     if (this.#hasBooted)
       return `${name} booted, but the client's port did not answer within ${time}`;
     return `${name} did not boot within ${time}, or has no network: it must use DHCP and let the port through`;
+  }
+
+  #whyNotReady(): string {
+    const { isolation, listen } = this.#file;
+    const { port } = isolation ?? listen;
+    if (this.#hasPortOpened) return `because port ${port} did not send the expected reply`;
+    if (isolation === undefined) return `because it never opened port ${port} on ${listen.address}`;
+    const others = this.#otherPorts.join(", ");
+    return `because it never opened port ${port} (it listens on ${others || "no TCP port"})`;
   }
 
   run(entries: readonly Entry[]): MachineResult {

@@ -11,6 +11,10 @@ const LINE_MAX = 200;
 const FILE_BYTES_MAX = 8 * 1_024 * 1_024;
 /** The text of ENOSPC. */
 const FULL = /no space left on device/i;
+/** The first line of an uncaught error, which a stack trace then pushes out of the tail. */
+const UNCAUGHT = /^([\w.]*(Error|Exception)\b|panic:|fatal error:|Caused by:|thread .* panicked)/;
+/** An error that is followed by more lines than this did not end the program. */
+const TRACE_LINES_MAX = 100;
 
 export class ProgramLog {
   isVolumeFull = false;
@@ -23,14 +27,17 @@ export class ProgramLog {
     this.#file = file;
   }
 
-  /** The last lines, for an error message. */
+  /** An uncaught error and the last lines, for an error message. */
   get tail(): string {
-    return this.#last.join(" | ");
+    const lines = this.#last.slice(-LINES_KEPT);
+    const error = this.#last.findLast((line) => UNCAUGHT.test(line));
+    if (error === undefined || lines.includes(error)) return lines.join(" | ");
+    return `${error} | ... | ${lines.at(-1)}`;
   }
 
   add(line: string): void {
     this.isVolumeFull ||= FULL.test(line);
-    if (line.trim() !== "" && this.#last.push(line.trim().slice(0, LINE_MAX)) > LINES_KEPT)
+    if (line.trim() !== "" && this.#last.push(line.trim().slice(0, LINE_MAX)) > TRACE_LINES_MAX)
       this.#last.shift();
     try {
       appendFileSync(this.#file, `${line}\n`, { mode: 0o600 });

@@ -2,7 +2,7 @@
  * Readiness probes, with which native-machine.ts waits until a guest program or VM image serves. An
  * open port is not enough, since many programs accept connections while they still recover.
  */
-import { connect, createServer, type Socket } from "node:net";
+import { connect, createServer, type Server, type Socket } from "node:net";
 import { setTimeout } from "node:timers/promises";
 import type { Endpoint, NativeFile } from "../ports/process-file.ts";
 
@@ -24,26 +24,31 @@ const REPLY_MAX = 65_536;
 type ReadinessProbe = Pick<NativeFile, "listen" | "ping" | "ready" | "imageBytes">;
 
 /**
- * False if another process keeps listening there. It would be mistaken for the guest program, and
- * receive the clients' writes. Retries, since a killed host's program may take a moment to exit.
+ * Listens on the guest's port. Null if another process keeps it, which would be mistaken for the
+ * program and receive the clients' writes. Retries, since a killed host's program takes a moment
+ * to exit.
  */
-export async function isPortFree({ address: host, port }: Endpoint): Promise<boolean> {
+export async function claimPort({ address: host, port }: Endpoint): Promise<Server | null> {
   for (const end = performance.now() + RELEASE_MS; performance.now() < end; ) {
-    const isFree = await new Promise<boolean>((resolve) => {
+    const listener = await new Promise<Server | null>((resolve) => {
       const server = createServer((socket) => socket.destroy());
-      server.on("error", () => resolve(false));
-      server.listen({ host, port }, () => server.close(() => resolve(true)));
+      server.on("error", () => resolve(null));
+      server.listen({ host, port }, () => resolve(server));
     });
-    if (isFree) return true;
+    if (listener !== null) return listener;
     await setTimeout(PAUSE_MS);
   }
-  return false;
+  return null;
 }
 
 /** Resolves when the program is ready, or once `signal` has aborted. */
-export async function untilReady(probe: ReadinessProbe, signal: AbortSignal): Promise<void> {
+export async function untilReady(
+  probe: ReadinessProbe,
+  signal: AbortSignal,
+  onConnect?: () => void,
+): Promise<void> {
   const pauseMs = probe.imageBytes === undefined ? PAUSE_MS : BOOT_PAUSE_MS / 2;
-  while (!signal.aborted && !(await isReady(probe))) await setTimeout(pauseMs);
+  while (!signal.aborted && !(await isReady(probe, onConnect))) await setTimeout(pauseMs);
 }
 
 /**
@@ -73,7 +78,10 @@ export async function untilReachable(
   for (const socket of open) socket.destroy();
 }
 
-function isReady({ listen, ping, ready, imageBytes }: ReadinessProbe): Promise<boolean> {
+function isReady(
+  { listen, ping, ready, imageBytes }: ReadinessProbe,
+  onConnect?: () => void,
+): Promise<boolean> {
   const wanted = ready === null ? /^/ : new RegExp(ready.source, ready.flags);
   return new Promise((resolve) => {
     const socket = connect({
@@ -87,6 +95,7 @@ function isReady({ listen, ping, ready, imageBytes }: ReadinessProbe): Promise<b
     };
     let reply = "";
     socket.on("connect", () => {
+      onConnect?.();
       if (ping === "" && ready === null) end(true);
       else socket.write(Buffer.from(ping, "hex"));
     });

@@ -72,6 +72,21 @@ const volume = v.object({
 
 const words = v.pipe(v.array(v.string()), v.nonEmpty());
 
+/** Gives a program files and a network of its own (node/block/isolation-script.ts). */
+const isolation = v.object({
+  workDir: path,
+  /** Where the volume appears. A new volume starts with this folder's contents. */
+  dataDir: path,
+  home: path,
+  /** Receives what the program writes elsewhere. */
+  layerDir: path,
+  /** The folder's file system cannot hold an overlay, so each boot uses a copy in memory. */
+  isLayerInMemory: v.boolean(),
+  /** The port in the program's own network, and the command that passes clients to it. */
+  port: positive,
+  relay: words,
+});
+
 /** An unmodified program that a host runs on the mirrored volume, in place of a `.wasm`. */
 const native = v.object({
   /** Labels the volume. */
@@ -84,7 +99,8 @@ const native = v.object({
   /** Its PATH. */
   path: v.string(),
   isUnprivileged: v.boolean(),
-  /** Where it listens on this host. */
+  isolation: v.optional(isolation),
+  /** Where it or its relay listens on this host. */
   listen: endpoint,
   /**
    * It is ready once it replies to these bytes (hexadecimal), or if empty, accepts a connection.
@@ -281,6 +297,7 @@ type Frozen<Value> = { readonly [Key in keyof Value]: Frozen<Value[Key]> };
 type Output<Schema extends v.GenericSchema> = Frozen<v.InferOutput<Schema>>;
 
 export type Endpoint = Output<typeof endpoint>;
+export type Isolation = Output<typeof isolation>;
 export type NativeFile = Output<typeof native>;
 export type GuestRouteFile = Output<typeof guestRoute>;
 export type VmFile = Output<typeof vm>;

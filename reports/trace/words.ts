@@ -39,6 +39,8 @@ const NOISE: ReadonlySet<string> = new Set([
   "divergence",
   "health",
   "guest-exited",
+  "guest-not-started",
+  "guest-files",
   "guest-io",
 ]);
 

@@ -3,7 +3,7 @@
  * `requireMountTools` names the missing tool, device or permission before a run starts.
  */
 import { spawnSync } from "node:child_process";
-import { accessSync, constants, existsSync } from "node:fs";
+import { accessSync, constants, existsSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { HAS_SYNC_RELAY } from "../../../node/block/sync-relay.ts";
 import { HarnessError } from "../../support/errors.ts";
@@ -51,6 +51,7 @@ export function requireMountTools(env: Env, purpose = "a native guest"): void {
   if (process.platform !== "linux") throw missing("Linux", "Use --guest sqlite, or a Linux VM.");
   const mounter = mounterHere();
   if (mounter === "fuse2fs" && !HAS_SYNC_RELAY) throw missing("x64 or arm64", "Run as root.");
+  const sudo = mounter === "loop" ? "" : "sudo ";
   const path = withSystemFolders(env["PATH"]);
   const absent = Object.entries({ ...TOOLS.both, ...TOOLS[mounter] }).filter(
     ([tool]) => !path.split(delimiter).some((folder) => existsSync(join(folder, tool))),
@@ -58,9 +59,10 @@ export function requireMountTools(env: Env, purpose = "a native guest"): void {
   if (absent.length > 0) {
     const packages = new Set(absent.map(([, name]) => name));
     const tools = absent.map(([tool]) => tool).join(", ");
-    throw missing(tools, `Run apt install ${[...packages].join(" ")}.`);
+    throw missing(tools, `Run ${sudo}apt install ${[...packages].join(" ")}.`);
   }
-  requireDevice("/dev/fuse", "Run modprobe fuse, or run as root.");
+  const openFuse = existsSync("/dev/fuse") ? "chmod 666 /dev/fuse" : "modprobe fuse";
+  requireDevice("/dev/fuse", `Run ${sudo}${openFuse}.`);
   if (mounter === "loop") requireDevice("/dev/loop-control", "Run modprobe loop.");
   const user = mounter === "loop" ? [] : ["--map-user=0", "--map-group=0", "--keep-caps"];
   const args = [...user, "--mount", "--ipc", "--pid", "--mount-proc", "--fork", "mount"];
@@ -72,6 +74,27 @@ export function requireMountTools(env: Env, purpose = "a native guest"): void {
   if (status === 0) return;
   throw missing(
     `mount and PID namespaces (${stderr.trim().split("\n")[0]})`,
-    "Run as root, or allow unprivileged user namespaces: on Ubuntu 24.04, sysctl kernel.apparmor_restrict_unprivileged_userns=0. A container must be privileged.",
+    mounter === "loop" ? "A container must be privileged." : userNamespaceHint(),
   );
+}
+
+/** The kernel settings that close user namespaces. */
+const USER_NAMESPACE_SETTINGS = [
+  { name: "kernel.apparmor_restrict_unprivileged_userns", closed: 1, open: 0 },
+  { name: "kernel.unprivileged_userns_clone", closed: 0, open: 1 },
+  { name: "user.max_user_namespaces", closed: 0, open: 10_000 },
+] as const;
+
+function userNamespaceHint(): string {
+  const changes = USER_NAMESPACE_SETTINGS.filter(({ name, closed }) => {
+    const file = join("/proc/sys", ...name.split("."));
+    try {
+      return Number(readFileSync(file, "utf8")) === closed;
+    } catch {
+      // Some kernels let only root read the setting.
+      return existsSync(file);
+    }
+  }).map(({ name, open }) => `${name}=${open}`);
+  if (changes.length === 0) return "Run as root. A container must be privileged.";
+  return `Run sudo sysctl ${changes.join(" ")}.`;
 }

@@ -30,7 +30,8 @@ export function checkGuestExits(
   operations: readonly Call[],
 ): GuestTrouble {
   const full = eventsNamed(events, "alert").find(({ code }) => code === "volume-full");
-  const reported = new Set(eventsNamed(events, "guest-exited").map(({ why }) => why));
+  const late = eventsNamed(events, "guest-not-started").filter(({ cause }) => cause === "timeout");
+  const reported = new Set([...eventsNamed(events, "guest-exited"), ...late].map(({ why }) => why));
   const exits = eventsNamed(events, "vm").filter(
     ({ state, why }) =>
       state === "trapped" && (reported.has(why) || RELEASED_OWN_EXIT.test(String(why))),

@@ -3,6 +3,7 @@
  * `searchFor`. It waits for missing writes, and then finds out with one new write why they are
  * missing. A listing is a read that returns all writes, and may have a size limit.
  */
+import { PROGRESS_EVERY_MS, readProgress } from "../read-progress.ts";
 import type { Write } from "./application.ts";
 import { capacityOf, type Trial } from "./capacity.ts";
 import { showsExpiredLogin } from "./login.ts";
@@ -27,8 +28,6 @@ export interface ReadBack extends Trial {
 
 const LOST = { kind: "lost" } as const;
 const ADVICE = "ask for a larger page, or read by id";
-/** Often enough to show that the run is alive, and seldom enough for a CI log. */
-const PROGRESS_EVERY_MS = 10_000;
 
 export async function searchFor(
   writes: readonly Write[],
@@ -37,7 +36,8 @@ export async function searchFor(
   const { application, via } = how.reader;
   const search = new Search(how.reader, how.read);
   const isComplete = (): boolean => search.notFound(writes).length === 0;
-  await search.look(writes);
+  const onRead = readProgress(writes.length, () => how.reader.now(), how.onProgress);
+  await search.look(writes, onRead);
   if (isComplete() && !application.file.isListing) return { search, absence: LOST };
   // To a login that has expired, an application may show an empty list.
   const reply = search.last?.reply;

@@ -97,13 +97,13 @@ export class Search {
   }
 
   /** Reads the writes that have not been found, once. */
-  async look(writes: readonly Write[]): Promise<void> {
+  async look(writes: readonly Write[], onRead?: () => void): Promise<void> {
     const reader = this.#reader;
     const known = this.counts.size + this.#answered.size;
     for (const { id, missing } of writes) if (missing) this.errors.set(id, lacking(missing));
     const pending = this.#pending(writes);
     if (reader.application.file.isListing) await this.#ask(pending);
-    else await this.#askEach(pending);
+    else await this.#askEach(pending, onRead);
     if (this.counts.size + this.#answered.size > known) this.#progressAt = reader.now();
   }
 
@@ -158,7 +158,7 @@ export class Search {
     return this.notFound(writes).filter(({ missing }) => missing === undefined);
   }
 
-  async #askEach(writes: readonly Write[]): Promise<void> {
+  async #askEach(writes: readonly Write[], onRead?: () => void): Promise<void> {
     const reader = this.#reader;
     this.#answeredAt = reader.now();
     await inParallel(writes, async (write) => {
@@ -166,6 +166,7 @@ export class Search {
       const isSilent = reader.isClosed() || reader.now() > this.#answeredAt + READ_TIMEOUT_MS;
       if (isSilent) this.errors.set(write.id, this.last?.failure?.error ?? "no reply");
       else await this.#ask([write]);
+      onRead?.();
     });
   }
 

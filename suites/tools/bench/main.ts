@@ -19,6 +19,7 @@ import { falseFailovers, lockstepFalseFailovers } from "./false-failovers.ts";
 import { guestLatency } from "./guest-latency.ts";
 import { headline } from "./headline.ts";
 import { history } from "./history.ts";
+import { isolation } from "./isolation.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { migrations } from "./lockstep.ts";
@@ -59,6 +60,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   native: { title: "PostgreSQL and Redis on the mirrored disk, `local`", measure: native },
   "client-path": { title: "pgbench through the switch, `local`", measure: clientPath },
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
+  isolation: { title: "A program with its own files and network, `local`", measure: isolation },
   "native-size": {
     title: "PostgreSQL by size of the data, `local`",
     measure: nativeSizes,

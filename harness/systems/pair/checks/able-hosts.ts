@@ -30,6 +30,8 @@ export const DOWN = "was down";
 export const HALTED = "was halted after a mismatch";
 /** No service is required of such a host, but its outage is not by design either. */
 export const SLOW = "had a slow disk";
+/** The same holds for a host whose native guest failed without an injected crash. */
+export const GUEST_FAILED = "could not run its guest";
 const STALE = "had a stale disk";
 
 const PEERS = [
@@ -38,7 +40,18 @@ const PEERS = [
 ] as const;
 const SWITCH_AT = { a: "s1", b: "s2" } as const;
 const RECORD_CHANGES = ["registered", "granted", "overridden"];
-const CHANGES = ["state", "page", "vm", "exit", "started", "fault", "dr-role", ...RECORD_CHANGES];
+const GUEST_FAILURES = ["guest-exited", "guest-not-started"];
+const CHANGES = [
+  "state",
+  "page",
+  "vm",
+  "exit",
+  "started",
+  "fault",
+  "dr-role",
+  ...RECORD_CHANGES,
+  ...GUEST_FAILURES,
+];
 
 class Cluster {
   readonly spec: VmRecord["spec"];
@@ -52,6 +65,8 @@ class Cluster {
   readonly down = new Set<unknown>();
   /** Hosts that back off after their guest failed. */
   readonly crashed = new Set<string>();
+  /** Hosts whose native guest failed by itself, and has not served since. */
+  readonly failing = new Set<string>();
   /** Hosts that started with a block that fails its checksum, and have not been in sync since. */
   readonly torn = new Set<unknown>();
   faults: readonly Impairment[] = [];
@@ -126,7 +141,9 @@ function isTorn(event: RunEvent): boolean {
 }
 
 function applyToHost(host: string, event: RunEvent, cluster: Cluster): void {
-  const { states, pages, crashed, torn } = cluster;
+  const { states, pages, crashed, failing, torn } = cluster;
+  if (GUEST_FAILURES.includes(event.what)) failing.add(host);
+  if (event.what === "vm" && event.state === "announced") failing.delete(host);
   if (isTorn(event)) torn.add(host);
   if (event["derived"] === "duplex" || event["derived"] === "pre-elected") torn.delete(host);
   if (event.what === "state") states.set(host, event["derived"]);
@@ -175,6 +192,7 @@ function defectOf(host: string, cluster: Cluster): string | null {
   if (state === "stopped") return HALTED;
   if (state === "split-brain") return "was in a split brain";
   if (fault !== undefined) return `was impaired by ${fault.fault}`;
+  if (cluster.crashed.has(host) && cluster.failing.has(host)) return GUEST_FAILED;
   if (cluster.crashed.has(host)) return "was backing off after a guest crash";
   if (copy !== "in-sync" && copy !== "ahead") return STALE;
   return faults.length > 0 && cluster.pages.get(host)?.["right"] !== "sole" ? SLOW : null;

@@ -12,7 +12,15 @@ import type { CheckResult, Micros, Outage } from "../../../record/types.ts";
 import type { VmRecord } from "../../../rig/definition.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { bootMsOf } from "../../vm/guests/registry.ts";
-import { DOWN, HALTED, NO_CLIENTS, type Period, SLOW, wasServed } from "./able-hosts.ts";
+import {
+  DOWN,
+  GUEST_FAILED,
+  HALTED,
+  NO_CLIENTS,
+  type Period,
+  SLOW,
+  wasServed,
+} from "./able-hosts.ts";
 
 type Span = Pick<Period, "from" | "to">;
 
@@ -122,6 +130,7 @@ function causeOf({ obstacles, faults }: Period): string | null {
     return "the lockstep machines differed, and the pair waited for an operator to choose one";
   }
   if (reasons.includes(null) || reasons.includes(SLOW) || faults.length === 0) return null;
+  if (reasons.includes(GUEST_FAILED)) return null;
   const each = [...obstacles].map(([host, reason]) => `host ${host} ${reason}`);
   const because = reasons.includes(NO_CLIENTS)
     ? "clients fail with their site or its LAN, and clients.sites chooses where they are"

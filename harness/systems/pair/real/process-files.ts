@@ -17,6 +17,8 @@ import { timingOf } from "../../../rig/sites.ts";
 import { forkRandom } from "../../../workload/forked-random.ts";
 import type { AdapterOptions } from "../../adapter/adapter.ts";
 import { nativeFileOf } from "../../vm/guests/native/host-file.ts";
+import { layerDirOf } from "../../vm/guests/native/host-layer.ts";
+import { isolate } from "../../vm/guests/native/isolation.ts";
 import { configuredGuestOf, guestOf } from "../../vm/guests/registry.ts";
 import { routeLeasesOf } from "../../vm/real/guest-route.ts";
 import { diskFileOf, type FileBase, type FileContext, listenOf } from "../../vm/real/run-files.ts";
@@ -85,8 +87,11 @@ function nativeOf(
 ): NativeFile | undefined {
   const { program, imageBytes } = configuredGuestOf(spec);
   if (program === undefined) return undefined;
-  const logFile = join(dirname(base.logFile), `${name}.guest.log`);
-  const host = { address: base.control.address, logFile, env };
+  const runDir = dirname(base.logFile);
+  const layerDir = layerDirOf(dirname(base.secretFile), name);
+  const isolation = isolate(program, { layerDir, runDir, env });
+  const logFile = join(runDir, `${name}.guest.log`);
+  const host = { address: base.control.address, logFile, env, isolation };
   return { ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions), imageBytes };
 }
 

@@ -15,8 +15,10 @@ import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { installedVersion } from "../../adapter/programs.ts";
 import { accelerator, EMULATED_PROCESSOR } from "../../vm/guests/image/qemu.ts";
-import type { NativeProgram } from "../../vm/guests/native/contract.ts";
+import type { HostedProgram } from "../../vm/guests/native/contract.ts";
+import { requireDataFits } from "../../vm/guests/native/data-folder.ts";
 import { requireInstalled, START_TIMEOUT_MS } from "../../vm/guests/native/host-file.ts";
+import { changedFiles, layerDirOf, unlockLayer } from "../../vm/guests/native/host-layer.ts";
 import { configuredGuestOf, wasmOf } from "../../vm/guests/registry.ts";
 import { withLinkLoops } from "../../vm/real/guest-route.ts";
 import type { Nodes } from "../../vm/real/nodes.ts";
@@ -36,7 +38,32 @@ export async function startLocal(spec: ClusterSpec, given: LocalOptions): Promis
     realRigOf(await startPairNodes("local", spec, options), spec, options);
   const { program, imageBytes } = configuredGuestOf(spec);
   if (program === undefined) return start();
-  return withNativeGuest(program, imageBytes !== undefined, options, start);
+  if (program.folders === undefined)
+    return withNativeGuest(program, imageBytes !== undefined, options, start);
+  await requireDataFits(program.folders, spec.volumeBlocks, options);
+  return withNativeGuest(program, false, options, async () => withLayers(await start()));
+}
+
+const FILES_NAMED = 3;
+
+/** Records what an isolated program wrote outside the volume, and lets the teardown remove it. */
+function withLayers(rig: RealPairRig): RealPairRig {
+  const { hosts } = rig.topology;
+  const layerOf = (host: string): string => layerDirOf(rig.real.privateDir, host);
+  return {
+    ...rig,
+    async audit() {
+      for (const host of hosts) {
+        const files = await changedFiles(layerOf(host));
+        const latest = files.slice(0, FILES_NAMED);
+        if (files.length > 0) rig.report("guest-files", { host, count: files.length, latest });
+      }
+    },
+    async teardown() {
+      await Promise.all(hosts.map((host) => unlockLayer(layerOf(host))));
+      return rig.teardown();
+    },
+  };
 }
 
 /** @throws HarnessError as `startLocal`; BAD_DISK for a volume that cannot be used */
@@ -89,7 +116,7 @@ const MARGIN_MS = 30_000;
  * @throws HarnessError SERVER_NOT_FOUND; GUEST_NOT_STARTED, after stopping everything
  */
 async function withNativeGuest(
-  program: NativeProgram,
+  program: HostedProgram,
   isImage: boolean,
   { env, signal, onProgress }: Pick<StartContext, "env" | "signal" | "onProgress">,
   start: () => Promise<RealPairRig>,
@@ -98,8 +125,9 @@ async function withNativeGuest(
   const rig = await start();
   const mount = isImage ? accelerator() : mounterHere();
   const shown = isImage ? `on QEMU ${version} (${mount === "kvm" ? "KVM" : "emulated"})` : version;
+  const data = program.folders && { data: program.folders.dataDir };
   try {
-    rig.report("guest", { name: program.name, version: shown ?? null, mount });
+    rig.report("guest", { name: program.name, version: shown ?? null, mount, ...data });
     onProgress?.(`starting ${program.name} ${shown ?? ""}`.trim());
     if (isImage) onProgress?.(`its console goes to ${join(rig.real.runDir, "*.guest.log")}`);
     await untilServing(rig, program, signal);
@@ -115,6 +143,7 @@ async function withNativeGuest(
     ...rig,
     async audit(name) {
       if (name !== "divergence-at-end") return;
+      await rig.audit?.(name);
       const disks = rig.disks();
       try {
         for (const [index, disk] of disks.entries())
@@ -133,7 +162,7 @@ const SLOW_IMAGE = " If it was still starting, give more time: --option startMs=
 
 async function untilServing(
   rig: RealPairRig,
-  { name, startTimeoutMs = START_TIMEOUT_MS }: NativeProgram,
+  { name, startTimeoutMs = START_TIMEOUT_MS }: HostedProgram,
   signal: AbortSignal | undefined,
 ): Promise<void> {
   const find = (...states: readonly string[]): RunEvent | undefined =>

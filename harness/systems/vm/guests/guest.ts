@@ -10,7 +10,7 @@ import type { CheckResult } from "../../../record/types.ts";
 import type { SystemRecord } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
-import type { NativeProgram } from "./native/contract.ts";
+import type { HostedProgram } from "./native/contract.ts";
 
 export interface GuestDefinition {
   /** Also identifies the data on its volume: hosts and data folders refuse another name. */
@@ -27,7 +27,7 @@ export interface GuestDefinition {
    * The program of a native guest, which runs unmodified on the mirrored disk. Absent if only a
    * stored plan names the guest.
    */
-  readonly program?: NativeProgram;
+  readonly program?: HostedProgram;
   /** Set for a disk image, which `program` boots. The size of its disk. */
   readonly imageBytes?: number;
   /** The members that depend on the options. `configuredGuestOf` applies it. */

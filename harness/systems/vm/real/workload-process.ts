@@ -49,6 +49,7 @@ const LineSchema = v.union([
   v.object({ probeStatus: v.nullable(probeStatus) }),
   v.object({ done: v.literal(true) }),
   v.object({ finishing: v.literal(true) }),
+  v.object({ progress: v.string() }),
   v.object({ failed: v.string(), hint: v.string(), code: v.optional(v.string()) }),
 ]);
 
@@ -104,7 +105,8 @@ export async function startWorkloadProcess(options: WorkloadOptions): Promise<Wo
       child.kill();
       await within(child.ended, FINISH_GRACE_MS, () => failed(child, "it did not stop"));
     },
-    async finish(deadline) {
+    async finish(deadline, onProgress) {
+      if (onProgress !== undefined) received.onProgress = onProgress;
       child.stdin.write(`finish ${deadline}\n`);
       const spanMs = Math.max(0, deadline - clock.now()) / 1_000 + FINISH_GRACE_MS;
       const late = failed(child, `silent for ${FINISH_GRACE_MS} ms after its deadline`);
@@ -127,6 +129,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions) {
   const received = {
     ...counts,
     probeStatus: null as ProbeStatus | null,
+    onProgress: (_line: string): void => undefined,
     ready: ready.promise,
     done: done.promise,
   };
@@ -145,6 +148,7 @@ function listen(child: Child, { onChange, onError }: WorkloadOptions) {
     if ("probeReplies" in line.value) received.probeReplies = line.value.probeReplies;
     if ("probeStatus" in line.value) received.probeStatus = line.value.probeStatus;
     if ("finishing" in line.value) received.heartbeats += 1;
+    if ("progress" in line.value) received.onProgress(line.value.progress);
     if ("failed" in line.value) {
       const code = line.value.code === "BAD_REQUESTS" ? line.value.code : "WORKLOAD_FAILED";
       const error = new HarnessError(code, line.value.failed, line.value);

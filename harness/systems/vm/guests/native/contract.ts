@@ -1,6 +1,6 @@
 /**
  * The public API of a native guest: an unmodified program, such as a database, that the active host
- * runs on the mirrored disk. A file given with `--guest` exports a `NativeGuest`.
+ * runs on the mirrored disk. A file given with `--guest` exports a `GuestFile`.
  */
 import type { Address, Client } from "../../../../workload/contract.ts";
 import type { AdapterOptions, Requirements } from "../../../adapter/adapter.ts";
@@ -31,20 +31,47 @@ export interface NativeProgram {
   readonly startTimeoutMs?: number;
 }
 
-/** Where the program runs. `address` is the IP address to listen on, and differs by host. */
+/** The real paths of the folder with the guest's file, and of its `data`. */
+export interface GuestFolders {
+  readonly workDir: string;
+  readonly dataDir: string;
+}
+
+/** With `folders`, the program is isolated: each host gives it files and a network of its own. */
+export interface HostedProgram extends NativeProgram {
+  readonly folders?: GuestFolders | undefined;
+}
+
+/** Where the program runs. Without `data`, it must listen on `address`, which differs by host. */
 export interface GuestNode extends Address {
-  /** The working directory, on the mirrored volume. Only the program can see it. */
+  /** The folder on the mirrored volume: `data`, or else the working directory. */
   readonly dir: string;
   /** The defaults, overridden by `--option`. */
   readonly options: AdapterOptions;
 }
 
-/** The default export of a guest's file. */
+/** A guest with its own client, whose command may depend on the host and the options. */
 export interface NativeGuest extends NativeProgram {
+  /**
+   * The folder where the program keeps its data, relative to the guest's file. The volume appears
+   * there, and starts with a copy of its contents. Each host then has its own files and network.
+   */
+  readonly data?: string;
   /** Opens a connection to the VM. After an error the harness closes it and opens another. */
   connect(vm: Address): Client | Promise<Client>;
   /** Methods of the client besides `read` and `write`. Workloads may need them. */
   readonly operations?: readonly string[];
   /** True if the error proves that a write had no effect. All other errors are indeterminate. */
   isRefusal?(error: Error): boolean;
+}
+
+/**
+ * The default export of a guest's file. `name` defaults to the file's name. Without `connect`, the
+ * workload must be a request file or bring its own client.
+ */
+export interface GuestFile extends Partial<Omit<NativeGuest, "command" | "install">> {
+  readonly port: number;
+  /** An array needs `data`. The program then runs in the folder of the guest's file. */
+  readonly command: readonly string[] | NativeGuest["command"];
+  readonly install?: readonly string[] | NativeGuest["command"];
 }

@@ -7,7 +7,7 @@ import { checkFileSystem } from "../../../../check/native/file-system.ts";
 import type { ClusterSpec } from "../../../../rig/rig.ts";
 import { HarnessError } from "../../../../support/errors.ts";
 import type { GuestDefinition } from "../guest.ts";
-import type { NativeProgram } from "./contract.ts";
+import type { HostedProgram } from "./contract.ts";
 
 const NOT_DETERMINISTIC = "a native program is not deterministic, so it cannot run in lockstep";
 /** 16 MiB, which leaves ext4 room for its journal. */
@@ -43,7 +43,7 @@ export function recordedNative(name: string): GuestDefinition {
   };
 }
 
-export function defineNative(program: NativeProgram): GuestDefinition {
+export function defineNative(program: HostedProgram): GuestDefinition {
   const { name, summary = name } = program;
   return { ...recordedNative(name), summary, program };
 }

@@ -2,10 +2,14 @@
  * The checks, figures and notes that a verdict adds for a native guest: an unmodified program or VM
  * image on the mirrored disk.
  */
+
+import { checkWrites } from "../../../../check/durability/read-back.ts";
 import { commitCost } from "../../../../check/native/commit-cost.ts";
 import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
+import { checkGuestStart } from "../../../../check/native/guest-start.ts";
+import { checkMirror } from "../../../../check/native/mirror.ts";
 import { allOperationsOf } from "../../../../check/operations.ts";
-import { eventsNamed } from "../../../../record/events.ts";
+import { eventsNamed, type FieldsOf } from "../../../../record/events.ts";
 import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
 
 const EMULATED =
@@ -16,16 +20,26 @@ const FUSE2FS_NOTE =
 /**
  * What a verdict says about a native guest. Undefined for any other guest.
  */
-export function nativeFindings({ events, lines }: SystemRecord): SystemFindings | undefined {
+export function nativeFindings(record: SystemRecord): SystemFindings | undefined {
+  const { events, lines } = record;
   const guest = eventsNamed(events, "guest").at(0);
   if (guest === undefined) return undefined;
   const operations = allOperationsOf(lines);
   const { checks, warnings } = checkGuestExits(events, operations);
+  const mirror = checkMirror(events, checkWrites(record.operations));
   return {
-    checks,
-    warnings: [...warnings, ...(guest.mount === "tcg" ? [EMULATED] : [])],
+    checks: [...checks, ...checkGuestStart(events), ...mirror.checks],
+    warnings: [...warnings, ...mirror.warnings, ...(guest.mount === "tcg" ? [EMULATED] : [])],
     version: [guest.name, guest.version].filter((part) => typeof part === "string").join(" "),
     figures: { ...commitCost(events, operations) },
-    notes: guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : [],
+    notes: [
+      ...(guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : []),
+      ...eventsNamed(events, "guest-files").slice(0, 1).map(describeFiles),
+    ],
   };
+}
+
+function describeFiles({ host, count, latest }: FieldsOf<"guest-files">): string {
+  const more = count > latest.length ? ` and ${count - latest.length} more` : "";
+  return `Written outside the volume on host ${host}, and not protected: ${latest.join(", ")}${more}.`;
 }

@@ -11,37 +11,46 @@ import type { StartContext } from "../../../../rig/definition.ts";
 import { HarnessError, messageOf } from "../../../../support/errors.ts";
 import type { AdapterOptions } from "../../../adapter/adapter.ts";
 import { installedVersion, pathOf } from "../../../adapter/programs.ts";
-import type { GuestNode, NativeProgram } from "./contract.ts";
+import type { GuestNode, HostedProgram } from "./contract.ts";
+import { requireIsolationTools } from "./isolation-tools.ts";
 
 type Env = StartContext["env"];
 
 export const START_TIMEOUT_MS = 60_000;
+/** Where the relay to an isolated program listens on its host's address. */
+const RELAY_PORT = 7_483;
 
 /**
  * The program's version, if it reports one.
  *
  * @throws HarnessError SERVER_NOT_FOUND if the program or a mount tool is missing
  */
-export function requireInstalled(program: NativeProgram, env: Env): Promise<string | undefined> {
+export function requireInstalled(program: HostedProgram, env: Env): Promise<string | undefined> {
   requireMountTools(env);
+  if (program.folders !== undefined) requireIsolationTools(env);
   return installedVersion(program, env);
 }
 
 /** @throws HarnessError BAD_SCENARIO if `command` or `install` throws or returns no command */
 export function nativeFileOf(
-  program: NativeProgram,
-  host: Pick<NativeFile, "logFile"> & { readonly address: string; readonly env: Env },
+  program: HostedProgram,
+  host: Pick<NativeFile, "logFile" | "isolation"> & { readonly address: string; readonly env: Env },
   options: AdapterOptions,
 ): NativeFile {
   const { name, port, ping = "", ready, startTimeoutMs = START_TIMEOUT_MS } = program;
-  const listen = { address: host.address, port };
-  const node = { ...listen, dir: DATA_DIR, options };
+  const { address, isolation } = host;
+  const listen = { address, port: isolation === undefined ? port : RELAY_PORT };
+  const node =
+    isolation === undefined
+      ? { address, port, dir: DATA_DIR, options }
+      : { address: "127.0.0.1", port, dir: isolation.dataDir, options };
   return {
     name,
     install: program.install === undefined ? undefined : wordsOf(program, "install", node),
     command: wordsOf(program, "command", node),
     path: withSystemFolders(pathOf(program, host.env)),
     isUnprivileged: program.unprivileged === true,
+    isolation,
     listen,
     ping: Buffer.from(ping).toString("hex"),
     ready: ready === undefined ? null : { source: ready.source, flags: ready.flags },
@@ -52,7 +61,7 @@ export function nativeFileOf(
 
 const commandSchema = v.pipe(v.array(v.pipe(v.string(), v.excludes("\0"))), v.nonEmpty());
 
-function wordsOf(program: NativeProgram, member: "command" | "install", node: GuestNode): string[] {
+function wordsOf(program: HostedProgram, member: "command" | "install", node: GuestNode): string[] {
   try {
     const words = program[member]?.(node);
     if (v.is(commandSchema, words)) return words;

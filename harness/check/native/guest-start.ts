@@ -1,0 +1,22 @@
+/** The check `guest-start`: a native guest starts on the host that takes over. */
+import { eventsNamed } from "../../record/events.ts";
+import type { CheckResult, RunEvent } from "../../record/types.ts";
+
+const SHARED_PORTS =
+  "Without data in the guest's file, both hosts share this machine's ports. Add it, or listen only on the given address";
+
+/** Empty unless a host failed to start the guest, and its retries did not restore the service. */
+export function checkGuestStart(events: readonly RunEvent[]): readonly CheckResult[] {
+  const starts = eventsNamed(events, "vm").filter(({ state }) => state === "announced");
+  const failure = eventsNamed(events, "guest-not-started").find(
+    ({ at, source, cause }) =>
+      cause === "port-taken" || starts.find((start) => start.at > at)?.source !== source,
+  );
+  if (failure === undefined) return [];
+  const name = "guest-start";
+  const why = `on ${failure.source}, ${failure.why}`;
+  // Real hosts would have no such clash, so the downtime says nothing about them.
+  if (failure.cause === "port-taken")
+    return [{ name, verdict: "unknown", why: `${why}. ${SHARED_PORTS}` }];
+  return [{ name, verdict: "fail", why, concern: failure.cause === "timeout" ? "time" : "exits" }];
+}

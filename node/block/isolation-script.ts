@@ -1,0 +1,56 @@
+/**
+ * The steps of sandbox-script.ts that make a host a machine of its own to the program.
+ *
+ * The program's root is `VIEW`: this machine's files under overlays, which keep every change in the
+ * host's layer folder. Its network has only a loopback device, and port-relay.ts lets clients in.
+ */
+import { randomInt } from "node:crypto";
+import type { Isolation } from "../ports/process-file.ts";
+import { line, quote } from "./shell.ts";
+
+export const VIEW = "/dev/shm/.root";
+const MEMORY_LAYER = "/dev/shm/.layer";
+/** Below the kernel's smallest default for `pid_max`. */
+const FIRST_PID_MAX = 30_000;
+
+/** Starts the relay, which takes over fd 5, the host's listening socket. */
+export function startNetwork({ relay, port }: Isolation): string {
+  return `(ip link set lo up && ${line([...relay, String(port)])} ||
+      echo "the port relay ended" >&4) 3<&- &
+    exec 5<&-
+    echo 0 2>&- >/proc/sys/net/ipv4/ip_unprivileged_port_start || :`;
+}
+
+/**
+ * Mounts `VIEW` from the layer folder's `fstab`. A file system that has gone since, or that takes
+ * no overlay, is logged and stays empty. The kernel leaves work folders that only root can remove.
+ */
+export function mountView({ layerDir, isLayerInMemory }: Isolation): string {
+  return `cd ${quote(layerDir)}
+    ${isLayerInMemory ? `cp -a . ${MEMORY_LAYER}; cd ${MEMORY_LAYER}` : "rm -rf work/*/work"}
+    mkdir ${VIEW}
+    mount --all --no-mtab --no-canonicalize --fstab fstab || [ -e ${VIEW}/proc/self ]
+    chmod -R u+rwx work`;
+}
+
+/** @param owner of the copies. Null keeps the owners, for a program that changes its user. */
+export function copyData({ dataDir }: Isolation, target: string, owner: number | null): string {
+  const operands = line([`${VIEW}${dataDir}/.`, target]);
+  if (owner === null) return `cp -a ${operands}`;
+  return `cp -RP --preserve=timestamps,links,mode ${operands}
+    chown -hR ${owner}:${owner} ${target}`;
+}
+
+/**
+ * Puts the volume's folder in place of the data folder. Process ids then continue at random, or a
+ * pid file from the last boot would always name a live process of this one.
+ */
+export function attachData({ dataDir }: Isolation, source: string): string {
+  return `mount --no-mtab --bind ${source} ${quote(VIEW + dataDir)}
+    echo ${randomInt(FIRST_PID_MAX)} 2>&- >/proc/sys/kernel/ns_last_pid || :`;
+}
+
+/** The words before a command that runs in `VIEW`. */
+export function enterView({ workDir }: Isolation): readonly string[] {
+  return ["unshare", `--root=${VIEW}`, `--wd=${workDir}`, "env", `PWD=${workDir}`];
+}
