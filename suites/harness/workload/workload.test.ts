@@ -150,14 +150,17 @@ await t.test("an unsolicited reply fails the check of replies", async (t) => {
 await t.test("clients come back after a reset under new process numbers", async (t) => {
   const guest = await guestOf(t);
   const { history, recorder, now } = bench();
-  const workload = await workloadOf(t, { spec: SPEC, targets: at(guest), recorder, now });
+  // Only the reset may leave an operation indeterminate, however slow the machine is.
+  const spec = { ...SPEC, timeoutMs: 60_000 };
+  const workload = await workloadOf(t, { spec, targets: at(guest), recorder, now });
   await history.until("200 operations", () => recorder.counts().ok >= 200);
   await workload.phase("fault");
   guest.silence();
   await history.until("all clients under way, and no answer on its way", () => {
     const load = operationsOf(history.lines).filter(({ role }) => role === "load");
     const isQuiet = now() - (load.at(-1)?.invokedAt ?? 0) >= 100_000;
-    return isQuiet && load.slice(-8).filter(({ end }) => end.kind === "info").length === 8;
+    // They need not be the last eight: the guest may have served a later one first.
+    return isQuiet && load.filter(({ end }) => end.kind === "info").length === 8;
   });
   guest.reset();
   guest.wake();
