@@ -3,6 +3,7 @@
  * scenario named `swarm/<profile>` is a random fault plan, generated from the seed.
  */
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { BEDS, usesRealSites } from "../../../harness/record/beds.ts";
 import { escapeLines } from "../../../harness/support/input/escape.ts";
 import { defaultJobs } from "../../../harness/support/resources.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
@@ -89,10 +90,17 @@ Example:
   faultline merge shards --reporter junit:junit.xml
 ${EXIT_HELP}`;
 
+/** `sim` does not offer the user's own sites. It still parses `--ssh`, to refuse it with a reason. */
+function withoutSites(option: Option): Option {
+  if (option.long === "--bed") option.choices(BEDS.filter((bed) => !usesRealSites(bed)));
+  return option.long === "--ssh" ? option.hideHelp() : option;
+}
+
 /** Adds the options that `run` and `sim` share. */
 function commandOfRuns(program: Command, name: string) {
   const command = program.command(name);
-  for (const option of settingOptions()) command.addOption(option);
+  for (const option of settingOptions())
+    command.addOption(name === "sim" ? withoutSites(option) : option);
   return command
     .option(...SITE)
     .option("--seeds <first..last>", "run each of these seeds", parseSeeds)
