@@ -33,12 +33,20 @@ function describeSite({ site, nodeVersion, cpu, freeBytes, errorUs }: SiteFacts)
   return `${site.destination ?? "this machine"}, port ${site.port} open, Node ${nodeVersion} on ${cpu}, ${describeBytes(freeBytes)} free${clock}`;
 }
 
-function flushOf({ site: { name }, flushesMs, isInMemory }: SiteFacts): SurveyFact {
-  const caution = `The folder at site ${name} is in memory, so its flushes cost nothing. Add ${name}.dir=<folder on the real disk> to --ssh.`;
+function flushOf({
+  site: { name },
+  flushesMs,
+  isInMemory,
+  remoteFileSystem,
+}: SiteFacts): SurveyFact {
+  const problem = isInMemory
+    ? "in memory, so its flushes cost nothing"
+    : `on ${remoteFileSystem}, so its flush times are not those of a local disk`;
+  const caution = `The folder at site ${name} is ${problem}. Add ${name}.dir=<folder on the real disk> to --ssh.`;
   return {
     name: `flush at ${name}`,
     value: describeTimes(flushesMs),
-    ...(isInMemory && { caution }),
+    ...((isInMemory || remoteFileSystem !== undefined) && { caution }),
   };
 }
 

@@ -42,6 +42,11 @@ export async function connectSites<Result>(
   options: ConnectOptions,
   work: (opened: readonly OpenSite[]) => Promise<Result>,
 ): Promise<Result> {
+  const [home] = sites;
+  if (home !== undefined && process.platform !== "linux") {
+    const hint = "Run Faultline on a Linux machine at site a.";
+    throw siteError(home, `it runs ${process.platform}, not Linux`, hint);
+  }
   const sessions: SiteSession[] = [];
   const closeAll = (): Promise<unknown> => Promise.all(sessions.map((session) => session.close()));
   const abort = (): void => void closeAll();

@@ -14,7 +14,7 @@ import { FILE_PART_BYTES, type ShippedProxy } from "./protocol.ts";
 /** A megabyte in flight fills most links, and delays a heartbeat little on a slow one. */
 const PARTS_IN_FLIGHT = 8;
 export const GUEST_FILE = "guest.wasm";
-const PROXY_FILES = { binary: "toxiproxy-server", embedded: "proxy.js" } as const;
+const PROXY_FILES = { binary: "toxiproxy-server", embedded: "proxy.mjs" } as const;
 
 /** The packed parts of the proxy, by path. It is large, and every run of a batch sends it. */
 const packedProxies = new Map<string, readonly string[]>();
@@ -36,7 +36,7 @@ export function shippable(source: ProxySource): ShippedProxy & { readonly path: 
   }
   const file = PROXY_FILES[source.kind];
   if (source.kind === "binary") return { ...source, file };
-  return { kind: "embedded", path: builtFile(`bin/${file}`), file, version: null };
+  return { kind: "embedded", path: builtFile("bin/proxy.js"), file, version: null };
 }
 
 export function sendProxy(site: OpenSite, proxy: ReturnType<typeof shippable>): Promise<void> {

@@ -61,6 +61,8 @@ export interface Login {
   readonly child: ChildProcessWithoutNullStreams;
   /** The host name that the user's SSH settings give the site. Null for site a. */
   readonly hostName: string | null;
+  /** The user's settings turn the host check off, and this login turns it on. */
+  readonly forcesHostCheck?: boolean;
 }
 
 /** @throws HarnessError SITE_FAILED */
@@ -81,12 +83,16 @@ export async function logIn(site: Site, env: Env): Promise<Login> {
     throw siteError(site, `ssh -G failed: ${shown.stderr}`, "Correct your SSH settings.");
   const setting = (name: string): string =>
     new RegExp(`^${name} (.*)$`, "m").exec(shown.stdout)?.[1] ?? "";
-  // The run's key travels over this login, so it is never made without a host check.
+  // The run's key travels over this login, so a host check that is off is turned on.
   const isUnchecked = ["false", "no", "off"].includes(setting("stricthostkeychecking"));
   const options = [...SSH_OPTIONS, ...(isUnchecked ? ["StrictHostKeyChecking=yes"] : [])];
   const remote = `exec ${site.node} ${SMALL_HEAP} -e '${LOADER}'`;
   const command = [ssh, ...options.flatMap((option) => ["-o", option]), "--", destination, remote];
-  return { child: start(command, env), hostName: setting("hostname") };
+  return {
+    child: start(command, env),
+    hostName: setting("hostname"),
+    forcesHostCheck: isUnchecked,
+  };
 }
 
 /** In a session of its own, so that Ctrl-C reaches only the harness, which then cleans up. */

@@ -25,6 +25,8 @@ export interface Workplace {
   readonly freeBytes: number;
   /** The folder is in memory, so its flushes cost nothing. */
   readonly isInMemory: boolean;
+  /** The folder's file system, if its flushes may go to another machine. */
+  readonly remoteFileSystem: string | undefined;
 }
 
 /** A time in which a link between two sites carried nothing. Times are on the agent's clock. */

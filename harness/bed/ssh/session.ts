@@ -45,6 +45,7 @@ export class SiteSession {
   /** Resolves when the login has ended, to whether the agent exited as asked. */
   readonly ended: Promise<boolean>;
   readonly #child: Login["child"];
+  readonly #forcesHostCheck: boolean;
   /** Rejects with the reason once the session is over. */
   readonly #over: Promise<never>;
   #end: (error: HarnessError) => void = () => undefined;
@@ -70,10 +71,11 @@ export class SiteSession {
     }
   }
 
-  private constructor(site: Site, { child, hostName }: Login) {
+  private constructor(site: Site, { child, hostName, forcesHostCheck = false }: Login) {
     this.site = site;
     this.hostName = hostName;
     this.#child = child;
+    this.#forcesHostCheck = forcesHostCheck;
     this.#over = new Promise((_resolve, reject) => {
       this.#end = reject;
     });
@@ -153,6 +155,9 @@ export class SiteSession {
   }
 
   #loginHint(): string {
+    if (this.#forcesHostCheck) {
+      return `Your SSH settings turn the host check off, but Faultline turns it on, since the login carries the run's key. Make "ssh -o StrictHostKeyChecking=yes ${this.site.destination} true" work: the host's key must be in a UserKnownHostsFile other than /dev/null.`;
+    }
     return `Make "ssh ${this.site.destination} true" work without a prompt: check the name, your key and the host's key.`;
   }
 
@@ -194,5 +199,5 @@ function requirePlatform(site: Site, { os, nodeVersion }: Platform): void {
 }
 
 function nodeHint({ name }: Site): string {
-  return `Unpack Node ${NODE_MIN.major}.${NODE_MIN.minor} or newer there, and add ${name}.node=<path> to --ssh.`;
+  return `Add ${name}.node=<path> to --ssh, for Node ${NODE_MIN.major}.${NODE_MIN.minor} or newer. A login without a terminal may skip nvm: log in and run "node -p process.execPath" for the path. If there is no such Node, unpack one there.`;
 }

@@ -31,9 +31,12 @@ const EXAMPLE = "Example: --ssh b=ops@ams1,third=ops@par1";
 /**
  * `ssh` may put a destination into a `ProxyCommand`, and the remote shell reads the path of Node.
  * Both are therefore limited to characters that no shell interprets, and cannot begin an option.
+ * The exception is `~/` before the path. A directory login has two `@`: `me@corp.example@host`.
  */
-const DESTINATION = /^(ssh:\/\/)?(\w[\w.-]*@)?\w[\w.:-]*$/;
-const PROGRAM = /^[\w./][\w./+-]*$/;
+const DESTINATION = /^(ssh:\/\/|\w[\w.-]*@)?(\w[\w.-]*@)?\w[\w.:-]*$/;
+/** `ssh` would take all of it for a name. An IPv6 address has more colons. */
+const HOST_AND_PORT = /^[^:]*:\d+$/;
+const PROGRAM = /^(~\/|[\w./])[\w./+-]*$/;
 const HOST_NAME = /^\w[\w.-]*$/;
 
 interface Rule {
@@ -41,7 +44,10 @@ interface Rule {
   readonly expected: string;
 }
 
-const LOGIN: Rule = { isValid: (text) => DESTINATION.test(text), expected: "[user@]host" };
+const LOGIN: Rule = {
+  isValid: (text) => DESTINATION.test(text) && !HOST_AND_PORT.test(text),
+  expected: "[user@]host or ssh://[user@]host:port",
+};
 const PORT: Rule = {
   isValid: (text) => /^\d+$/.test(text) && Number(text) >= PORT_MIN && Number(text) <= PORT_MAX,
   expected: `a port from ${PORT_MIN} to ${PORT_MAX}`,

@@ -4,8 +4,12 @@
  * print it.
  */
 import { quantile } from "simple-statistics";
+import type { ProxySource } from "../proxy/find-proxy.ts";
 import { type ClockOffset, estimateOffset } from "./clock-offset.ts";
 import { type ConnectOptions, connectSites, type OpenSite, pathsOf } from "./connect.ts";
+import { sendProxy, shippable } from "./files.ts";
+import { reserveLayout } from "./layout.ts";
+import type { Workplace } from "./protocol.ts";
 import type { Platform } from "./session.ts";
 import { type Place, readSites, type Site } from "./sites.ts";
 
@@ -14,10 +18,8 @@ export type Depth = "links" | "setup" | "load";
 
 const PINGS: Readonly<Record<Depth, number>> = { links: 40, setup: 100, load: 300 };
 
-export interface SiteFacts extends Platform, ClockOffset {
+export interface SiteFacts extends Platform, ClockOffset, Omit<Workplace, "folder" | "nodePath"> {
   readonly site: Site;
-  readonly freeBytes: number;
-  readonly isInMemory: boolean;
   /** Empty at depth `links`. */
   readonly flushesMs: readonly number[];
 }
@@ -34,6 +36,13 @@ export interface Survey {
   readonly paths: readonly PathFacts[];
   /** Bytes a second on one connection. Only at depth `load`. */
   readonly bulk?: { readonly toB: number; readonly toA: number };
+  /** The name of the proxy that started at sites a and b, if one was tried. */
+  readonly proxy?: string | undefined;
+}
+
+export interface SurveyOptions extends ConnectOptions {
+  /** A proxy to copy to the sites and start there, as a run would. */
+  readonly proxy?: ProxySource | undefined;
 }
 
 /** The round trips that a plan for the sites is made with, in milliseconds. */
@@ -46,8 +55,9 @@ export interface RoundTrips {
 }
 
 /** @throws UsageError; HarnessError SITE_FAILED; the signal's reason */
-export function surveySites(ssh: string, depth: Depth, options: ConnectOptions): Promise<Survey> {
+export function surveySites(ssh: string, depth: Depth, options: SurveyOptions): Promise<Survey> {
   return connectSites(readSites(ssh), options, async (opened) => {
+    const proxy = options.proxy && (await tryProxy(opened, options.proxy));
     const paths = await Promise.all(
       pathsOf(opened).map(async ({ from, to }) => ({
         from: from.site.name,
@@ -58,7 +68,7 @@ export function surveySites(ssh: string, depth: Depth, options: ConnectOptions):
     const sites = await Promise.all(opened.map((site) => factsOf(site, depth)));
     const bulk = depth === "load" ? await timeBulk(opened) : {};
     await Promise.all(opened.map(({ session }) => session.close()));
-    return { sites, paths, ...bulk };
+    return { sites, paths, proxy, ...bulk };
   });
 }
 
@@ -73,11 +83,33 @@ export function roundTripsOf({ paths: [between, ...toThird] }: Survey): RoundTri
   };
 }
 
+/** The third site opens no link, so it runs no proxy. */
+async function tryProxy(opened: readonly OpenSite[], source: ProxySource): Promise<string> {
+  const proxy = shippable(source);
+  const sites = opened.filter(({ site }) => site.name !== "third");
+  const members = { hosts: [], services: [], switches: [], vms: [], routes: [] };
+  const { plan } = await reserveLayout(sites, members);
+  const starting = sites.map(async (site) => {
+    await sendProxy(site, proxy);
+    return site.session.call("startProxy", proxy, plan.proxyApi, []);
+  });
+  const [name = ""] = await Promise.all(starting);
+  return name;
+}
+
 async function factsOf(opened: OpenSite, depth: Depth): Promise<SiteFacts> {
-  const { site, session, freeBytes, isInMemory } = opened;
+  const { site, session, freeBytes, isInMemory, remoteFileSystem } = opened;
   const offset = await estimateOffset(session);
   const flushesMs = depth === "links" ? [] : await session.call("timeFlushes");
-  return { site, ...session.platform, ...offset, freeBytes, isInMemory, flushesMs };
+  return {
+    site,
+    ...session.platform,
+    ...offset,
+    freeBytes,
+    isInMemory,
+    remoteFileSystem,
+    flushesMs,
+  };
 }
 
 async function timeBulk([a, b]: readonly OpenSite[]): Promise<Pick<Survey, "bulk">> {

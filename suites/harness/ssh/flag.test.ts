@@ -3,6 +3,7 @@
  * shell would interpret, and runs that the sites cannot support are refused before any login.
  */
 import t from "tap";
+import { runProgram } from "../../../chaos/cli/program.ts";
 import { type RunFlags, readRequest } from "../../../chaos/experiments/batch/run-request.ts";
 import { requireSiteQuestion } from "../../../chaos/experiments/limits/real-sites.ts";
 import { onSites } from "../../../chaos/plan/real-sites.ts";
@@ -10,6 +11,7 @@ import { planOf } from "../../../chaos/run/suite/options.ts";
 import { readSites } from "../../../harness/bed/ssh/sites.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
+import { inShell } from "../../chaos/cli/here.ts";
 
 const SSH = "b=ops@ams1,third=ops@par1";
 
@@ -22,11 +24,32 @@ await t.test("sites get their own settings", (t) => {
   t.end();
 });
 
+await t.test("directory logins, ports, IPv6 and a Node in the home folder are accepted", (t) => {
+  const node = "~/.nvm/versions/node/v24.1.0/bin/node";
+  for (const destination of ["me@corp.example@ams1", "ssh://ops@ams1:2222", "ops@2001:db8::22"])
+    t.has(readSites(`b=${destination},b.node=${node}`)[1], { destination, node });
+  t.end();
+});
+
+await t.test("sim does not offer --ssh, and refuses it with a reason", async (t) => {
+  const cwd = t.testdir();
+  const run = (...words: string[]) => inShell(cwd, (shell) => runProgram(words, "0", shell));
+  t.match((await run("run", "--help")).out, /--ssh/);
+  t.notMatch((await run("sim", "--help")).out, /ssh/);
+  t.match(await run("sim", "--runs", "1", "--ssh", SSH), {
+    status: 4,
+    err: /--ssh cannot be combined with sim/,
+  });
+});
+
 await t.test("options, shell syntax and mistakes are refused", (t) => {
   const logins = ["-oProxyCommand=x", "u@-x", "h;id", "$(id)", "`id`@h", "h x", "h\n", "%d", ""];
   const others = [
     "b.node=node;id",
     "b.node=-e",
+    "b.node=~other/node",
+    "third=ops@par1:2222",
+    "third=me@corp@-x",
     "b.node=a b",
     "port=22",
     "b=h",

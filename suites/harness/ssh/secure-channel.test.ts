@@ -1,5 +1,6 @@
 /** The connections between sites admit only ends that have the run's key, in both directions. */
 import { randomBytes } from "node:crypto";
+import dns, { type LookupAddress } from "node:dns";
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer as createPlain, type Server } from "node:net";
 import { createServer } from "node:tls";
@@ -65,5 +66,25 @@ await t.test("a server that shows a certificate in place of the key is refused",
   await t.rejects(
     connectSecurely(endpointOf(t, server), KEY, "known"),
     /does not have this run's key/,
+  );
+});
+
+await t.test("a closed port on a host with two addresses is not a wrong key", async (t) => {
+  const server = await listenSecurely(ANY_PORT, KEY, () => undefined);
+  const { port } = endpointOf(t, server);
+  await once(server.close(), "close");
+  const addresses = [
+    { address: "127.0.0.1", family: 4 },
+    { address: "::1", family: 6 },
+  ];
+  const lookup = (
+    _name: string,
+    _options: object,
+    done: (error: null, all: LookupAddress[]) => void,
+  ) => setImmediate(() => done(null, addresses));
+  t.capture(dns, "lookup", lookup);
+  await t.rejects(
+    connectSecurely({ address: "localhost", port }, KEY, "known"),
+    /ECONNREFUSED 127.* ::1/,
   );
 });

@@ -26,6 +26,19 @@ import { FILE_PART_BYTES, type FolderCalls, type Workplace } from "../protocol.t
 
 /** `f_type` of tmpfs and of ramfs in statfs(2). */
 const IN_MEMORY = [0x01021994, 0x858458f6];
+/** By `f_type`. FUSE includes GlusterFS and sshfs. */
+const REMOTE_FILE_SYSTEMS = new Map([
+  [0x6969, "NFS"],
+  [0xff534d42, "SMB"],
+  [0xfe534d42, "SMB"],
+  [0x00c36400, "CephFS"],
+  [0x5346414f, "AFS"],
+  [0x6b414653, "AFS"],
+  [0x01021997, "9P"],
+  [0x0bd00bd0, "Lustre"],
+  [0x47504653, "GPFS"],
+  [0x65735546, "FUSE"],
+]);
 /** Enough for a p99, unless the disk is so slow that the time ends first. */
 const FLUSHES = { count: 300, withinMs: 3_000, blocks: 64 } as const;
 
@@ -72,11 +85,13 @@ export class Folder {
     // Removes the folder even if the agent is killed.
     const [shell = "", ...words] = trashGuard(this.#path);
     spawn(shell, words, { stdio: ["pipe", "ignore", "ignore"], detached: true });
+    const { type } = statfsSync(this.#path);
     return {
       folder: this.#path,
       nodePath: process.execPath,
       freeBytes: freeBytesOf(this.#path),
-      isInMemory: IN_MEMORY.includes(statfsSync(this.#path).type),
+      isInMemory: IN_MEMORY.includes(type),
+      remoteFileSystem: REMOTE_FILE_SYSTEMS.get(type),
     };
   }
 }

@@ -46,6 +46,8 @@ export function networkCalls(): NetworkCalls {
     async meet(peer, endpoint) {
       peers.set(peer, endpoint);
       const socket = await dial(peer, TESTS.address);
+      // A name would cost each connection a lookup, and a wait for every address that is silent.
+      peers.set(peer, { ...endpoint, address: socket.remoteAddress ?? endpoint.address });
       return (await socket.toArray()).join("");
     },
     expose(channel, { address, port }) {

@@ -8,6 +8,7 @@ import { rmSync } from "node:fs";
 import type { Server } from "node:net";
 import { invariant } from "../../../../node/core/invariant.ts";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
+import { HarnessError, messageOf } from "../../../support/errors.ts";
 import { readOrEmpty } from "../../../support/read-or-empty.ts";
 import { bind, firstTaken } from "../../local/cluster-number.ts";
 import { probeLink } from "../../local/link-probe.ts";
@@ -73,7 +74,13 @@ export class Processes {
     const source = { kind, version, path: this.#folder.pathOf(file) };
     const logFile = this.#folder.pathOf(PROXY_LOG);
     this.#proxy = await spawnProxy(source, { api, logFile, trash: null, env: this.#env });
-    const name = await this.#proxy.ready();
+    const name = await this.#proxy.ready().catch((cause: unknown) => {
+      // The error's own hint names a log that is removed with this site's folder.
+      const message = `the copy of site a's proxy does not work: ${messageOf(cause)}`;
+      const hint =
+        "Set FAULTLINE_TOXIPROXY=embedded. Toxiproxy itself must be a static binary, not a wrapper script, and <site>.dir must not be mounted noexec.";
+      throw new HarnessError("PROXY_FAILED", message, { hint, cause });
+    });
     void this.#proxy.process?.ended.then((exit) =>
       this.#controller().failed(
         `its proxy ended with ${nameOfExit(exit)}: ${lastLines(logFile, 1)}`,

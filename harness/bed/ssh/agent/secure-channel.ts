@@ -7,6 +7,7 @@
 import { once } from "node:events";
 import { connect, createServer, type Server, type TLSSocket } from "node:tls";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
+import { messageOf } from "../../../support/errors.ts";
 
 /** OpenSSL ties a key of this kind to SHA-256. Each connection also agrees on a key of its own. */
 const TLS = { minVersion: "TLSv1.3", ciphers: "TLS_AES_128_GCM_SHA256" } as const;
@@ -65,9 +66,12 @@ export function connectSecurely(peer: Endpoint, key: Buffer, identity: string): 
     const deadline = setTimeout(() => socket.destroy(late), HANDSHAKE_WITHIN_MS);
     socket.setNoDelay(true);
     socket.once("close", () => clearTimeout(deadline));
-    socket.on("error", (error: NodeJS.ErrnoException) => {
-      const isNetwork = error === late || error.syscall !== undefined;
-      reject(isNetwork ? error : withoutKey());
+    socket.on("error", (cause: Error) => {
+      // A name with several addresses fails with one error for each.
+      if (cause instanceof AggregateError)
+        return reject(new Error(cause.errors.map(messageOf).join(", "), { cause }));
+      const isNetwork = cause === late || "syscall" in cause;
+      reject(isNetwork ? cause : withoutKey());
     });
     socket.once("secureConnect", () => {
       clearTimeout(deadline);
