@@ -6,6 +6,9 @@
  */
 import { spawn } from "node:child_process";
 import { existsSync } from "node:fs";
+import { refuseWindows } from "./refuse-windows.mjs";
+
+refuseWindows("npm run check");
 
 const FOLDERS = ["node", "harness", "chaos", "suites", "reports"].filter((it) => existsSync(it));
 

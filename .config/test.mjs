@@ -7,9 +7,12 @@
 import { spawnSync } from "node:child_process";
 import { createWriteStream, existsSync, mkdirSync } from "node:fs";
 import { parseArgs } from "node:util";
+import { refuseWindows } from "./refuse-windows.mjs";
 import { runSuites } from "./run-suites.mjs";
 import { countTap } from "./tap-counter.mjs";
 import { tiersFor } from "./test-tiers.mjs";
+
+refuseWindows("npm test");
 
 const RAW_TAP = ".tap/last-run.tap";
 

@@ -4,7 +4,7 @@
  */
 
 const POLL_MS = 100;
-const STARTS_FAULTLINE = /(^|[\s/])(faultline|cli\/bin\.js)(\s|$)/;
+const STARTS_FAULTLINE = /(^|[\s/])(faultline|cli\/bin\.js|\.config\/start\.mjs)(\s|$)/;
 /** A script such as `faultline up &` is meant to outlive its shell. */
 const DETACHES = /(?<![&>])&(?!&)|\b(nohup|setsid)\b/;
 

@@ -17,7 +17,7 @@ const SHA256: Readonly<Record<string, string>> = {
 
 const RELEASES = "https://github.com/Shopify/toxiproxy/releases/download";
 const SERVER = "toxiproxy-server";
-/** Time until the response starts. It is short so that an offline machine soon builds instead. */
+/** Time until the first response. It is short so that an offline machine soon builds instead. */
 const ANSWER_WITHIN_MS = 3_000;
 /** Time for the whole download (7.5 MB). */
 const ARRIVED_WITHIN_MS = 60_000;
@@ -65,8 +65,12 @@ async function fetchBytes(url: string, signal?: AbortSignal): Promise<Buffer | s
   const answer = setTimeout(stop, ANSWER_WITHIN_MS);
   const all = setTimeout(stop, ARRIVED_WITHIN_MS);
   try {
-    const response = await fetch(url, { signal: aborter.signal });
+    // A redirect already shows that this machine is online, so the next server gets more time.
+    const first = await fetch(url, { signal: aborter.signal, redirect: "manual" });
     clearTimeout(answer);
+    const location = first.headers.get("location");
+    const response =
+      location === null ? first : await fetch(new URL(location, url), { signal: aborter.signal });
     if (!response.ok) return `status ${response.status}: ${url}`;
     return Buffer.from(await response.arrayBuffer());
   } catch (error: unknown) {
@@ -82,7 +86,7 @@ async function fetchBytes(url: string, signal?: AbortSignal): Promise<Buffer | s
 /** Node's `fetch` ignores HTTPS_PROXY. curl honours it, with NO_PROXY and the system's certificates. */
 async function curlBytes(url: string, { env, signal }: DownloadOptions): Promise<Buffer | string> {
   const flags = ["-fsSL", "--connect-timeout", String(ANSWER_WITHIN_MS / 1_000)];
-  const { failed, stdout, stderr, shortMessage } = await execa("curl", [...flags, url], {
+  const { failed, code, stdout, stderr, shortMessage } = await execa("curl", [...flags, url], {
     env,
     extendEnv: false,
     encoding: "buffer",
@@ -92,6 +96,7 @@ async function curlBytes(url: string, { env, signal }: DownloadOptions): Promise
     ...(signal && { cancelSignal: signal }),
   });
   if (!failed) return Buffer.from(stdout);
+  if (code === "ENOENT") return "HTTPS_PROXY is set, and using it needs curl on PATH";
   return `through HTTPS_PROXY: ${new TextDecoder().decode(stderr).trim() || shortMessage}`;
 }
 

@@ -38,15 +38,22 @@ const SERVER = "toxiproxy-server";
  * Finds a proxy, trying in order:
  * - `FAULTLINE_TOXIPROXY` (a URL, a path or `embedded`)
  * - `toxiproxy-server` on PATH, then in the project's cache
- * - downloading the pinned release into the cache, then building it with Go (about 25 s, once)
+ * - downloading the pinned release into the cache, then building it with Go
  * - the embedded server
  * @throws HarnessError PROXY_NOT_FOUND if `FAULTLINE_TOXIPROXY` names no program; NOT_BUILT; the
  * signal's reason if aborted
  */
 export async function findProxy(options: FindProxyOptions): Promise<ProxySource> {
+  return locateProxy(options) ?? (await obtainProxy(options)) ?? embedded();
+}
+
+/**
+ * Downloads or builds the pinned release. It needs nothing in dist/, so `npm start` runs it beside
+ * the build.
+ * @returns null if neither worked
+ */
+export async function obtainProxy(options: FindProxyOptions): Promise<ProxySource | null> {
   const { env, signal, releases, onProgress = () => undefined } = options;
-  const found = locateProxy(options);
-  if (found !== null) return found;
   const places = cachePlaces(options);
   if (places !== null) {
     const { binary, folder } = places;
@@ -70,7 +77,8 @@ export async function findProxy(options: FindProxyOptions): Promise<ProxySource>
     }
   }
   onProgress("links run through the embedded proxy");
-  return embedded();
+  onProgress("to skip this search, set FAULTLINE_TOXIPROXY to a binary or to embedded");
+  return null;
 }
 
 /** The environment of a run that needs the embedded proxy. The user's own choice comes first. */

@@ -23,8 +23,8 @@ export const PROXY_VERSION = "2.12.0";
 const MODULE = `github.com/Shopify/toxiproxy/v2/cmd/server@v${PROXY_VERSION}`;
 /** Name that the Go tool gives the binary: the last element of the module's path. */
 const BUILT_NAME = "server";
-/** Seven times the 23 s measured on 2 cores, including the download. */
-const INSTALL_DEADLINE_MS = 170_000;
+/** Only ends a build that hangs. Two busy cores with an empty Go cache need minutes. */
+const INSTALL_DEADLINE_MS = 600_000;
 const PROGRESS_EVERY_MS = 5_000;
 /** A lock this old is stale, since an install times out sooner. */
 const LOCK_AGE_MAX_MS = INSTALL_DEADLINE_MS + 10_000;
@@ -77,7 +77,7 @@ async function build(binary: string, options: InstallOptions): Promise<string | 
   const { env, folder, go, onProgress, signal } = options;
   const draft = mkdtempSync(join(folder, "build-"));
   const start = performance.now();
-  onProgress(`installing Toxiproxy ${PROXY_VERSION} with go install, once: about 25 s on 2 cores`);
+  onProgress(`installing Toxiproxy ${PROXY_VERSION} with go install, once: it can take minutes`);
   const progress = setInterval(() => {
     onProgress(`installing Toxiproxy: ${Math.round((performance.now() - start) / 1000)} s`);
   }, PROGRESS_EVERY_MS);
@@ -86,7 +86,8 @@ async function build(binary: string, options: InstallOptions): Promise<string | 
   try {
     const building = execa(file, args, {
       cwd: draft,
-      env: { ...env, GOBIN: draft, GOFLAGS: "", GOOS: "", GOARCH: "" },
+      // Without cgo the binary needs no C library, so it also runs at the sites of `--ssh`.
+      env: { ...env, CGO_ENABLED: "0", GOBIN: draft, GOFLAGS: "", GOOS: "", GOARCH: "" },
       extendEnv: false,
       detached: true,
       stdin: "pipe",

@@ -155,6 +155,20 @@ for (const [title, source] of SOURCES) {
     t.ok(performance.now() - start >= 19, "with its delay");
   });
 
+  // Only a blackhole is removed, and in Toxiproxy 2.12 removing a toxic can freeze the whole API.
+  await t.test(`${title}: a blackhole heals though its client has gone`, async (t) => {
+    const { links, name, open } = await setUp(t, source, 1);
+    const gone = await open();
+    await links.delay(name, by(20), by(20));
+    gone.send("x".repeat(500_000));
+    t.ok(await eventually(() => gone.received() !== ""));
+    await links.cut(name, "blackhole", "both");
+    gone.send("x".repeat(500_000));
+    gone.close();
+    await links.mend(name);
+    t.ok(await echoes(await open(), "after"));
+  });
+
   await t.test(`${title}: delays change behind a jam, and its bytes keep waiting`, async (t) => {
     const { links, name, open } = await setUp(t, source, 1);
     const live = await open();

@@ -70,11 +70,15 @@ await t.test("the download goes through HTTPS_PROXY", async (t) => {
   const options = { env, folder: t.testdir(), onProgress() {}, releases: "https://127.0.0.1:9" };
   t.match(await downloadProxy("unused", options), /through HTTPS_PROXY: .*403/);
   t.same(asked, ["127.0.0.1:9"]);
+  const withoutCurl = { ...options, env: { ...env, PATH: options.folder } };
+  t.match(await downloadProxy("unused", withoutCurl), /needs curl/);
 });
 
 await t.test("the release is tried first, and Go builds if it is wrong or late", async (t) => {
   const server = createServer(({ url = "" }, reply) => {
     if (url.startsWith("/wrong/")) reply.end("not the release");
+    if (url.startsWith("/redirected/")) reply.writeHead(302, { location: "/slow" }).end();
+    if (url === "/slow") setTimeout(() => reply.end("not the release"), 3_200);
   });
   await once(server.listen(0, "127.0.0.1"), "listening");
   t.teardown(() => server.close().closeAllConnections());
@@ -90,6 +94,7 @@ await t.test("the release is tried first, and Go builds if it is wrong or late",
   const HTTPS_PROXY = `http://127.0.0.1:${(silentProxy.address() as AddressInfo).port}`;
   const cases = [
     { name: "wrong", scheme: "http", env: { PATH }, why: /SHA-256/ },
+    { name: "redirected", scheme: "http", env: { PATH }, why: /SHA-256/ },
     { name: "silent", scheme: "http", env: { PATH }, why: /no answer in time/ },
     { name: "proxied", scheme: "https", env: { PATH, HTTPS_PROXY }, why: /curl: \((28|56)\)/ },
   ];
@@ -118,7 +123,7 @@ await t.test("runs that need an install at once build it once", async (t) => {
   const onProgress = (line: string) => lines.push(line);
   const options = { env, cacheDir: join(dir, "cache"), onProgress, releases };
   await Promise.all([findProxy(options), findProxy(options)]);
-  t.equal(lines.filter((line) => line.includes("once: about")).length, 1);
+  t.equal(lines.filter((line) => line.includes("go install, once")).length, 1);
   t.equal(lines.filter((line) => line.includes("waiting for it")).length, 1);
   t.notOk(existsSync(join(dir, "cache", "toxiproxy-2.12.0", "install.lock")), "the lock is gone");
 });
