@@ -25,6 +25,19 @@ jobs:
       - run: npm run check
       - run: npm test
 
+  # .ci/run only imitates a Mac.
+  macos:
+    runs-on: macos-latest
+    timeout-minutes: 20
+    steps:
+      - uses: actions/checkout@v5
+      - uses: actions/setup-node@v5
+        with: { node-version: 24, cache: npm }
+      - run: npm ci
+      - run: npm start
+      - run: npm test
+      - run: npm test -- suites/e2e/local/macos.test.ts
+
   full:
     runs-on: ubuntu-latest
     timeout-minutes: 90

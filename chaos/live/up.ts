@@ -9,7 +9,7 @@ import { writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 import * as v from "valibot";
 import { HEALTH_FILE } from "../../harness/bed/compose/layout.ts";
-import { requireLinux } from "../../harness/bed/local/open.ts";
+import { requirePosix } from "../../harness/bed/local/requirements.ts";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import { createRunFolder } from "../../harness/record/run-folder.ts";
 import { type ClusterSpec, isReal, type Rig } from "../../harness/rig/rig.ts";
@@ -86,7 +86,7 @@ export async function withCluster(
   use: Use,
 ): Promise<void> {
   if (options.data === undefined) return runAtEachLevel(options, host, use);
-  requireLinux();
+  requirePosix();
   const folder = resolve(host.cwd, options.data);
   const unlock = await lockDataFolder(folder);
   const stored = storedVmCount(folder);

@@ -1,8 +1,8 @@
 /** Failures of the harness itself. `npm run docs` renders them into docs/reference/errors.md. */
 export const HARNESS_ERRORS = {
   NO_CLUSTER_NUMBER: {
-    meaning: "no free address range 127.n.0.0/16 was found, or loopback has no aliases",
-    todo: "stop other runs; `faultline doctor` checks loopback",
+    meaning: "no loopback addresses or ports are free, or the run needs another operating system",
+    todo: "stop other runs, or see [what runs where](../guides/install.md#macos-and-windows)",
   },
   PORT_TAKEN: {
     meaning: "another program is using a port that the cluster needs",

@@ -11,7 +11,7 @@
  *     127.n.(200+s).v  VM v, for the clients of site s
  *
  * Ports are the same on every host, as on real machines. They are below 32768, outside the
- * ephemeral range.
+ * ephemeral range. Where loopback has only 127.0.0.1, `port-block.ts` rewrites the plan.
  */
 
 import type { Endpoint } from "../../../node/ports/process-file.ts";
@@ -83,6 +83,7 @@ interface LoopPlan {
 }
 
 export interface LinkPlan extends LinkName {
+  readonly clusterNumber: number;
   /** The proxy's address, which the dialler connects to. */
   readonly listen: Endpoint;
   /** The listener's own address. */
@@ -195,6 +196,7 @@ function planLinks(number: number, members: Members, place: Place): readonly Lin
     }));
     return {
       ...nameOfLink(route),
+      clusterNumber: number,
       listen: { address, port },
       upstream: { address: addressOf(number, network, place(listener)), port },
       from: addressOf(number, network, place(dialler)),

@@ -5,9 +5,8 @@
 import type { LinkPlan } from "./address-plan.ts";
 
 /** Name of a link's proxy: `a>b/alink0` in run 7 is `fl7-a-b-alink0`. */
-export function proxyNameOf({ id, listen }: LinkPlan): string {
-  const [, number = ""] = listen.address.split(".");
-  return `${proxyPrefix(Number(number))}${id.replaceAll(/[^a-z0-9]/g, "-")}`;
+export function proxyNameOf({ id, clusterNumber }: LinkPlan): string {
+  return `${proxyPrefix(clusterNumber)}${id.replaceAll(/[^a-z0-9]/g, "-")}`;
 }
 
 /** The cluster number in a proxy's name; null if the harness did not create the proxy. */

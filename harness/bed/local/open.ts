@@ -5,18 +5,16 @@
 
 import { join } from "node:path";
 import { makeFolder } from "../../record/make-folder.ts";
-import { HarnessError } from "../../support/errors.ts";
 import { spawnChild } from "../process/child.ts";
 import { pause } from "../process/deadline.ts";
-import { isStopped } from "../process/is-stopped.ts";
-import { standStill } from "../process/stand-still.ts";
+import { isPaused, standStill } from "../process/stand-still.ts";
 import type { Supervisor } from "../process/supervisor.ts";
 import { findProxy, type ProxySource } from "../proxy/find-proxy.ts";
 import { spawnProxy } from "../proxy/proxy-server.ts";
 import { type ClusterNumber, reserveProxiedNumber } from "./cluster-number.ts";
-import { listeningIn } from "./leftovers.ts";
 import type { ProbeTarget } from "./link-probe.ts";
 import { type BedSetup, type Launcher, RealBed } from "./real-bed.ts";
+import { requireLinux, requirePosix } from "./requirements.ts";
 
 export interface LocalSetup extends BedSetup {
   /** Changes how nodes are started and signalled. */
@@ -38,7 +36,9 @@ export interface LocalSetup extends BedSetup {
 export async function openLocalBed(setup: LocalSetup): Promise<RealBed> {
   const { runDir, env, signal, ping, greetings, onProgress = () => undefined } = setup;
   const { dataDir = join(runDir, "disks"), supervise = (base) => base } = setup;
-  requireLinux();
+  requirePosix();
+  if (setup.members.routes.some(({ loopOwners }) => loopOwners !== undefined))
+    await requireLinux("a native guest", "Use --guest sqlite, or a Linux VM.");
   const source = await findProxy({ env, onProgress, signal, cacheDir: setup.cacheDir });
   makeFolder(runDir);
   const number = await reserveProxiedNumber(source, setup.members, setup.port, setup.number);
@@ -57,14 +57,6 @@ export async function openLocalBed(setup: LocalSetup): Promise<RealBed> {
     },
     setup,
   );
-}
-
-/** @throws HarnessError NO_CLUSTER_NUMBER */
-export function requireLinux(platform: string = process.platform): void {
-  if (platform === "linux") return;
-  throw new HarnessError("NO_CLUSTER_NUMBER", `bed local needs Linux, and this is ${platform}`, {
-    hint: "Use --bed compose (Docker) or --bed sim. In place of `up`, run docker compose up.",
-  });
 }
 
 async function bringUp(
@@ -109,17 +101,15 @@ function localSupervisor(number: ClusterNumber, env: LocalSetup["env"]): Supervi
     bed: "local",
     spawn: (launch) => spawnChild({ ...launch, env: { ...launch.env, ...env }, stdout: "pipe" }),
     pause: (child, onBegin) => standStill(child, { env, onBegin }),
-    isPaused: ({ pid }) => isStopped(pid),
+    isPaused,
     async release() {
       // The kernel ends the processes of a native guest (a program such as PostgreSQL that a host
       // runs) just after that host.
       const end = performance.now() + RELEASE_MS;
-      const { address, port } = number.plan.reservation;
-      const isBusy = (): boolean =>
-        listeningIn(number.plan.number).some((endpoint) => endpoint !== `${address}:${port}`);
-      while (isBusy() && performance.now() < end) await pause(POLL_MS);
+      while ((await number.listening()).length > 0 && performance.now() < end) await pause(POLL_MS);
+      const left = await number.listening();
       await number.release();
-      return listeningIn(number.plan.number).map((endpoint) => `port ${endpoint}`);
+      return left.map((endpoint) => `port ${endpoint}`);
     },
   };
 }

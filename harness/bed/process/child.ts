@@ -116,7 +116,10 @@ function signalPid(pid: number, name: NodeJS.Signals): void {
   try {
     process.kill(-pid, name);
   } catch (error: unknown) {
-    if (!(error instanceof Error && "code" in error && error.code === "ESRCH")) throw error;
+    const { code } = error as NodeJS.ErrnoException;
+    // macOS reports EPERM for a group whose members have exited but are not yet reaped.
+    const isGone = code === "ESRCH" || (code === "EPERM" && process.platform === "darwin");
+    if (!isGone) throw error;
   }
 }
 

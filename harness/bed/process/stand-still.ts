@@ -19,6 +19,17 @@ const STAND_DEADLINE_MS = 1_000;
 const STAND_POLL_MS = 1;
 const WATCHER_DEADLINE_MS = 2_000;
 
+/** The processes that `standStill` has seen stopped, and has not resumed. */
+const stopped = new WeakSet<Child>();
+
+/**
+ * Cheap enough to poll. Without /proc each look would start `ps` and stall the harness, so there
+ * only the harness's own pauses count.
+ */
+export function isPaused(child: Child): boolean {
+  return process.platform === "linux" ? isStopped(child.pid) : stopped.has(child);
+}
+
 /** A paused process. */
 export interface StandStill {
   /** Resumes the process, unless it has exited, and stops its watcher. Idempotent. */
@@ -51,6 +62,7 @@ export async function standStill(
   options.onBegin();
   child.signal("SIGSTOP");
   const end = async (): Promise<void> => {
+    stopped.delete(child);
     child.signal("SIGCONT");
     release();
     if (!(await waitForEnd(watcher, WATCHER_DEADLINE_MS))) watcher.kill();
@@ -61,10 +73,11 @@ export async function standStill(
       await end();
       const message = `${child.name} (${child.pid}) runs ${STAND_DEADLINE_MS} ms after SIGSTOP`;
       throw new HarnessError("PROCESS_NOT_READY", message, {
-        hint: "Faults that stop a process need Linux's /proc to see that it stands.",
+        hint: "Faults that stop a process read its state from /proc on Linux, and from /bin/ps elsewhere.",
       });
     }
     await pause(STAND_POLL_MS);
   }
+  stopped.add(child);
   return { end };
 }

@@ -35,6 +35,11 @@ export async function installedVersion(
 ): Promise<string | undefined> {
   if (adapter.requires === undefined) return undefined;
   const { programs, versionCommand, minVersion, install: hint } = adapter.requires;
+  // Otherwise the hint would ask for an install that cannot help.
+  if (process.platform !== "linux") {
+    const message = `testing ${programs[0]} needs Linux, and this is ${process.platform}`;
+    throw new HarnessError("SERVER_NOT_FOUND", message, { hint: "Use a Linux VM." });
+  }
   const folders = pathOf(adapter, env).split(delimiter);
   const paths = programs.map((program) => {
     const found = findIn(folders, program);

@@ -8,7 +8,8 @@
 import { mkdtempSync, realpathSync, rmSync, statfsSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { openLocalBed, requireLinux } from "../../bed/local/open.ts";
+import { openLocalBed } from "../../bed/local/open.ts";
+import { requireLinux } from "../../bed/local/requirements.ts";
 import type { Supervisor } from "../../bed/process/supervisor.ts";
 import type { StartContext } from "../../rig/definition.ts";
 import type { Rig, SystemSpec } from "../../rig/rig.ts";
@@ -34,7 +35,7 @@ export async function startAdapter(
   context: StartContext,
 ): Promise<Rig> {
   const { name, ping } = adapter;
-  requireLinux();
+  await requireLinux(name, "Use a Linux VM, or run it in Docker with --system <compose file>.");
   if ((context.hostCommand ?? context.dataDir ?? context.port) !== undefined) {
     const message = `${name} does not support --host-command, --data or --port`;
     throw new HarnessError("BAD_SCENARIO", message, { hint: "Leave them out." });

@@ -12,7 +12,7 @@ import { askCluster } from "../../../chaos/live/client.ts";
 import { type ClusterFile, readClusters } from "../../../chaos/live/control/cluster-file.ts";
 import { startControlServer } from "../../../chaos/live/control/control-server.ts";
 import { reserveClusterNumber } from "../../../harness/bed/local/cluster-number.ts";
-import { requireLinux } from "../../../harness/bed/local/open.ts";
+import { requirePosix } from "../../../harness/bed/local/requirements.ts";
 import { createRunFolder } from "../../../harness/record/run-folder.ts";
 import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
 import { inShell } from "../../chaos/cli/here.ts";
@@ -115,8 +115,8 @@ await t.test("status is answered while another request is pending", async (t) =>
   t.equal(await askCluster(cluster, { op: "audit" }), "answered");
 });
 
-await t.test("non-Linux systems get a --bed hint, and need no symlinks", async (t) => {
-  t.throws(() => requireLinux("darwin"), {
+await t.test("Windows gets a --bed hint, and needs no symlinks", async (t) => {
+  t.throws(() => requirePosix("win32"), {
     message: /needs Linux/,
     hint: /--bed compose.*--bed sim/,
   });

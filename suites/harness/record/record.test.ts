@@ -160,6 +160,7 @@ await t.test("each run has a folder of its own, and latest follows the newest", 
   const inFile = { root: join(root, "file"), startedAt, scenario: "s", seed: 1 };
   t.throws(() => createRunFolder(inFile), { code: "RUN_FOLDER", hint: /--out/ });
   const inProc = { root: "/proc/faultline/none", startedAt, scenario: "s", seed: 1 };
-  t.throws(() => createRunFolder(inProc), { code: "RUN_FOLDER", message: /ENOENT/ });
+  if (process.platform === "linux")
+    t.throws(() => createRunFolder(inProc), { code: "RUN_FOLDER", message: /ENOENT/ });
   t.end();
 });

@@ -5,8 +5,10 @@
  */
 
 import { accessSync, constants } from "node:fs";
-import { createServer } from "node:net";
 import { resolve } from "node:path";
+import { bind } from "../../../../harness/bed/local/cluster-number.ts";
+import { LOCALHOST } from "../../../../harness/bed/local/port-block.ts";
+import { hasLoopbackRange, requirePosix } from "../../../../harness/bed/local/requirements.ts";
 import { findLibfaketime } from "../../../../harness/bed/process/libfaketime.ts";
 import { mounterHere, requireMountTools } from "../../../../harness/bed/process/mount-tools.ts";
 import { findOnPath, locateProxy } from "../../../../harness/bed/proxy/find-proxy.ts";
@@ -30,8 +32,6 @@ type Env = Readonly<Record<string, string | undefined>>;
 const NODE_MIN = [20, 20] as const;
 const CORES_MIN = 2;
 const MEMORY_MIN_MIB = 1_024;
-/** A sample of the loopback addresses that runs use. The check binds any free port on it. */
-const ALIAS = "127.250.101.201";
 
 /** @param folder where runs will be written */
 export async function diagnose(folder: string, env: Env): Promise<readonly Finding[]> {
@@ -41,7 +41,7 @@ export async function diagnose(folder: string, env: Env): Promise<readonly Findi
   const checks = [
     checkNode(),
     checkProxy(env),
-    await checkAliases(),
+    await checkLoopback(),
     judgeCores(cores, load, Math.max(cores, machine.cores)),
     checkMemory(memoryMiB),
     checkFolder(folder),
@@ -86,20 +86,17 @@ function checkProxy(env: Env): Finding {
   return { name, state: "warn", found: "not installed; no Go to build it", hint };
 }
 
-async function checkAliases(): Promise<Finding> {
+async function checkLoopback(): Promise<Finding> {
   const name = "loopback";
-  const why = await new Promise<string | null>((resolveWith) => {
-    const server = createServer();
-    server.once("error", (error) => resolveWith(error.message));
-    server.listen({ host: ALIAS, port: 0, exclusive: true }, () => {
-      server.close(() => resolveWith(null));
-    });
-  });
-  if (why === null)
-    return { name, state: "ok", found: "all of 127.0.0.0/8 can be bound", hint: null };
-  const hint =
-    "Bed local needs all of 127.0.0.0/8 on loopback (Linux). Use --bed compose or --bed sim.";
-  return { name, state: "missing", found: why, hint };
+  try {
+    requirePosix();
+    if (await hasLoopbackRange()) return judged(name, "all of 127.0.0.0/8 can be bound", null);
+    (await bind({ address: LOCALHOST, port: 0 }))?.close();
+    return judged(name, `only ${LOCALHOST}, so each cluster gets a block of ports`, null);
+  } catch (error: unknown) {
+    if (!(error instanceof HarnessError)) throw error;
+    return failed(name, error, error.hint);
+  }
 }
 
 /**
@@ -205,8 +202,16 @@ interface Server {
   readonly hint: string | null;
 }
 
+const ONLY_ON_LINUX: Server = {
+  name: "other servers",
+  state: "warn",
+  found: "adapters such as --system etcd, native guests and VM images need Linux",
+  hint: "The pair needs none of them. For those, use a Linux VM.",
+};
+
 /** Looks for optional software. Only some runs need it, so its absence is a warning. */
 export function findServers(env: StartContext["env"]): Promise<readonly Server[]> {
+  if (process.platform !== "linux") return Promise.resolve([ONLY_ON_LINUX]);
   const systems = SYSTEMS.filter(({ servers }) => servers?.installed !== undefined);
   return Promise.all([
     ...systems.map(({ name, servers }) =>

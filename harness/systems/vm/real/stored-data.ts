@@ -13,6 +13,9 @@ import { makeFolder } from "../../../record/make-folder.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
 import { type GuestChoice, guestOf } from "../guests/registry.ts";
 
+/** Between the clusters' blocks of ports and the ephemeral range. */
+const LOCK_PORTS = { first: 28_672, count: 4_096 } as const;
+
 /**
  * The cluster that these disks belong to, or null if they are missing or blank. Only reads.
  *
@@ -125,21 +128,28 @@ function unusable(path: string, cause: unknown, advice: string): HarnessError {
 
 /**
  * Keeps a second cluster out of a data folder, until the returned function is called. The lock is
- * an abstract socket, which the kernel frees however this process ends.
+ * an abstract socket, which the kernel frees however this process ends. Only Linux has those, so
+ * elsewhere it is a port that the folder's inode selects. A socket file would outlive a crash.
  *
  * @throws HarnessError CLUSTER_EXISTS, RUN_FOLDER
  */
 export function lockDataFolder(folder: string): Promise<() => void> {
   makeFolder(folder);
   const { dev, ino } = statSync(folder);
+  const port = LOCK_PORTS.first + (ino % LOCK_PORTS.count);
+  const isLinux = process.platform === "linux";
+  const address = isLinux
+    ? { path: `\0faultline-data-${dev}-${ino}` }
+    : { host: "127.0.0.1", port };
+  const otherwise = isLinux ? "" : ` If none does, free port ${port}, which is the folder's lock.`;
   return new Promise((resolve, reject) => {
     const lock = createServer((socket) => socket.destroy()).unref();
     lock.once("error", (cause) => {
-      const hint = "Stop that cluster, or name another folder with --data.";
+      const hint = `Stop that cluster, or name another folder with --data.${otherwise}`;
       reject(
         new HarnessError("CLUSTER_EXISTS", `a running cluster uses ${folder}`, { hint, cause }),
       );
     });
-    lock.listen(`\0faultline-data-${dev}-${ino}`, () => resolve(() => lock.close()));
+    lock.listen(address, () => resolve(() => lock.close()));
   });
 }
