@@ -11,6 +11,7 @@ import { execa } from "execa";
 import type { ClientAddress } from "../../rig/rig.ts";
 import { HarnessError } from "../../support/errors.ts";
 import { packageRoot } from "../../support/package-paths.ts";
+import { askEngine } from "./engine.ts";
 import { serviceOf } from "./layout.ts";
 
 type Env = Readonly<Record<string, string | undefined>>;
@@ -39,11 +40,8 @@ export async function findCompose(env: Env): Promise<CommandLine> {
     const options = { env, extendEnv: false, reject: false, timeout: PROBE_WITHIN_MS };
     return !(await execa(file, args, options)).failed;
   };
-  if (!(await works("docker", "version"))) {
-    throw new HarnessError("NO_DOCKER", "no Docker engine answers", {
-      hint: "Start Docker and check it with `docker version`, or use --bed local or --bed sim.",
-    });
-  }
+  const { failure } = await askEngine(env, "Or use --bed local or --bed sim.");
+  if (failure !== null) throw failure;
   if (await works("docker", "compose", "version")) return ["docker", "compose"];
   if (await works("docker-compose", "version")) return ["docker-compose"];
   throw new HarnessError("NO_DOCKER", "Docker Compose is not installed", {

@@ -9,16 +9,17 @@ import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { HarnessError } from "../../support/errors.ts";
 import { builtFile } from "../../support/package-paths.ts";
+import { askEngine } from "../compose/engine.ts";
 import { asksForEmbedded } from "../proxy/find-proxy.ts";
 import { PROXY_VERSION } from "../proxy/install-proxy.ts";
 import type { ContainerBed } from "./bed.ts";
 import { refusePodman } from "./deployment.ts";
 import type { Container } from "./engine/container.ts";
 import { removeAbandoned } from "./engine/leftovers.ts";
-import { copiesOf, copyFiles, copyFolders, ownerHints } from "./engine/mounts.ts";
+import { copyFolders, ownerHints, prepareCopies } from "./engine/mounts.ts";
 import type { RunProject } from "./engine/project.ts";
 import { type DeviceVolume, hasFixedAddress, type Rewriting, rewrite } from "./engine/rewrite.ts";
-import { PORTS } from "./holder/protocol.ts";
+import { engineHas } from "./engine/transfer.ts";
 
 const ENGINE_WITHIN_MS = 20_000;
 const LOG_LINES = 12;
@@ -49,22 +50,20 @@ export async function bringUp(
   for (const name of await removeAbandoned(project.env))
     onProgress(`removed ${name}, which an earlier run had left`);
   const image = await holderImage(project, onProgress);
-  const copies = copiesOf(deployment);
-  const rewriting = { project, image, token: network.token, clients, copies };
   onProgress(`creating a copy of ${deployment.name} as the project ${project.name}`);
-  copyFiles(project, copies, limitMB);
+  const isShared = await engineHas(project.folder, { project, image });
+  const transfer = { project, image, limitMB, isShared };
+  const copies = await prepareCopies(transfer);
+  const rewriting = { project, image, token: network.token, clients, copies };
   const file = rewrite({ ...rewriting, devices: (await provideDevices?.(rewriting)) ?? [] });
   await project.compose(file, "up", "--no-start");
   await Promise.all([
     containers.follow(),
-    copyFolders(project, copies, { image, limitMB }),
+    copyFolders(copies, transfer),
     startHolders(project, clients),
   ]);
-  const gateway = project.holderOf(clients[0] ?? "");
-  const published = await project.docker("port", gateway, `${PORTS.gateway}`);
-  const port = Number(/\d+$/.exec(published)?.[0]);
   const isEmbedded = asksForEmbedded(setup.env);
-  bed.proxy = `toxiproxy ${await network.wire(port, clients, (error) => bed.breakBy(error), isEmbedded)}`;
+  bed.proxy = `toxiproxy ${await network.wire(project, clients, (error) => bed.breakBy(error), isEmbedded)}`;
   await bed.links.applyDistances();
   onProgress(`starting ${topology.hosts.join(", ")}`);
   const deadline = bed.now() + 1_000 * setup.startMs;
@@ -77,21 +76,20 @@ export async function bringUp(
 async function requireEngine(project: RunProject): Promise<void> {
   const within = { withinMs: ENGINE_WITHIN_MS };
   const format = "{{.Endpoints.docker.Host}}";
-  const [version, context] = await Promise.all([
-    project.attempt(["docker", "version"], within),
-    project.attempt(["docker", "context", "inspect", "--format", format], within),
-  ]);
+  const context = await project.attempt(
+    ["docker", "context", "inspect", "--format", format],
+    within,
+  );
   const host = project.env["DOCKER_HOST"] || context.stdout.trim();
-  if (/^(ssh|tcp):\/\/(?!localhost|127\.)/.test(host)) {
-    throw new HarnessError("NO_DOCKER", "the Docker engine is on another machine", {
+  // Each Docker command would log in again, which would delay every fault.
+  if (host.startsWith("ssh://")) {
+    throw new HarnessError("NO_DOCKER", "the Docker engine is on another machine, behind SSH", {
       hint: "Run Faultline there, or choose a local engine.",
     });
   }
-  refusePodman(version.all);
-  if (version.isOk) return;
-  throw new HarnessError("NO_DOCKER", "no Docker engine answers", {
-    hint: "Start Docker, and check it with `docker version`.",
-  });
+  const { printed, failure } = await askEngine(project.env);
+  refusePodman(printed);
+  if (failure !== null) throw failure;
 }
 
 /** The holders' image is built once for each version of their program, and kept. */

@@ -30,6 +30,8 @@ const sshKey = v.pipe(
   v.transform((entry) => entry.replace(/^([^=:]+): /, "$1=")),
 );
 
+const grants = v.optional(v.array(v.looseObject({ source: v.string(), target: text })));
+
 const buildSchema = v.looseObject({
   ...{ context: text, dockerfile: text, dockerfile_inline: text, target: text },
   args: mapOf(v.nullable(v.string())),
@@ -63,6 +65,8 @@ const serviceSchema = v.looseObject({
   depends_on: mapOf(v.looseObject({ condition: text })),
   volumes: v.optional(v.array(v.looseObject({ type: v.string(), source: text, target: text })), []),
   volumes_from: words,
+  secrets: grants,
+  configs: grants,
   tmpfs: v.nullish(v.union([v.string(), v.array(v.string())])),
   sysctls: mapOf(v.unknown()),
   cap_add: words,

@@ -20,6 +20,8 @@ import { checkStability } from "./stability.ts";
 const SIGKILL_NOTE =
   "A kill is not a power loss: data that a service wrote but did not sync survives.";
 
+const RELAY_NOTE = "Requests passed through the Docker engine's API, which adds to their latency.";
+
 function diskNotes(events: readonly RunEvent[]): readonly string[] {
   const cut = new Set(eventsNamed(events, "power-lost").flatMap(({ volumes = [] }) => volumes));
   const loss = `The power loss dropped unsynced writes to ${[...cut].join(", ")}. Files outside those volumes kept theirs, and a missing fsync of a folder can go unnoticed.`;
@@ -100,6 +102,7 @@ export async function reportFindings(
     ...listed(blocked, (names) => `Connections to the outside were blocked for ${names}.`),
     ...(links.everDelayed.size === 0 ? [] : ["TCP handshakes were not delayed."]),
     ...(containers.exits.length === 0 || hasDisks ? [] : [SIGKILL_NOTE]),
+    ...(network.isRelayed ? [RELAY_NOTE] : []),
     ...(hasDisks ? diskNotes(bed.events()) : []),
   ];
   const leaks = [...links.leaks].map((id) => `packets passed the cut of ${id}`);

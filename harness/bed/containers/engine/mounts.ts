@@ -1,77 +1,95 @@
 /**
  * Replaces the bind mounts of a user's compose file with copies, so that a run cannot change the
- * user's files. A folder becomes a volume that a helper container fills. The helper can read a
- * database's files and keep their owners, and Docker can remove what the service writes.
+ * user's files. A folder becomes a volume, so Docker can remove what the service writes.
  */
-import { chownSync, copyFileSync, statSync } from "node:fs";
-import { join } from "node:path";
-import { HarnessError, messageOf } from "../../../support/errors.ts";
-import type { Deployment } from "../deployment.ts";
-import { PROJECT_LABEL } from "./leftovers.ts";
-import type { RunProject } from "./project.ts";
+import { chownSync, copyFileSync, existsSync, statSync } from "node:fs";
+import { join, posix } from "node:path";
+import type { Config, ServiceConfig } from "../deployment.ts";
+import { copyToVolume, engineHas, FILE_IN_VOLUME, type Transfer, tooLarge } from "./transfer.ts";
 
 export interface Copy {
   readonly source: string;
   /** Docker would create a `missing` source as a folder. Its copy starts empty. */
   readonly kind: "file" | "folder" | "missing";
-  /** The name of the volume, or of the file in the project's folder. */
+  /** A volume's key in the run's compose file. For a file, the copy's path on the engine's machine. */
   readonly name: string;
 }
 
-const TOO_LARGE = "too large";
-const SCRIPT = `set -- $(du -sm /from) "$1"; [ "$1" -le "$3" ] || { echo ${TOO_LARGE}; exit 1; }; cp -a /from/. /to`;
+/** Where a secret or a config with a relative target appears in a container. */
+const GRANT_FOLDERS = { secrets: "/run/secrets", configs: "/" } as const;
 
-/** Services that mount the same source share its copy. */
-export function copiesOf({ nodes }: Pick<Deployment, "nodes">): readonly Copy[] {
-  const sources = nodes.flatMap(({ config }) =>
-    config.volumes.flatMap(({ type, source = "" }) => (type === "bind" ? source : [])),
-  );
-  return [...new Set(sources)].map((source, index) => {
-    const stats = statSync(source, { throwIfNoEntry: false });
-    const kind = stats?.isFile() === true ? "file" : "folder";
-    return { source, kind: stats === undefined ? "missing" : kind, name: `faultline-copy${index}` };
-  });
+/** A secret or config of a service that comes from a file. Compose mounts that file read-only. */
+interface FileGrant {
+  /** Its entry in the service's list. */
+  readonly entry: object;
+  readonly file: string;
+  readonly target: string;
 }
 
-/** Call it before the containers are created. @throws HarnessError COMPOSE_FAILED */
-export function copyFiles(project: RunProject, copies: readonly Copy[], limitMB: number): void {
-  for (const { source, name } of copies.filter(({ kind }) => kind === "file")) {
-    const { uid, gid, size } = statSync(source);
-    if (size > limitMB * 2 ** 20) throw tooLarge(source, limitMB);
-    try {
-      copyFileSync(source, join(project.folder, name));
-      if (process.getuid?.() === 0) chownSync(join(project.folder, name), uid, gid);
-    } catch (cause: unknown) {
-      const message = `cannot copy ${source}: ${messageOf(cause)}`;
-      throw new HarnessError("COMPOSE_FAILED", message, { hint: "Make it readable.", cause });
-    }
+export function fileGrantsOf(service: ServiceConfig, config: Config): readonly FileGrant[] {
+  return (["secrets", "configs"] as const).flatMap((field) =>
+    (service[field] ?? []).flatMap((entry) => {
+      const file = config[field][entry.source]?.file;
+      const target = posix.resolve(GRANT_FOLDERS[field], entry.target || entry.source);
+      return file === undefined ? [] : { entry, file, target };
+    }),
+  );
+}
+
+/**
+ * Lists the copies and makes those of files. Call it before the containers are created. Services
+ * that mount the same source share its copy. A secret or config is copied only if the engine lacks it.
+ * @throws HarnessError COMPOSE_FAILED
+ */
+export async function prepareCopies(by: Transfer): Promise<readonly Copy[]> {
+  const { nodes, config } = by.project.deployment;
+  const sources = nodes.flatMap((node) =>
+    node.config.volumes.flatMap(({ type, source = "" }) => (type === "bind" ? source : [])),
+  );
+  const grants = nodes.flatMap((node) => fileGrantsOf(node.config, config));
+  for (const file of new Set(grants.map((grant) => grant.file)))
+    if (existsSync(file) && !(by.isShared && (await engineHas(file, by)))) sources.push(file);
+  const copies = [...new Set(sources)].map(async (source, index): Promise<Copy> => {
+    const stats = statSync(source, { throwIfNoEntry: false });
+    const name = `faultline-copy${index}`;
+    if (stats?.isFile()) return { source, kind: "file", name: await copyFile(source, name, by) };
+    return { source, kind: stats === undefined ? "missing" : "folder", name };
+  });
+  return Promise.all(copies);
+}
+
+/** Returns the path of the copy on the engine's machine. */
+async function copyFile(source: string, name: string, by: Transfer): Promise<string> {
+  const { project, limitMB } = by;
+  if (statSync(source).size > limitMB * 2 ** 20) throw tooLarge(source, limitMB);
+  const local = join(project.folder, name);
+  if (by.isShared && copyWithOwner(source, local)) return local;
+  const volume = `${project.name}_${name}`;
+  await copyToVolume(source, volume, by);
+  // Engines before version 26 cannot mount one file of a volume.
+  const folder = await project.docker("volume", "inspect", "--format={{.Mountpoint}}", volume);
+  return posix.join(folder, FILE_IN_VOLUME);
+}
+
+/** False if this user cannot read the file or keep its owner, as with a database's key. */
+function copyWithOwner(source: string, copy: string): boolean {
+  const { uid, gid } = statSync(source);
+  try {
+    copyFileSync(source, copy);
+    // Elsewhere the engine's VM decides who owns a shared file.
+    if (process.platform === "linux") chownSync(copy, uid, gid);
+    return true;
+  } catch {
+    return false;
   }
 }
 
 /** Call it once the volumes exist. @throws HarnessError COMPOSE_FAILED */
-export async function copyFolders(
-  project: RunProject,
-  copies: readonly Copy[],
-  { image, limitMB }: { readonly image: string; readonly limitMB: number },
-): Promise<void> {
-  const copy = async ({ source, name }: Copy): Promise<void> => {
-    const volume = `${project.name}_${name}`;
-    const { isOk, all } = await project.attempt([
-      "docker",
-      ...["run", "--rm", "--name", volume, "--network", "none", "--entrypoint", "sh"],
-      // Relabelling the source for SELinux would change it.
-      ...["--label", `${PROJECT_LABEL}=${project.name}`, "--security-opt", "label=disable"],
-      ...["--mount", `type=bind,"source=${source.replaceAll('"', '""')}",target=/from,readonly`],
-      ...["--mount", `type=volume,source=${volume},target=/to`],
-      ...[image, "-c", SCRIPT, "copy", String(limitMB)],
-    ]);
-    if (isOk) return;
-    if (all.includes(TOO_LARGE)) throw tooLarge(source, limitMB);
-    throw new HarnessError("COMPOSE_FAILED", `cannot copy ${source}:${project.excerpt(all)}`, {
-      hint: "If a running service changes these files, stop it or mount another folder.",
-    });
-  };
-  await Promise.all(copies.filter(({ kind }) => kind === "folder").map(copy));
+export async function copyFolders(copies: readonly Copy[], by: Transfer): Promise<void> {
+  const folders = copies.filter(({ kind }) => kind === "folder");
+  await Promise.all(
+    folders.map(({ source, name }) => copyToVolume(source, `${by.project.name}_${name}`, by)),
+  );
 }
 
 /** Advice for a service that did not start, if it was denied access and has a bind mount. */
@@ -85,11 +103,4 @@ export function ownerHints(
     "Bind mounts are copied, and on Docker Desktop the copies belong to root.",
     "Give the service's user access with chmod, or mount a named volume in an override file.",
   ];
-}
-
-function tooLarge(source: string, limitMB: number): HarnessError {
-  const message = `${source} is mounted and must be copied, but has more than ${limitMB} MB`;
-  return new HarnessError("COMPOSE_FAILED", message, {
-    hint: "Raise the limit with --option copyMB=<size>, or mount a smaller folder.",
-  });
 }

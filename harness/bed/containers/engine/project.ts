@@ -15,6 +15,8 @@ import { folderOf, newProjectName } from "./leftovers.ts";
 
 export interface Outcome {
   readonly isOk: boolean;
+  /** Null if a signal ended the command. */
+  readonly status: number | null;
   readonly stdout: string;
   readonly stderr: string;
   /** Both streams, in the order of arrival. It may hold secrets. */
@@ -75,9 +77,9 @@ export class RunProject {
       all += chunk;
     });
     child.stdin.end(input);
-    const status = await new Promise((resolve) => child.once("close", resolve));
+    const status = await new Promise<number | null>((resolve) => child.once("close", resolve));
     clearTimeout(timer);
-    return { isOk: status === 0, stdout, stderr, all };
+    return { isOk: status === 0, status, stdout, stderr, all };
   }
 
   /** @throws HarnessError COMPOSE_FAILED */

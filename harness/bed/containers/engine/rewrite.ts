@@ -6,7 +6,6 @@
  * faults. One holder, the gateway, publishes the port through which the harness reaches all of
  * them.
  */
-import { join } from "node:path";
 import {
   type Config,
   type ContainerNode,
@@ -14,13 +13,13 @@ import {
   type ServiceConfig,
 } from "../deployment.ts";
 import { PORTS, SOCKETS } from "../holder/protocol.ts";
-import type { Copy } from "./mounts.ts";
+import { type Copy, fileGrantsOf } from "./mounts.ts";
 import type { RunProject } from "./project.ts";
 
 type Fields = Readonly<Record<string, unknown>>;
 
 export interface Rewriting {
-  readonly project: Pick<RunProject, "name" | "folder" | "deployment" | "containerOf" | "holderOf">;
+  readonly project: Pick<RunProject, "name" | "deployment" | "containerOf" | "holderOf">;
   readonly image: string;
   readonly token: string;
   /** The nodes of the clients. The first is the gateway. */
@@ -145,18 +144,15 @@ function builtOf({ build }: ServiceConfig, name: string, project: Rewriting["pro
   };
 }
 
-function serviceOf(node: ContainerNode, { project, copies, devices = [] }: Rewriting): Fields {
-  const { deployment } = project;
+/** The fields that mount something. A copied secret or config becomes a mount of its copy. */
+function mountsOf(node: ContainerNode, { project, copies, devices = [] }: Rewriting): Fields {
   const { config } = node;
-  const owner = networkOwner(deployment, node);
-  const services = Object.values(deployment.config.services);
-  const alike = services.filter((service) => service.image && service.image === node.image);
-  const builder = [config, ...alike].find(({ build }) => build !== undefined);
-  const needed = deployment.nodes.filter(({ service }) => service in config.depends_on);
   const mountOf = (mount: ServiceConfig["volumes"][number]): Fields => {
     const copy = copies.find(({ source }) => mount.type === "bind" && source === mount.source);
     if (copy === undefined) return mount;
-    if (copy.kind === "file") return { ...mount, source: join(project.folder, copy.name) };
+    // The engine refuses a private mount from its own data folder, where a copy may be.
+    const bind = without({ ...(mount["bind"] as Fields | undefined) }, ["propagation"]);
+    if (copy.kind === "file") return { ...mount, source: copy.name, bind };
     const { target, read_only: isReadOnly = false } = mount;
     const volume = { nocopy: true };
     return { type: "volume", source: copy.name, target, read_only: isReadOnly, volume };
@@ -167,6 +163,29 @@ function serviceOf(node: ContainerNode, { project, copies, devices = [] }: Rewri
   const kept = config.volumes.filter(
     (mount) => !added.some(({ target }) => target === mount.target),
   );
+  const copied = fileGrantsOf(config, project.deployment.config).filter(({ file }) =>
+    copies.some(({ source }) => source === file),
+  );
+  const granted = copied
+    .filter(({ target }) => !kept.some((mount) => mount.target === target))
+    .map(({ file, target }) => ({ type: "bind", source: file, target, read_only: true }));
+  const isUncopied = (grant: object): boolean => !copied.some(({ entry }) => entry === grant);
+  return {
+    volumes: [...[...kept, ...granted].map(mountOf), ...added],
+    secrets: config.secrets?.filter(isUncopied),
+    configs: config.configs?.filter(isUncopied),
+  };
+}
+
+function serviceOf(node: ContainerNode, rewriting: Rewriting): Fields {
+  const { project } = rewriting;
+  const { deployment } = project;
+  const { config } = node;
+  const owner = networkOwner(deployment, node);
+  const services = Object.values(deployment.config.services);
+  const alike = services.filter((service) => service.image && service.image === node.image);
+  const builder = [config, ...alike].find(({ build }) => build !== undefined);
+  const needed = deployment.nodes.filter(({ service }) => service in config.depends_on);
   return {
     ...without(config, DROPPED),
     ...(builder === undefined ? {} : builtOf(builder, node.name, project)),
@@ -178,7 +197,7 @@ function serviceOf(node: ContainerNode, { project, copies, devices = [] }: Rewri
       needed.map((node) => [node.name, config.depends_on[node.service]]),
     ),
     deploy: without(config.deploy ?? {}, ["replicas", "mode", "labels"]),
-    volumes: [...kept.map(mountOf), ...added],
+    ...mountsOf(node, rewriting),
     sysctls: sysctlsOf(config, false),
     logging: LOGGING,
   };

@@ -1,9 +1,10 @@
 /**
  * The main process of a holder: a sidecar container that owns one node's network namespace, so that
- * the harness can cut and delay the node's traffic. Usage: `holder.js <name> [gateway]`.
+ * the harness can cut and delay the node's traffic. Usage: `holder.js <name> [gateway|relay]`.
  *
  * It runs Toxiproxy and iptables as the harness instructs (`protocol.ts`), and decides nothing
- * itself. The gateway holder also forwards the harness's connections to the other holders.
+ * itself. The gateway holder also forwards the harness's connections to the other holders. With
+ * `relay`, a second process in the gateway's container takes those connections from its stdin.
  */
 import { execFile, spawn } from "node:child_process";
 import type { EventEmitter } from "node:events";
@@ -14,6 +15,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { isMainThread, Worker } from "node:worker_threads";
 import { connectRpc } from "../../compose/rpc.ts";
 import { createEmbeddedServer } from "../../proxy/embedded/server.ts";
+import { Multiplexer } from "./multiplexer.ts";
 import {
   activity,
   addresses,
@@ -158,5 +160,11 @@ function listen(): void {
   process.on("SIGTERM", () => process.exit(0));
 }
 
-if (isMainThread) listen();
+function relay(): void {
+  const path = `${SOCKETS}/${name}.sock`;
+  new Multiplexer(process.stdin, process.stdout, () => connect({ ...SERVER, path }));
+}
+
+if (role === "relay") relay();
+else if (isMainThread) listen();
 else createEmbeddedServer().listen(PORTS.api, "127.0.0.1");

@@ -10,13 +10,11 @@ import type { LinkName } from "../../../rig/rig.ts";
 import { noProcess } from "../../../rig/targets.ts";
 import { pause } from "../../process/deadline.ts";
 import { type Deployment, networkOwner } from "../deployment.ts";
+import type { RunProject } from "../engine/project.ts";
 import { flowsOf } from "./flows.ts";
-import { Gateway } from "./gateway.ts";
+import { Gateway, HOLDER_START } from "./gateway.ts";
 import { Holder } from "./holder.ts";
 import { OUTSIDE } from "./rules.ts";
-
-const ANSWER_WITHIN_MS = 60_000;
-const RETRY_MS = 50;
 
 export interface Traffic {
   /** Connections that a proxy has accepted. */
@@ -38,14 +36,19 @@ export class HolderNetwork {
     this.#deployment = deployment;
   }
 
+  /** Connections pass through the engine's API, which adds latency. */
+  get isRelayed(): boolean {
+    return this.#gateway.isRelayed;
+  }
+
   /** Connects to the holders, and installs their rules and proxies. Returns their version. */
   async wire(
-    port: number,
+    project: RunProject,
     clients: readonly string[],
     onError: (error: unknown) => void,
     isEmbedded = false,
   ): Promise<string> {
-    this.#gateway.port = port;
+    await this.#gateway.open(project, clients[0] ?? "", onError);
     const held = this.#deployment.nodes.filter(({ networks }) => networks.length > 0);
     const names = [...held.map(({ name }) => name), ...clients];
     const holders = await Promise.all(names.map((name) => this.#connect(name, onError)));
@@ -151,7 +154,8 @@ export class HolderNetwork {
   }
 
   async #connect(name: string, onError: (error: unknown) => void): Promise<Holder> {
-    for (const deadline = performance.now() + ANSWER_WITHIN_MS; ; await pause(RETRY_MS)) {
+    const { withinMs, retryMs } = HOLDER_START;
+    for (const deadline = performance.now() + withinMs; ; await pause(retryMs)) {
       const holder = new Holder(name, this.#gateway, onError);
       try {
         holder.addresses = await holder.calls.addresses();

@@ -2,9 +2,12 @@
  * Decides which services of a compose file get their volumes on simulated disks, and whether this
  * machine can provide those.
  */
+import { spawnSync } from "node:child_process";
+import { hostname } from "node:os";
 import { mounterHere } from "../../../bed/process/mount-tools.ts";
 import type { DeviceNeeds } from "../../../rig/definition.ts";
 import type { MissingDevices } from "../../../rig/system.ts";
+import { quoted } from "../../../support/command-line.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { requireDevices } from "../../adapter/devices/choice.ts";
 import type { Stack, StackNode } from "../file/stack.ts";
@@ -16,13 +19,43 @@ export const NO_DEVICES: MissingDevices = {
 };
 
 const PURPOSE = "volumes on a simulated disk";
+const INFO_WITHIN_MS = 3_000;
+/** A table asks once for each of its disk cells. */
+const engineNames = new WeakMap<DeviceNeeds["env"], string>();
+
+/**
+ * A container or a VM has a host name of its own. Where the names do not tell, the trial mount in
+ * volumes.ts does.
+ */
+function isEngineElsewhere(env: DeviceNeeds["env"]): boolean {
+  const ask = (): string => {
+    const options = { env, encoding: "utf8", timeout: INFO_WITHIN_MS } as const;
+    const { status, stdout } = spawnSync("docker", ["info", "--format={{.Name}}"], options);
+    return status === 0 ? stdout.trim() : "";
+  };
+  const name = engineNames.get(env) ?? ask();
+  engineNames.set(env, name);
+  return name !== "" && name !== hostname();
+}
+
+/** This process's command as root. sudo resets PATH, and drops the variables of a compose file. */
+function sudoCommand(): string {
+  const words = [process.execPath, ...process.argv.slice(1)].map(quoted);
+  return `sudo -EH env "PATH=$PATH" ${words.join(" ")}`;
+}
 
 /** @throws HarnessError NO_VOLUME_DISK if the plan has a disk fault that cannot run here */
 export function requireVolumeDisks({ env, diskFaults = [] }: DeviceNeeds): void {
   if (diskFaults.length === 0) return;
+  if (process.platform !== "linux" || isEngineElsewhere(env)) {
+    const message = `${PURPOSE} need the Docker engine's own machine`;
+    const hint =
+      "Run Faultline as root on a Linux machine with Docker Engine, outside any container.";
+    throw new HarnessError("NO_VOLUME_DISK", message, { hint });
+  }
   // Docker can mount a loop device, but not the FUSE file system that other users get.
-  if (process.platform !== "linux" || mounterHere() !== "loop") {
-    const hint = "Run Faultline with sudo, on the Linux machine of the Docker engine.";
+  if (mounterHere() !== "loop") {
+    const hint = `Run this command, then take its output folder back with \`sudo chown -R "$USER" .faultline\`.\n${sudoCommand()}`;
     throw new HarnessError("NO_VOLUME_DISK", `${PURPOSE} need root on Linux`, { hint });
   }
   try {
