@@ -1,5 +1,7 @@
 FROM node:24-slim AS build
 WORKDIR /app
+# A mirror of the npm registry. npm ignores an empty value.
+ARG NPM_CONFIG_REGISTRY
 # A clone is built from source. An installed package has no lock file and is already built.
 COPY package*.json ./
 # Of the development tools, the build needs only the compiler, the bundler and what it bundles.
@@ -27,4 +29,6 @@ RUN printf '#!/bin/sh\nexec node /app/dist/chaos/cli/main.js "$@"\n' > /usr/loca
 USER node
 WORKDIR /tmp
 HEALTHCHECK --interval=2s --start-period=60s CMD ["test", "-f", "/tmp/healthy"]
+# Words that name no program go to Faultline. The base image's entry point would pass them to Node.
+ENTRYPOINT ["sh", "-c", "command -v -- \"$1\" >/dev/null || set -- faultline \"$@\"; exec \"$@\"", "sh"]
 CMD ["faultline", "--help"]

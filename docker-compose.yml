@@ -18,7 +18,9 @@ services:
   # Configures the others and serves the web console, `faultline status`, `fault` and `heal`.
   controller:
     <<: *faultline
-    build: .
+    build:
+      context: .
+      args: { NPM_CONFIG_REGISTRY: "${FAULTLINE_NPM_REGISTRY:-}" }
     command:
       - faultline
       - up

@@ -42,6 +42,8 @@ async function isConfined(t: Test, project: Project): Promise<void> {
     await docker("inspect", "-f", "{{.Config.User}} {{.HostConfig.ReadonlyRootfs}}", idOfB),
     "node true",
   );
+  const image = await docker("inspect", "-f", "{{.Image}}", idOfB);
+  t.match(await docker("run", "--rm", "--network=none", image, "--help"), "Usage: faultline");
 }
 
 /** No console is open. The VM ends on host a again. */
