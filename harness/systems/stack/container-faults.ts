@@ -41,19 +41,27 @@ export function containerFaults(
       await network.rewire(name);
       return { from, to: addressesOf(name) };
     },
-    startAfterReboot: (names, start) =>
-      startAfterReboot(
-        stack.nodes.filter(({ name }) => names.includes(name)),
-        bed,
-        start,
-      ),
+    async startAfterReboot(names, start) {
+      const nodes = stack.nodes.filter(
+        ({ name }) => names.includes(name) && !containers.of(name).isFinished,
+      );
+      const absent = new Set(nodes.map(({ name }) => name));
+      const startWithName = async (name: string): Promise<void> => {
+        absent.delete(name);
+        await network.hideNamesOf(absent);
+        await start(name);
+      };
+      await startAfterReboot(nodes, bed, startWithName).finally(() =>
+        network.hideNamesOf(new Set()),
+      );
+    },
     fillVolumes: (names) => volumes.fill(names),
   };
 }
 
 /**
- * After a reboot, Docker starts the containers with the policy `always` or `unless-stopped` at
- * once, and any of them may come first. Here a service gets a head start on those that it depends
+ * After a reboot, Docker starts at once each container whose restart policy applies to its last
+ * exit, and any of them may come first. Here a service gets a head start on those that it depends
  * on, so that the result does not hang on a race.
  *
  * Docker leaves the others down. They start as an operator's `docker compose up` would start them.
@@ -64,7 +72,7 @@ async function startAfterReboot(
   start: (node: string) => Promise<void>,
 ): Promise<void> {
   const { containers } = bed;
-  const byDocker = nodes.filter(({ name }) => containers.of(name).isRestartedAfterSuccess);
+  const byDocker = nodes.filter(({ name }) => containers.of(name).isRestartDue);
   const byOperator = nodes.filter((node) => !byDocker.includes(node));
   const needs = (node: StackNode, other: StackNode): boolean =>
     node.dependsOn.includes(other.service);

@@ -14,6 +14,7 @@ import type { SystemFindings, SystemRecord } from "../../rig/definition.ts";
 import { tearNotes } from "../adapter/devices/choice.ts";
 import { exerciseOf } from "./exercised.ts";
 import { JOB_HINT, type Stack } from "./file/stack.ts";
+import { keepsData } from "./setup/kinds.ts";
 import { operationsOfStack } from "./setup/options.ts";
 import { checkStability } from "./stability.ts";
 
@@ -43,6 +44,21 @@ function sharersOf({ nodes }: Stack): readonly string[] {
     ...new Set(mounts.flatMap((mount) => (mount.source === source ? mount.name : []))),
   ]);
   return [...new Set(groups.flatMap((names) => (names.length > 1 ? names.join(" and ") : [])))];
+}
+
+function volumeWarnings({ containers }: ContainerBed, stack: Stack): readonly string[] {
+  const bare = stack.nodes.filter((node) => {
+    const { hasVolume, isFinished } = containers.of(node.name);
+    return keepsData(node) && !hasVolume && !isFinished;
+  });
+  const names = bare.map(({ name }) => name).join(", ");
+  const warning = `no volume holds the data of ${names}: a new container would lose it, which no fault here shows. Mount one, unless it is a cache`;
+  return [
+    ...sharersOf(stack).map(
+      (sharers) => `${sharers} share a volume, which no fault cuts or delays`,
+    ),
+    ...(bare.length === 0 ? [] : [warning]),
+  ];
 }
 
 /**
@@ -83,7 +99,7 @@ export async function reportFindings(
       containers.resumedLate,
       (names) => `Docker was slow to resume ${names}, which adds downtime`,
     ),
-    ...sharersOf(stack).map((names) => `${names} share a volume, which no fault cuts or delays`),
+    ...volumeWarnings(bed, stack),
   ];
   const notes = [
     ...listed(

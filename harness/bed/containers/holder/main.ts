@@ -16,6 +16,7 @@ import { isMainThread, Worker } from "node:worker_threads";
 import { connectRpc } from "../../compose/rpc.ts";
 import { createEmbeddedServer } from "../../proxy/embedded/server.ts";
 import { Multiplexer } from "./multiplexer.ts";
+import { hideNames, startNameFilter } from "./names.ts";
 import {
   activity,
   addresses,
@@ -103,6 +104,7 @@ function serve(socket: Socket): void {
         if (addresses().some((address) => address.includes(":"))) throw error;
       });
     },
+    hideNames,
     knock: (holder, to) => knock(`${holder} ${name}`, to),
     takeKnocks: () => knocks.splice(0),
     ping,
@@ -151,6 +153,7 @@ function listen(): void {
   createServer({ noDelay: true }, (socket) => {
     socket.on("error", () => socket.destroy()).pipe(socket);
   }).listen(PORTS.echo, "0.0.0.0");
+  startNameFilter();
   onKnock((message) => {
     const [to, from = ""] = message.split(" ");
     if (to === name) knocks.push(from);

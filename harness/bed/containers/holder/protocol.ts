@@ -26,6 +26,8 @@ export interface HolderCalls {
   unrouted(): number;
   /** Blocks IPv6 except on loopback. Rejects only if that fails and the holder has an address. */
   blockIPv6(): Promise<void>;
+  /** Replaces the host names that its DNS filter denies. */
+  hideNames(names: readonly string[]): void;
   /** Tests a cut: sends datagrams to another holder, at these addresses and its link-local ones. */
   knock(holder: string, addresses: readonly string[]): Promise<void>;
   /** The holders whose datagrams have arrived since the last call. */
@@ -46,6 +48,14 @@ export interface HarnessCalls {
 }
 
 /** A holder shares its ports with the service. These lie above Linux's ephemeral range. */
-export const PORTS = { firstProxy: 62_000, echo: 65_471, api: 65_472, gateway: 65_473 } as const;
+export const PORTS = {
+  firstProxy: 62_000,
+  echo: 65_471,
+  api: 65_472,
+  gateway: 65_473,
+  names: 65_474,
+} as const;
+/** The addresses of Docker's resolver in every container, and of the filter in names.ts. */
+export const DNS = { docker: "127.0.0.11", filter: "127.78.0.1" } as const;
 /** A volume of all holders, with one Unix socket for each. */
 export const SOCKETS = "/faultline";

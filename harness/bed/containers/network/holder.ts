@@ -18,6 +18,7 @@ import {
   countersIn,
   cutRules,
   lossRules,
+  nameFilterRules,
   type Route,
   redirectRules,
   resetRules,
@@ -49,6 +50,7 @@ export class Holder {
   readonly #allRoutes: Route[] = [];
   #cuts: ReadonlyMap<string, CutKind> = new Map();
   #links: ProxyLinks | null = null;
+  #hidesNames = false;
   #turn: Promise<unknown> = Promise.resolve();
 
   /** Its calls reject once the connection has closed, for example if the holder is not up yet. */
@@ -120,6 +122,16 @@ export class Holder {
     return this.#inTurn(async () => {
       if (isLossChanged) await this.#restore(lossRules(this.routes, this.#losses));
       await this.#applyDelays(this.#proxies.filter((proxy) => proxy.peer === peer));
+    });
+  }
+
+  /** Replaces the host names that the node cannot resolve. */
+  hideNames(names: readonly string[]): Promise<void> {
+    return this.#inTurn(async () => {
+      const hidesNames = names.length > 0;
+      await this.calls.hideNames(names);
+      if (hidesNames !== this.#hidesNames) await this.#restore(nameFilterRules(hidesNames));
+      this.#hidesNames = hidesNames;
     });
   }
 

@@ -11,6 +11,7 @@ import { noProcess } from "../../../rig/targets.ts";
 import { pause } from "../../process/deadline.ts";
 import { type Deployment, networkOwner } from "../deployment.ts";
 import type { RunProject } from "../engine/project.ts";
+import { aliasesOn } from "../engine/rewrite.ts";
 import { flowsOf } from "./flows.ts";
 import { Gateway, HOLDER_START } from "./gateway.ts";
 import { Holder } from "./holder.ts";
@@ -70,6 +71,18 @@ export class HolderNetwork {
     moved.addresses = await moved.calls.addresses();
     const holders = [...this.#holders.values()];
     await Promise.all(holders.map((holder) => holder.rewire(holders)));
+  }
+
+  /** Takes exactly these nodes out of DNS. A name that another node shares still resolves. */
+  async hideNamesOf(absent: ReadonlySet<string>): Promise<void> {
+    const held = this.#deployment.nodes.filter(({ networks }) => networks.length > 0);
+    const namesOf = (isAbsent: boolean): readonly string[] =>
+      held
+        .filter(({ name }) => absent.has(name) === isAbsent)
+        .flatMap((node) => node.networks.flatMap((network) => aliasesOn(network, node)));
+    const present = namesOf(false);
+    const hidden = namesOf(true).filter((name) => !present.includes(name));
+    await Promise.all(held.map(({ name }) => this.holderOf(name).hideNames(hidden)));
   }
 
   holderOf(name: string): Holder {

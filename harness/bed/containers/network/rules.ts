@@ -4,7 +4,7 @@
  * redirected to Toxiproxy, and its onward connections are rewritten to the caller's source address.
  */
 import type { CutKind } from "../../../rig/rig.ts";
-import { PORTS } from "../holder/protocol.ts";
+import { DNS, PORTS } from "../holder/protocol.ts";
 
 /** A peer on one network that it shares with the node. */
 export interface Route {
@@ -101,6 +101,12 @@ export function resetRules(routes: readonly Route[]): string {
     ({ from }) => `-A RESET -d ${from} -p tcp -j REJECT --reject-with tcp-reset`,
   );
   return table("filter", [":RESET - [0:0]", ...rules]);
+}
+
+/** Starts or stops sending the node's DNS queries to its holder's filter, ahead of Docker's rule. */
+export function nameFilterRules(isFiltered: boolean): string {
+  const rule = `OUTPUT ! -s ${DNS.filter} -d ${DNS.docker} -p udp --dport 53 -j DNAT --to-destination ${DNS.filter}:${PORTS.names}`;
+  return table("nat", [`${isFiltered ? "-I" : "-D"} ${rule}`]);
 }
 
 /** A port without a listener is not redirected, so that it still refuses connections. */

@@ -54,6 +54,12 @@ export function kindOf(node: StackNode): Kind {
   return kind ?? (STORE_NAME.test(name) && node.config.build === undefined ? "store" : "app");
 }
 
+/** A store, other than those that never keep an application's data in files. */
+export function keepsData(node: StackNode): boolean {
+  const isVolatile = /memcached|sentinel/.test(`${imageNameOf(node)} ${commandOf(node)}`);
+  return kindOf(node) === "store" && !isVolatile && !isTask(node);
+}
+
 export function commandOf({ config }: StackNode): string {
   return [config.entrypoint ?? [], config.command ?? []].flat().join(" ");
 }

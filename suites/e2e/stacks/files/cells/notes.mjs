@@ -12,7 +12,7 @@ const PADDING = " ".repeat(500);
 const TIMEOUT_MS = 10_000;
 /**
  * The store takes a moment to start, as a database does. `connects-once` shows only if the
- * application's first request comes earlier, also on a busy machine or after a retry of the resolver.
+ * application's first request comes earlier, also on a busy machine.
  */
 const START_MS = BUG === "connects-once" ? 6_000 : 500;
 
