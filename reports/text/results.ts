@@ -84,9 +84,16 @@ function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen
     ...overviewTables(summary).map((grid) =>
       grid.flatMap((row) => gridLines(row.map(plainText), screen)),
     ),
-    overviewNotes(summary).flatMap((note) => wrap(plainText(note), screen.width)),
+    overviewNotes(summary).flatMap((note) => noteLines(note, screen)),
     [`${paintStatus(summary.verdict.toUpperCase(), screen)}  ${headline(summary)}`],
   ]);
+}
+
+/** A command at the end of a note is wrapped so that it can be pasted. */
+function noteLines(note: string, screen: Screen): readonly string[] {
+  const [, text = note, command] = /^(Not run .*?) Run `(.+)`\.$/.exec(note) ?? [];
+  const lines = wrap(plainText(text), screen.width);
+  return command === undefined ? lines : [...lines, ...commandRow("run", command, screen)];
 }
 
 /** A long name gets a line of its own, and a long cell continues on the next line. */

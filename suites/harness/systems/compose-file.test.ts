@@ -126,7 +126,10 @@ await t.test("without an engine the message says what to do", { skip }, async (t
   const env = { ...process.env, DOCKER_HOST: `unix://${join(dir, "none.sock")}` };
   const args = `${RUN} --workload redis://db`.split(" ");
   const ended = await inShell(dir, (shell) => runProgram(args, "0", { ...shell, env }));
-  t.match(ended, { status: 3, out: /no Docker engine answers[\s\S]*Start Docker/ });
+  t.match(ended, {
+    status: 3,
+    out: /no Docker engine answers: [\s\S]*none\.sock[\s\S]*Start\s+Docker/,
+  });
 });
 
 await t.test("nodes are linked where they share a network", { skip }, async (t) => {

@@ -55,7 +55,7 @@ export function requireVolumeDisks({ env, diskFaults = [] }: DeviceNeeds): void 
   }
   // Docker can mount a loop device, but not the FUSE file system that other users get.
   if (mounterHere() !== "loop") {
-    const hint = `Run this command, then take its output folder back with \`sudo chown -R "$USER" .faultline\`.\n${sudoCommand()}`;
+    const hint = `Root will own the output folder until you chown it. Run \`${sudoCommand()}\``;
     throw new HarnessError("NO_VOLUME_DISK", `${PURPOSE} need root on Linux`, { hint });
   }
   try {
