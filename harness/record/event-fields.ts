@@ -172,6 +172,7 @@ interface HarnessEvents {
     hits?: readonly Hit[];
     withoutPolicy?: readonly string[];
   };
+  "late-jobs": { services: readonly string[] };
   traffic: Traffic;
   stability: {
     stableMs: number;

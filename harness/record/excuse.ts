@@ -13,5 +13,11 @@ export const CONCERNS = [
 ] as const;
 export type Concern = (typeof CONCERNS)[number];
 
-export const EXCUSES = ["starved", "link-outage", "fault-did-not-act", "rate-limit"] as const;
+export const EXCUSES = [
+  "starved",
+  "link-outage",
+  "fault-did-not-act",
+  "rate-limit",
+  "late-job",
+] as const;
 export type Excuse = (typeof EXCUSES)[number];

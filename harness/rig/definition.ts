@@ -237,7 +237,7 @@ export interface StartContext {
   readonly scenario: string;
   readonly env: Readonly<Record<string, string | undefined>>;
   readonly probePeriodMs?: number;
-  readonly onProgress?: (line: string) => void;
+  readonly onProgress?: (line: string, isLongWait?: boolean) => void;
   readonly signal?: AbortSignal | undefined;
   /** Replaces the built host program. */
   readonly hostCommand?: readonly string[] | undefined;

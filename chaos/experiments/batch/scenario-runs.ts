@@ -46,6 +46,7 @@ import { randomScenarioFor } from "../../random/system-plan.ts";
 import { requireDevices } from "../../run/beds.ts";
 import type { RunOptions, RunOutcome } from "../../run/run.ts";
 import type { OnProgress } from "../../run/session.ts";
+import { repeatAfterLateJobs } from "./late-jobs.ts";
 import { type PlanRunsAsked, planRunner } from "./plan-runs.ts";
 import type { Place } from "./types.ts";
 
@@ -129,7 +130,8 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
         replayCommand(asked, performed, folder, cwd);
       const run = (isRecorded: boolean): Promise<RunOutcome> =>
         runPlan(plan, { ...how, isRecorded, replayOf, onProgress });
-      return asked.isLean === true && isSimulated(plan.bed) ? runLean(run) : run(true);
+      if (asked.isLean === true && isSimulated(plan.bed)) return runLean(run);
+      return repeatAfterLateJobs(() => run(true), onProgress, how?.spare);
     },
   };
 }

@@ -1,10 +1,10 @@
 /**
  * The one rule for what a disturbance of the test may excuse. An excused failure becomes `unknown`,
- * never a pass. No disturbance excuses wrong data or an exit. See docs/reference/unknown.md.
+ * never a pass. Only a late job excuses wrong data or an exit. See docs/reference/unknown.md.
  */
 import { checkRealLinks } from "../../../harness/check/real-links.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
-import type { Concern, Excuse } from "../../../harness/record/excuse.ts";
+import { CONCERNS, type Concern, type Excuse } from "../../../harness/record/excuse.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../harness/workload/rate-limit.ts";
@@ -14,7 +14,7 @@ import type { Evidence } from "./evidence.ts";
 export interface Disturbance {
   readonly excuse: Excuse;
   readonly why: string;
-  readonly explains: readonly Extract<Concern, "time" | "outcome">[];
+  readonly explains: readonly Concern[];
 }
 
 /** @param concern what its failure concerns (harness/check/concerns.ts) */
@@ -24,7 +24,9 @@ export function excused<Result extends CheckResult | GateResult>(
   evidence: Evidence,
 ): Result {
   if (result.verdict !== "fail") return result;
-  const all = [starvationIn, linkOutageIn, idleFaultIn, rateLimitIn].map((find) => find(evidence));
+  const all = [starvationIn, linkOutageIn, idleFaultIn, rateLimitIn, lateJobIn].map((find) =>
+    find(evidence),
+  );
   const cause = all.find((found) => found?.explains.some((explained) => explained === concern));
   if (cause === undefined) return result;
   const why = `${result.why}; ${cause.why}`;
@@ -74,4 +76,12 @@ function rateLimitIn({ lines, events, watchedTo }: Evidence): Disturbance | unde
   if (2 * limited <= failures.length) return undefined;
   const why = `${limited} requests after the faults got status 429. ${RATE_LIMIT_ADVICE}`;
   return { excuse: "rate-limit", why, explains: ["time", "outcome"] };
+}
+
+/** The test began before the stack was set up. A job may exit, lock tables or reset the data. */
+function lateJobIn({ events }: Evidence): Disturbance | undefined {
+  const jobs = eventsNamed(events, "late-jobs").flatMap(({ services = [] }) => services);
+  if (jobs.length === 0) return undefined;
+  const why = `a job was still running under the load: ${jobs.join(", ")} (set its label faultline.job)`;
+  return { excuse: "late-job", why, explains: CONCERNS };
 }

@@ -17,7 +17,7 @@ export const STABILITY_OPTIONS = { stableMs: v.optional(duration({ min: 1 })) };
 /** After this time Docker too counts a start as successful. */
 const STABLE_MS = 10_000;
 /** This many crashes after the last fault are a loop. */
-const LOOP_CRASHES = 3;
+export const LOOP_CRASHES = 3;
 /** Extra time for Docker's back-off between those crashes. */
 const BACK_OFF_MS = 5_000;
 /** Docker's defaults. */

@@ -30,9 +30,10 @@ import { forkRandom } from "../../workload/forked-random.ts";
 import { ExternalClients } from "../external/clients.ts";
 import { RoleWatch } from "../external/watch.ts";
 import { containerFaults } from "./container-faults.ts";
-import { CLIENT_NODES, JOB_HINT, type Stack } from "./file/stack.ts";
+import { CLIENT_NODES, JOB_HINT, type Stack, type StackNode } from "./file/stack.ts";
 import { reportFindings } from "./findings.ts";
 import { FreshCopy } from "./fresh-copy.ts";
+import { lateJobsAmong, possibleJobs } from "./jobs.ts";
 import { StackServers } from "./servers.ts";
 import { optionsOf } from "./setup/options.ts";
 import {
@@ -76,6 +77,8 @@ export class StackSystem {
   /** The node that the option `primary` names, unless its role can be followed. */
   #named: string | null;
   #addresses: readonly ClientAddress[] = [];
+  /** Those that were running when the load began. */
+  #possibleJobs: readonly StackNode[] = [];
   #timer: NodeJS.Timeout | undefined;
 
   constructor(bed: ContainerBed, { stack, spec, context, startCopy }: StackStart) {
@@ -135,6 +138,7 @@ export class StackSystem {
     await this.#promoteNamed(deadline, limit);
     this.#topology = topologyOf(this.#stack, this.#spec, bed.containers.finished);
     this.#addresses = await this.#forwardPorts();
+    this.#possibleJobs = possibleJobs(bed, this.#stack);
     watch.startRecording();
   }
 
@@ -154,8 +158,7 @@ export class StackSystem {
       terminate: (...nodes: readonly string[]) => bed.terminate(...nodes),
       crash: (...nodes: readonly string[]) => bed.crash(...nodes),
       audit: async (name: string) => {
-        if (name === "divergence-at-end")
-          await watchStability(bed, this.#spec, this.#context.signal);
+        if (name === "divergence-at-end") await this.#watchEnd();
         await reportFindings(bed, this.#stack, this.#doubts(), this.volumes.isUsed);
       },
       containers: containerFaults(bed, this.#stack, this.volumes),
@@ -191,6 +194,9 @@ export class StackSystem {
     const bed = this.#bed;
     const startedAt = bed.now();
     const load = await this.#clients.rigMembers().startWorkload(spec);
+    this.#possibleJobs = this.#possibleJobs.filter(
+      ({ name }) => !bed.containers.of(name).isFinished,
+    );
     const { idle, network } = bed;
     if (idle === null) return load;
     const before = await network.flows();
@@ -206,6 +212,15 @@ export class StackSystem {
       bed.report("traffic", { ...idle, fromUs, toUs: bed.now(), loaded });
     };
     return { ...load, phase };
+  }
+
+  /** Records the crash loops, and the jobs that ended under the load. */
+  async #watchEnd(): Promise<void> {
+    const { signal, onProgress } = this.#context;
+    await watchStability(this.#bed, this.#spec, signal);
+    const onWait = (line: string): void => onProgress?.(line, true);
+    const services = await lateJobsAmong(this.#possibleJobs, this.#bed, this.#copy, onWait);
+    if (services.length > 0) this.#bed.report("late-jobs", { services });
   }
 
   async #untilSteady(deadline: Micros, limit: string): Promise<void> {

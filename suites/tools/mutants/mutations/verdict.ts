@@ -68,6 +68,7 @@ export const VERDICT_MUTATIONS: readonly Mutation[] = [
     '"budget" in step && step.budget === "outside"',
     "true",
   ),
+  mutant("a late job excuses nothing", EXCUSES, ", lateJobIn", ""),
   mutant("a rate limit excuses nothing", EXCUSES, ", rateLimitIn", ""),
   mutant("every error counts as a rate limit", EXCUSES, "2 * limited <= failures.length", "false"),
 ];
