@@ -30,6 +30,7 @@ await t.test("a disk fault without root prints the whole sudo command", { skip }
   const { argv, getuid } = process;
   Object.assign(process, { argv: ["node", "/bin.js", "run", "power/*"], getuid: () => 1_000 });
   t.throws(() => requireVolumeDisks({ env, diskFaults: ["cut-power"] }), {
+    code: "NO_VOLUME_DISK",
     hint: /`sudo -EH env "PATH=\$PATH" .+ \/bin\.js run 'power\/\*'`$/,
   });
   Object.assign(process, { argv, getuid });
