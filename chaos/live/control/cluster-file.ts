@@ -30,7 +30,7 @@ const clusterFile = v.object({
   pid: v.pipe(v.number(), v.safeInteger(), v.minValue(1)),
   /** `pid` means nothing outside this PID namespace. */
   pidNamespace: v.optional(v.string()),
-  /** Cluster number: it owns 127.n.0.0/16. */
+  /** Cluster number: it owns 127.n.0.0/16, or a block of ports. */
   number: v.number(),
   level: v.number(),
   proxy: v.string(),
