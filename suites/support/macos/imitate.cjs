@@ -1,4 +1,5 @@
 /** Makes a Node process on Linux report macOS, and hides /proc, /sys and abstract sockets from it. */
+// oxlint-disable -- `node -r` needs CommonJS, which the type-aware rules cannot read
 const fs = require("node:fs");
 const { syncBuiltinESMExports } = require("node:module");
 const { Server } = require("node:net");
