@@ -7,7 +7,7 @@ COPY package*.json ./
 # Of the development tools, the build needs only the compiler, the bundler and what it bundles.
 RUN npm pkg delete peerDependencies peerDependenciesMeta $(node -p " \
       Object.keys(require('./package.json').devDependencies) \
-        .filter((name) => !['typescript-native', '@types/node', 'esbuild', 'preact', 'uplot'].includes(name)) \
+        .filter((name) => !['typescript-native', '@types/node', 'esbuild', 'preact', 'uplot', 'bullmq', 'etcd3'].includes(name)) \
         .map((name) => 'devDependencies[' + name + ']').join(' ')") \
  && if [ -f package-lock.json ]; then npm ci --ignore-scripts --no-audit --no-fund; fi
 COPY . .

@@ -21,6 +21,7 @@ import { dirname, join, relative, sep } from "node:path";
 import { fileURLToPath } from "node:url";
 import { build } from "esbuild";
 import { inspectBuild } from "./build-stamp.mjs";
+import { bundleLibraries, LIBRARIES } from "./bundle-libraries.mjs";
 import { refreshFaultIndex } from "./fault-index.mjs";
 
 const ROOT = join(dirname(fileURLToPath(import.meta.url)), "..");
@@ -46,6 +47,7 @@ const assetsIn = (prefix) =>
 
 function isStale(path) {
   const source = relative("dist", path);
+  if (source.startsWith(`${LIBRARIES}/`)) return false;
   if (source.startsWith("bin/")) return !BUNDLED.has(source) && !source.startsWith(`${HARNESS}/`);
   if (existsSync(join(ROOT, source))) return false;
   const compiled = /^(.*)\.(?:js|js\.map|d\.ts)$/.exec(source);
@@ -167,10 +169,10 @@ const keepModuleUrls = {
 };
 
 async function bundleHarness() {
-  const { dependencies, optionalDependencies } = JSON.parse(
+  const { dependencies, optionalDependencies, imports } = JSON.parse(
     readFileSync(join(ROOT, "package.json"), "utf8"),
   );
-  const packages = Object.keys({ ...dependencies, ...optionalDependencies });
+  const packages = Object.keys({ ...dependencies, ...optionalDependencies, ...imports });
   const { metafile } = await build({
     ...FOR_NODE,
     entryPoints: inDist(HARNESS_ENTRIES),
@@ -215,7 +217,7 @@ async function bundlePrograms() {
 
 async function bundle() {
   const parts = [bundleAgent, bundlePrograms, bundleHarness, bundleConsole];
-  const inputs = await Promise.all(parts.map((part) => part()));
+  const inputs = await Promise.all([...parts.map((part) => part()), bundleLibraries(FOR_NODE)]);
   writeLicenses(inputs.flatMap(Object.keys));
 }
 

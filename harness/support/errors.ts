@@ -95,7 +95,7 @@ export const HARNESS_ERRORS = {
   },
   NO_QUEUE: {
     meaning:
-      "the server named by `--queue` is unreachable or refuses requests, or BullMQ is not installed",
+      "the server named by `--queue` is unreachable or refuses requests, or ioredis is not installed",
     todo: "check the URL and the server, then continue with `--resume`",
   },
   BUILD_MISMATCH: {

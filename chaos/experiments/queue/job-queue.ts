@@ -2,7 +2,7 @@
  * Submits one command's jobs to BullMQ and collects their results. It covers one lane: the queue of
  * one system's simulated or real runs. Several commands can share a lane and its workers.
  */
-import { Queue } from "bullmq";
+import { Queue } from "#bullmq";
 import { type Lane, queueName } from "./lanes.ts";
 import type { QueueServer } from "./server.ts";
 

@@ -6,8 +6,8 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { type Job, UnrecoverableError, WaitingError } from "bullmq";
 import * as v from "valibot";
+import { type Job, UnrecoverableError, WaitingError } from "#bullmq";
 import { type PackedFile, packFiles } from "../../../harness/bed/compose/packed-files.ts";
 import { messageOf } from "../../../harness/support/errors.ts";
 import type { RunOutcome } from "../../run/run.ts";

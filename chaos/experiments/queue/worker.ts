@@ -5,7 +5,7 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { Worker } from "bullmq";
+import { Worker } from "#bullmq";
 import { isSimulated } from "../../../harness/record/beds.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { bedsOf, loadSystem, systemOf } from "../../../harness/systems/registry.ts";

@@ -1,7 +1,7 @@
 /** The client of etcd. With the setting `reads: "serializable"`, a member reads its own copy. */
 import type { Etcd3, ICallable, IHashKVResponse, IOptions } from "etcd3";
 import type { Address } from "../../../rig/connection.ts";
-import { missingLibrary, type NodeClient, type Protocol } from "./contract.ts";
+import type { NodeClient, Protocol } from "./contract.ts";
 
 /** Replaces the library's retry and circuit-breaker policies, of which it uses only `execute`. */
 const ONCE = { execute: (call: () => unknown) => call() };
@@ -19,7 +19,7 @@ const CLIENT_OPTIONS = {
 /** Half of what etcd allows in a transaction by default. */
 const TXN_READS = 64;
 
-const load = () => import("etcd3").catch(missingLibrary("etcd3"));
+const load = () => import("#etcd3");
 
 /** No error is a refusal: a proposal that timed out or lost its leader may still be committed. */
 export const etcd = {
