@@ -1,5 +1,5 @@
 # A smoke test on every push, and every scenario in four shards each night.
-# To use it in your project, install Faultline as a dev dependency and copy this file.
+# To use it in your project, run `faultline init`, which adapts it.
 name: chaos
 
 on:
@@ -24,7 +24,7 @@ jobs:
       - uses: actions/setup-go@v6
         with: { go-version: stable, cache: false }
       - run: go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12 .github/workflows/chaos.yml
-      - run: npm ci && npm run build --if-present
+      - run: npm ci
       # One small summary for each earlier build.
       - uses: actions/cache/restore@v5
         with:
@@ -68,7 +68,7 @@ jobs:
         with: { node-version: 24, cache: npm }
       - uses: actions/setup-go@v6
         with: { go-version: stable, cache: false }
-      - run: npm ci && npm run build --if-present
+      - run: npm ci
       # The summary of the last night that passed. The first night has none.
       - uses: actions/cache/restore@v5
         with:
@@ -98,7 +98,7 @@ jobs:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 24, cache: npm }
-      - run: npm ci && npm run build --if-present
+      - run: npm ci
       - uses: actions/download-artifact@v7
         with: { pattern: shard-*, path: shards }
       # One small summary for each earlier build.

@@ -13,7 +13,7 @@ const shape = (text: string): string => text.replaceAll(/\d[\d.,]*/g, "N").repla
 
 t.setTimeout(1_200_000);
 await t.test("init, lose orders, fix, pass", { skip, timeout: 1_200_000 }, async (t) => {
-  const cwd = t.testdir();
+  const cwd = t.testdir({ ".git": {} });
   cpSync("docs/examples/shop", cwd, { recursive: true });
   const [, flaw = "", fix = ""] = /change `(.*?)` to `(.*?)`/.exec(page) ?? [];
   const program = join(cwd, "shop.mjs");

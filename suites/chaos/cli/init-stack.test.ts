@@ -2,13 +2,14 @@
  * `init --system` generates scenarios and a run command for a user's compose file. The tests need
  * Docker Compose, but no Docker engine.
  */
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { type RunFlags, readRequest } from "../../../chaos/experiments/batch/run-request.ts";
 import { findComposeProgram } from "../../../harness/systems/stack/file/config.ts";
 import { copySample, inProject } from "../../support/stacks.ts";
+import { scriptsOf } from "../../support/workflow.ts";
 import { inShell } from "./here.ts";
 
 const skip = await findComposeProgram(process.env).then(
@@ -36,7 +37,7 @@ for (const [sample, file, service, workload] of SAMPLES) {
     `${sample} gets its own client, in a command that run accepts`,
     { skip },
     async (t) => {
-      const cwd = copySample(sample, t.testdir({}));
+      const cwd = copySample(sample, t.testdir({ ".git": {} }));
       const { status, out, err } = await init(cwd, file);
       t.equal(status, 0, err);
       t.match(out, `faultline run --system ./${file} --workload ${workload}\n`);
@@ -48,21 +49,26 @@ for (const [sample, file, service, workload] of SAMPLES) {
         packageRoot: process.cwd(),
         signal: AbortSignal.any([]),
       };
-      const { scenarios } = await readRequest([`scenarios/restart-${service}.yaml`], flags, place);
+      const { scenarios } = await readRequest(
+        [`stack-scenarios/restart-${service}.yaml`],
+        flags,
+        place,
+      );
       t.match(scenarios[0]?.planFor(1).steps, [{ fault: "restart-host", on: service }]);
     },
   );
 }
 
 await t.test("an application gets requests to fill in, and keeps its own", { skip }, async (t) => {
-  const cwd = copySample("shop", t.testdir({}));
+  const cwd = copySample("shop", t.testdir({ ".git": {} }));
   const path = join(cwd, "requests.http");
   const { out } = await init(cwd, "docker-compose.yml");
   t.match(out, "faultline run --system ./docker-compose.yml --workload ./requests.http\n");
   t.match(out, /created requests\.http[\s\S]*replace each \{\{FILL_IN/);
   t.match(readFileSync(path, "utf8"), /^POST http:\/\/app:8080\/\{\{FILL_IN/m);
   t.notMatch(out + readFileSync(path, "utf8"), /correct-horse|battery-staple/);
-  const run = "run scenarios/restart-db.yaml --system docker-compose.yml --workload requests.http";
+  const run =
+    "run stack-scenarios/restart-db.yaml --system docker-compose.yml --workload requests.http";
   t.match(await inProject(cwd, run), { status: 4, err: /requests\.http:4: .*FILL_IN_WRITE_PATH/ });
 
   writeFileSync(path, "mine");
@@ -72,6 +78,7 @@ await t.test("an application gets requests to fill in, and keeps its own", { ski
 
 await t.test("init says when it does not know, and repeats its flags", { skip }, async (t) => {
   const cwd = t.testdir({
+    ".git": {},
     "ci.env": "TAG=1\n",
     "compose.yml": `services:
   app: { image: "example/app:\${TAG:?}", depends_on: [db, shipper] }
@@ -86,9 +93,29 @@ await t.test("init says when it does not know, and repeats its flags", { skip },
   t.match(readFileSync(join(cwd, "requests.http"), "utf8"), "POST http://{{FILL_IN_SERVICE}}:");
 });
 
+for (const isPairFirst of [true, false]) {
+  await t.test(
+    `the pair and the stack stay apart (pair first: ${isPairFirst})`,
+    { skip },
+    async (t) => {
+      const cwd = copySample("shop", t.testdir({ ".git": {} }));
+      if (isPairFirst) await inProject(cwd, "init");
+      await init(cwd, "docker-compose.yml");
+      if (!isPairFirst) await inProject(cwd, "init");
+      t.same(readdirSync(join(cwd, "scenarios")), [".schema.json", "failover.yaml"]);
+      t.same(readdirSync(join(cwd, ".github/workflows")), ["chaos.yml", "faultline-stack.yml"]);
+      const nightly = scriptsOf(cwd, "faultline-stack.yml", "nightly").map(({ run }) => run);
+      t.match(
+        nightly.join("\n"),
+        /^sudo .* run \.\/stack-scenarios --system \.\/docker-compose\.yml/m,
+      );
+    },
+  );
+}
+
 await t.test("anything but a compose file is refused, and nothing is written", async (t) => {
-  const cwd = t.testdir({});
+  const cwd = t.testdir({ ".git": {} });
   t.match(await inProject(cwd, "init --system etcd"), { status: 4, err: /takes a compose file/ });
   t.match(await inProject(cwd, "init --system missing.yml"), { status: 4, err: /missing\.yml/ });
-  t.notOk(existsSync(join(cwd, "scenarios")));
+  t.notOk(existsSync(join(cwd, "stack-scenarios")));
 });

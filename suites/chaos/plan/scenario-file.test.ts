@@ -101,7 +101,7 @@ await fullSizeTest("the JSON Schema accepts valid scenarios and rejects mistakes
 });
 
 await fullSizeTest("init writes a scenario that passes, and keeps existing files", async (t) => {
-  const cwd = t.testdir();
+  const cwd = t.testdir({ ".git": {} });
   t.equal((await commandHere(cwd, "init")).status, 0);
   const run = await commandHere(cwd, "run", join(cwd, "scenarios"), "--bed", "sim", "--seed", "1");
   t.equal(run.status, 0, run.err);

@@ -3,14 +3,23 @@
  * suite from docs/guides/ci.md. It is installed into an empty project, which needs the npm
  * registry.
  */
-import { mkdirSync, mkdtempSync, readFileSync, realpathSync, rmSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  realpathSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
+import { monorepoWith, runSmokeJob } from "./generated-ci.ts";
 
 /** Catches folders packed by mistake: source maps or the suites would each add several MB. */
-const UNPACKED_MAX = 18_000_000;
+const UNPACKED_MAX = 20_000_000;
 const INSTALL_WITHIN_MS = 240_000;
 
 t.setTimeout(1_200_000);
@@ -148,6 +157,35 @@ await t.test("installed from a git URL, it runs the files that init writes", asy
   const { stdout } = await run`npx --no-install faultline run scenarios/failover.yaml --json`;
   t.has(JSON.parse(stdout), { verdict: "pass", commit: head });
   t.match((await run`npx --no-install faultline suite suites/failover.test.mjs`).stdout, "PASS");
+});
+
+// To try others: PACKAGE_MANAGERS="npm@11.19.1 yarn@1.22.22 yarn@4.19.0"
+for (const manager of (env["PACKAGE_MANAGERS"] ?? "pnpm@12.31.0").split(" ")) {
+  await t.test(
+    `the generated workflow passes in a monorepo with ${manager}`,
+    { timeout: 600_000 },
+    async (t) => {
+      // Outside the other project, whose packages Node would find.
+      const folder = realpathSync(mkdtempSync(join(tmpdir(), "faultline-monorepo-")));
+      t.teardown(() => rmSync(folder, { recursive: true, force: true }));
+      const tarball = readdirSync(project).find((name) => name.endsWith(".tgz")) ?? "";
+      const runner = await monorepoWith(manager, join(project, tarball), folder, env);
+      const output = await runSmokeJob(runner.repository, "chaos-apps-shop.yml", runner.env);
+      t.match(output, /PASS {2}4 passed.*Records:\n {2}PASS/s);
+      t.ok(readdirSync(join(runner.repository, "results")).includes("history.html"));
+    },
+  );
+}
+
+await t.test("the bundled clients load without their packages", async (t) => {
+  const cwd = join(project, "node_modules/faultline");
+  const code =
+    'console.log((await import("#etcd3")).Etcd3.name, (await import("#bullmq")).Queue.name)';
+  const loaded = await execa(process.execPath, ["--input-type=module", "-e", code], {
+    ...options,
+    cwd,
+  });
+  t.equal(loaded.stdout, "Etcd3 Queue", loaded.stderr);
 });
 
 await t.test("plain tap runs a TypeScript test of this repository", async (t) => {

@@ -4,7 +4,7 @@ import { lstatSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { makeFolder } from "../../../../harness/record/make-folder.ts";
 import type { StarterTarget } from "../../../../harness/rig/definition.ts";
-import { FAULTLINE, quoted } from "../../../../harness/support/command-line.ts";
+import { quoted } from "../../../../harness/support/command-line.ts";
 import { escapeControls } from "../../../../harness/support/input/escape.ts";
 import { reasonOf } from "../../../../harness/support/input/text-file.ts";
 import { packageRoot } from "../../../../harness/support/package-paths.ts";
@@ -14,13 +14,16 @@ import { isModulePath } from "../../../../harness/support/user-module.ts";
 import { loadSystem, systemOf } from "../../../../harness/systems/registry.ts";
 import { scenarioJsonSchema } from "../../../plan/json-schema.ts";
 import type { Shell } from "../../shared/shell.ts";
+import { type Project, projectAt } from "./project.ts";
 import { adviceOn, REQUESTS_FILE, requestsFor } from "./requests.ts";
+import { pairWorkflow, stackWorkflow } from "./workflows.ts";
 
 const SCENARIO_FILE = "scenarios/failover.yaml";
 const SUITE_FILE = "suites/failover.test.mjs";
-const WORKFLOW_FILE = ".github/workflows/chaos.yml";
+/** Apart from the pair's scenarios, because one run takes one system. */
+const STACK_SCENARIOS = "stack-scenarios";
 /** A dot-file, so that `faultline run scenarios` does not take it for a scenario. */
-const SCHEMA_FILE = "scenarios/.schema.json";
+const SCHEMA_FILE = ".schema.json";
 
 export interface Starter {
   readonly files: readonly StarterFile[];
@@ -40,23 +43,27 @@ interface StarterFile {
  *
  * @throws UsageError if a file cannot be written
  */
-export function writeStarter(project: string): Starter {
+export function writeStarter(folder: string): Starter {
+  const project = projectAt(folder);
+  const { faultline, add } = project.manager;
   const shipped = (path: string): string => readFileSync(join(packageRoot(), path), "utf8");
   const files = {
     [SCENARIO_FILE]: shipped("chaos/cli/start/init/templates/failover.yaml"),
-    [SCHEMA_FILE]: scenarioJsonSchema(),
+    [`scenarios/${SCHEMA_FILE}`]: scenarioJsonSchema(),
     [SUITE_FILE]: shipped("chaos/cli/start/init/templates/failover.mjs"),
-    // Each job runs the project's scenarios as well as the built-in ones.
-    [WORKFLOW_FILE]: shipped(WORKFLOW_FILE)
-      .replace(/^# To use it in your project.*\n/m, "")
-      .replaceAll("faultline run ", "faultline run ./scenarios "),
+    ...pairWorkflow(project, SUITE_FILE),
   };
   const commands = [
-    `${FAULTLINE} run ${SCENARIO_FILE} --bed sim`,
-    "npm install --save-dev tap",
-    `${FAULTLINE} suite ${SUITE_FILE}`,
+    `${faultline} run ${SCENARIO_FILE} --bed sim`,
+    ...(project.dependencies.includes("tap") ? [] : [`${add} tap`]),
+    `${faultline} suite ${SUITE_FILE}`,
   ];
-  return { files: createAll(project, files), commands };
+  return { files: createAll(folder, files), commands, notes: notesOnInstall(project) };
+}
+
+function notesOnInstall({ dependencies }: Project): readonly string[] {
+  if (dependencies.includes("faultline")) return [];
+  return ["The workflow needs Faultline in package.json: see docs/guides/install.md."];
 }
 
 /** @param files texts by path */
@@ -83,7 +90,7 @@ function create(file: string, text: string): StarterFile["state"] {
 
 /** @throws UsageError; HarnessError BAD_SCENARIO or NO_DOCKER, before anything is written */
 export async function writeStackStarter(
-  project: string,
+  folder: string,
   system: string,
   { cwd, env }: Pick<Shell, "cwd" | "env">,
 ): Promise<Starter> {
@@ -91,33 +98,35 @@ export async function writeStackStarter(
     const hint = "Example: --system ./docker-compose.yml. The scenarios any/* suit other systems.";
     throw new UsageError(`init --system takes a compose file, got ${system}`, hint);
   }
+  const project = projectAt(folder);
   const name = await loadSystem(system, cwd, env);
   const { stack } = systemOf({ system: name });
-  const shown = (path: string): string => relative(project, path).replace(/^(?!\.\.\/)/, "./");
+  const shown = (path: string): string => relative(folder, path).replace(/^(?!\.\.\/)/, "./");
   const { envFile, without } = splitSystem(name);
   const files = (stack?.files ?? []).map(shown).join(",");
   const flags = systemWords(joinSystem({ files, envFile: envFile.map(shown), without }));
   const entrances = (await stack?.entrances?.(env)) ?? [];
   const url = entrances[0]?.url ?? "";
   const isDatabase = /^(?!https?:)./.test(url);
+  const runFlags = [...flags, "--workload", isDatabase ? url : `./${REQUESTS_FILE}`];
   const commandOf = (...scenario: readonly string[]): string => {
-    const workload = isDatabase ? url : `./${REQUESTS_FILE}`;
-    const words = ["run", ...scenario, ...flags, "--workload", workload].map(quoted);
-    return escapeControls(`${FAULTLINE} ${words.join(" ")}`);
+    const words = ["run", ...scenario, ...runFlags].map(quoted);
+    return escapeControls(`${project.manager.faultline} ${words.join(" ")}`);
   };
   const scenarios = (stack?.starters?.() ?? []).map((node) => {
-    const path = `scenarios/restart-${node.service}.yaml`;
+    const path = `${STACK_SCENARIOS}/restart-${node.service}.yaml`;
     return [path, scenarioOf(node, commandOf(path))] as const;
   });
-  const written = createAll(project, {
+  const written = createAll(folder, {
     ...(isDatabase ? {} : { [REQUESTS_FILE]: requestsFor(url) }),
     ...Object.fromEntries(scenarios),
-    [SCHEMA_FILE]: scenarioJsonSchema(),
+    [`${STACK_SCENARIOS}/${SCHEMA_FILE}`]: scenarioJsonSchema(),
+    ...stackWorkflow(project, runFlags, scenarios.length > 0 ? STACK_SCENARIOS : null),
   });
   const notes = isDatabase
     ? ["The file has only a database, so its own client writes and reads back."]
     : adviceOn(entrances, written[0]?.state === "created");
-  return { files: written, commands: [commandOf()], notes };
+  return { files: written, commands: [commandOf()], notes: [...notes, ...notesOnInstall(project)] };
 }
 
 function scenarioOf({ name }: StarterTarget, command: string): string {

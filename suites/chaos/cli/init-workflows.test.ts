@@ -1,0 +1,60 @@
+/** `init` fits its workflow to the project. suites/project/package executes that workflow. */
+import { existsSync, readFileSync } from "node:fs";
+import { join } from "node:path";
+import t from "tap";
+import { scriptsOf } from "../../support/workflow.ts";
+import { commandHere } from "./here.ts";
+
+const PNPM_10 = { ".modules.yaml": "packageManager: pnpm@10.4.1\n" };
+const MANAGERS = [
+  ["npm without a lock file", {}, "npm install\n"],
+  ["npm", { "package-lock.json": "{}" }, "npm ci\n"],
+  ["pnpm", { "pnpm-lock.yaml": "", node_modules: PNPM_10 }, "--global pnpm@10.4.1\npnpm install\n"],
+  ["Yarn 1", { "yarn.lock": "" }, "yarn install --frozen-lockfile\n"],
+  ["Yarn 4", { "yarn.lock": "__metadata:\n" }, "yarn install --immutable\n"],
+  [
+    "the declared manager",
+    { "yarn.lock": "", "package.json": '{"packageManager":"pnpm@12.0.0"}' },
+    "enable\npnpm install\n",
+  ],
+] as const;
+
+for (const [name, files, install] of MANAGERS) {
+  await t.test(`every job installs with ${name}`, async (t) => {
+    const cwd = t.testdir({ ".git": {}, ...files });
+    await commandHere(cwd, "init");
+    for (const job of ["smoke", "nightly", "report"]) {
+      const scripts = scriptsOf(cwd, "chaos.yml", job)
+        .map(({ run }) => run)
+        .join("\n");
+      t.match(scripts, install);
+      t.notMatch(scripts, /npx|run build/);
+    }
+  });
+}
+
+await t.test("a monorepo's package gets its own workflow and caches at the root", async (t) => {
+  const folder = "apps/a $& #b";
+  const cwd = t.testdir({
+    ".git": {},
+    "package-lock.json": "{}",
+    apps: { "a $& #b": { "package.json": "{}" } },
+  });
+  const name = "chaos-apps-a-----b.yml";
+  t.match((await commandHere(cwd, "init", folder)).out, `created ../../.github/workflows/${name}`);
+  const [install, run] = scriptsOf(cwd, name, "nightly");
+  t.match(install, { "working-directory": /^\.$/, run: `cd './${folder}'\n` });
+  t.match(run, { "working-directory": folder, run: "--out ../../results" });
+  t.match(run?.run, "hashFiles('report/summary.json') && '--baseline ../../report/summary.json'");
+  t.notMatch(readFileSync(join(cwd, ".github/workflows", name), "utf8"), /faultline-(?!apps-a)/);
+});
+
+await t.test("a project that no workflow can describe gets no files", async (t) => {
+  const cwd = t.testdir({ ".git": {}, bad: { "package.json": "{" } });
+  t.match(await commandHere(cwd, "init", "bad"), { status: 4, err: /not\s+valid\s+JSON/ });
+  t.match(await commandHere(cwd, "init", "a\nb"), { status: 4, err: "cannot name" });
+  t.same(
+    [".github", "bad/scenarios", "a\nb"].filter((path) => existsSync(join(cwd, path))),
+    [],
+  );
+});
