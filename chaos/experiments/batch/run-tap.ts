@@ -80,6 +80,10 @@ function loaderFor(files: readonly string[], cwd: string): { readonly NODE_OPTIO
 
 /** @throws UsageError if tap is not installed */
 export function tapIn(cwd: string): string {
+  if (process.versions["pnp"] !== undefined) {
+    const hint = "Run: yarn config set nodeLinker node-modules && yarn install";
+    throw new UsageError("suite cannot start tap under Yarn's Plug'n'Play", hint);
+  }
   try {
     const find = createRequire(join(cwd, "package.json"));
     return find.resolve("tap/package.json").replace(/package\.json$/, "dist/esm/run.mjs");

@@ -122,7 +122,7 @@ function yarnIn(workspace: string, version: string | undefined, isRoot: boolean)
   const install = [
     "corepack enable",
     ...(version === undefined ? ["corepack install --global yarn@4"] : []),
-    // tap does not run under Plug'n'Play. The lock file is the same for every linker.
+    // `suite` does not run under Plug'n'Play. The lock file is the same for every linker.
     "export YARN_NODE_LINKER=node-modules",
     "yarn install --immutable",
   ];
