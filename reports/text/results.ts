@@ -34,7 +34,7 @@ export function renderSummary(summary: RunSummary, screen: Screen): string {
   const hidden = failures.length - FAILURES_MAX;
   return paragraphs([
     tableLines(summary, screen),
-    overviewNotes(summary).flatMap((note) => wrap(plainText(note), screen.width)),
+    overviewNotes(summary).flatMap((note) => noteLines(note, screen)),
     ...failures.slice(0, FAILURES_MAX).map((test) => failureLines(test, screen)),
     hidden > 0 ? [`${hidden} more did not pass.`] : [],
     ...batchCases(summary).map((test) => failureLines(test, screen)),
@@ -91,7 +91,7 @@ function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen
 
 /** A command at the end of a note is wrapped so that it can be pasted. */
 function noteLines(note: string, screen: Screen): readonly string[] {
-  const [, text = note, command] = /^(Not run .*?) Run `(.+)`\.$/.exec(note) ?? [];
+  const [, text = note, command] = /^((?:Not run|Skipped).*?) Run `(.+)`\.$/.exec(note) ?? [];
   const lines = wrap(plainText(text), screen.width);
   return command === undefined ? lines : [...lines, ...commandRow("run", command, screen)];
 }

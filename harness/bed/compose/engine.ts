@@ -34,7 +34,8 @@ export async function askEngine(
     new HarnessError("NO_DOCKER", message, { hint: `${advice} ${otherwise}`.trim() });
   if (code === "ENOENT")
     return { printed, failure: failure("there is no `docker` command", "Install Docker.") };
-  const complaint = escapeLines(`${stderr}`.trim().split("\n").at(-1) ?? "").slice(0, 400);
+  const [line = ""] = /^(?!WARNING).+/m.exec(stderr) ?? [];
+  const complaint = escapeLines(line).slice(0, 400);
   const cause = timedOut ? ` within ${timeout / 1_000} s` : complaint && `: ${complaint}`;
   const message = `no Docker engine answers${cause}`;
   return { printed, failure: failure(message, adviceFor(complaint, isTcp)) };

@@ -51,9 +51,11 @@ export function containerFaults(
         await network.hideNamesOf(absent);
         await start(name);
       };
-      await startAfterReboot(nodes, bed, startWithName).finally(() =>
-        network.hideNamesOf(new Set()),
-      );
+      try {
+        await startAfterReboot(nodes, bed, startWithName);
+      } finally {
+        await network.hideNamesOf(new Set());
+      }
     },
     fillVolumes: (names) => volumes.fill(names),
   };

@@ -200,6 +200,9 @@ await t.test("a cell without its disks is not run, and the others decide", async
   const text = renderSummary(summary, SCREEN);
   t.match(text, /\nservice +replace +reboot +power +full\ndb +- +- +not run +-\n/);
   t.match(text, "Not run (power/db): no engine. Use sudo.");
+  const skipped = [{ scenario: "power/db", why: `no root. Run \`sudo${" word".repeat(20)}\`` }];
+  for (const runs of [summary.runs, []])
+    t.match(renderSummary({ ...summary, runs, skipped }, SCREEN), /\n +sudo( word)+ \\\n +word/);
   t.equal((await run({ "power/db": ["no disk"] })).verdict, "unknown", "unless it is the only one");
 });
 

@@ -123,7 +123,8 @@ await t.test("each mistake gets one clear message", { skip }, async (t) => {
 
 await t.test("without an engine the message says what to do", { skip }, async (t) => {
   const dir = t.testdir({ "compose.yml": PAIR });
-  const env = { ...process.env, DOCKER_HOST: `unix://${join(dir, "none.sock")}` };
+  // The test's own folder is too long for the path of a socket.
+  const env = { ...process.env, DOCKER_HOST: "unix:///nonexistent/none.sock" };
   const args = `${RUN} --workload redis://db`.split(" ");
   const ended = await inShell(dir, (shell) => runProgram(args, "0", { ...shell, env }));
   t.match(ended, {
