@@ -36,6 +36,7 @@ import { VALUE_BYTES } from "./generator.ts";
 import { realClock } from "./real-clock.ts";
 import { createRecorder } from "./recorder.ts";
 import { loadWorkload } from "./registry.ts";
+import type { SetupRecord } from "./requests/setup-record.ts";
 import { type LoadOptions, RunningLoad } from "./workload.ts";
 
 const count = v.pipe(v.number(), v.safeInteger(), v.minValue(0));
@@ -74,6 +75,8 @@ const WorkloadFileSchema = v.object({
     v.minLength(1),
   ),
   client: v.optional(v.custom<GuestClient>(isFields), KV_CLIENT),
+  /** Holds a `SetupRecord`, if the harness has sent the request file's setup. */
+  setupFile: v.optional(v.string()),
   historyFile: v.pipe(v.string(), v.minLength(1)),
   /** The run clock's zero on the machine's monotonic clock (`process.hrtime`), in microseconds. */
   runStartUs: count,
@@ -152,7 +155,7 @@ function crash(error: unknown): never {
 
 /** Null after an error, which `onError` has been told. */
 async function startLoad(
-  { spec, targets, client }: WorkloadFile,
+  { spec, targets, client, setupFile }: WorkloadFile,
   by: Pick<LoadOptions, "recorder" | "clock" | "onError">,
 ): Promise<RunningLoad | null> {
   try {
@@ -162,7 +165,11 @@ async function startLoad(
       ...target,
       target: guestEndpoint(target.target, client, by.onError),
     }));
-    const load = new RunningLoad({ ...by, spec, targets: endpoints });
+    const earlierSetup =
+      setupFile === undefined
+        ? undefined
+        : (JSON.parse(readFileSync(setupFile, "utf8")) as SetupRecord);
+    const load = new RunningLoad({ ...by, spec, earlierSetup, targets: endpoints });
     await load.start();
     return load;
   } catch (error: unknown) {

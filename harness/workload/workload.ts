@@ -43,7 +43,7 @@ import { type Reading, type Replicas, readBack, readFromReplicas } from "./read-
 import { awaitService } from "./readiness.ts";
 import type { Recorder } from "./recorder.ts";
 import { isUrl, workloadOf } from "./registry.ts";
-import type { RequestLoad } from "./requests/load.ts";
+import type { RequestLoad, RequestSetting } from "./requests/load.ts";
 import { Scripts } from "./scripts.ts";
 import { worstStatus } from "./steadiness.ts";
 import { traitsOf } from "./traits.ts";
@@ -61,6 +61,7 @@ export interface LoadOptions {
   /** Limit on live probe keys, and separately on the workload's. Default 8,000. */
   readonly liveMax?: number;
   readonly replicas?: Replicas;
+  readonly earlierSetup?: RequestSetting["earlierSetup"];
 }
 
 export const READY_MS = 10_000;
@@ -264,8 +265,8 @@ export class RunningLoad implements Workload {
   }
 
   #withRequests(space: KeySpace<Endpoint>): Space {
-    const { spec, clock } = this.#options;
-    const setting = { ...spec, ...space.places[0], clock };
+    const { spec, clock, earlierSetup } = this.#options;
+    const setting = { ...spec, ...space.places[0], clock, earlierSetup };
     const requests = traitsOf(spec.workload).requests?.open(setting);
     return { ...space, scripts: null, requests };
   }

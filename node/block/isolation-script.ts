@@ -23,7 +23,7 @@ export function startNetwork({ relay, port }: Isolation): string {
 
 /**
  * Mounts `VIEW` from the layer folder's `fstab`. A file system that has gone since, or that takes
- * no overlay, is logged and stays empty. The kernel leaves work folders that only root can remove.
+ * no overlay, stays empty. The kernel leaves work folders that only root can remove.
  */
 export function mountView({ layerDir, isLayerInMemory }: Isolation): string {
   return `cd ${quote(layerDir)}
@@ -51,6 +51,16 @@ export function attachData({ dataDir }: Isolation, source: string): string {
 }
 
 /** The words before a command that runs in `VIEW`. */
-export function enterView({ workDir }: Isolation): readonly string[] {
-  return ["unshare", `--root=${VIEW}`, `--wd=${workDir}`, "env", `PWD=${workDir}`];
+export function enterView(
+  { workDir }: Isolation,
+  unshareOptions: readonly string[] = [],
+): readonly string[] {
+  return [
+    "unshare",
+    ...unshareOptions,
+    `--root=${VIEW}`,
+    `--wd=${workDir}`,
+    "env",
+    `PWD=${workDir}`,
+  ];
 }

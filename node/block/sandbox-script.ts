@@ -63,9 +63,22 @@ const waitFor = (test: string): string => `until ${test}; do kill -0 $!; sleep 0
  * The owner of the files is the same with and without root, so either can open a data folder. An
  * isolated program instead keeps the user's id, as in a shell, if fuse2fs can store it in 16 bits.
  */
-function ownerOf({ isUnprivileged, isolation }: SandboxPlan): number {
-  if (isUnprivileged) return NOBODY;
-  return isolation === undefined ? 0 : Math.min(process.getuid?.() ?? 0, NOBODY);
+function ownerOf({ isUnprivileged, isolation, isRoot }: SandboxPlan): number {
+  if (isolation === undefined) return isUnprivileged ? NOBODY : 0;
+  return isRoot ? isolation.user.uid : Math.min(isolation.user.uid, NOBODY);
+}
+
+/** The words before `install` and `command`, which set their root and their user. */
+function launcherOf(plan: SandboxPlan, owner: number): readonly string[] {
+  const { isolation, isRoot, isUnprivileged, keepsPrivileges } = plan;
+  if (keepsPrivileges === true) return [];
+  const group = isolation?.user.gid ?? owner;
+  const ids = isRoot ? [`--reuid=${owner}`, `--regid=${group}`, "--clear-groups"] : [];
+  const drop = ["setpriv", ...ids, "--inh-caps=-all", "--ambient-caps=-all", "--"];
+  if (isolation === undefined) return drop;
+  if (!isUnprivileged || owner !== 0) return [...enterView(isolation), ...drop];
+  // The program refuses root but needs root's files, so a user namespace shows both as nobody.
+  return enterView(isolation, [`--map-user=${NOBODY}`, `--map-group=${NOBODY}`]);
 }
 
 export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]] {
@@ -77,11 +90,13 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
     ${isolation === undefined ? "" : startNetwork(isolation)}
     mount -t tmpfs tmpfs ${ROOT}
     mkdir -m 755 ${ROOT}/device ${VOLUME}
+    ${isolation === undefined ? "" : `(${mountView(isolation)}) 3<&- 4>&- & view=$!`}
     nbdfuse -s -P ${ROOT}/nbdfuse.pid ${DISK} --fd 3 4>&- &
     exec 3<&-
     ${waitFor(`[ -s ${ROOT}/nbdfuse.pid ]`)}
     ${plan.isBlank ? FORMAT : ""}
     ${plan.isRoot ? "" : mountFuse2fs(owner)}
+    ${isolation === undefined ? "" : "wait $view"}
     exec unshare --mount sh -ec ${quote(programScript(plan, owner))}) </dev/null
     echo "exit $?" >&4`;
   const init = `sh -c ${quote(script)} &
@@ -142,19 +157,16 @@ function bareScript({ isBlank, command }: SandboxPlan): string {
 
 function programScript(plan: SandboxPlan, owner: number): string {
   if (plan.isBare === true) return bareScript(plan);
-  const ids = plan.isRoot ? [`--reuid=${owner}`, `--regid=${owner}`, "--clear-groups"] : [];
-  const drop = ["setpriv", ...ids, "--inh-caps=-all", "--ambient-caps=-all", "--"];
   const { isolation } = plan;
-  const enter = isolation === undefined ? [] : enterView(isolation);
-  const as = line([...enter, ...(plan.keepsPrivileges === true ? [] : drop)]);
+  const as = launcherOf(plan, owner);
   const attach = isolation === undefined ? ":" : attachData(isolation, DATA_DIR);
   // fuse2fs flushes its whole device, but only for the fsync of a file that is open for writing.
   const sync = (file: string): string =>
     `sync -f ${VOLUME}; dd if=/dev/null of=${file} conv=fsync status=none`;
   const installed = `${VOLUME}/${INSTALLED}`;
-  const command = plan.isRoot ? plan.command : withSyncRelay(installed, plan.command);
+  const program = [...as, ...plan.command];
+  const command = plan.isRoot ? program : withSyncRelay(installed, program);
   return `${plan.isRoot ? MOUNT_LOOP : ""}
-    ${isolation === undefined ? "" : mountView(isolation)}
     echo mounted >&4
     exec 4>&-
     trap ${quote(REPORT_FULL)} EXIT
@@ -163,9 +175,9 @@ function programScript(plan: SandboxPlan, owner: number): string {
       mkdir -m 700 ${DATA_DIR}
       chown ${owner}:${owner} ${DATA_DIR}
       : >${VOLUME}/installing
-      ${isolation === undefined ? "" : copyData(isolation, DATA_DIR, owner === 0 ? null : owner)}
+      ${isolation === undefined ? "" : copyData(isolation, DATA_DIR, owner === 0 && !plan.isUnprivileged ? null : owner)}
       ${attach}
-      ${plan.install === undefined ? "" : `(cd ${DATA_DIR}; exec ${as} ${line(plan.install)})`}
+      ${plan.install === undefined ? "" : `(cd ${DATA_DIR}; exec ${line([...as, ...plan.install])})`}
       ${sync(`${VOLUME}/installing`)}
       mv ${VOLUME}/installing ${installed}
       ${sync(installed)}
@@ -173,5 +185,5 @@ function programScript(plan: SandboxPlan, owner: number): string {
       ${attach}
     fi
     cd ${DATA_DIR}
-    ${as} ${line(command)}`;
+    ${line(command)}`;
 }

@@ -78,6 +78,8 @@ const isolation = v.object({
   /** Where the volume appears. A new volume starts with this folder's contents. */
   dataDir: path,
   home: path,
+  /** Runs the program, and owns its data. */
+  user: v.object({ uid: count, gid: count }),
   /** Receives what the program writes elsewhere. */
   layerDir: path,
   /** The folder's file system cannot hold an overlay, so each boot uses a copy in memory. */

@@ -173,7 +173,7 @@ function addUp(program: Command, shell: Shell, end: End): void {
     .option(...SYSTEM)
     .option(...OPTION)
     .option(...SITE)
-    .option("--workload <url>", "compose file: what the console measures")
+    .option("--workload <url>", "HTTP requests that the console measures")
     .option(...GUEST)
     .option("--data <dir>", "keep the disks here and reuse them at the next start")
     .option("--port <n>", "serve clients on this port of 127.0.0.1", parsePort)

@@ -3,7 +3,7 @@
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { expandSystemFlags, loadSystem, systemOf } from "../../../harness/systems/registry.ts";
-import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { guestOf, loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
 import { withCommandsAt } from "../../live/commands.ts";
@@ -30,13 +30,13 @@ export async function upCommand(
       "Use --level 1 for a pool, and 2 or 3 for a pair.",
     );
   }
-  if (given.workload !== undefined) requireProbedUrl(given.workload, given.system, port);
+  const guest = await loadGuest(given.guest, shell.cwd);
+  if (given.workload !== undefined) requireProbedUrl(given.workload, { system, guest }, port);
   const file = traitsOf(given.workload).requests
     ? await loadWorkload(given.workload, shell.cwd)
     : undefined;
   // The console's distance slider needs two sites. Other systems place their own nodes.
   const sites = port === undefined || system !== undefined ? {} : ({ sites: "two" } as const);
-  const guest = await loadGuest(given.guest, shell.cwd);
   const options: UpOptions = { ...sites, ...given, system, guest };
   const place = placeOf(
     { ...given, cluster: given.name === "demo" ? undefined : given.name },
@@ -82,14 +82,25 @@ export async function upCommand(
 
 /**
  * Refuses a `--workload` that `up` would not use. Only the web console sends HTTP requests, and
- * only to a compose file's services. `expandSystemFlags` has already turned the URL of any other
- * protocol into a system option.
+ * only to a compose file's services or a native guest. `expandSystemFlags` has already turned the
+ * URL of any other protocol into a system option.
  */
-function requireProbedUrl(workload: string, system?: string, consolePort?: number): void {
+function requireProbedUrl(
+  workload: string,
+  target: Pick<UpOptions, "system" | "guest">,
+  consolePort?: number,
+): void {
   const isHttp =
     traitsOf(workload).requests !== undefined ||
     (/^https?:\/\//i.test(workload) && URL.canParse(workload));
-  if (isHttp && systemOf({ system }).stack !== undefined && consolePort !== undefined) return;
+  const isNative = guestOf(target).program !== undefined;
+  const isServer = isNative || systemOf(target).stack !== undefined;
+  if (isHttp && isServer && consolePort !== undefined) return;
+  if (isNative)
+    throw new UsageError(
+      "up --workload takes a URL or a .http file, and needs --console, which sends the requests",
+      "Example: --guest ./my-app.mjs --console --workload ./requests.http",
+    );
   throw new UsageError(
     "up --workload takes a URL or a .http file that the console of a compose file measures",
     "Example: --system ./docker-compose.yml --console --workload http://app:8080/orders",

@@ -225,8 +225,13 @@ function requireMeasurable(
     throw badFlag(`${name} has no takeover, so no downtime to measure`, example);
   const needsWrites =
     workload === undefined || kinds.some((kind) => kind !== "request" && kind !== "downtime");
-  if (needsWrites && !offeredBy(system).includes("write"))
+  if (!needsWrites || offeredBy(system).includes("write")) return;
+  if (system.guest === undefined)
     throw badFlag(`${name} has no client for writes and reads`, example);
+  throw badFlag(
+    `the guest ${guestOf(system).name} has no client for writes and reads`,
+    '--guest ./my-app.mjs --workload ./requests.http --objective "request p99 < 200ms"',
+  );
 }
 
 /** @throws UsageError for an objective that such a sweep does not measure */

@@ -71,7 +71,7 @@ export function workloadSource(
   const endpoint = endpointOf(rig, spec);
   const { replacesProbe, requests } = traitsOf(name);
   if (replacesProbe) {
-    const target = { ...endpoint, deployment: { identity: rig } };
+    const target = { ...endpoint, deployment: { identity: rig.real ?? rig } };
     const file = requests?.open({ clock: rig.clientClock, target, isTimedOnly: true });
     const http = file?.endpoint(endpoint) ?? httpEndpoint(new URL(name), options, endpoint);
     return {

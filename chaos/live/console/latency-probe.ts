@@ -10,8 +10,12 @@ import type { Endpoint, SystemSession } from "../../../harness/rig/connection.ts
 import type { ClusterSpec, RealRig, Rig, SiteName } from "../../../harness/rig/rig.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import { operationsOfSystem } from "../../../harness/systems/registry.ts";
+import { configuredGuestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { vmsOfRig } from "../../../harness/systems/vm/vm-view.ts";
-import { DRIVER_PACE } from "../../../harness/workload/clients/guest-endpoint.ts";
+import {
+  DRIVER_PACE,
+  operationsOfClient,
+} from "../../../harness/workload/clients/guest-endpoint.ts";
 import { httpEndpoint } from "../../../harness/workload/clients/http.ts";
 import { startTimetable } from "../../../harness/workload/loops.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
@@ -37,8 +41,8 @@ export function probesFor(
   rig: RealRig,
   client: ProbeClient | undefined,
 ): LatencyProbe[] {
+  if (client === undefined) return [];
   if (vmsOfRig(rig).length === 0) {
-    if (client === undefined) return [];
     const hasSites = hasTwoSites(rig.topology) && rig.topology.clientLinks !== undefined;
     return (hasSites ? (["a", "b"] as const) : (["a"] as const)).map((site) => {
       const name = hasSites ? `${system} from site ${site}` : system;
@@ -46,11 +50,11 @@ export function probesFor(
     });
   }
   return vms.flatMap(({ vm, clients }) =>
-    clients.map((client, index) => {
-      const site = siteOf(client.site, rig.topology);
+    clients.map((address, index) => {
+      const site = siteOf(address.site, rig.topology);
       const name = site === null ? vm : `${vm} from site ${site}`;
       const from = index === 0 ? "a" : "b";
-      const probe = new LatencyProbe(name, rig, () => rig.connect(from, {}, vm));
+      const probe = new LatencyProbe(name, rig, () => client.dial(from, vm), client.noun);
       probe.target = { vm, site: from };
       return probe;
     }),
@@ -112,7 +116,7 @@ export class LatencyProbe {
 export interface ProbeClient {
   /** What one call is, in the console's words. */
   readonly noun: "write" | "request";
-  readonly dial: (site: SiteName) => SystemSession;
+  readonly dial: (site: SiteName, vm?: string) => SystemSession;
 }
 
 const GET = { method: "GET", body: "", status: 200 };
@@ -127,14 +131,17 @@ export function probeClientOf(
   url: string | undefined,
 ): ProbeClient | undefined {
   if (url === undefined) {
-    const isWritable = operationsOfSystem(spec)?.includes("write") ?? true;
-    return isWritable ? { noun: "write", dial: (site) => rig.connect(site) } : undefined;
+    const offered = operationsOfSystem(spec) ?? operationsOfClient(configuredGuestOf(spec).client);
+    if (!offered.includes("write")) return undefined;
+    return { noun: "write", dial: (site, vm) => rig.connect(site, {}, vm) };
   }
+  const [first, second = first] = rig.tunnel === undefined ? (rig.clients?.() ?? []) : [];
   const from = (site: SiteName): Endpoint => ({
     operations: [],
     pace: DRIVER_PACE,
     dial: (options) => rig.connect(site, options),
     tunnel: rig.tunnel?.bind(rig, site),
+    ...(first && second && { address: () => (site === "a" ? first : second) }),
   });
   const setting = { clock: rig.clientClock, target: from("a") };
   const file = traitsOf(url).requests?.open(setting);

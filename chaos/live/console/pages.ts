@@ -41,7 +41,7 @@ const messageSchema = v.pipe(
 export interface PageOptions {
   /** Selects the cluster in the commands that error hints suggest. */
   readonly place?: CommandPlace;
-  /** The client that measures latency, for a system without VMs. */
+  /** The client that measures latency. Without one there is no chart. */
   readonly client?: ProbeClient | undefined;
 }
 

@@ -13,6 +13,7 @@ import { mapLeaves, parseJson } from "./json.ts";
 import { credentialsOf, isLogin, showsExpiredLogin } from "./login.ts";
 import { formTargetOf, isLoginPage } from "./redirects.ts";
 import { type Request, renderMessage } from "./request.ts";
+import { recording, type Sender, type SetupRecord } from "./setup-record.ts";
 import { UserAgent, type Visit } from "./user-agent.ts";
 import { drawValues, type Part, type Reference, render, type Values } from "./variables.ts";
 
@@ -63,7 +64,8 @@ export class Application {
   readonly #agent: UserAgent;
   readonly #credentials: ReadonlySet<Part>;
   /** Every use of a request of the setup sends the same values, so that it logs in the same user. */
-  readonly #setupId = nextId();
+  readonly setupRecord: SetupRecord;
+  readonly #earlier: SetupRecord | undefined;
   #session: Session;
   /** The requests of the setup that have succeeded. */
   readonly #done = new Set<Request>();
@@ -72,11 +74,17 @@ export class Application {
   #running: Promise<Exchange | null> | null = null;
   #loggedInAt = Number.NEGATIVE_INFINITY;
 
-  constructor(file: RequestFile) {
+  /** @param earlier the setup that another process has sent to this application */
+  constructor(file: RequestFile, earlier?: SetupRecord) {
     this.file = file;
     this.#agent = new UserAgent(file);
     this.#credentials = credentialsOf(file);
-    const values = new Map(drawValues(file.setup.flatMap(({ parts }) => parts)));
+    const drawn = [...drawValues(file.setup.flatMap(({ parts }) => parts))];
+    const values = new Map(
+      drawn.map(([part, value], index) => [part, earlier?.drawn[index] ?? value]),
+    );
+    this.setupRecord = { id: earlier?.id ?? nextId(), drawn: [...values.values()], replies: [] };
+    this.#earlier = earlier;
     this.#session = { jar: new Cookies(), values };
   }
 
@@ -121,16 +129,19 @@ export class Application {
 
   async #sendSetup(via: HttpSender): Promise<Exchange | null> {
     const session = this.#session;
-    for (const request of this.file.setup) {
+    for (const [index, request] of this.file.setup.entries()) {
       // A form's token may be valid for one attempt only, so a GET is sent again.
       if (this.#done.has(request) && request.method !== "GET") continue;
       const cookies = session.jar.summary();
-      const exchange = await this.#sendStep(via, request, session);
+      const replies: HttpReply[] = [];
+      const sender = recording(via, replies, this.#earlier?.replies[index]);
+      const exchange = await this.#sendStep(sender, request, session);
       if (exchange.failure !== null || exchange.missing !== undefined) return exchange;
       for (const [part, value] of exchange.picked) session.values.set(part, value);
       if (session.jar.summary() !== cookies || isLogin(request, this.#credentials))
         this.#logins.add(request);
       this.#done.add(request);
+      this.setupRecord.replies[index] = replies;
     }
     return null;
   }
@@ -153,8 +164,8 @@ export class Application {
     return null;
   }
 
-  async #sendStep(via: HttpSender, request: Request, { jar, values }: Session): Promise<Exchange> {
-    const exchange = await this.#exchange({ via, request, jar }, this.#setupId, values);
+  async #sendStep(via: Sender, request: Request, { jar, values }: Session): Promise<Exchange> {
+    const exchange = await this.#exchange({ via, request, jar }, this.setupRecord.id, values);
     for (const value of exchange.picked.values()) addSecret(value.trim());
     const json = exchange.failure === null ? parseJson(exchange.reply?.body ?? "") : undefined;
     mapLeaves(json, (leaf) => leaf.length >= SECRET_LENGTH_MIN && addSecret(leaf));

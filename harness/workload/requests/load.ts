@@ -27,6 +27,7 @@ import { nextId } from "./ids.ts";
 import { searchFor } from "./missing-writes.ts";
 import { firstWrite, prove } from "./proof.ts";
 import { READ_TIMEOUT_MS, type Reader } from "./search.ts";
+import type { SetupRecord } from "./setup-record.ts";
 import { compareSlots } from "./slots.ts";
 
 /**
@@ -45,6 +46,7 @@ export interface RequestSetting {
   readonly prefix?: string;
   readonly options?: WorkloadOptions | undefined;
   readonly timeoutMs?: number | undefined;
+  readonly earlierSetup?: SetupRecord | undefined;
 }
 
 /** State that later runs reuse if they get the same deployment: the same servers and data. */
@@ -55,6 +57,11 @@ interface Known {
 }
 
 const knownByDeployment = new WeakMap<object, Known>();
+
+/** The setup that this process has sent to a deployment, if any. */
+export function setupSentTo(identity: object): SetupRecord | undefined {
+  return knownByDeployment.get(identity)?.application.setupRecord;
+}
 
 export class RequestLoad {
   readonly #setting: RequestSetting;
@@ -78,7 +85,7 @@ export class RequestLoad {
     this.#known =
       known?.application.file.write === file.write
         ? known
-        : { application: new Application(file), rowsPerWrite: null };
+        : { application: new Application(file, setting.earlierSetup), rowsPerWrite: null };
     knownByDeployment.set(identity, this.#known);
     this.#renewalsBefore = this.#known.application.renewals;
     this.#drainMs = Number(options?.["drainMs"] ?? DRAIN_MS);

@@ -58,7 +58,8 @@ const FLAGS = ["no-redirect", "no-cookie-jar"];
 /** The first three are read elsewhere. The others only affect an editor. */
 const OTHER_DIRECTIVES = ["name", "expect", "environment", "no-log", "note"];
 const VARIABLE = /^\s*@([^\s=]+)\s*=(.*)/;
-const METHOD = /^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS)\s+/i;
+const METHOD =
+  /^(GET|HEAD|POST|PUT|PATCH|DELETE|OPTIONS|PROPFIND|PROPPATCH|MKCOL|MKCALENDAR|REPORT|SEARCH|COPY|MOVE|LOCK|UNLOCK)\s+/i;
 const HEADER = /^\s*([\w!$%&'*+.^`|~-]+)\s*:(.*)/;
 /** Tells an editor where to save a reply, or where it saved one. */
 const RESPONSE_FILE = /^(?:>>!?|<>)\s/;
@@ -138,7 +139,7 @@ export function parseRequest(block: Block): RawRequest {
 
   const tail = blank < 0 ? [] : block.rest.slice(blank);
   const body = tail.filter((line) => !isComment(line));
-  const second = body.find(({ text }) => /^[A-Z]{3,7} +(https?:\/\/|\{\{)/.test(text));
+  const second = body.find(({ text }) => /^[A-Z]{3,10} +(https?:\/\/|\{\{)/.test(text));
   if (second !== undefined) throw mistake(second, "a line with ### must come before this request");
   while (body[0] !== undefined && isBlank(body[0])) body.shift();
   const dropped = tail.filter(isComment);

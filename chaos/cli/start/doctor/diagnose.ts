@@ -21,6 +21,7 @@ import { noiseIn } from "../../../../harness/support/starvation.ts";
 import { installedVersion } from "../../../../harness/systems/adapter/programs.ts";
 import { SYSTEMS } from "../../../../harness/systems/registry.ts";
 import { accelerator, QEMU } from "../../../../harness/systems/vm/guests/image/qemu.ts";
+import { requireIsolationTools } from "../../../../harness/systems/vm/guests/native/isolation-tools.ts";
 import { painter, wrap } from "../../../../reports/support/screen.ts";
 import { type Shell, STATUS } from "../../shared/shell.ts";
 import type { Finding } from "./finding.ts";
@@ -223,6 +224,7 @@ export function findServers(env: StartContext["env"]): Promise<readonly Server[]
     ),
     find("native guests", "--guest postgres, redis or a program", async () => {
       requireMountTools(env);
+      requireIsolationTools(env);
       return mounterHere() === "loop" ? "ext4 on a loop device" : "fuse2fs; root gets real ext4";
     }),
     find("libfaketime", "jump-clock on a server", async () => findLibfaketime()),

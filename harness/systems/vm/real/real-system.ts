@@ -4,6 +4,8 @@
  * an audit. Each spreads `realSystemOf` into the object that faults and the scenario runner use.
  */
 
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { invariant } from "../../../../node/core/invariant.ts";
 import { concerns } from "../../../record/by-vm.ts";
 import { isEvent } from "../../../record/events.ts";
@@ -15,6 +17,7 @@ import { forkRandom } from "../../../workload/forked-random.ts";
 import { switchesOf } from "../../../workload/places.ts";
 import { realClock } from "../../../workload/real-clock.ts";
 import { workloadOf } from "../../../workload/registry.ts";
+import { setupSentTo } from "../../../workload/requests/load.ts";
 import { configuredGuestOf } from "../guests/registry.ts";
 import { placementOf } from "../placement.ts";
 import type { Nodes } from "./nodes.ts";
@@ -93,6 +96,15 @@ async function askAll(
   await Promise.all(running.map((name) => nodes.ask(name, { kind }, QUIESCE_DEADLINE_MS)));
 }
 
+/** `limits` times a request file in this process, and the clients must not repeat its setup. */
+function saveSetup(real: Nodes["bed"]["real"]): string | undefined {
+  const setup = setupSentTo(real);
+  if (setup === undefined) return undefined;
+  const file = join(real.privateDir, "setup.json");
+  writeFileSync(file, JSON.stringify(setup), { mode: 0o600 });
+  return file;
+}
+
 function startClients({ bed, options }: Nodes, run: Run, spec: WorkloadSpec): Promise<Workload> {
   const { plan } = bed;
   const targets = switchesOf(spec, plan.topology).flatMap((site) =>
@@ -107,6 +119,7 @@ function startClients({ bed, options }: Nodes, run: Run, spec: WorkloadSpec): Pr
     env: run.env,
     spec,
     targets,
+    setupFile: saveSetup(bed.real),
     runDir: bed.real.runDir,
     clock: bed.clock,
     scenario: run.scenario,

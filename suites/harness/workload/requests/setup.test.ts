@@ -155,3 +155,17 @@ await t.test("a named dynamic value is drawn once for each request", async (t) =
   t.equal(first[0], first[1]);
   t.equal(new Set([...first, ...second]).size, 4);
 });
+
+await t.test("another process continues with the setup's cookies and values", async (t) => {
+  const { shop, projects } = new Portal();
+  const first = await proved(t, shop, PORTAL);
+  const second = await first.inOtherProcess();
+  t.match(await second.write(1), [{ kind: "ok" }]);
+  t.same([sent(shop, "POST /session"), projects.length], [1, 1]);
+});
+
+await t.test("a setup may use a WebDAV method", async (t) => {
+  const shop = shopWith(({ line }, usual) => (line.startsWith("MK") ? [201] : usual()));
+  await proved(t, shop, `# @name setup\nMKCALENDAR http://cluster/work\n###\n${fileOf(BY_NUMBER)}`);
+  t.equal(sent(shop, "MKCALENDAR /work"), 1);
+});

@@ -11,7 +11,8 @@ import { checkReads } from "../../../../harness/check/recovery/reads.ts";
 import type { Ending, Endpoint } from "../../../../harness/rig/connection.ts";
 import { realClock } from "../../../../harness/workload/real-clock.ts";
 import { parseRequestFile, type RequestFile } from "../../../../harness/workload/requests/file.ts";
-import { RequestLoad } from "../../../../harness/workload/requests/load.ts";
+import { RequestLoad, setupSentTo } from "../../../../harness/workload/requests/load.ts";
+import type { SetupRecord } from "../../../../harness/workload/requests/setup-record.ts";
 import { bench, endpointOf } from "../bench.ts";
 
 export const PASSWORD = "open sesame/42";
@@ -67,6 +68,7 @@ interface Setting {
   /** Null for the product's default. */
   readonly drainMs?: number | null;
   readonly readyMs?: number;
+  readonly earlierSetup?: SetupRecord;
   /** Stands for a fresh copy of the system. */
   readonly copy?: Shop;
   /** The clock jumps over each pause of the load. */
@@ -86,11 +88,17 @@ export async function proved(t: Test, shop: Shop, text: string, setting: Setting
   const target = { ...endpointOf(await shop.listen(t)), deployment };
   const file = parseRequestFile(text, "/a.http", { PASSWORD });
   const nextRun = () => startRun(t, file, target, setting);
-  return { ...(await nextRun()), nextRun };
+  // Another process has its own copy of the file, and knows the deployment only by its setup.
+  const inOtherProcess = () => {
+    const earlierSetup = JSON.parse(JSON.stringify(setupSentTo(shop))) as SetupRecord;
+    const unknown = { ...target, deployment: { identity: {} } };
+    return startRun(t, parseRequestFile(text, "/a.http", { PASSWORD }), unknown, { earlierSetup });
+  };
+  return { ...(await nextRun()), nextRun, inOtherProcess };
 }
 
 async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: Setting) {
-  const { drainMs = 20, readyMs = 0, skipsPauses = false } = setting;
+  const { drainMs = 20, readyMs = 0, skipsPauses = false, earlierSetup } = setting;
   const { history, recorder, now } = bench();
   let skippedUs = 0;
   const clock = { ...realClock(() => now() + skippedUs) };
@@ -101,7 +109,7 @@ async function startRun(t: Test, file: RequestFile, target: Endpoint, setting: S
     };
   }
   const options = drainMs === null ? {} : { drainMs };
-  const load = new RequestLoad(file, { clock, target, options });
+  const load = new RequestLoad(file, { clock, target, options, earlierSetup });
   const session = load.endpoint(target).dial({ timeoutMs: 30_000 });
   t.teardown(() => load.close());
   t.teardown(() => session.close());

@@ -17,7 +17,10 @@ export interface NativeProgram {
   readonly options?: Readonly<Record<string, string | number | readonly string[]>>;
   /** As in an `Adapter`. */
   readonly requires?: Requirements;
-  /** Set for a program that refuses to run as root. It then runs as `nobody`. */
+  /**
+   * Set for a program that refuses to run as root. It then runs as `nobody`, or with `data` as the
+   * owner of its folder.
+   */
   readonly unprivileged?: boolean;
   /** Runs once on a new volume. If interrupted, it runs again in an empty folder. */
   install?(node: GuestNode): readonly string[];

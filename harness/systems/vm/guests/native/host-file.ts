@@ -27,8 +27,10 @@ const RELAY_PORT = 7_483;
  */
 export function requireInstalled(program: HostedProgram, env: Env): Promise<string | undefined> {
   requireMountTools(env);
-  if (program.folders !== undefined) requireIsolationTools(env);
-  return installedVersion(program, env);
+  if (program.folders === undefined) return installedVersion(program, env);
+  requireIsolationTools(env);
+  // It keeps its access to the user's files, so `nobody` need not reach the program.
+  return installedVersion({ ...program, unprivileged: false }, env);
 }
 
 /** @throws HarnessError BAD_SCENARIO if `command` or `install` throws or returns no command */

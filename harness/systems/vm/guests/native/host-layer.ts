@@ -22,13 +22,13 @@ import {
 import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { VIEW } from "../../../../../node/block/isolation-script.ts";
-import { NOBODY } from "../../../adapter/programs.ts";
+import type { Isolation } from "../../../../../node/ports/process-file.ts";
 import { isWithin, KERNEL_FOLDERS, type Part, partsOfMachine } from "./machine-files.ts";
 
 export interface LayerPlan {
   readonly layerDir: string;
   readonly isRoot: boolean;
-  readonly isUnprivileged: boolean;
+  readonly user: Isolation["user"];
   /** Folders in which the program can create files, whoever owns them on this machine. */
   readonly writable: readonly string[];
   /** Folders that appear empty. */
@@ -89,7 +89,7 @@ function copyFolder(source: string, target: string, isRoot: boolean): void {
 
 /**
  * Copies a folder and its parents into the layer. Without root, the overlay cannot do that for a
- * folder of another user. Under root, `nobody` must be able to enter them.
+ * folder of another user. Under root, the program's user must be able to enter them.
  */
 function openPathTo(folder: string, parts: readonly Part[], plan: LayerPlan): void {
   for (let path = folder; path !== "/"; path = dirname(path)) {
@@ -97,14 +97,14 @@ function openPathTo(folder: string, parts: readonly Part[], plan: LayerPlan): vo
     const upper = parts[index]?.kind === "overlay" ? `upper/${index}` : SKELETON;
     const target = join(plan.layerDir, upper, path);
     copyFolder(path, target, plan.isRoot);
-    if (!plan.isRoot || !plan.isUnprivileged) continue;
+    if (!plan.isRoot || plan.user.uid === 0) continue;
     chmodSync(target, statSync(target).mode | 0o001);
-    if (plan.writable.includes(path)) chownSync(target, NOBODY, NOBODY);
+    if (plan.writable.includes(path)) chownSync(target, plan.user.uid, plan.user.gid);
   }
 }
 
 function rowsOf({ kind, path, lockedOptions }: Part, index: number, isRoot: boolean): string[] {
-  if (kind === "file") return [row(path, path, "none", ["bind", "ro", ...lockedOptions])];
+  if (kind === "file") return [row(path, path, "none", ["bind", "ro", "nofail", ...lockedOptions])];
   if (kind !== "overlay") return [];
   const escaped = path.replace(/[\\,:]/g, "\\$&");
   const options = [
@@ -114,6 +114,7 @@ function rowsOf({ kind, path, lockedOptions }: Part, index: number, isRoot: bool
     // Each unmount would otherwise flush the whole file system that holds the hosts' disks.
     "volatile",
     "index=off",
+    "nofail",
     isRoot ? "redirect_dir=on" : "userxattr",
   ];
   return [row("overlay", path, "overlay", options)];

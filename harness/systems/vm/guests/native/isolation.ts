@@ -1,5 +1,5 @@
 /** Prepares a host as a machine of its own for a guest that names its `data`. */
-import { existsSync, realpathSync } from "node:fs";
+import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Isolation } from "../../../../../node/ports/process-file.ts";
 import type { StartContext } from "../../../../rig/definition.ts";
@@ -22,14 +22,18 @@ export function isolate(
   { layerDir, runDir, env }: Pick<StartContext, "runDir" | "env"> & Pick<Isolation, "layerDir">,
 ): Isolation | undefined {
   if (folders === undefined) return undefined;
-  const isRoot = process.getuid?.() === 0;
+  const own = { uid: process.getuid?.() ?? 0, gid: process.getgid?.() ?? 0 };
+  const isRoot = own.uid === 0;
+  // Under sudo, the folder's owner can use the program's files.
+  const { uid, gid } = isRoot && isUnprivileged ? statSync(folders.workDir) : own;
+  const user = { uid, gid };
   const { HOME: usersHome = "" } = env;
-  const hasHome = existsSync(usersHome) && !(isRoot && isUnprivileged);
+  const hasHome = existsSync(usersHome) && uid === own.uid;
   const home = hasHome ? realpathSync(usersHome) : SPARE_HOME;
   const writable = [home, folders.workDir, dirname(folders.dataDir)];
   const hidden = hiddenFolders(folders, runDir);
   try {
-    createLayer({ layerDir, isRoot, isUnprivileged, writable, hidden });
+    createLayer({ layerDir, isRoot, user, writable, hidden });
   } catch (cause: unknown) {
     throw new HarnessError("RUN_FOLDER", `cannot prepare ${layerDir}: ${messageOf(cause)}`, {
       hint: "Give --out a writable folder on a local disk.",
@@ -37,5 +41,13 @@ export function isolate(
     });
   }
   const relay = [process.execPath, builtFile("node/block/port-relay.js")];
-  return { ...folders, home, layerDir, isLayerInMemory: !canHoldChanges(layerDir), port, relay };
+  return {
+    ...folders,
+    home,
+    user,
+    layerDir,
+    isLayerInMemory: !canHoldChanges(layerDir),
+    port,
+    relay,
+  };
 }
