@@ -21,6 +21,14 @@ export function withOpenRate(plan: Plan, earlierRate?: number): Plan {
   return withChosenRate(chosen, earlierRate);
 }
 
+/** Opens the rate of a guest's HTTP workload, whose application may not sustain a probe's rate. */
+export function withGuestRate(plan: Plan): Plan {
+  const usualMs = traitsOf(plan.workload.name).probePeriodMs;
+  if (usualMs === undefined || plan.topology.guest === undefined) return plan;
+  const probePeriodMs = Math.max(usualMs, plan.workload.probePeriodMs);
+  return withOpenRate({ ...plan, workload: { ...plan.workload, probePeriodMs } });
+}
+
 /** Fixes the rate that an earlier run chose. A rate that the user gave stays. */
 export function withChosenRate(plan: Plan, rate: number | undefined): Plan {
   if (rate === undefined || plan.workload.choosesRate !== true) return plan;

@@ -5,8 +5,23 @@
  * host's layer folder. Its network has only a loopback device, and port-relay.ts lets clients in.
  */
 import { randomInt } from "node:crypto";
-import type { Isolation } from "../ports/process-file.ts";
 import { line, quote } from "./shell.ts";
+
+export interface Isolation {
+  readonly workDir: string;
+  /** Where the volume appears. A new volume starts with this folder's contents. */
+  readonly dataDir: string;
+  readonly home: string;
+  /** Runs the program, and owns its data. */
+  readonly user: { readonly uid: number; readonly gid: number };
+  /** Receives what the program writes elsewhere. */
+  readonly layerDir: string;
+  /** The folder's file system cannot hold an overlay, so each boot uses a copy in memory. */
+  readonly isLayerInMemory: boolean;
+  /** The port in the program's own network, and the command that passes clients to it. */
+  readonly port: number;
+  readonly relay: readonly string[];
+}
 
 export const VIEW = "/dev/shm/.root";
 const MEMORY_LAYER = "/dev/shm/.layer";

@@ -8,7 +8,6 @@
 import { existsSync, readFileSync, writeSync } from "node:fs";
 import { connect, createServer, type Socket } from "node:net";
 import { setTimeout } from "node:timers/promises";
-import type { Endpoint } from "../ports/process-file.ts";
 
 const REPORTS_FD = 4;
 const LISTENER_FD = 5;
@@ -18,7 +17,7 @@ const ATTEMPTS_PER_LISTING = 20;
 const SOCKET_OPTIONS = { noDelay: true, allowHalfOpen: true } as const;
 const LISTENING_ROW = /^ *\d+: (\w+):(\w+) \S+ 0A /gm;
 
-function listeners(): readonly Endpoint[] {
+function listeners(): readonly { readonly address: string; readonly port: number }[] {
   return ["/proc/net/tcp", "/proc/net/tcp6"]
     .filter((table) => existsSync(table))
     .flatMap((table) => [...readFileSync(table, "latin1").matchAll(LISTENING_ROW)])

@@ -15,10 +15,17 @@
  * a reply can overtake nbdfuse's count of the commands in flight, which aborts it.
  *
  * Each line on stdin names a signal for all processes, and EOF ends them. Fd 4 reports `mounted`,
- * and `exit <status>` when the program or an earlier step ends.
+ * and `exit <status>` when the program or an earlier step ends. An isolated program's first boot
+ * also reports `installing`, and replies `flushed` to the line `flush`.
  */
-import type { Isolation } from "../ports/process-file.ts";
-import { attachData, copyData, enterView, mountView, startNetwork } from "./isolation-script.ts";
+import {
+  attachData,
+  copyData,
+  enterView,
+  type Isolation,
+  mountView,
+  startNetwork,
+} from "./isolation-script.ts";
 import { line, quote } from "./shell.ts";
 import { withSyncRelay } from "./sync-relay.ts";
 
@@ -32,6 +39,7 @@ export const DATA_DIR = `${VOLUME}/data`;
 export const INSTALLED = "installed";
 /** In a bare sandbox, a link to the loop device. It ends with the sandbox, so it is never stale. */
 export const LOOP_LINK = `${ROOT}/loop`;
+const FLUSH_PIPE = `${ROOT}/.flush`;
 const NOBODY = 65_534;
 
 export interface SandboxProgram {
@@ -101,7 +109,9 @@ export function sandboxCommand(plan: SandboxPlan): readonly [string, ...string[]
     echo "exit $?" >&4`;
   const init = `sh -c ${quote(script)} &
     exec 3<&- 4>&- 5<&-
-    while read -r signal; do kill -s "$signal" -- -1; done`;
+    while read -r signal; do
+      if [ "$signal" = flush ]; then echo >${FLUSH_PIPE} & else kill -s "$signal" -- -1; fi
+    done`;
   const spaces = ["--mount", "--ipc", "--pid", "--mount-proc", "--fork", "--kill-child"];
   const network = isolation === undefined ? [] : ["--net"];
   return ["unshare", ...user, ...spaces, ...network, "sh", "-c", init];
@@ -166,7 +176,13 @@ function programScript(plan: SandboxPlan, owner: number): string {
   const installed = `${VOLUME}/${INSTALLED}`;
   const program = [...as, ...plan.command];
   const command = plan.isRoot ? program : withSyncRelay(installed, program);
+  const offerFlush = `if [ ! -e ${installed} ]; then
+      mkfifo ${FLUSH_PIPE}
+      echo installing >&4
+      (read -r line <${FLUSH_PIPE}; ${sync(installed)}; echo flushed >&4) &
+    fi`;
   return `${plan.isRoot ? MOUNT_LOOP : ""}
+    ${isolation === undefined ? "" : offerFlush}
     echo mounted >&4
     exec 4>&-
     trap ${quote(REPORT_FULL)} EXIT

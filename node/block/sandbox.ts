@@ -6,7 +6,7 @@
 import { type ChildProcessWithoutNullStreams, spawn } from "node:child_process";
 import type { Server } from "node:net";
 import { createInterface } from "node:readline";
-import type { Duplex, Readable } from "node:stream";
+import type { Duplex, Readable, Writable } from "node:stream";
 import { type NbdDevice, serveNbd } from "./nbd-server.ts";
 import { DATA_DIR, type SandboxProgram, sandboxCommand } from "./sandbox-script.ts";
 
@@ -36,6 +36,11 @@ export interface SandboxOptions extends SandboxProgram {
 export interface Sandbox {
   /** Resolves once its processes, mounts and loop device are gone. */
   readonly ended: Promise<void>;
+  /**
+   * At an isolated program's first boot, flushes what it has written so far. Programs create keys
+   * and settings there without fsync, and a server in use has long since written those back.
+   */
+  finishInstall?(done: () => void): void;
   /** Stops or continues every process. */
   setFrozen(isFrozen: boolean): void;
   /** Disconnects the device, then kills every process. Their page cache is lost. */
@@ -47,6 +52,23 @@ const EXT4_MAGIC = { offset: 1_080, value: 0xef53 } as const;
 /** mkfs.ext4 writes the superblock last, so an interrupted format still counts as blank. */
 function isBlank(device: NbdDevice): boolean {
   return Buffer.from(device.read(EXT4_MAGIC.offset, 2)).readUInt16LE() !== EXT4_MAGIC.value;
+}
+
+/** Implements `finishInstall` from the script's two reports. */
+function installOf(commands: Writable) {
+  let isInstalling = false;
+  let onFlushed: (() => void) | undefined;
+  return {
+    installing(): void {
+      isInstalling = true;
+    },
+    flushed: (): void => onFlushed?.(),
+    finish: (done: () => void): void => {
+      onFlushed = done;
+      if (!isInstalling) done();
+      else if (commands.writable) commands.write("flush\n");
+    },
+  };
 }
 
 /** Node has no public way to let a child inherit a listening socket. */
@@ -75,6 +97,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   let hasExitStatus = false;
   let isPowerCut = false;
   let isFrozen = false;
+  const install = installOf(child.stdin);
   const end = (): void => {
     disk.destroy();
     child.stdin.destroy();
@@ -87,6 +110,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
   }
   createInterface({ input: reports }).on("line", (line) => {
     if (line === "mounted") return options.onMounted();
+    if (line === "installing" || line === "flushed") return install[line]();
     if (line === "open") return relay?.onOpen();
     if (line.startsWith("ports")) return relay?.onOtherPorts(line.split(" ").slice(1));
     hasExitStatus = line.startsWith("exit");
@@ -101,6 +125,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
         resolve();
       });
     }),
+    finishInstall: install.finish,
     setFrozen(isWanted) {
       if (isWanted !== isFrozen && child.stdin.writable)
         child.stdin.write(isWanted ? "STOP\n" : "CONT\n");

@@ -133,7 +133,8 @@ export class NativeMachine {
     await untilReady(this.#file, this.#ending.signal, () => {
       this.#hasPortOpened = true;
     });
-    this.#serve();
+    if (this.#sandbox?.finishInstall === undefined) this.#serve();
+    else this.#sandbox.finishInstall(() => this.#serve());
   }
 
   #failToStart(cause: "exit" | "timeout" | "port-taken", why: string): void {

@@ -6,7 +6,7 @@ import { appendFileSync, renameSync, statSync } from "node:fs";
 
 /** The tail must fit into a one-line error message. */
 const LINES_KEPT = 3;
-const LINE_MAX = 200;
+const LINE_MAX = 300;
 /** Above this size the file becomes `<file>.1`, in place of an older one. */
 const FILE_BYTES_MAX = 8 * 1_024 * 1_024;
 /** The text of ENOSPC. */

@@ -75,16 +75,11 @@ const words = v.pipe(v.array(v.string()), v.nonEmpty());
 /** Gives a program files and a network of its own (node/block/isolation-script.ts). */
 const isolation = v.object({
   workDir: path,
-  /** Where the volume appears. A new volume starts with this folder's contents. */
   dataDir: path,
   home: path,
-  /** Runs the program, and owns its data. */
   user: v.object({ uid: count, gid: count }),
-  /** Receives what the program writes elsewhere. */
   layerDir: path,
-  /** The folder's file system cannot hold an overlay, so each boot uses a copy in memory. */
   isLayerInMemory: v.boolean(),
-  /** The port in the program's own network, and the command that passes clients to it. */
   port: positive,
   relay: words,
 });
@@ -299,7 +294,6 @@ type Frozen<Value> = { readonly [Key in keyof Value]: Frozen<Value[Key]> };
 type Output<Schema extends v.GenericSchema> = Frozen<v.InferOutput<Schema>>;
 
 export type Endpoint = Output<typeof endpoint>;
-export type Isolation = Output<typeof isolation>;
 export type NativeFile = Output<typeof native>;
 export type GuestRouteFile = Output<typeof guestRoute>;
 export type VmFile = Output<typeof vm>;

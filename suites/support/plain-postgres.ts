@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { nativeFileOf } from "../../harness/systems/vm/guests/native/host-file.ts";
 import { postgres } from "../../harness/systems/vm/guests/native/postgres.ts";
-import { isPortFree, untilReady } from "../../node/native/readiness.ts";
+import { claimPort, untilReady } from "../../node/native/readiness.ts";
 import type { Endpoint, NativeFile } from "../../node/ports/process-file.ts";
 
 const NOBODY = 65_534;
@@ -33,7 +33,9 @@ export async function withPlainPostgres<Value>(
   use: (at: Endpoint) => Promise<Value>,
 ): Promise<Value> {
   const file = serverFile();
-  if (!(await isPortFree(file.listen))) throw new Error(`${ADDRESS}:${file.listen.port} is in use`);
+  const listener = await claimPort(file.listen);
+  if (listener === null) throw new Error(`${ADDRESS}:${file.listen.port} is in use`);
+  listener.close();
   const cwd = mkdtempSync(join(tmpdir(), "faultline-plain-"));
   const user = process.getuid?.() === 0 ? { uid: NOBODY, gid: NOBODY } : {};
   const run = ([program = "", ...args]: readonly string[]) =>

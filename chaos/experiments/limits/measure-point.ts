@@ -3,12 +3,14 @@
  * warms up, counts round trips, measures latency and throughput, cuts the power of the active site,
  * and checks that no acknowledged write was lost. See docs/reference/limits.md.
  */
+
 import { median } from "simple-statistics";
 import { isEmbeddedProxy } from "../../../harness/bed/proxy/toxics.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { hostedGuestOf, systemOf } from "../../../harness/systems/registry.ts";
 import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
+import { withGuestRate } from "../../plan/rate.ts";
 import { countRoundTrips, isPlain, timeWithoutDistance } from "./calibration.ts";
 import { applyFlushTimes, impaired } from "./conditions.ts";
 import type { Experiment, Trial } from "./experiment.ts";
@@ -61,6 +63,7 @@ export async function measurePoint(
 ): Promise<Measurement> {
   const { session, load, trial } = experiment;
   const spec = session.plan.topology;
+  session.plan = withGuestRate(session.plan);
   if (trial !== undefined) return runTrial(experiment, trial, point);
   try {
     await measureSteadyState(experiment, point);

@@ -61,7 +61,10 @@ await t.test(
       t.equal(result.unavailableByDesign, undefined);
       t.match(result.system?.notes?.at(-1), `not protected: ${cwd}.lock`);
       for (const host of ["a", "b"])
-        t.match(readFileSync(join(cwd, `.faultline/runs/latest/${host}.guest.log`), "utf8"), /^fresh$/m);
+        t.match(
+          readFileSync(join(cwd, `.faultline/runs/latest/${host}.guest.log`), "utf8"),
+          /^fresh$/m,
+        );
       t.same(readdirSync(join(cwd, "data")), ["seed"]);
       t.same(
         [`${cwd}/app.pid`, join(homedir(), basename(cwd)), `${cwd}.lock`].filter(existsSync),
@@ -74,8 +77,10 @@ await t.test(
 );
 
 await t.test("unsynced and misplaced writes are lost", needsMount(), async (t) => {
+  // Only the name of this file is synced. It must survive, because the first start wrote it.
+  const key = "[ -e data/key ] || echo secret >data/key; grep -q secret data/key;";
   const results = await Promise.all([
-    run(project(t, isolatedCounter("HOST=127.0.0.1 FSYNC=no")), HANG),
+    run(project(t, isolatedCounter(`${key} HOST=127.0.0.1 FSYNC=no`)), HANG),
     run(project(t, isolatedCounter("HOST=localhost FILE=beside.log")), CRASH),
   ]);
   for (const { verdict, lost, system } of results) {
@@ -94,7 +99,10 @@ await t.test("neither shared data nor a failed start passes", needsMount(), asyn
   const [empty, stuck] = await Promise.all([run(shared, CRASH), run(keyed, HANG)]);
   t.equal(empty.verdict, "unknown");
   t.match(checkOf(empty, "mirror"), { verdict: "unknown", why: /nothing reached the mirror/ });
-  t.match(checkOf(stuck, "guest-start"), { verdict: "fail", why: /host [ab], .*key: No such file/ });
+  t.match(checkOf(stuck, "guest-start"), {
+    verdict: "fail",
+    why: /host [ab], .*key: No such file/,
+  });
   t.notMatch(JSON.stringify(stuck.unavailableByDesign ?? []), /guest/);
 });
 

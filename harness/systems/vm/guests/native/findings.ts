@@ -9,7 +9,7 @@ import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
 import { checkGuestStart } from "../../../../check/native/guest-start.ts";
 import { checkMirror } from "../../../../check/native/mirror.ts";
 import { allOperationsOf } from "../../../../check/operations.ts";
-import { eventsNamed, type FieldsOf } from "../../../../record/events.ts";
+import { eventsNamed, type StoredEvent } from "../../../../record/events.ts";
 import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
 
 const EMULATED =
@@ -26,10 +26,13 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   if (guest === undefined) return undefined;
   const operations = allOperationsOf(lines);
   const { checks, warnings } = checkGuestExits(events, operations);
+  const start = checkGuestStart(events);
+  // A failed start already quotes the exit.
+  const exits = start.some(({ verdict }) => verdict === "fail") ? [] : warnings;
   const mirror = checkMirror(events, checkWrites(record.operations));
   return {
-    checks: [...checks, ...checkGuestStart(events), ...mirror.checks],
-    warnings: [...warnings, ...mirror.warnings, ...(guest.mount === "tcg" ? [EMULATED] : [])],
+    checks: [...checks, ...start, ...mirror.checks],
+    warnings: [...exits, ...mirror.warnings, ...(guest.mount === "tcg" ? [EMULATED] : [])],
     version: [guest.name, guest.version].filter((part) => typeof part === "string").join(" "),
     figures: { ...commitCost(events, operations) },
     notes: [
@@ -39,7 +42,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   };
 }
 
-function describeFiles({ host, count, latest }: FieldsOf<"guest-files">): string {
+function describeFiles({ host, count = 0, latest = [] }: StoredEvent<"guest-files">): string {
   const more = count > latest.length ? ` and ${count - latest.length} more` : "";
   return `Written outside the volume on host ${host}, and not protected: ${latest.join(", ")}${more}.`;
 }

@@ -21,8 +21,8 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
+import type { Isolation } from "../../../../../node/block/isolation-script.ts";
 import { VIEW } from "../../../../../node/block/isolation-script.ts";
-import type { Isolation } from "../../../../../node/ports/process-file.ts";
 import { isWithin, KERNEL_FOLDERS, type Part, partsOfMachine } from "./machine-files.ts";
 
 export interface LayerPlan {

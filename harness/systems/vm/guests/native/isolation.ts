@@ -1,7 +1,7 @@
 /** Prepares a host as a machine of its own for a guest that names its `data`. */
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { dirname } from "node:path";
-import type { Isolation } from "../../../../../node/ports/process-file.ts";
+import type { Isolation } from "../../../../../node/block/isolation-script.ts";
 import type { StartContext } from "../../../../rig/definition.ts";
 import { HarnessError, messageOf } from "../../../../support/errors.ts";
 import { builtFile } from "../../../../support/package-paths.ts";

@@ -18,7 +18,8 @@ interface Mount {
 /** The program shares these with its sandbox. */
 export const KERNEL_FOLDERS: readonly string[] = ["/dev", "/proc", "/sys"];
 /** An overlay would keep the file systems of containers busy. Their ids have 64 digits. */
-const OF_CONTAINERS = /^\/(run|var\/lib)\/(docker|containerd|containers|kubelet|netns)(\/|$)|\/[\da-f]{64}(\/|$)/;
+const OF_CONTAINERS =
+  /^\/(run|var\/lib)\/(docker|containerd|containers|kubelet|netns)(\/|$)|\/[\da-f]{64}(\/|$)/;
 const TAKES_NO_OVERLAY =
   /^(autofs|nsfs|proc|sysfs|rpc_pipefs|vfat|exfat|fuse\.(gvfsd-fuse|portal))$/;
 const LOCKED_OPTIONS = ["nosuid", "nodev", "noexec"];
