@@ -4,7 +4,7 @@
  */
 
 import type { VolumeId } from "../../identity.ts";
-import type { Instant } from "../../units.ts";
+import { BLOCKS_PER_EXTENT, type Instant, type Milliseconds } from "../../units.ts";
 import { COPIED_MAX, type CopiedBlockSum, type ExtentList } from "../contract/frames.ts";
 import { entryOf } from "./keys.ts";
 import { Pacer } from "./pacer.ts";
@@ -24,6 +24,16 @@ const EXTENTS_PER_SUMS = 8;
  */
 const SUMS_BYTES = 6_000;
 const SUMS_WINDOW_MAX = 1024 * 1024;
+/**
+ * While blocks arrive, the source has work, so the checksums gain on the copy by only this many
+ * blocks a millisecond (260 MB/s). At the link's rate, comparing them would hold the source's event
+ * loop, and so its guest, for 100 ms at a time.
+ */
+const LEAD_BLOCKS_PER_MS = 64;
+/** Unused time that this limit carries over. It covers the gaps between ticks. */
+const LEAD_CARRIED: Milliseconds = 20;
+/** If no block arrives for this long, the source may be waiting for checksums. */
+const COPY_IDLE_AFTER: Milliseconds = 100;
 /** Acknowledge at this many blocks, to keep the source's window open. */
 const COPIED_AT_ONCE = COPIED_MAX / 2;
 
@@ -44,6 +54,8 @@ export class ResyncTarget {
   readonly #window = new ResyncWindow();
   /** Durable here, and not yet acknowledged. */
   readonly #copied = new Map<VolumeId, CopiedBlockSum[]>();
+  #storedAt: Instant = Number.NEGATIVE_INFINITY;
+  #sumsDueAt: Instant = Number.NEGATIVE_INFINITY;
 
   stepDown(): void {
     this.phase = "stepping-down";
@@ -74,12 +86,18 @@ export class ResyncTarget {
 
   /** The extents whose checksums may be sent now, if any. */
   takeRun(now: Instant): Readonly<ExtentRun> | undefined {
+    const isCopying = now - this.#storedAt < COPY_IDLE_AFTER;
+    if (isCopying && now < this.#sumsDueAt) return undefined;
     const inFlight = this.#sumsInFlight.length * SUMS_BYTES;
     const window = Math.min(this.#window.bytes, SUMS_WINDOW_MAX);
     if (this.#pacer.allowance(inFlight, window, now) === 0) return undefined;
     const run = this.#unsent.shift();
-    if (run !== undefined)
-      this.#sumsInFlight.push({ sentAt: now, inFlight: inFlight + SUMS_BYTES });
+    if (run === undefined) return undefined;
+    this.#sumsInFlight.push({ sentAt: now, inFlight: inFlight + SUMS_BYTES });
+    if (isCopying) {
+      const from = Math.max(this.#sumsDueAt, now - LEAD_CARRIED);
+      this.#sumsDueAt = from + (run.count * BLOCKS_PER_EXTENT) / LEAD_BLOCKS_PER_MS;
+    }
     return run;
   }
 
@@ -91,7 +109,9 @@ export class ResyncTarget {
     this.#window.acknowledged({ bytes: SUMS_BYTES, delay, inFlight: frame.inFlight });
   }
 
-  stored(volume: VolumeId, blocks: readonly CopiedBlockSum[]): void {
+  stored(volume: VolumeId, blocks: readonly CopiedBlockSum[], now: Instant): void {
+    this.#storedAt = now;
+    this.#sumsDueAt -= blocks.length / LEAD_BLOCKS_PER_MS;
     entryOf(this.#copied, volume, () => []).push(...blocks);
   }
 
