@@ -13,6 +13,7 @@ import type { DiskEffect, HostEffect, HostEvent } from "../core/pair/contract/co
 import type { DiskUpkeepEffect } from "../core/pair/contract/health.ts";
 import type { ToSwitch } from "../core/switch/frames.ts";
 import { monotonicMs } from "./clock.ts";
+import { DelayedAcks } from "./delayed-acks.ts";
 import type { HostDisk } from "./host-disk.ts";
 import type { HostInput, HostLinks } from "./host-links.ts";
 import { LanBatching } from "./lan-batching.ts";
@@ -54,9 +55,11 @@ export interface HostDriver {
 
 export function createHostDriver(options: HostDriverOptions): HostDriver {
   const { core, disk, clock } = options;
+  const isBusy = (): boolean => !disk.isIdle || !options.machine.isIdle;
+  const acks = new DelayedAcks((effect) => perform(effect, options, loop));
   const lan = new LanBatching<HostInput>(
     // Requests to a native guest (an ordinary program) bypass the host: nothing to batch.
-    () => options.machine.native === undefined && (!disk.isIdle || !options.machine.isIdle),
+    () => options.machine.native === undefined && isBusy(),
     (effect) => perform(effect, options, loop),
   );
   let queue: HostInput[] = [];
@@ -80,6 +83,7 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
       queue = lan.takeInputs();
     } while (queue.length > 0);
     isDrainDue = false;
+    if (!isBusy()) acks.flush();
   }
 
   function step(input: HostInput): void {
@@ -92,11 +96,14 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
     event.now = now;
     event.wallMs = wallMs;
     event.isMoreDue = queue.length > 0;
-    if (input.kind === "tick") lan.tick();
+    if (input.kind === "tick") {
+      lan.tick();
+      acks.flush();
+    }
     for (const effect of core.step(event)) {
       if (isWork(effect)) workedAt = at;
       if (effect.kind === "send-switch") lan.send(effect);
-      else perform(effect, options, loop);
+      else acks.perform(effect);
     }
   }
 

@@ -9,8 +9,10 @@ export type LanSender<Frame> = ReturnType<typeof createLanSender<Frame>>;
 
 export function createLanSender<Frame>(link: Link, codec: LanCodec<Frame>) {
   let frames: Frame[] = [];
+  let isFlushDue = false;
 
   function flush(): void {
+    isFlushDue = false;
     if (frames.length === 0) return;
     const due = frames;
     frames = [];
@@ -24,7 +26,13 @@ export function createLanSender<Frame>(link: Link, codec: LanCodec<Frame>) {
   return {
     /** Buffered until `flush` or the end of the event loop turn. */
     send(frame: Frame): void {
-      if (frames.push(frame) === 1) process.nextTick(flush);
+      frames.push(frame);
+      if (!isFlushDue) process.nextTick(flush);
+      isFlushDue = true;
+    },
+    /** Buffered until the next `send` or `flush`, which saves the receiver a wake-up. */
+    sendLater(frame: Frame): void {
+      frames.push(frame);
     },
     flush,
   };

@@ -129,7 +129,9 @@ class SwitchDriver {
     // oxlint-disable-next-line typescript/switch-exhaustiveness-check -- the default is typed
     switch (effect.kind) {
       case "send-host":
-        this.#hosts.get(effect.conn)?.send(effect.frame);
+        // A receipt only frees memory, so it waits for the next request or heartbeat.
+        if (effect.frame.kind === "taken") this.#hosts.get(effect.conn)?.sendLater(effect.frame);
+        else this.#hosts.get(effect.conn)?.send(effect.frame);
         return;
       case "send-trunk":
         this.#trunk?.send(effect.conn, effect.frame);
