@@ -9,8 +9,6 @@ import { pathToFileURL } from "node:url";
 // tap would take the arguments for its own.
 const files = process.argv.splice(2);
 const { default: t } = await import("tap");
-const { tuneV8 } = await import("../dist/harness/bed/sim/tune-v8.js");
-tuneV8();
 
 // A teardown of the root test would make tap end it at the first pause.
 const teardowns = [];

@@ -9,9 +9,7 @@
  */
 
 import { parseArgs } from "node:util";
-import { setFlagsFromString } from "node:v8";
 import { InvariantViolation } from "./core/invariant.ts";
-import { EARLY_JIT, flagsFor } from "./core/jit-flags.ts";
 import { shiftClock } from "./io/clock.ts";
 import { serveControl } from "./io/control-server.ts";
 import { codeOf, EndProcess } from "./io/end-process.ts";
@@ -31,13 +29,6 @@ import { CLOCK_OFFSET_VARIABLE, EXIT, type ExitName } from "./wire/control.ts";
  * cost more to allocate than to fill.
  */
 const SLAB_BYTES = 256 * 1_024;
-
-/**
- * V8 flags. The first keeps compiled code, so that a takeover does not wait for the compiler. They
- * are set only after start-up, because under any flag V8 rejects the cached bytecode of Node's own
- * modules.
- */
-const RUNNING_FLAGS = ["--no-flush-bytecode", ...flagsFor(process.versions.node, EARLY_JIT)];
 
 let reporter: Reporter | null = null;
 let role: RunningRole | null = null;
@@ -144,7 +135,6 @@ async function start(): Promise<void> {
     node: process.version,
   });
   role = await runRole(file, self, to);
-  for (const flag of RUNNING_FLAGS) setFlagsFromString(flag);
   process.stdout.write(`ready ${JSON.stringify({ pid: process.pid })}\n`);
 }
 

@@ -23,9 +23,7 @@
 import { readFileSync } from "node:fs";
 import { createInterface } from "node:readline";
 import { parseArgs } from "node:util";
-import { setFlagsFromString } from "node:v8";
 import * as v from "valibot";
-import { EARLY_JIT, flagsFor } from "../../node/core/jit-flags.ts";
 import { isFields } from "../record/parse.ts";
 import { RECORD_SCHEMA } from "../record/types.ts";
 import { openHistory } from "../record/writer.ts";
@@ -226,7 +224,6 @@ async function main(): Promise<void> {
     tell({ failed: message, hint, code }, leave);
   workload = await startLoad(file, { recorder, clock: realClock(now), onError });
   if (workload === null) return;
-  for (const flag of flagsFor(process.versions.node, EARLY_JIT)) setFlagsFromString(flag);
   const telling = tellCounts(workload);
   tell({ ready: true });
 }

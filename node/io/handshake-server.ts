@@ -5,7 +5,7 @@
  * oldest, so idle connections cannot lock out a peer.
  */
 import { lookup } from "node:dns/promises";
-import { createServer, type IncomingMessage } from "node:http";
+import type { IncomingMessage } from "node:http";
 import { isIP, type Server, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { type WebSocket, WebSocketServer } from "ws";
@@ -20,6 +20,9 @@ import {
 import type { Parsed } from "../wire/parsed.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import { createLink, type Link, type LinkHandlers, type MessageKind } from "./link.ts";
+
+/** From Node 22, importing this module also loads `fetch`, which slows every start of a host. */
+const { createServer } = process.getBuiltinModule("node:http");
 
 /** Default limit on one server's connections with an incomplete handshake. */
 const PENDING_MAX = 16;

@@ -11,7 +11,6 @@ import { createClock, type SimClock } from "./clock.ts";
 import { type Draws, forkDraws } from "./draws.ts";
 import type { Parcel } from "./lane.ts";
 import { createRunLog, type RunLog } from "./run-log.ts";
-import { tuneV8 } from "./tune-v8.ts";
 
 export interface World {
   readonly seed: number;
@@ -50,7 +49,6 @@ export function createWorld(
   { seed, isEncoded, processingMs }: WorldOptions,
   exit: (process: string, status: number) => void,
 ): World {
-  tuneV8();
   const clock = createClock(forkDraws(seed, "ties"));
   const log = createRunLog(clock);
   const threw: World["threw"] = (process, error) => {

@@ -37,7 +37,7 @@ export interface RealOptions extends Omit<BedSetup, "members" | "geography"> {
 }
 
 /**
- * A small young generation shortens collections, and a killed process has less memory to free
+ * A small young generation saves a fifth of a host's memory, which a killed process must free
  * before its sockets close.
  */
 const SMALL_HEAP = "--max-semi-space-size=2";
@@ -95,7 +95,11 @@ export async function startNodes(
 }
 
 function commandsOf(given: Partial<Commands>): Commands {
-  const node = [process.execPath, SMALL_HEAP, FEW_THREADS];
+  // Both are documented options of Node, and are passed only if this exact version has them.
+  const options = [SMALL_HEAP, FEW_THREADS].filter((it) =>
+    process.allowedNodeEnvironmentFlags.has(it),
+  );
+  const node = [process.execPath, ...options];
   const own = (path: string): readonly string[] => [...node, builtFile(path)];
   return {
     host: given.host ?? own("bin/host.js"),
