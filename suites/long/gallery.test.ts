@@ -1,5 +1,5 @@
 /**
- * The gallery (docs/guides/finding-bugs.md) lists known results on third-party servers. This file
+ * The gallery (docs/guides/bugs-found.md) lists known results on third-party servers. This file
  * reproduces the rows that take too long for CI, and tests Galera's recovery from a lost quorum.
  */
 import t from "tap";

@@ -1,4 +1,4 @@
-/** Runs the gallery of docs/guides/finding-bugs.md: each weakness is found, each control passes. */
+/** Runs the gallery of docs/guides/bugs-found.md: each weakness is found, each control passes. */
 import { existsSync, readFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { execa } from "execa";
@@ -46,7 +46,7 @@ const EXPECTED: readonly Expected[] = [
   { finding: { name: "linearizability", verdict: "fail" }, tier: "long" },
 ];
 
-const guide = readFileSync(join(packageRoot(), "docs/guides/finding-bugs.md"), "utf8");
+const guide = readFileSync(join(packageRoot(), "docs/guides/bugs-found.md"), "utf8");
 const rows = guide
   .slice(guide.indexOf("\n## Gallery\n"))
   .split("\n")

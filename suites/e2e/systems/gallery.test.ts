@@ -1,5 +1,5 @@
 /**
- * Each row of the gallery (docs/guides/finding-bugs.md) reproduces a finding on a real server, and
+ * Each row of the gallery (docs/guides/bugs-found.md) reproduces a finding on a real server, and
  * has a control that passes. This file runs the short rows. The others are in suites/long.
  */
 import t from "tap";

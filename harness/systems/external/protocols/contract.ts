@@ -9,11 +9,10 @@ import type { Address, Client } from "../../../workload/contract.ts";
 export const PROBE_PERIOD_MS = 10;
 
 /**
- * - `primary`: the one node that leads.
- * - `standby`: ready to take over, or to vote.
- * - `peer`: accepts reads and writes in a system that has no primary, or several, such as Galera.
- *   Clients then use every node, whatever `servedBy` says, and `active` is the probe's node.
- * - `waiting`: running, but none of these.
+ * The `primary` is the one node that leads, and a `standby` is ready to take over or to vote. A
+ * `peer` accepts reads and writes in a system that has no primary, or several, such as Galera.
+ * Clients then use every node, whatever `servedBy` says, and `active` is the probe's node. Any other
+ * running node is `waiting`.
  */
 export type Role = "primary" | "standby" | "peer" | "waiting";
 
