@@ -14,18 +14,20 @@ import { isBetweenSites } from "../../harness/rig/sites.ts";
 import { BLOCK_SIZE } from "../../node/core/units.ts";
 import { BASE_SPEC } from "./spec.ts";
 
-/** 20 writes a second. */
-const WRITE_PERIOD: Micros = 50_000;
 /** Each write reaches a new block. A write to a block that awaits its copy would stay local. */
 const VALUE = "v".repeat(BLOCK_SIZE);
-const CALM_WRITES = 60;
+const CALM_SECONDS = 3;
 const FILL_VALUE_BYTES = 30_000;
 const FILL_IN_FLIGHT = 32;
+/** As many as the guest's memory holds. Further data overwrites them, and lengthens its log. */
+const FILL_KEYS = 1_600;
 const DEADLINE: Micros = 120_000_000;
 
 export interface ResyncSetup {
   /** Data that the guest writes beforehand, in units of 10^6 bytes. */
   readonly megabytes: number;
+  /** Default 20. */
+  readonly writesPerSecond?: number;
   /** Applies to the links between the sites once the data is written. */
   readonly link?: Partial<LinkDelay>;
   /** Called when the target has started on its blank disk. */
@@ -67,7 +69,8 @@ export async function timeFullResync(rig: PairRig, setup: ResyncSetup): Promise<
   await until(rig, "a connection", () => client.isOpen());
   await fill(rig, client, setup.megabytes);
   if (setup.link !== undefined) await limitLinks(rig, setup.link);
-  const calm = await writeUntil(rig, client, (count) => count === CALM_WRITES);
+  const { writesPerSecond: rate = 20 } = setup;
+  const calm = await writeUntil(rig, client, rate, (count) => count === CALM_SECONDS * rate);
 
   await rig.kill("b");
   await rig.until(rig.now() + 1_000_000);
@@ -80,7 +83,7 @@ export async function timeFullResync(rig: PairRig, setup: ResyncSetup): Promise<
       .events()
       .filter((event) => event.at > since && event.what === "resync" && event["state"] === state)
       .map(({ at }) => at);
-  const writes = await writeUntil(rig, client, () => timesOf("done").length > 0);
+  const writes = await writeUntil(rig, client, rate, () => timesOf("done").length > 0);
   client.close();
 
   const [from = Number.NaN] = timesOf("started");
@@ -107,7 +110,7 @@ async function fill(rig: PairRig, client: SystemSession, megabytes: number): Pro
   for (let first = 0; first * FILL_VALUE_BYTES < megabytes * 1e6; first += FILL_IN_FLIGHT) {
     const endings: Ending[] = [];
     for (let key = first; key < first + FILL_IN_FLIGHT; key += 1)
-      client.invoke("write", [`fill${key}`, value], (ending) => endings.push(ending));
+      client.invoke("write", [`fill${key % FILL_KEYS}`, value], (ending) => endings.push(ending));
     await until(rig, "the data to be written", () => endings.length === FILL_IN_FLIGHT);
     for (const ending of endings) {
       if (ending.kind !== "ok") throw new Error(`the data was not written: ${ending.error}`);
@@ -118,6 +121,7 @@ async function fill(rig: PairRig, client: SystemSession, megabytes: number): Pro
 async function writeUntil(
   rig: PairRig,
   client: SystemSession,
+  rate: number,
   isDone: (count: number) => boolean,
 ): Promise<readonly TimedWrite[]> {
   const deadline = rig.now() + DEADLINE;
@@ -131,7 +135,7 @@ async function writeUntil(
       replies += 1;
       if (kind === "ok") write.latencyMs = (rig.now() - write.at) / 1_000;
     });
-    await rig.until(write.at + WRITE_PERIOD);
+    await rig.until(write.at + 1_000_000 / rate);
   }
   await until(rig, "the last replies", () => replies === writes.length);
   return writes;

@@ -31,7 +31,7 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   capacity: { rows: /^Packets|error of|^Copy|^Time|^Peak/ },
   "answer-time": { rows: /: answer; / },
   "guest-latency": { rows: /^guest p99/ },
-  "resync-rate": { rows: /./ },
+  "resync-rate": { rows: /^[`…]/ },
   native: { rows: /slope|pgbench|against/ },
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes/ },
   simulator: { rows: /^random plans/ },

@@ -3,6 +3,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
+import { median } from "simple-statistics";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
 import { type ResyncFigures, timeFullResync, twoSiteSpec } from "../../support/full-resync.ts";
@@ -15,13 +16,14 @@ const RTT_MS = 11;
 const LINK_MEGABYTES_PER_SECOND = 125;
 /** Most of what the guest's memory holds. */
 const MEGABYTES = 48;
-/** The last release whose resync had a fixed window. */
-const FIXED_WINDOW_RELEASE = "86958241";
+/** On real processes the first seconds go to the target's compiler and the window's ramp-up. */
+const LONG_COPY = { megabytes: 200, volumeBlocks: 131_072, writesPerSecond: 100 } as const;
+const COMPARED_RELEASE = "cffc5150";
 
 type RealStart = typeof import("../../../harness/systems/pair/real/start-real.ts");
 
 export async function resyncRate(bench: Bench): Promise<readonly Row[]> {
-  return [...(await simulatedRows(bench)), await realRow(bench)];
+  return [...(await simulatedRows(bench)), ...(await realRows(bench))];
 }
 
 async function simulatedRows(bench: Bench): Promise<readonly Row[]> {
@@ -52,27 +54,39 @@ async function simulatedRows(bench: Bench): Promise<readonly Row[]> {
 }
 
 /** The builds take turns, so that the machine's other load meets both. */
-async function realRow(bench: Bench): Promise<Row> {
-  const released = await releasedRoot(bench.say, FIXED_WINDOW_RELEASE);
-  const ratios: number[] = [];
-  const notes: string[] = [];
-  for (let turn = 1; turn <= bench.count(1, 5); turn += 1) {
+async function realRows(bench: Bench): Promise<readonly Row[]> {
+  const released = await releasedRoot(bench.say, COMPARED_RELEASE);
+  const before: ResyncFigures[] = [];
+  const now: ResyncFigures[] = [];
+  for (let turn = 1; turn <= bench.count(3, 5); turn += 1) {
     bench.say(`resync rate: local, turn ${turn}`);
-    const before = await timeOnProcesses(released);
-    const now = await timeOnProcesses(packageRoot());
-    ratios.push(now.megabytesPerSecond / before.megabytesPerSecond);
-    notes.push(`${describe(now)} against ${describe(before)}`);
+    before.push(await timeOnProcesses(released));
+    now.push(await timeOnProcesses(packageRoot()));
   }
-  return figure(
-    `\`local\`, ${RTT_MS} ms, 20 writes a second: rate ÷ that of release 0.4.0`,
-    ratios,
-    {
-      unit: "",
-      decimals: 1,
-      bounds: [{ of: "p50", atLeast: 5 }],
-      note: notes.join("; "),
-    },
-  );
+  const valuesOf = (key: keyof ResyncFigures): number[] => now.map((run) => run[key]);
+  const ratiosOf = (key: keyof ResyncFigures): number[] =>
+    now.map((run, turn) => run[key] / (before[turn]?.[key] ?? Number.NaN));
+  const link = `\`local\`, ${RTT_MS} ms, ${LONG_COPY.writesPerSecond} writes a second`;
+  return [
+    figure(`${link}: rate`, valuesOf("megabytesPerSecond"), {
+      unit: "MB/s",
+      note: `${median(valuesOf("megabytes")).toFixed(0)} MB copied`,
+    }),
+    figure("… write p99 during the resync", valuesOf("resyncP99Ms"), {
+      unit: "ms",
+      note: `${median(valuesOf("calmP99Ms")).toFixed(0)} ms before it`,
+    }),
+    figure(`Rate against ${COMPARED_RELEASE}`, ratiosOf("megabytesPerSecond"), {
+      unit: "×",
+      decimals: 2,
+      bounds: [{ of: "p50", atLeast: 1 }],
+    }),
+    figure(`Write p99 against ${COMPARED_RELEASE}`, ratiosOf("resyncP99Ms"), {
+      unit: "×",
+      decimals: 2,
+      bounds: [{ of: "p50", atMost: 0.5 }],
+    }),
+  ];
 }
 
 /** @param root a built checkout, whose own harness starts its hosts */
@@ -81,15 +95,12 @@ async function timeOnProcesses(root: string): Promise<ResyncFigures> {
   const { startLocal } = (await import(module.href)) as RealStart;
   const runDir = mkdtempSync(join(tmpdir(), "faultline-resync-"));
   const options = { runDir, scenario: "bench", env: process.env };
-  const rig = await startLocal(twoSiteSpec(RTT_MS, 1), options);
+  const { volumeBlocks, ...setup } = LONG_COPY;
+  const rig = await startLocal({ ...twoSiteSpec(RTT_MS, 1), volumeBlocks }, options);
   try {
-    return await timeFullResync(rig, { megabytes: MEGABYTES });
+    return await timeFullResync(rig, setup);
   } finally {
     await rig.teardown();
     rmSync(runDir, { recursive: true, force: true });
   }
-}
-
-function describe({ megabytesPerSecond, resyncP99Ms }: ResyncFigures): string {
-  return `${megabytesPerSecond.toFixed(0)} MB/s (write p99 ${resyncP99Ms.toFixed(0)} ms)`;
 }

@@ -9,7 +9,7 @@ import { withSection } from "./section.ts";
 
 await t.test("measuring a group again replaces only its section, in place", (t) => {
   const page = (kills: string): string =>
-    withSection(withSection("# Title\n", "kills", kills), "kills-3", "other");
+    `<!-- begin kills -->\n${kills}\n<!-- end kills -->\n<!-- begin kills-3 -->\n<!-- end kills-3 -->`;
   t.equal(withSection(page("## Old\n1 ms"), "kills", "## New\n$& ms"), page("## New\n$& ms"));
   t.end();
 });
@@ -36,6 +36,10 @@ await t.test("values that are no numbers meet no target", (t) => {
 await t.test("an interruption without an end is above every limit", (t) => {
   const bounds = [{ of: "max", atMost: 500 }] as const;
   const row = figure("interruption", [200, Number.POSITIVE_INFINITY], { unit: "ms", bounds });
-  t.match(row, { found: "n = 2: p50 200 ms, p95 no end, max no end", missed: ["max has no end"] });
+  t.match(row, { found: "n = 2: p50 200 ms, max no end", missed: ["max has no end"] });
   t.end();
+});
+
+await t.test("one sample has no percentiles", async (t) => {
+  t.equal(figure("copy", [25], { unit: "MB/s" }).found, "25 MB/s, measured once");
 });

@@ -32,6 +32,7 @@ export interface FigureOptions {
 
 /** Below it the 99th of a hundred is the largest. */
 const P99_FROM = 100;
+const P95_FROM = 20;
 
 /**
  * A row of measured values: n, p50, p95, p99 where there are enough, and the largest. No value at
@@ -55,7 +56,9 @@ export function figureOf(what: string, summary: Summary, options: FigureOptions)
   };
   const { n, p50, p95, p99, max } = summary;
   const rare = n < P99_FROM ? "" : `p99 ${word(p99)}, `;
-  const found = `n = ${n}: p50 ${word(p50)}, p95 ${word(p95)}, ${rare}max ${word(max)}`;
+  const high = n < P95_FROM ? "" : `p95 ${word(p95)}, `;
+  const spread = `n = ${n}: p50 ${word(p50)}, ${high}${rare}max ${word(max)}`;
+  const found = n === 1 ? `${word(p50)}, measured once` : spread;
   return {
     what,
     found: note === undefined ? found : `${found}; ${note}`,
