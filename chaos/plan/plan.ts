@@ -41,7 +41,7 @@ import {
 import { systemEntries } from "./system.ts";
 import { clusterSpec, drEntries, policySchema } from "./topology.ts";
 import { vmEntries } from "./vms.ts";
-import { enoughFor, WARM_UP_MAX_MS, workloadFor } from "./workloads.ts";
+import { enoughFor, withoutBurst, workloadFor } from "./workloads.ts";
 
 export const seedSchema = wholeNumber(Number.MIN_SAFE_INTEGER);
 
@@ -85,6 +85,7 @@ const planSchema = v.strictObject({
       clients: countSchema,
       idleClients: v.exactOptional(countSchema),
       thinkMs: countSchema,
+      burst: v.exactOptional(v.object({ writes: countSchema, withinMs: countSchema })),
       warmUpMs: countSchema,
       calmMs: countSchema,
       seed: seedSchema,
@@ -219,11 +220,10 @@ function loadOf(
   const name = options.workload ?? workload;
   const { count, thinkMs, idle = 0, keys } = clients;
   const load = workloadFor(name, { bed, seed, clients: { sites, keys }, swarm, system, guest });
-  const { spec } = load;
   // A scenario that sets the baseline's length wants fixed times.
+  const spec = calmMs === undefined ? load.spec : withoutBurst(load.spec);
   const enough = calmMs === undefined && !swarm ? enoughFor(name, { bed, system, guest }) : null;
   const given = {
-    warmUpMs: enough === null ? spec.warmUpMs : WARM_UP_MAX_MS,
     clients: count ?? spec.clients,
     thinkMs: thinkMs ?? spec.thinkMs,
     calmMs: calmMs ?? spec.calmMs,

@@ -7,6 +7,7 @@
  * phase before the first fault, and `swarm` marks a random plan.
  */
 import { isSimulated } from "../../harness/record/beds.ts";
+import type { Burst } from "../../harness/rig/client.ts";
 import type { WorkloadSpec } from "../../harness/rig/rig.ts";
 import { hostedGuestOf, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
@@ -17,6 +18,8 @@ import type { BedName } from "./choices.ts";
 
 interface Shape {
   readonly kind: "reference" | "probe";
+  /** Skips the burst. */
+  readonly isBrief?: boolean;
   readonly warmUpMs: number;
   readonly calmMs: number;
   /** How long the fault phase continues after service is restored. */
@@ -28,7 +31,13 @@ interface Shape {
 }
 
 /** For smoke tests. */
-const SHORT = { kind: "reference", warmUpMs: 300, calmMs: 700, afterServiceMs: 1_000 } as const;
+const SHORT = {
+  kind: "reference",
+  isBrief: true,
+  warmUpMs: 300,
+  calmMs: 700,
+  afterServiceMs: 1_000,
+} as const;
 
 const FULL = { kind: "reference", warmUpMs: 1_000, calmMs: 2_000, afterServiceMs: 3_000 } as const;
 
@@ -62,13 +71,13 @@ const CLIENTS = {
 const PACED_THINK_MS = 40;
 
 /**
- * The warm-up and the baseline end early after this many probe replies: enough for the JIT
- * compilers, and for the baseline's percentiles. Without the warm-up, the baseline's write latency
- * is several times too high.
+ * The same for every system on real processes. Without it, a write's latency measures the system's
+ * JIT compiler, and is several times too high.
  */
-const ENOUGH = { warmUp: 800, calm: 250 } as const;
-/** The longest warm-up of a plan that counts replies, in case the probe is slower than usual. */
-export const WARM_UP_MAX_MS = 2_000;
+const BURST = { writes: 2_500, withinMs: 5_000 } as const;
+
+/** After the burst, the warm-up and the baseline end early after this many probe replies. */
+const ENOUGH = { warmUp: 250, calm: 250 } as const;
 
 interface Target {
   readonly bed: BedName;
@@ -115,9 +124,10 @@ export function workloadFor(
 ): {
   readonly spec: Omit<
     WorkloadSpec,
-    "probePeriodMs" | "idleClients" | "options" | "rate" | "timeoutMs" | "workload"
+    "burst" | "probePeriodMs" | "idleClients" | "options" | "rate" | "timeoutMs" | "workload"
   > &
     Required<Pick<WorkloadSpec, "sites" | "keys" | "valueBytes">> & {
+      readonly burst?: Burst;
       readonly workload?: string;
       readonly timeoutMs?: number;
     };
@@ -136,8 +146,11 @@ export function workloadFor(
   );
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
   const { clientTimeoutMs: timeoutMs } = guestOf(of);
+  // A user's requests may cost money or meet a rate limit, so they never exceed their rate.
+  const isWarmed = !shape.isBrief && !isSimulated(of.bed) && !of.swarm && !traits.replacesProbe;
   const spec = {
     ...load,
+    ...(isWarmed && { burst: BURST }),
     ...of.clients,
     ...(SHAPES.has(name) ? {} : { workload: name }),
     ...(timeoutMs === undefined ? {} : { timeoutMs }),
@@ -154,4 +167,12 @@ export function workloadFor(
       ? SWARM_PROBE
       : (guestOf(of).probePeriodMs ?? systemOf(of).servers?.probePeriodMs ?? probePeriodMs),
   };
+}
+
+/** For a load whose phases have fixed lengths. */
+export function withoutBurst<Spec extends Pick<WorkloadSpec, "burst">>(
+  spec: Spec,
+): Omit<Spec, "burst"> {
+  const { burst: _burst, ...rest } = spec;
+  return rest;
 }

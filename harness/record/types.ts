@@ -367,6 +367,8 @@ export interface VerdictDocument {
     readonly p99: number | null;
     readonly max: number | null;
   };
+  /** The warm-up had no burst of writes, so latencies may be too high. Absent otherwise. */
+  readonly isCold?: boolean;
   /** Absent with one VM. With several, the other figures are totals or those of the worst VM. */
   readonly vms?: readonly VmVerdict[];
   /** Absent if the run has no gates. */

@@ -153,6 +153,7 @@ export const verdictSchema = v.looseObject({
     }),
   ),
   availabilityOverMs: v.exactOptional(figure),
+  isCold: v.exactOptional(v.boolean()),
   calmWriteMs: v.exactOptional(percentiles),
   gates: v.exactOptional(v.array(gate)),
   intendedOutage: v.exactOptional(text),

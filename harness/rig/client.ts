@@ -25,6 +25,12 @@ export interface Client {
   clients?(vm?: string): readonly ClientAddress[];
 }
 
+/** The probe first writes as fast as the system replies, until either limit is reached. */
+export interface Burst {
+  readonly writes: number;
+  readonly withinMs: number;
+}
+
 export interface WorkloadSpec {
   /** The number of the probe's first key. Default 0. */
   readonly firstProbeKey?: number;
@@ -41,6 +47,8 @@ export interface WorkloadSpec {
   /** Connections that send one ping when they open, and the next at the end. Default 0. */
   readonly idleClients?: number | undefined;
   readonly thinkMs: number;
+  /** Precedes `warmUpMs`, which then lets the system settle at the true rate. Default: none. */
+  readonly burst?: Burst | undefined;
   readonly warmUpMs: number;
   readonly calmMs: number;
   /** Seeds every choice of the clients. */

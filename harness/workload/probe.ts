@@ -4,10 +4,11 @@
  * along with the system that it measures.
  */
 import { type Micros, NOT_SENT } from "../record/types.ts";
-import type { ProbeStatus } from "../rig/client.ts";
+import type { Burst, ProbeStatus } from "../rig/client.ts";
 import type { Clock, SystemSession } from "../rig/connection.ts";
 import { type AgedQueue, createAgedQueue } from "./aged-queue.ts";
 import type { Backlog } from "./backlog.ts";
+import { BurstPacer } from "./burst.ts";
 import { type Choice, outcomeOf } from "./choice.ts";
 import type { Ending } from "./contract.ts";
 import { type Loop, type Seat, startTimetable } from "./loops.ts";
@@ -31,6 +32,7 @@ export interface ProbeOptions {
   readonly seat: Seat;
   readonly connections: number;
   readonly periodUs: number;
+  readonly burst?: Burst | undefined;
   /** Present where a request that times out stays with the system, as an HTTP request does. */
   readonly backlog?: Backlog | undefined;
   /** The operation of each slot. */
@@ -73,6 +75,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
   let slot = 0;
   let replies = 0;
   let rateLimited = 0;
+  const burst = new BurstPacer(clock, options.burst);
   const opened = (): void => {
     hasOpened = true;
   };
@@ -85,6 +88,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
     const session = isAdmitted ? nextOpen(sessions, slot) : HELD_BACK;
     const measure = meter.sent(sentAt);
     slot += 1;
+    burst.sent();
     slots.start(choice, session, (ending) => {
       const now = clock.now();
       if (choice.f === "write" && ending.kind !== "fail") live.push(choice.key);
@@ -94,6 +98,7 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
       if (isAdmitted) backlog?.ended(ending, sentAt, now);
       if (backlog !== undefined && meter.status(now).isSteady) backlog.clear();
       ended?.(ending);
+      if (burst.ended(ending)) issue();
     });
   };
   let stopTimetable = startTimetable(clock, periodUs, issue, late);
@@ -111,7 +116,10 @@ export function startProbe(clock: Clock, options: ProbeOptions): Probe {
       meter.periodUs = newPeriodUs;
       stopTimetable = startTimetable(clock, newPeriodUs, issue, late);
     },
-    stop: () => stopTimetable(),
+    stop() {
+      burst.stop();
+      stopTimetable();
+    },
     close() {
       for (const session of sessions) session.close();
     },

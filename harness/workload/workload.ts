@@ -338,6 +338,7 @@ export class RunningLoad implements Workload {
       seat,
       connections: pace.connections,
       periodUs,
+      burst: spec.burst,
       backlog: traitsOf(spec.workload).replacesProbe
         ? new Backlog(timeoutUs, clock.now())
         : undefined,

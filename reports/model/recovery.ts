@@ -3,7 +3,7 @@
  * time until redundancy returned, and write latency. summary.ts builds its views from this.
  * `isStack` means that the run tested a compose file's services.
  */
-import type { Latency, Recovery } from "../../harness/record/types.ts";
+import type { Latency, Recovery, VerdictDocument } from "../../harness/record/types.ts";
 import { faultLabel } from "../trace/stack-words.ts";
 import { type Fact, minor, optional, unknown } from "./fact.ts";
 import { counted, instant, ms, whole } from "./format.ts";
@@ -62,7 +62,7 @@ function unsuccessful({ unanswered, failed }: Latency): readonly string[] {
 }
 
 /** The highest write latency during any fault. Empty if none was measured. */
-export function worstLatency(recovery: readonly Recovery[]): readonly Fact[] {
+export function worstLatency({ recovery, isCold }: VerdictDocument): readonly Fact[] {
   const [worst] = recovery
     .flatMap(({ writeLatencyMs }) => writeLatencyMs ?? [])
     .sort((left, right) => (right.during.p99 ?? 0) - (left.during.p99 ?? 0));
@@ -70,7 +70,7 @@ export function worstLatency(recovery: readonly Recovery[]): readonly Fact[] {
   const { before, during } = worst;
   const parts = [
     "p99 during the fault",
-    ...(before.p99 === null ? [] : [`${ms(before.p99)} before it`]),
+    ...(before.p99 === null ? [] : [`${ms(before.p99)} before it${isCold ? ", cold" : ""}`]),
     ...unsuccessful(during),
   ];
   return [{ label: "write latency", value: ms(worst.during.p99), detail: parts.join("; ") }];

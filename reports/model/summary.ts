@@ -51,7 +51,7 @@ export interface SummaryView {
 }
 
 export function summaryView(document: VerdictDocument): SummaryView {
-  const { seed, bed, recovery, operations, proxy, commit, intendedOutage } = document;
+  const { seed, bed, operations, proxy, commit, intendedOutage } = document;
   const { system } = document;
   const { ok, fail, info } = operations;
   const { worst, problems: troubles } = figuresOf(document);
@@ -83,7 +83,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
       gated(availability(document), "minAvailability"),
       ...failedRequests(document),
     ],
-    worstLatency: worstLatency(recovery).map((fact) => gated(fact, "maxWriteLatencyMs")),
+    worstLatency: worstLatency(document).map((fact) => gated(fact, "maxWriteLatencyMs")),
     gates: gates(document),
     warnings: [
       ...splitBrain(document),
@@ -294,12 +294,16 @@ function splitBrain({ splitBrain: split = null }: VerdictDocument): readonly Fac
 }
 
 /** The write latency before the first fault, unless the figures of a fault include it. */
-function writeLatency({ calmWriteMs, recovery }: VerdictDocument): readonly Fact[] {
+function writeLatency({ calmWriteMs, recovery, isCold }: VerdictDocument): readonly Fact[] {
   if (calmWriteMs === undefined || recovery.some((entry) => "writeLatencyMs" in entry)) return [];
   const { n, p50, p95 } = calmWriteMs;
   const value = p50 === null || p95 === null ? "unknown" : `p50 ${ms(p50)}, p95 ${ms(p95)}`;
   return [
-    { label: "write latency", value, detail: `${counted(n, "write")} before the first fault` },
+    {
+      label: "write latency",
+      value,
+      detail: `${counted(n, "write")} before the first fault${isCold ? ", cold" : ""}`,
+    },
   ];
 }
 

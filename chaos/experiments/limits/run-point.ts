@@ -4,6 +4,7 @@
  *
  * The "probe" is a client that writes at a fixed rate during the site loss, to measure downtime.
  */
+
 import { join } from "node:path";
 import { preferringEmbedded } from "../../../harness/bed/proxy/find-proxy.ts";
 import { needsEmbedded } from "../../../harness/bed/proxy/toxics.ts";
@@ -18,6 +19,7 @@ import { DR_WRITES_PER_SECOND, type Measurement } from "../../../reports/limits/
 import type { BedName } from "../../plan/choices.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { defaultChecks } from "../../plan/system.ts";
+import { withoutBurst } from "../../plan/workloads.ts";
 import { recordIn } from "../../run/run-record.ts";
 import { ScriptedSession } from "../../run/scripted-session.ts";
 import { loadOf, planOf } from "../../run/suite/options.ts";
@@ -139,7 +141,7 @@ export function planOfPoint(
     topology,
     workload: {
       name,
-      spec: { ...spec, ...times, ...(url && { options: url.options }), sites },
+      spec: { ...withoutBurst(spec), ...times, ...(url && { options: url.options }), sites },
       probePeriodMs: Math.max(probePeriodMs, shortestPeriodMs(topology)),
       afterServiceMs: 300,
     },

@@ -175,7 +175,7 @@ function scenarioOf(plan: Plan, name: string): object {
       ...(thinkMs >= 1 ? { thinkMs } : {}),
       idle,
     },
-    ...(workload.enough === undefined ? { calmMs } : {}),
+    ...((workload.spec.burst ?? workload.enough) === undefined ? { calmMs } : {}),
     ...(plan.swarm ? { swarm: true } : {}),
     steps: [
       ...plan.steps.flatMap(({ waitBeforeMs, ...step }) => [...waitOf(waitBeforeMs), stepOf(step)]),

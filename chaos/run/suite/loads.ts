@@ -3,6 +3,7 @@ import { isAbsolute } from "node:path";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { traitsOf } from "../../../harness/workload/traits.ts";
+import { withoutBurst } from "../../plan/workloads.ts";
 import type { ScriptedSession } from "../scripted-session.ts";
 import type { ClusterDriver } from "./contract.ts";
 import { type ClusterOptions, workloadOfSuite } from "./options.ts";
@@ -50,7 +51,7 @@ export function loadsOf(
       const probe = workloadOfSuite(session.plan, { workload: "probe" });
       const { timeoutMs } = chosen.spec;
       const spec = {
-        ...probe.spec,
+        ...withoutBurst(probe.spec),
         ...BRIEF_BASELINE,
         ...(timeoutMs !== undefined && { timeoutMs }),
       };

@@ -44,6 +44,11 @@ export async function takeBaseline(run: BaselineRun, startedAt: Micros): Promise
   const { rig, load, workload, onProgress } = run;
   const { spec, enough } = load;
   const withinMs = workload.warmUpWithinMs ?? readyMsOf(spec);
+  const { burst } = spec;
+  if (burst !== undefined) {
+    const isWarm = (): boolean => (workload.probeReplies?.() ?? 0) >= burst.writes;
+    await rig.waitFor(isWarm, rig.now() + 1_000 * burst.withinMs);
+  }
   await runFor(run, spec.warmUpMs, enough?.warmUp);
   // The wait for the first reply has used some of the time, but one baseline always fits.
   const deadline = Math.max(

@@ -114,6 +114,7 @@ export function factsOf(evidence: Evidence): Facts {
       ...(timed && {
         availabilityOverMs: timed.availabilityOverMs,
         calmWriteMs: timed.calmWriteMs,
+        ...(!isSimulated(plan.bed) && plan.workload.spec.burst === undefined && { isCold: true }),
       }),
     },
   };

@@ -247,6 +247,7 @@ export class ExternalClients {
         await load.phase(name);
       },
       inFlightWrites: () => load.inFlightWrites(),
+      probeReplies: () => load.probeReplies(),
       probeStatus: () => load.probeStatus(),
       warmUpWithinMs: readyMs,
       slowDown: () => load.slowDown(),

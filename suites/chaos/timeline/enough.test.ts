@@ -73,3 +73,26 @@ await t.test("only the reference workload on a real WebAssembly VM ends phases e
   }
   t.end();
 });
+
+await t.test("every system on real processes gets the same burst", async (t) => {
+  const burstOf = (fields: object) => planOf("local", fields).workload.spec.burst;
+  for (const fields of [{}, { workload: "probe" }, { guest: "redis" }, { system: "etcd" }])
+    t.same(burstOf(fields), { writes: 2_500, withinMs: 5_000 }, JSON.stringify(fields));
+  for (const fields of [{ calmMs: 500 }, { workload: "short" }])
+    t.equal(burstOf(fields), undefined, JSON.stringify(fields));
+  t.equal(planOf("sim").workload.spec.burst, undefined, "sim");
+});
+
+await fullSizeTest(
+  "the baseline waits for the burst, which is quicker than the probe",
+  async (t) => {
+    const plan = planOf("sim");
+    const spec = { ...plan.workload.spec, burst: { writes: 300, withinMs: 5_000 } };
+    const [warmUp = 0, calm] = await phasesOf(
+      { ...plan, workload: { ...plan.workload, spec } },
+      ENOUGH,
+    );
+    t.ok(warmUp > 2 && warmUp < 15, `at the probe's rate it would take 30: ${warmUp}`);
+    t.equal(calm, 2, "the baseline has the probe's own rate");
+  },
+);
