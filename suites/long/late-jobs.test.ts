@@ -11,7 +11,7 @@ t.setTimeout(2 * options.timeout);
 const RUN =
   "run crash/app --system compose.yml --workload ./requests.http --rate 20 --deadline 1s --option stableMs=500 --option startMs=30s --workload-option drainMs=1s";
 
-/** The job resets the data and exits: when it has seen the fault, or after 10 s without any load. */
+/** A job exits when it has seen the fault, or after 10 s without load. `reset` deletes the data. */
 const PROGRAM = `import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -25,11 +25,11 @@ if (role === "app") createServer(({ method, url }, reply) => {
 }).listen(8080);
 else {
   await until((notes) => notes !== null);
-  await until((notes) => notes === null || (role === "job" && notes === "" && process.uptime() > 10));
-  if (role === "job") await until((notes) => notes !== null).then(() => ask("DELETE"));
+  await until((notes) => notes === null || (role !== "worker" && notes === "" && process.uptime() > 10));
+  if (role === "reset") await until((notes) => notes !== null).then(() => ask("DELETE"));
 }`;
 
-function projectWith(t: Test, role: "job" | "worker"): string {
+function projectWith(t: Test, role: "job" | "reset" | "worker"): string {
   const service = (word: string): object => ({
     image: "node:24-slim",
     command: ["node", "/program.mjs", word],
@@ -43,7 +43,7 @@ function projectWith(t: Test, role: "job" | "worker"): string {
   });
 }
 
-await t.test("a job that resets the data after the fault fails nothing", options, async (t) => {
+await t.test("a job that ends after the fault fails nothing", options, async (t) => {
   const dir = projectWith(t, "job");
   const ran = await inProject(dir, RUN);
   t.match(ran, { status: 0, err: /repeating\s+the\s+run\s+after/ });
@@ -56,4 +56,10 @@ await t.test("a worker that gives up with status 0 fails the first run", options
   t.match(ran, { status: 1 });
   t.notMatch(ran.err, /repeating|to exit or listen/);
   t.match(checksOf(latestVerdict(dir)), { processes: /^fail: .*extra ended with status 0/ });
+});
+
+await t.test("a job that deletes acknowledged writes fails, and is named", options, async (t) => {
+  const dir = projectWith(t, "reset");
+  t.match(await inProject(dir, RUN), { status: 1 });
+  t.match(checksOf(latestVerdict(dir)), { durability: /^fail: .*under the load: extra/ });
 });

@@ -10,9 +10,10 @@ export async function repeatAfterLateJobs(
   spare: Spare = { parked: null },
 ): Promise<RunOutcome> {
   const first = await run();
-  const { checks, gates = [] } = first.verdict;
+  const { verdict, checks, gates = [] } = first.verdict;
   const excused = [...checks, ...gates].find(({ excuse }) => excuse === "late-job");
-  if (excused === undefined || first.isInterrupted) return first;
+  // A repeat must not replace a failure that the job does not excuse.
+  if (excused === undefined || verdict === "fail" || first.isInterrupted) return first;
   onProgress(`${excused.why}; repeating the run after that job`, true);
   const { parked } = spare;
   spare.parked = null;

@@ -1,10 +1,10 @@
 /**
  * The one rule for what a disturbance of the test may excuse. An excused failure becomes `unknown`,
- * never a pass. Only a late job excuses wrong data or an exit. See docs/reference/unknown.md.
+ * never a pass. No disturbance excuses wrong data. See docs/reference/unknown.md.
  */
 import { checkRealLinks } from "../../../harness/check/real-links.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
-import { CONCERNS, type Concern, type Excuse } from "../../../harness/record/excuse.ts";
+import type { Concern, Excuse } from "../../../harness/record/excuse.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../harness/workload/rate-limit.ts";
@@ -14,7 +14,7 @@ import type { Evidence } from "./evidence.ts";
 export interface Disturbance {
   readonly excuse: Excuse;
   readonly why: string;
-  readonly explains: readonly Concern[];
+  readonly explains: readonly Exclude<Concern, "data">[];
 }
 
 /** @param concern what its failure concerns (harness/check/concerns.ts) */
@@ -28,9 +28,18 @@ export function excused<Result extends CheckResult | GateResult>(
     find(evidence),
   );
   const cause = all.find((found) => found?.explains.some((explained) => explained === concern));
-  if (cause === undefined) return result;
+  if (cause === undefined) return withLateJob(result, evidence);
   const why = `${result.why}; ${cause.why}`;
   return { ...result, verdict: "unknown", excuse: cause.excuse, why };
+}
+
+/** Writes that the stack's own job has deleted are lost all the same, but the user must know of it. */
+function withLateJob<Result extends CheckResult | GateResult>(
+  result: Result,
+  evidence: Evidence,
+): Result {
+  const job = lateJobIn(evidence);
+  return job === undefined ? result : { ...result, why: `${result.why}; ${job.why}` };
 }
 
 /** Without CPU time, replies come late and hosts take each other for dead. */
@@ -78,10 +87,10 @@ function rateLimitIn({ lines, events, watchedTo }: Evidence): Disturbance | unde
   return { excuse: "rate-limit", why, explains: ["time", "outcome"] };
 }
 
-/** The test began before the stack was set up. A job may exit, lock tables or reset the data. */
+/** The test began before the stack was set up. A job may exit or lock tables. */
 function lateJobIn({ events }: Evidence): Disturbance | undefined {
   const jobs = eventsNamed(events, "late-jobs").flatMap(({ services = [] }) => services);
   if (jobs.length === 0) return undefined;
   const why = `a job was still running under the load: ${jobs.join(", ")} (set its label faultline.job)`;
-  return { excuse: "late-job", why, explains: CONCERNS };
+  return { excuse: "late-job", why, explains: ["time", "outcome", "exits"] };
 }

@@ -69,6 +69,7 @@ export const VERDICT_MUTATIONS: readonly Mutation[] = [
     "true",
   ),
   mutant("a late job excuses nothing", EXCUSES, ", lateJobIn", ""),
+  mutant("every run counts as having a late job", EXCUSES, "jobs.length === 0", "false"),
   mutant("a rate limit excuses nothing", EXCUSES, ", rateLimitIn", ""),
   mutant("every error counts as a rate limit", EXCUSES, "2 * limited <= failures.length", "false"),
 ];
