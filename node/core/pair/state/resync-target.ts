@@ -25,13 +25,13 @@ const EXTENTS_PER_SUMS = 8;
 const SUMS_BYTES = 6_000;
 const SUMS_WINDOW_MAX = 1024 * 1024;
 /**
- * While blocks arrive, the source has work, so the checksums gain on the copy by only this many
- * blocks a millisecond (260 MB/s). At the link's rate, comparing them would hold the source's event
- * loop, and so its guest, for 100 ms at a time.
+ * While blocks arrive, the source has work, so the checksums are paced: this many a millisecond, and
+ * more for each stored block. At the link's rate, comparing them would hold the source's event loop,
+ * and so its guest, for 100 ms at a time.
  */
-const LEAD_BLOCKS_PER_MS = 64;
-/** Unused time that this limit carries over. It covers the gaps between ticks. */
-const LEAD_CARRIED: Milliseconds = 20;
+const SUMS_PACE = { perMs: 32, perStoredBlock: 5 } as const;
+/** Unused time that this limit carries over. It covers the gaps between flushes. */
+const PACE_CARRIED: Milliseconds = 50;
 /** If no block arrives for this long, the source may be waiting for checksums. */
 const COPY_IDLE_AFTER: Milliseconds = 100;
 /** Acknowledge at this many blocks, to keep the source's window open. */
@@ -95,8 +95,8 @@ export class ResyncTarget {
     if (run === undefined) return undefined;
     this.#sumsInFlight.push({ sentAt: now, inFlight: inFlight + SUMS_BYTES });
     if (isCopying) {
-      const from = Math.max(this.#sumsDueAt, now - LEAD_CARRIED);
-      this.#sumsDueAt = from + (run.count * BLOCKS_PER_EXTENT) / LEAD_BLOCKS_PER_MS;
+      const from = Math.max(this.#sumsDueAt, now - PACE_CARRIED);
+      this.#sumsDueAt = from + (run.count * BLOCKS_PER_EXTENT) / SUMS_PACE.perMs;
     }
     return run;
   }
@@ -111,7 +111,7 @@ export class ResyncTarget {
 
   stored(volume: VolumeId, blocks: readonly CopiedBlockSum[], now: Instant): void {
     this.#storedAt = now;
-    this.#sumsDueAt -= blocks.length / LEAD_BLOCKS_PER_MS;
+    this.#sumsDueAt -= (blocks.length * SUMS_PACE.perStoredBlock) / SUMS_PACE.perMs;
     entryOf(this.#copied, volume, () => []).push(...blocks);
   }
 

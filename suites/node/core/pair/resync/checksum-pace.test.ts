@@ -21,5 +21,5 @@ function extentsSent(storedPerMs: number): number {
 }
 
 t.equal(extentsSent(0), EXTENTS, "nothing limits them while no block differs");
-t.equal(extentsSent(8), 136, "beside a copy of 33 MB/s they are paced");
+t.equal(extentsSent(8), 144, "beside a copy of 33 MB/s they are paced");
 t.ok(extentsSent(320) > 500, "they stay ahead of a copy of 1.3 GB/s, which takes 500 extents");
