@@ -38,7 +38,10 @@ export function checkMirror(
     return { checks: [], warnings: count === 0 ? [] : [`${finding}. ${adviceOf(events)}.`] };
   }
   if (boots.length === 0) return { checks: [], warnings: [] };
-  const count = boots.filter(bypassesMirror).flatMap(({ unmirrored }) => unmirrored).length;
+  // Until a reboot, a later flush may have carried a log, while the data is in a file elsewhere.
+  const isUnproven = boots.length === 1 && eventsNamed(events, "guest-files").length > 0;
+  const suspects = isUnproven ? boots : boots.filter(bypassesMirror);
+  const count = suspects.flatMap(({ unmirrored }) => unmirrored).length;
   if (count > 0) {
     const finding = `${count} writes were acknowledged and survived while nothing reached the mirror`;
     const why = `${finding}, so the run shows no protection. ${adviceOf(events)}`;

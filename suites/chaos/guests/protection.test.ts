@@ -35,6 +35,9 @@ await t.test("surviving writes pass only if the mirror can explain them", async 
   t.equal(verdict(failover(0, 0, 9), after), "unknown", "a log on the volume is not the data");
   t.equal(verdict(failover(0, 0, 0, 0, 9), after), "pass", "flushed before the crash");
   t.equal(verdict(boot(0, "a", [0, 9, 0])), "pass", "flushes at intervals, and never reboots");
+  const outside = event(999, "a", "guest-files", { host: "a", count: 1, latest: ["app.db"] });
+  t.equal(verdict([...boot(0, "a", [0, 9, 0]), outside]), "unknown", "that may have been a log");
+  t.equal(verdict([...boot(0, "a", [9, 9, 9]), outside]), "pass", "flushes with each write");
   t.equal(verdict(boot(0, "a", [9, 0, 0])), "unknown", "only its start reached the mirror");
   t.equal(verdict(boot(0, "a", [0, 0, 0]), [write(250, "kept", 200)]), "unknown", "a slow write");
   t.equal(verdict(boot(0, "a", [9, 0, 0]), [write(250, "kept", 200)]), "pass", "a slow flush");

@@ -37,7 +37,7 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
     figures: { ...commitCost(events, operations) },
     notes: [
       ...(guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : []),
-      ...eventsNamed(events, "guest-files").slice(0, 1).map(describeFiles),
+      ...eventsNamed(events, "guest-files").map(describeFiles),
     ],
   };
 }
