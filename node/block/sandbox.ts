@@ -41,6 +41,8 @@ export interface Sandbox {
    * and settings there without fsync, and a server in use has long since written those back.
    */
   finishInstall?(done: () => void): void;
+  /** Writes back what an isolated program has not synced. */
+  flush?(done: () => void): void;
   /** Stops or continues every process. */
   setFrozen(isFrozen: boolean): void;
   /** Disconnects the device, then kills every process. Their page cache is lost. */
@@ -54,20 +56,21 @@ function isBlank(device: NbdDevice): boolean {
   return Buffer.from(device.read(EXT4_MAGIC.offset, 2)).readUInt16LE() !== EXT4_MAGIC.value;
 }
 
-/** Implements `finishInstall` from the script's two reports. */
+/** Implements `flush` and `finishInstall` from the script's two reports. */
 function installOf(commands: Writable) {
   let isInstalling = false;
   let onFlushed: (() => void) | undefined;
+  const flush = (done: () => void): void => {
+    onFlushed = done;
+    if (commands.writable) commands.write("flush\n");
+  };
   return {
+    flush,
     installing(): void {
       isInstalling = true;
     },
     flushed: (): void => onFlushed?.(),
-    finish: (done: () => void): void => {
-      onFlushed = done;
-      if (!isInstalling) done();
-      else if (commands.writable) commands.write("flush\n");
-    },
+    finish: (done: () => void): void => (isInstalling ? flush(done) : done()),
   };
 }
 
@@ -126,6 +129,7 @@ export function startSandbox(options: SandboxOptions): Sandbox {
       });
     }),
     finishInstall: install.finish,
+    flush: install.flush,
     setFrozen(isWanted) {
       if (isWanted !== isFrozen && child.stdin.writable)
         child.stdin.write(isWanted ? "STOP\n" : "CONT\n");

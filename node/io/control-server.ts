@@ -71,6 +71,7 @@ const request = variants<ControlRequest>({
   operator: { id: count, command, vm },
   flip: { id: count, at: count, vm },
   "pause-machine": { id: count, vm },
+  "flush-guest": { id: count, vm },
   "resume-machine": { id: count, vm },
   "crash-machine": { id: count, vm },
   hardware: { id: count, faults: hardwareFaults },
@@ -140,6 +141,10 @@ function handle(
     case "resume-machine":
       machine?.resume();
       break;
+    case "flush-guest":
+      if (machine?.native === undefined) break;
+      machine.native.flush(() => answer({}));
+      return;
     case "crash-machine":
       answer({ hasCrashed: machine?.crash() ?? false });
       return;

@@ -79,6 +79,7 @@ export interface MachineClient {
     observe(host: HostPeek, now: Instant): void;
     /** While held, the program is stopped and its disk does not change. */
     setHeld(isHeld: boolean): void;
+    flush(done: () => void): void;
   };
 }
 

@@ -101,6 +101,11 @@ export class NativeClient implements MachineClient {
     this.#isHeld = isHeld;
   }
 
+  flush(done: () => void): void {
+    if (this.#running === null) done();
+    else this.#running.machine.flush(done);
+  }
+
   crash(): boolean {
     this.#running?.machine.fail("injected crash");
     return this.#running !== null;

@@ -37,7 +37,9 @@ export interface RunningRole {
   /** Returns false for an unknown VM. */
   operate?(command: OperatorCommand, vm?: string): boolean;
   /** Fault injection targets. Only hosts have them. */
-  machine?(vm?: string): Pick<MachineClient, "flip" | "crash" | "pause" | "resume"> | undefined;
+  machine?(
+    vm?: string,
+  ): Pick<MachineClient, "flip" | "crash" | "pause" | "resume" | "native"> | undefined;
   readonly hardware?: HostHardware;
   /** Emits any unreported events just before the process exits. */
   beforeExit?(): void;

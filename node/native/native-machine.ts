@@ -210,6 +210,13 @@ export class NativeMachine {
     if (!isFrozen) this.wake();
   }
 
+  /** Writes back the page cache of an isolated program that serves. */
+  flush(done: () => void): void {
+    const canFlush = this.isServing && this.#file.isolation !== undefined;
+    if (canFlush && this.#sandbox?.flush !== undefined) this.#sandbox.flush(done);
+    else done();
+  }
+
   /** Kills the program. The next run reports a trap. */
   fail(why: string): void {
     // A late failure of a stopped program must not revoke the route of the next boot.

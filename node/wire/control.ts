@@ -42,6 +42,7 @@ export type ControlRequest =
   | ({ readonly kind: "flip"; readonly id: number; readonly at: number } & ForVm)
   /** Hosts only: pauses the machine's thread after its current run, then replies (`isPaused`). */
   | ({ readonly kind: "pause-machine"; readonly id: number } & ForVm)
+  | ({ readonly kind: "flush-guest"; readonly id: number } & ForVm)
   | ({ readonly kind: "resume-machine"; readonly id: number } & ForVm)
   /** Hosts only: the guest traps at its next input (`hasCrashed`). */
   | ({ readonly kind: "crash-machine"; readonly id: number } & ForVm)

@@ -141,3 +141,23 @@ await t.test("a start that fails names its cause", needsMount(), async (t) => {
     message: /never opened port 8080 \(it listens on 3000\)/,
   });
 });
+
+await t.test(
+  "a clean stop keeps unsynced data, and names what it discards",
+  needsMount(),
+  async (t) => {
+    // The second start leaves an unsynced file, which the third must find.
+    const script =
+      "cat data/late || :; [ ! -e data/used ] || echo kept >data/late; echo | tee data/used stray;";
+    const cwd = project(t, isolatedCounter(script));
+    for (const isFound of [false, false, true]) {
+      const up = faultline("up --guest ./guest.mjs --data disks", cwd);
+      t.teardown(() => up.stop());
+      await up.prints(/is up/);
+      t.match((await up.stop()).stderr, /discarding[\s\S]*stray/);
+      const logs = ["a", "b"].map((host) => join(cwd, `.faultline/runs/latest/${host}.guest.log`));
+      const texts = logs.filter(existsSync).map((log) => readFileSync(log, "utf8"));
+      t.equal(/^kept$/m.test(texts.join("")), isFound);
+    }
+  },
+);

@@ -13,6 +13,7 @@ import type { RunEvent } from "../../../record/types.ts";
 import type { StartContext } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
+import { escapeControls } from "../../../support/input/escape.ts";
 import { installedVersion } from "../../adapter/programs.ts";
 import { accelerator, EMULATED_PROCESSOR } from "../../vm/guests/image/qemu.ts";
 import type { HostedProgram } from "../../vm/guests/native/contract.ts";
@@ -41,7 +42,11 @@ export async function startLocal(spec: ClusterSpec, given: LocalOptions): Promis
   if (program.folders === undefined)
     return withNativeGuest(program, imageBytes !== undefined, options, start);
   await requireDataFits(program.folders, spec.volumeBlocks, options);
-  return withNativeGuest(program, false, options, async () => withLayers(await start()));
+  return withNativeGuest(program, false, options, async () => {
+    const nodes = await startPairNodes("local", spec, options);
+    const rig = withLayers(realRigOf(nodes, spec, options));
+    return options.isKept === true ? withCleanStop(rig, nodes, options) : rig;
+  });
 }
 
 const FILES_NAMED = 3;
@@ -61,6 +66,30 @@ function withLayers(rig: RealPairRig): RealPairRig {
     },
     async teardown() {
       await Promise.all(hosts.map((host) => unlockLayer(layerOf(host))));
+      return rig.teardown();
+    },
+  };
+}
+
+const FLUSH_WITHIN_MS = 10_000;
+
+/** A live cluster's stop is no power loss, and names the files that it discards. */
+function withCleanStop(rig: RealPairRig, nodes: Nodes, { onProgress }: RealOptions): RealPairRig {
+  const stop = async (host: string): Promise<void> => {
+    if (rig.alive(host)) {
+      await nodes
+        .ask(host, { kind: "flush-guest" }, FLUSH_WITHIN_MS)
+        .catch(() => onProgress?.(`host ${host} did not flush: unsynced writes may be lost`));
+    }
+    const files = await changedFiles(layerDirOf(rig.real.privateDir, host));
+    const named = escapeControls(files.slice(0, FILES_NAMED).join(", "));
+    if (files.length > 0)
+      onProgress?.(`discarding what host ${host} wrote outside data, such as ${named}`);
+  };
+  return {
+    ...rig,
+    async teardown() {
+      await Promise.allSettled(rig.topology.hosts.map(stop));
       return rig.teardown();
     },
   };
