@@ -109,8 +109,8 @@ function withHostOf(name: string, topology: ClusterSpec): ClusterSpec {
 
 /** The history is checked in memory, and holds each value as written, as read and as text. */
 function requireRoomForHistory(name: string, spec: WorkloadSpec): void {
-  const { rate = 0, valueBytes = 0, warmUpMs, calmMs } = spec;
-  const seconds = (2 * (warmUpMs + calmMs)) / 1_000;
+  const { rate = 0, valueBytes = 0, burst, warmUpMs, calmMs } = spec;
+  const seconds = ((burst?.withinMs ?? 0) + 2 * (warmUpMs + calmMs)) / 1_000;
   const mib = Math.round((3 * rate * valueBytes * seconds) / MIB);
   const heapMib = Math.round(getHeapStatistics().heap_size_limit / MIB);
   if (mib <= heapMib) return;

@@ -33,6 +33,8 @@ export interface Timings {
    * and `max` are the worst run's, so they never understate the tail of all writes together.
    */
   readonly calmWriteMs: Summary;
+  /** Present if a run took that latency without a full warm-up. */
+  readonly isCold?: boolean;
 }
 
 /** What `run --seeds --json` prints. Spans in milliseconds; percentiles are nearest-rank. */
@@ -136,6 +138,7 @@ function timingsOf(results: readonly BatchResult[]): Timings {
   return {
     interruptionMs: summarize(known(figures.map(({ downtimeMs }) => downtimeMs))),
     stages: Object.fromEntries(stages) as Timings["stages"],
+    ...(results.some(({ verdict }) => verdict.isCold === true) && { isCold: true }),
     calmWriteMs: {
       ...writes("p50"),
       p95: writes("p95").max,

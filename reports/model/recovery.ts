@@ -18,7 +18,7 @@ export interface RecoveryView {
   readonly facts: readonly Fact[];
 }
 
-export function recoveryView(entry: Recovery, isStack = false): RecoveryView {
+export function recoveryView(entry: Recovery, isStack = false, isCold = false): RecoveryView {
   const site = entry.site === undefined ? "" : `, clients at ${entry.site}`;
   const vm = entry.vm === undefined ? "" : `; slowest VM: ${entry.vm}`;
   const stages = stagesOf(entry);
@@ -31,7 +31,7 @@ export function recoveryView(entry: Recovery, isStack = false): RecoveryView {
       ...optional("stages", stages.map(({ text }) => text).join(" + ")),
       isStack ? readiness(entry) : { label: "redundancy", value: redundancy(entry) },
       ...optional("other stalls", otherStalls(entry)),
-      ...minor(latencies(entry)),
+      ...minor(latencies(entry, isCold)),
     ],
   };
 }
@@ -43,7 +43,7 @@ function otherStalls({ otherGaps }: Recovery): string {
   return otherGaps.length === 1 ? stall : `${whole(otherGaps.length)}, the longest ${stall}`;
 }
 
-function latencies({ writeLatencyMs }: Recovery): readonly Fact[] {
+function latencies({ writeLatencyMs }: Recovery, isCold: boolean): readonly Fact[] {
   if (writeLatencyMs === undefined) return [];
   return (["before", "during", "after"] as const).flatMap((period) => {
     const { n, p50, p99, failed } = writeLatencyMs[period];
@@ -51,6 +51,7 @@ function latencies({ writeLatencyMs }: Recovery): readonly Fact[] {
     const value =
       p50 === null || p99 === null ? "none succeeded" : `p50 ${ms(p50)}, p99 ${ms(p99)}`;
     const counts = [counted(n + failed, "write"), ...unsuccessful(writeLatencyMs[period])];
+    if (isCold && period === "before") counts.push("cold");
     return { label: `writes ${period}`, value, detail: counts.join(", ") };
   });
 }

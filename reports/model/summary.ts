@@ -51,12 +51,12 @@ export interface SummaryView {
 }
 
 export function summaryView(document: VerdictDocument): SummaryView {
-  const { seed, bed, operations, proxy, commit, intendedOutage } = document;
+  const { seed, bed, operations, proxy, commit, intendedOutage, isCold } = document;
   const { system } = document;
   const { ok, fail, info } = operations;
   const { worst, problems: troubles } = figuresOf(document);
   const isStack = usesServices(bed);
-  const view = worst === null ? null : recoveryView(worst, isStack);
+  const view = worst === null ? null : recoveryView(worst, isStack, isCold);
   const gated = (fact: Fact, ...names: GateName[]): Fact => withGateTone(fact, names, document);
   return {
     setting: `seed ${seed}, bed ${bed}, ${subjectOf(document)}`,
@@ -74,7 +74,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
       ...optional("exercised", document.tested?.summary),
       ...optional("not exercised", document.tested && system?.notExercised?.join(", "), "unknown"),
     ],
-    recoveries: slowestRecoveries(document).map((entry) => recoveryView(entry, isStack)),
+    recoveries: slowestRecoveries(document).map((entry) => recoveryView(entry, isStack, isCold)),
     vms: vmFacts(document),
     worst: view && { ...view, downtime: gated(view.downtime, "maxDowntimeMs") },
     headline: [

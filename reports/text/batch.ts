@@ -58,7 +58,10 @@ function timingTable(heading: string, timings: Timings): readonly string[] {
       const stage = stages.get(key);
       return stage === undefined ? [] : tableRow(`  ${plainText(stageLabel(key))}`, stage);
     }),
-    tableRow("write, before a fault", timings.calmWriteMs),
+    tableRow(
+      timings.isCold === true ? "write, before (cold)" : "write, before a fault",
+      timings.calmWriteMs,
+    ),
     "",
   ];
 }

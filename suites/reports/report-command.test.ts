@@ -112,3 +112,15 @@ await t.test("a batch's verdict and notes show without any run folder", async (t
     t.ok(page.includes(text), text);
   t.match(renderReport([]), "<title>UNKNOWN");
 });
+
+await t.test("a latency without a full warm-up is marked cold", async (t) => {
+  const before = { n: 10, p50: 2, p95: 3, p99: 4, max: 4, unanswered: 0, failed: 0 };
+  const writeLatencyMs = { before, during: before, after: before };
+  const recovery = RELEASED.verdict.recovery.map((entry) => ({ ...entry, writeLatencyMs }));
+  for (const isCold of [true, false]) {
+    const verdict = { ...RELEASED.verdict, recovery, isCold };
+    const terminal = renderVerdict(verdict, { width: 80, colour: false, isTty: false });
+    t.equal(terminal.includes("10 writes, cold"), isCold);
+    t.equal(renderReport([{ ...RELEASED, verdict }]).includes("10 writes, cold"), isCold);
+  }
+});
