@@ -30,13 +30,8 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   },
   capacity: { rows: /^Packets|error of|^Copy|^Time|^Peak/ },
   "answer-time": { rows: /: answer; / },
-  "guest-latency": { rows: /^guest p99/ },
   "resync-rate": { rows: /^[`…]/ },
   native: { rows: /slope|pgbench|against/ },
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes/ },
-  simulator: { rows: /^random plans/ },
-  checker: { rows: /^check / },
-  stacks: { rows: /added|^Memory/ },
   "real-sites": { rows: /./ },
-  compose: { rows: /built images|^Memory/ },
 };
