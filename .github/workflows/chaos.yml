@@ -52,7 +52,7 @@ jobs:
           # runs/latest is a link to a run that is uploaded already.
           path: |
             results
-            !results/runs/latest
+            !results/**/runs/latest
 
   nightly:
     if: github.event_name != 'push'

@@ -63,11 +63,12 @@ export function stackWorkflow(
       `--out ${root}results/${out} --reporter github --reporter junit --reporter html`,
     ].join(SCRIPT);
   const asRoot = 'sudo -EH env "PATH=$PATH" faultline run';
+  const always = `${FIELD}if: \${{ !cancelled() }}`;
   const nightly = [
     "# The columns power and full need these tools, and root. sudo resets PATH.",
     "- run: sudo apt-get update && sudo apt-get install -y libnbd-bin e2fsprogs fuse3",
     run(asRoot, "table"),
-    ...(scenarios === null ? [] : [run(`${asRoot} ./${scenarios}`, "scenarios")]),
+    ...(scenarios === null ? [] : [run(`${asRoot} ./${scenarios}`, "scenarios") + always]),
     `- if: \${{ !cancelled() }}${FIELD}run: sudo chown -R "$(id -u)" results`,
   ];
   const text = `# The quick faults on each service on every push, and all faults each night.
