@@ -19,5 +19,6 @@ export const EXCUSES = [
   "fault-did-not-act",
   "rate-limit",
   "late-job",
+  "clients-stranded",
 ] as const;
 export type Excuse = (typeof EXCUSES)[number];

@@ -2,12 +2,15 @@
  * The one rule for what a disturbance of the test may excuse. An excused failure becomes `unknown`,
  * never a pass. No disturbance excuses wrong data. See docs/reference/unknown.md.
  */
+
 import { checkRealLinks } from "../../../harness/check/real-links.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { Concern, Excuse } from "../../../harness/record/excuse.ts";
 import type { CheckResult, GateResult } from "../../../harness/record/types.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
+import { systemOf } from "../../../harness/systems/registry.ts";
 import { isRateLimited, RATE_LIMIT_ADVICE } from "../../../harness/workload/rate-limit.ts";
+import { faultOf } from "../../faults/registry.ts";
 import { isFaultStep, nameOfStep } from "../../plan/steps.ts";
 import type { Evidence } from "./evidence.ts";
 
@@ -24,9 +27,8 @@ export function excused<Result extends CheckResult | GateResult>(
   evidence: Evidence,
 ): Result {
   if (result.verdict !== "fail") return result;
-  const all = [starvationIn, linkOutageIn, idleFaultIn, rateLimitIn, lateJobIn].map((find) =>
-    find(evidence),
-  );
+  const finders = [starvationIn, linkOutageIn, idleFaultIn, rateLimitIn, lateJobIn, strandedIn];
+  const all = finders.map((find) => find(evidence));
   const cause = all.find((found) => found?.explains.some((explained) => explained === concern));
   if (cause === undefined) return withLateJob(result, evidence);
   const why = `${result.why}; ${cause.why}`;
@@ -93,4 +95,25 @@ function lateJobIn({ events }: Evidence): Disturbance | undefined {
   if (jobs.length === 0) return undefined;
   const why = `a job was still running under the load: ${jobs.join(", ")} (set its label faultline.job)`;
   return { excuse: "late-job", why, explains: ["time", "outcome", "exits"] };
+}
+
+/**
+ * Clients at a site that is lost for good are never served again. The plan avoids that site
+ * (plan/client-sites.ts), unless only the run shows which host a role names.
+ */
+function strandedIn({ plan, injected, events, watchedTo }: Evidence): Disturbance | undefined {
+  const system = systemOf(plan.topology);
+  if (plan.swarm || system.vms === undefined) return undefined;
+  const topology = { ...system.topology(plan.topology), quorumSite: plan.topology.quorumSite };
+  const heals = eventsNamed(events, "fault").filter(
+    ({ state, at }) => state === "healed" && at < (watchedTo ?? 0),
+  );
+  const lostSites = injected.flatMap(({ step, target, at }) => {
+    if (!isFaultStep(step) || step.forMs !== null || !topology.hosts.includes(target)) return [];
+    if (heals.some((heal) => heal.fault === step.fault && heal.at > at)) return [];
+    return faultOf(step.fault)?.strands?.(step, { topology, resolve: () => target }) ?? [];
+  });
+  if (!plan.workload.spec.sites.every((site) => lostSites.includes(site))) return undefined;
+  const why = "the clients were at the lost site; place them at the other with clients.sites";
+  return { excuse: "clients-stranded", why, explains: ["time", "outcome"] };
 }

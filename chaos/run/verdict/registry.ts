@@ -2,9 +2,11 @@
  * Lists every checker of a run, in the order in which the verdict shows them. `checkersFor` inserts
  * the checkers of the system under test. Only those with `isSafety` apply to an unfinished run.
  */
+
 import type { RunChecker } from "../../../harness/check/checker.ts";
 import { GATE_CONCERNS } from "../../../harness/check/concerns.ts";
 import { checkIdleClients } from "../../../harness/check/idle-clients.ts";
+import { checkInvariants } from "../../../harness/check/invariants.ts";
 import { countOperations } from "../../../harness/check/operations.ts";
 import { checkerOf } from "../../../harness/check/registry.ts";
 import { checkReplies } from "../../../harness/check/replies.ts";
@@ -29,6 +31,7 @@ export interface CheckInput extends Facts {
 
 const REGISTRY: readonly RunChecker<CheckInput>[] = [
   { name: "selected", isSafety: true, check: checkSelected },
+  { name: "violation", check: checkUnselectedViolation },
   { name: "system", isSafety: true, check: ({ ofSystem }) => ofSystem },
   {
     name: "workload",
@@ -119,6 +122,14 @@ function checkSelected(facts: Facts): readonly CheckResult[] {
       const isEarly = isUnfinished && found.verdict === "pass" && violations.includes(found.name);
       return isEarly ? found : expectingViolation(found, violations);
     });
+}
+
+/** A broken invariant stops the simulator, so it counts even if the plan does not select them. */
+function checkUnselectedViolation({ plan, events }: Facts): readonly CheckResult[] {
+  const isBroken = events.some(
+    ({ source, what }) => source === "invariant" && what === "violation",
+  );
+  return isBroken && !plan.checks.includes("invariants") ? [checkInvariants(events)] : [];
 }
 
 /** Inverts a check that `expect.violations` names. An `unknown` one stays so: it showed nothing. */

@@ -70,6 +70,8 @@ export const VERDICT_MUTATIONS: readonly Mutation[] = [
   ),
   mutant("a late job excuses nothing", EXCUSES, ", lateJobIn", ""),
   mutant("every run counts as having a late job", EXCUSES, "jobs.length === 0", "false"),
+  mutant("stranded clients excuse nothing", EXCUSES, ", strandedIn", ""),
+  mutant("all clients count as stranded", EXCUSES, "lostSites.includes(site)", "true"),
   mutant("a rate limit excuses nothing", EXCUSES, ", rateLimitIn", ""),
   mutant("every error counts as a rate limit", EXCUSES, "2 * limited <= failures.length", "false"),
 ];
