@@ -67,7 +67,7 @@ export function committed(host: HostState, token: number): void {
     }
     case "copied": {
       const session = openSessionOf(host, next.session);
-      if (session !== null) noteCopied(session, next, host.now);
+      if (session !== null) noteCopied(session, next);
       return;
     }
     case "started":

@@ -11,7 +11,7 @@
 import type { DiskOp } from "../../disk/ops.ts";
 import type { Page } from "../../disk/page.ts";
 import type { VolumeId } from "../../identity.ts";
-import { BLOCKS_PER_EXTENT, type Instant } from "../../units.ts";
+import { BLOCKS_PER_EXTENT } from "../../units.ts";
 import { markCoverage } from "../../vm/host.ts";
 import type { BodyOf, CopiedBlockSum } from "../contract/frames.ts";
 import { sendStream } from "../session/send.ts";
@@ -141,9 +141,8 @@ export function onCopy(host: HostState, session: OpenSession, body: BodyOf<"copy
 export function noteCopied(
   { resync }: OpenSession,
   of: { readonly volume: VolumeId; readonly blocks: readonly CopiedBlockSum[] },
-  now: Instant,
 ): void {
-  if (resync?.side === "target") resync.stored(of.volume, of.blocks, now);
+  if (resync?.side === "target") resync.stored(of.volume, of.blocks);
 }
 
 export function sendCopiedIfDue(host: HostState): void {

@@ -4,7 +4,7 @@
  */
 
 import type { VolumeId } from "../../identity.ts";
-import { BLOCKS_PER_EXTENT, type Instant, type Milliseconds } from "../../units.ts";
+import type { Instant } from "../../units.ts";
 import { COPIED_MAX, type CopiedBlockSum, type ExtentList } from "../contract/frames.ts";
 import { entryOf } from "./keys.ts";
 import { Pacer } from "./pacer.ts";
@@ -24,16 +24,6 @@ const EXTENTS_PER_SUMS = 8;
  */
 const SUMS_BYTES = 6_000;
 const SUMS_WINDOW_MAX = 1024 * 1024;
-/**
- * While blocks arrive, the source has work, so the checksums are paced: this many a millisecond, and
- * more for each stored block. At the link's rate, comparing them would hold the source's event loop,
- * and so its guest, for 100 ms at a time.
- */
-const SUMS_PACE = { perMs: 32, perStoredBlock: 5 } as const;
-/** Unused time that this limit carries over. It covers the gaps between flushes. */
-const PACE_CARRIED: Milliseconds = 50;
-/** If no block arrives for this long, the source may be waiting for checksums. */
-const COPY_IDLE_AFTER: Milliseconds = 100;
 /** Acknowledge at this many blocks, to keep the source's window open. */
 const COPIED_AT_ONCE = COPIED_MAX / 2;
 
@@ -54,8 +44,6 @@ export class ResyncTarget {
   readonly #window = new ResyncWindow();
   /** Durable here, and not yet acknowledged. */
   readonly #copied = new Map<VolumeId, CopiedBlockSum[]>();
-  #storedAt: Instant = Number.NEGATIVE_INFINITY;
-  #sumsDueAt: Instant = Number.NEGATIVE_INFINITY;
 
   stepDown(): void {
     this.phase = "stepping-down";
@@ -86,18 +74,12 @@ export class ResyncTarget {
 
   /** The extents whose checksums may be sent now, if any. */
   takeRun(now: Instant): Readonly<ExtentRun> | undefined {
-    const isCopying = now - this.#storedAt < COPY_IDLE_AFTER;
-    if (isCopying && now < this.#sumsDueAt) return undefined;
     const inFlight = this.#sumsInFlight.length * SUMS_BYTES;
     const window = Math.min(this.#window.bytes, SUMS_WINDOW_MAX);
     if (this.#pacer.allowance(inFlight, window, now) === 0) return undefined;
     const run = this.#unsent.shift();
-    if (run === undefined) return undefined;
-    this.#sumsInFlight.push({ sentAt: now, inFlight: inFlight + SUMS_BYTES });
-    if (isCopying) {
-      const from = Math.max(this.#sumsDueAt, now - PACE_CARRIED);
-      this.#sumsDueAt = from + (run.count * BLOCKS_PER_EXTENT) / SUMS_PACE.perMs;
-    }
+    if (run !== undefined)
+      this.#sumsInFlight.push({ sentAt: now, inFlight: inFlight + SUMS_BYTES });
     return run;
   }
 
@@ -109,9 +91,7 @@ export class ResyncTarget {
     this.#window.acknowledged({ bytes: SUMS_BYTES, delay, inFlight: frame.inFlight });
   }
 
-  stored(volume: VolumeId, blocks: readonly CopiedBlockSum[], now: Instant): void {
-    this.#storedAt = now;
-    this.#sumsDueAt -= (blocks.length * SUMS_PACE.perStoredBlock) / SUMS_PACE.perMs;
+  stored(volume: VolumeId, blocks: readonly CopiedBlockSum[]): void {
     entryOf(this.#copied, volume, () => []).push(...blocks);
   }
 
