@@ -10,11 +10,8 @@
 import t from "tap";
 import { Ledger } from "../../../harness/systems/pair/invariants/ledger.ts";
 import { LockstepWatch, outputRule } from "../../../harness/systems/pair/invariants/lockstep.ts";
-import {
-  closedLog,
-  LogWatch,
-  silentStandby,
-} from "../../../harness/systems/pair/invariants/log-watch.ts";
+import { closedLog, LogWatch } from "../../../harness/systems/pair/invariants/log-watch.ts";
+import { StandbyWatch } from "../../../harness/systems/pair/invariants/silent-standby.ts";
 import type { Entry } from "../../../node/core/machine/entry.ts";
 import type { LockstepPeek } from "../../../node/core/pair/host/peek.ts";
 import { BOOT, look, NOTHING_DONE, OUTPUT, pair, RUNS, watchFor } from "./forged.ts";
@@ -165,9 +162,18 @@ await t.test("closed-log", (t) => {
 });
 
 await t.test("silent-standby", (t) => {
-  const checked = (role: "runner" | "standby") =>
-    silentStandby(look("b", { peek: { lockstep: inLockstep(role, 4) } }));
-  t.match(checked("standby"), /b is the standby but sends to clients/);
-  t.equal(checked("runner"), null);
+  const active = look("b", { peek: { ...RUNS, lockstep: inLockstep("runner", 4) } });
+  const standby = look("b", { peek: { lockstep: inLockstep("standby", 4) } });
+  const violation = /b is the standby but sends to clients/;
+  const watch = new StandbyWatch();
+  t.match(watch.sentToClients(standby), violation);
+  t.equal(watch.sentToClients(active), null);
+  watch.stepped(active);
+  t.equal(watch.sentToClients(standby), null, "before the pass, in the same step");
+  watch.passed("b");
+  t.match(watch.sentToClients(standby), violation, "after the pass, in the same step");
+  watch.stepped(active);
+  watch.stepped(standby);
+  t.match(watch.sentToClients(standby), violation, "in a later step, without a pass");
   t.end();
 });

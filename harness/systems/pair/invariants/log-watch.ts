@@ -1,7 +1,7 @@
 /**
  * The invariants on a VM's input log, the numbered entries that each host's instance of the VM (its
- * machine) executes: log-order, time, input-kept, closed-log and silent-standby. rule-watch.ts
- * calls them in the simulator. Each returns a description of the violation, or null.
+ * machine) executes: log-order, time, input-kept and closed-log. rule-watch.ts calls them in the
+ * simulator. Each returns a description of the violation, or null.
  */
 import type { RandomId } from "../../../../node/core/identity.ts";
 import type { Entry, Position, SessionId } from "../../../../node/core/machine/entry.ts";
@@ -102,10 +102,4 @@ function note({ input }: HostLog, entry: Entry): void {
 export function closedLog({ name, peek }: HostView): Finding {
   if (peek?.isClaiming !== true) return null;
   return `${name} acknowledges entries while it claims the right`;
-}
-
-/** silent-standby: only the active host sends to clients. */
-export function silentStandby({ name, peek }: HostView): Finding {
-  if (peek?.lockstep?.role !== "standby") return null;
-  return `${name} is the standby but sends to clients`;
 }

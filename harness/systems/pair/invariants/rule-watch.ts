@@ -29,12 +29,13 @@ import { type BlockKey, DiskImage } from "./disk-image.ts";
 import { intakeHasRight, promiseCoversLease } from "./intake.ts";
 import { Ledger } from "./ledger.ts";
 import { LockstepWatch, outputRule } from "./lockstep.ts";
-import { closedLog, LogWatch, silentStandby } from "./log-watch.ts";
+import { closedLog, LogWatch } from "./log-watch.ts";
 import { MachineChecksums } from "./machine-checksums.ts";
 import { counterMonotone, lineage, singleArbiter, staleNeverBoots } from "./pages.ts";
 import { OrphanWatch, oneGrant, oneRight, oneRunner } from "./rights.ts";
 import { type RuleName, SPLIT_RULES } from "./rules.ts";
 import { type StaleViews, sessionTruth } from "./session-truth.ts";
+import { StandbyWatch } from "./silent-standby.ts";
 import { type Finding, type PairView, peerIn, rightIn } from "./view.ts";
 import type { SilentDamage, Watch } from "./watch.ts";
 import {
@@ -82,6 +83,7 @@ export class RuleWatch implements Watch {
   readonly #ledger = new Ledger();
   readonly #lockstep = new LockstepWatch(this.#ledger);
   readonly #log = new LogWatch();
+  readonly #standby = new StandbyWatch();
   readonly #sums = new MachineChecksums();
   readonly #staleViews: StaleViews = new Map();
   readonly #orphans = new OrphanWatch();
@@ -125,7 +127,7 @@ export class RuleWatch implements Watch {
       else if (frame.kind === "rack") {
         const host = this.#refresh(name);
         if (host === null) return;
-        this.#check("silent-standby", silentStandby(host));
+        this.#check("silent-standby", this.#standby.sentToClients(host));
         this.#check("input-kept", this.#log.free(this.#currentView(), host, frame));
       }
     } else if (effect.kind === "note") {
@@ -139,6 +141,7 @@ export class RuleWatch implements Watch {
     } else if (effect.kind === "send-peer") {
       const { kind } = effect.frame.body;
       if (kind === "hello") this.#checkAll();
+      else if (kind === "pass") this.#standby.passed(name);
       else if (kind === "logged") {
         const host = this.#refresh(name);
         if (host !== null) this.#check("closed-log", closedLog(host));
@@ -176,7 +179,7 @@ export class RuleWatch implements Watch {
     const output = this.#ledger.release({ id }, frame);
     if (host === null) return;
     const view = this.#currentView();
-    this.#check("silent-standby", silentStandby(host));
+    this.#check("silent-standby", this.#standby.sentToClients(host));
     this.#check("output-rule", outputRule(view, host, output));
     this.#check("later-holder", this.#lockstep.replacedHostOutput(view, host, output));
     if (this.#options.isCompared)
@@ -186,6 +189,7 @@ export class RuleWatch implements Watch {
   stepped(name: string): void {
     const view = this.#currentView();
     const host = this.#refresh(name);
+    if (host !== null) this.#standby.stepped(host);
     this.#check("one-runner", oneRunner(view));
     if (host !== null) this.#check("stale-never-boots", staleNeverBoots(host));
     this.#check("no-orphan-vm", this.#orphans.check(view, this.#options.stepUs));
