@@ -40,6 +40,8 @@ export interface ResyncFigures {
   readonly megabytesPerSecond: number;
   readonly calmP99Ms: number;
   readonly resyncP99Ms: number;
+  /** Includes the time before the copy, in which the source marks its volume dirty. */
+  readonly slowestWriteMs: number;
   /** Writes of the guest during the resync, and how many of them did not succeed. */
   readonly writes: number;
   readonly failedWrites: number;
@@ -94,6 +96,7 @@ export async function timeFullResync(rig: PairRig, setup: ResyncSetup): Promise<
     megabytesPerSecond: (blocks * BLOCK_SIZE) / (to - from),
     calmP99Ms: p99Of(calm),
     resyncP99Ms: p99Of(during),
+    slowestWriteMs: Math.max(...writes.map(latencyOf)),
     writes: during.length,
     failedWrites: during.filter(({ latencyMs }) => latencyMs === null).length,
     starts: timesOf("started").length,
@@ -142,7 +145,10 @@ async function writeUntil(
 }
 
 /** A write that did not succeed counts as endless. */
+function latencyOf({ latencyMs }: TimedWrite): number {
+  return latencyMs ?? Number.POSITIVE_INFINITY;
+}
+
 function p99Of(writes: readonly TimedWrite[]): number {
-  const latencies = writes.map(({ latencyMs }) => latencyMs ?? Number.POSITIVE_INFINITY);
-  return percentile(latencies, 0.99) ?? Number.NaN;
+  return percentile(writes.map(latencyOf), 0.99) ?? Number.NaN;
 }

@@ -4,7 +4,7 @@
  * bits with `set` and `clear`, and then writes only the sectors that `takeChanged` returns.
  */
 import { invariant } from "../invariant.ts";
-import { SECTOR_SIZE } from "../units.ts";
+import { BLOCKS_PER_EXTENT, SECTOR_SIZE } from "../units.ts";
 import { type ChangedSector, differingSectors, takeAscending } from "./sectors.ts";
 import { type Crc32, type DiskReader, isBlank, viewOf } from "./slots.ts";
 
@@ -44,7 +44,20 @@ export function openBitmap(crc32: Crc32, stored: Uint8Array, count: number) {
     bytes[byte] = updated;
     changed.add(sector);
   };
+  // A sector holds a whole number of extents. Only a volume's last extent can be short.
+  const setExtent = (extent: number): void => {
+    const first = extent * BLOCKS_PER_EXTENT;
+    if (first + BLOCKS_PER_EXTENT > count) {
+      for (let index = first; index < count; index += 1) change(index, true);
+      return;
+    }
+    const { byte, sector } = positionOf(first);
+    bytes.fill(0xff, byte, byte + BLOCKS_PER_EXTENT / 8);
+    changed.add(sector);
+  };
   return {
+    /** For a bitmap that has a bit for each block. */
+    setExtents: (extents: readonly number[]): void => extents.forEach(setExtent),
     set: (index: number): void => change(index, true),
     clear: (index: number): void => change(index, false),
     /** Set bits, ascending. */

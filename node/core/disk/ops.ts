@@ -24,6 +24,8 @@ export type DiskOp =
       readonly set: readonly number[];
       readonly clear: readonly number[];
     }
+  /** Sets the dirty map's bits for every block of these extents. */
+  | { readonly op: "dirty-extents"; readonly volume: VolumeId; readonly extents: readonly number[] }
   | ({ readonly op: "block" } & ReadBlock);
 
 /** What a host finds on its disk at start. */

@@ -259,6 +259,9 @@ function applyAll(medium: Medium, disk: OpenDisk, ops: readonly DiskOp[]): void 
       case "dirty":
         changeBits(volumeOf(disk, op.volume)[op.op], op);
         break;
+      case "dirty-extents":
+        volumeOf(disk, op.volume).dirty.setExtents(op.extents);
+        break;
       case "block":
         writeBlock(medium.raw, volumeOf(disk, op.volume), op);
         break;

@@ -76,6 +76,10 @@ async function realRows(bench: Bench): Promise<readonly Row[]> {
       unit: "ms",
       note: `${median(valuesOf("calmP99Ms")).toFixed(0)} ms before it`,
     }),
+    figure(`Slowest write against ${COMPARED_RELEASE}`, ratiosOf("slowestWriteMs"), {
+      unit: "×",
+      decimals: 2,
+    }),
     figure(`Rate against ${COMPARED_RELEASE}`, ratiosOf("megabytesPerSecond"), {
       unit: "×",
       decimals: 2,

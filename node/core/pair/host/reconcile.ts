@@ -36,7 +36,12 @@ import { giveUpSilentPaths } from "../handshake/path-events.ts";
 import { joinIfDue, reportLevelChangeIfDue, sendLevelIfDue } from "../lockstep/join.ts";
 import { executeIfDue } from "../lockstep/standby.ts";
 import { pairIfDue, resumeHeldPair } from "../resync/pairing.ts";
-import { copyIfDue, isResyncBackingOff, mergeIfDue } from "../resync/source.ts";
+import {
+  acknowledgeSumsIfDue,
+  copyIfDue,
+  isResyncBackingOff,
+  mergeIfDue,
+} from "../resync/source.ts";
 import { sendChecksumsIfDue, sendCopiedIfDue, stepDownIfDue } from "../resync/target.ts";
 import { resolveTornIfDue } from "../resync/torn.ts";
 import { endBackOffIfDue } from "../session/close.ts";
@@ -98,6 +103,7 @@ function resync(host: HostState): void {
   stepDownIfDue(host);
   mergeIfDue(host);
   copyIfDue(host);
+  acknowledgeSumsIfDue(host);
   sendChecksumsIfDue(host);
   sendCopiedIfDue(host);
   sendMapsIfDue(host);

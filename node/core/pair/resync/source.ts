@@ -157,8 +157,8 @@ export function onMergeDurable(host: HostState, session: OpenSession): void {
 export function onSums(host: HostState, session: OpenSession, body: BodyOf<"sums">): void {
   const { resync } = session;
   if (resync?.side !== "source" || resync.phase !== "copying") return;
-  sendStream(host, session, { kind: "sums-next" });
   const { volume, first, sums } = body;
+  resync.sumsReceived(Math.ceil(sums.length / BLOCKS_PER_EXTENT));
   const unmarked: number[] = [];
   for (const [at, sum] of sums.entries()) {
     const lba = first + at;
@@ -178,6 +178,13 @@ export function onSums(host: HostState, session: OpenSession, body: BodyOf<"sums
   commitClearingIfDue(host, volume);
   if (unmarked.length > 0) copyUnmarkedBlocks(host, resync, volume, unmarked);
   reportProgress(host, resync);
+}
+
+/** At most one for each burst of events, so that a busy source receives fewer checksums. */
+export function acknowledgeSumsIfDue(host: HostState): void {
+  const { session } = host;
+  if (session.kind !== "open" || session.resync?.side !== "source" || host.isMoreDue) return;
+  if (session.resync.takeSumsAcknowledgement()) sendStream(host, session, { kind: "sums-next" });
 }
 
 /** A write to the block is in flight, so the checksums may differ for now. */

@@ -7,6 +7,7 @@ import type { Lba } from "../../units.ts";
 
 /** Half a word, so that a mask stays a small integer. */
 const BITS = 16;
+const FULL_MASK = (1 << BITS) - 1;
 
 export class BlockSet {
   readonly #masks = new Map<number, number>();
@@ -33,6 +34,20 @@ export class BlockSet {
     if (mask === 0) this.#masks.delete(key);
     else this.#masks.set(key, mask);
     return true;
+  }
+
+  /** Adds the blocks from `first` up to `end`. Returns whether that changed the set. */
+  addRange(first: Lba, end: Lba): boolean {
+    const before = this.#size;
+    for (let lba = first; lba < end; ) {
+      const isNewGroup = lba % BITS === 0 && lba + BITS <= end && !this.#masks.has(lba / BITS);
+      if (isNewGroup) {
+        this.#masks.set(lba / BITS, FULL_MASK);
+        this.#size += BITS;
+      } else this.put(lba, true);
+      lba += isNewGroup ? BITS : 1;
+    }
+    return this.#size > before;
   }
 
   /** The first block of each group of 16 that has a member. */

@@ -67,14 +67,16 @@ export class DirtyMap {
     return set.length > 0 ? [{ op: "dirty", volume, set, clear: [] }] : [];
   }
 
+  /** Lists no single blocks: for a whole volume, that would stall the guest. */
   addExtents(volume: VolumeId, extents: Iterable<number>): DiskOp[] {
     const size = blocksOf(this.#volumes, volume);
-    const blocks: Lba[] = [];
+    const dirty = entryOf(this.#blocks, volume, () => new BlockSet());
+    const added: number[] = [];
     for (const extent of extents) {
-      const end = Math.min((extent + 1) * BLOCKS_PER_EXTENT, size);
-      for (let lba = extent * BLOCKS_PER_EXTENT; lba < end; lba += 1) blocks.push(lba);
+      const first = extent * BLOCKS_PER_EXTENT;
+      if (dirty.addRange(first, Math.min(first + BLOCKS_PER_EXTENT, size))) added.push(extent);
     }
-    return this.add(volume, blocks);
+    return added.length > 0 ? [{ op: "dirty-extents", volume, extents: added }] : [];
   }
 
   /** @param isHole true for an extent that is known to be all zeros in both copies */

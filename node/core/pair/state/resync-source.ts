@@ -44,6 +44,10 @@ export class ResyncSource {
   intents: readonly ExtentList[] | null = null;
   /** Extents whose checksums the target has not sent yet. */
   readonly #uncompared = new Set<BlockKey>();
+  /** The number of extents in each `sums` frame that was compared and not yet acknowledged. */
+  readonly #unacknowledgedSums: number[] = [];
+  /** Copied blocks that no such acknowledgement has used up. */
+  #copyCredit = 0;
   #extents = 0;
   #reportedTenth = 0;
   /** From `#head` on: blocks known to differ, not yet read. Shifting a long array is slow. */
@@ -97,6 +101,28 @@ export class ResyncSource {
     this.phase = "copying";
   }
 
+  sumsReceived(extents: number): void {
+    this.#unacknowledgedSums.push(extents);
+  }
+
+  /**
+   * Whether to acknowledge a `sums` frame now, which lets the target send another. Comparing a
+   * whole volume at once would stall the guest, so the rest of the comparison is spread over the
+   * copy of the queued blocks. It never waits for a copy that has nothing in flight.
+   */
+  takeSumsAcknowledgement(): boolean {
+    const [extents] = this.#unacknowledgedSums;
+    if (extents === undefined) return false;
+    if (this.#copying.size > 0) {
+      const queued = this.#queue.length - this.#head;
+      const share = (queued * extents) / (extents + this.#uncompared.size);
+      if (this.#copyCredit < share) return false;
+      this.#copyCredit -= share;
+    }
+    this.#unacknowledgedSums.shift();
+    return true;
+  }
+
   compared(extent: BlockKey): void {
     this.#uncompared.delete(extent);
   }
@@ -146,6 +172,7 @@ export class ResyncSource {
     const copy = this.#copying.get(key);
     if (copy === undefined) return null;
     this.#copying.delete(key);
+    this.#copyCredit += 1;
     const delay = now - copy.since;
     this.pacer.acknowledged(BLOCK_SIZE, delay);
     this.window.acknowledged({ bytes: BLOCK_SIZE, delay, inFlight: copy.inFlight });

@@ -6,7 +6,7 @@
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import { unreachable } from "../../../../node/core/invariant.ts";
-import { BLOCK_SIZE, ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
+import { BLOCK_SIZE, extentOf, ZERO_BLOCK_SUM } from "../../../../node/core/units.ts";
 import { BLOCKS, type Disk } from "./world-state.ts";
 
 export function apply(disk: Disk, op: DiskOp): void {
@@ -28,6 +28,12 @@ export function apply(disk: Disk, op: DiskOp): void {
       for (const bit of op.set) bits.add(bit);
       for (const bit of op.clear) bits.delete(bit);
       disk[op.op].set(op.volume, bits);
+      return;
+    }
+    case "dirty-extents": {
+      const blocks = Array.from({ length: BLOCKS }, (_, lba) => lba);
+      const set = blocks.filter((lba) => op.extents.includes(extentOf(lba)));
+      apply(disk, { op: "dirty", volume: op.volume, set, clear: [] });
       return;
     }
     default:

@@ -139,6 +139,11 @@ export const MIRROR_MUTATIONS: readonly Mutation[] = [
         find: 'return set.length > 0 ? [{ op: "dirty", volume, set, clear: [] }] : [];',
         replace: "return [];",
       },
+      {
+        file: "node/core/pair/state/dirty-map.ts",
+        find: 'return added.length > 0 ? [{ op: "dirty-extents", volume, extents: added }] : [];',
+        replace: "return [];",
+      },
     ],
   },
   {
