@@ -31,7 +31,7 @@ RUN test -x /usr/sbin/iptables-nft-restore || { apt-get update \\
  && apt-get install -y --no-install-recommends iptables && rm -rf /var/lib/apt/lists; }
 COPY --from=proxy /toxiproxy /toxiproxy
 COPY holder.mjs /holder.mjs
-ENTRYPOINT ["node", "--max-semi-space-size=1", "--v8-pool-size=1", "/holder.mjs"]
+ENTRYPOINT ["node", "/holder.mjs"]
 `;
 
 /**

@@ -35,9 +35,6 @@ const LOADER = [
   'require("vm").runInThisContext(code, "faultline-agent")(require, "file:///"); });',
 ].join(" ");
 
-/** Keeps the agent small, and its collections short, since every link waits for them. */
-const SMALL_HEAP = "--max-semi-space-size=2";
-
 /** None of these concerns keys, host checks or jump hosts, which stay as the user set them. */
 const SSH_OPTIONS = [
   "BatchMode=yes",
@@ -69,7 +66,7 @@ export interface Login {
 export async function logIn(site: Site, env: Env): Promise<Login> {
   const { destination } = site;
   if (destination === null)
-    return { child: start([process.execPath, SMALL_HEAP, "-e", LOADER], env), hostName: null };
+    return { child: start([process.execPath, "-e", LOADER], env), hostName: null };
   const ssh = findOnPath("ssh", env["PATH"]);
   if (ssh === null) throw siteError(site, "there is no ssh on PATH", "Install OpenSSH's client.");
   const shown = await execa(ssh, ["-G", "--", destination], {
@@ -86,7 +83,7 @@ export async function logIn(site: Site, env: Env): Promise<Login> {
   // The run's key travels over this login, so a host check that is off is turned on.
   const isUnchecked = ["false", "no", "off"].includes(setting("stricthostkeychecking"));
   const options = [...SSH_OPTIONS, ...(isUnchecked ? ["StrictHostKeyChecking=yes"] : [])];
-  const remote = `exec ${site.node} ${SMALL_HEAP} -e '${LOADER}'`;
+  const remote = `exec ${site.node} -e '${LOADER}'`;
   const command = [ssh, ...options.flatMap((option) => ["-o", option]), "--", destination, remote];
   return {
     child: start(command, env),
