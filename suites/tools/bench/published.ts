@@ -2,6 +2,7 @@
  * The figures that the manual shows, by group. Each group here has markers in
  * docs/internals/measurements.md. Any other row or group is printed only.
  */
+import { CAPACITY_COLUMNS } from "./accuracy/capacity.ts";
 import { HEADLINE_COLUMNS } from "./headline.ts";
 import { LIMITS_COLUMNS } from "./limits.ts";
 import type { Selection } from "./report.ts";
@@ -15,8 +16,8 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "lockstep-kills": { rows: KILLS },
   lockstep: { rows: /^downtime, migration/ },
   stalls: { rows: /longest stall|first alert/ },
-  "false-failovers": { rows: /^false failovers/ },
-  "lockstep-false-failovers": { rows: /^false failovers/ },
+  "false-failovers": { rows: /^false failovers in `local`/ },
+  "lockstep-false-failovers": { rows: /^false failovers in `local`/ },
   limits: { rows: /^At /, columns: LIMITS_COLUMNS },
   accuracy: {
     rows: /^(Level \d|PostgreSQL),/,
@@ -28,10 +29,9 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
       "Answers at +25 %, -25 %",
     ],
   },
-  capacity: { rows: /^Packets|error of|^Copy|^Time|^Peak/ },
-  "answer-time": { rows: /: answer; / },
+  capacity: { rows: /^\d+ ms, /, columns: CAPACITY_COLUMNS },
   "resync-rate": { rows: /^[`…]/ },
   native: { rows: /slope|pgbench|against/ },
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes/ },
-  "real-sites": { rows: /./ },
+  "real-sites": { rows: /^(Level|Relay|`limits|Its answer)/ },
 };

@@ -33,12 +33,34 @@ const QUESTION = [
   ],
 ];
 
+export const CAPACITY_COLUMNS = [
+  "Round trip and link",
+  "Bandwidth needed",
+  `First copy of ${LOAD.dataSize}`,
+];
+
+interface Need {
+  readonly needed: number;
+  readonly copyMs: number;
+}
+
+/** @param real what real packets gave, if `found` is a prediction of it */
+function rowOf(what: string, found: Need, real?: Need): Row {
+  const cells = [describeBitRate(found.needed), describeTime(found.copyMs)];
+  if (real === undefined) return { ...fact(what, cells.join("; ")), cells };
+  const isMet = [found.needed / real.needed, found.copyMs / real.copyMs].every(
+    (ratio) => 100 * Math.abs(ratio - 1) <= TOLERANCE_PERCENT,
+  );
+  const target = `within ${TOLERANCE_PERCENT} % of real packets`;
+  return { ...fact(what, cells.join("; "), { target, isMet }), cells };
+}
+
 export function capacity(bench: Bench): Promise<readonly Row[]> {
   return withRecords(async (folder) => {
     const runCell = await cellRunnerIn(folder);
     const rows: Row[] = [];
     for (const rttMs of DISTANCES_MS) {
-      const measure = async (bed: Cell["bed"]) => {
+      const measure = async (bed: Cell["bed"]): Promise<Need> => {
         bench.say(`capacity: ${bed} at ${rttMs} ms`);
         const point = await runCell({ bed, requests: 100, flags: { ...LOAD, rtt: `${rttMs}ms` } });
         return {
@@ -47,24 +69,9 @@ export function capacity(bench: Bench): Promise<readonly Row[]> {
         };
       };
       const real = await measure("packets");
-      const found = `${describeBitRate(real.needed)}; ${describeTime(real.copyMs)}`;
-      rows.push(
-        fact(`Packets at ${rttMs} ms: bandwidth needed; first copy of ${LOAD.dataSize}`, found),
-      );
-      for (const bed of ["sim", "local"] as const) {
-        const own = await measure(bed);
-        const errors = [own.needed / real.needed, own.copyMs / real.copyMs].map(
-          (ratio) => 100 * (ratio - 1),
-        );
-        rows.push(
-          within(
-            `… error of the bandwidth, then of the time, in \`${bed}\`, %`,
-            errors,
-            -TOLERANCE_PERCENT,
-            TOLERANCE_PERCENT,
-          ),
-        );
-      }
+      rows.push(rowOf(`${rttMs} ms, real packets`, real));
+      for (const bed of ["sim", "local"] as const)
+        rows.push(rowOf(`${rttMs} ms, \`${bed}\``, await measure(bed), real));
     }
     const ping = join(folder, "ping.txt");
     writeFileSync(
