@@ -226,8 +226,12 @@ await t.test(
 );
 
 await t.test("a failed real run is shrunk, and its result is repeated", async (t) => {
-  const steps = [{ atMs: 0, fault: "kill-host", on: "active" }];
-  const scenario = { beds: ["local"], workload: "short", steps, expect: { boots: 0 } };
+  // The standby boots the VM, which the scenario forbids. A starved machine does not excuse that.
+  const steps = [
+    { atMs: 0, fault: "delay-link", on: "standby", latencyMs: 2 },
+    { atMs: 0, fault: "kill-host", on: "active" },
+  ];
+  const scenario = { beds: ["local"], workload: "short", steps, expect: { mustNotBoot: [1] } };
   writeFileSync(join(cwd, "no-boot.json"), JSON.stringify(scenario));
   t.equal((await faultline("run", "no-boot.json", "--out", "boot")).status, 1);
   const { status, out, err } = await faultline("shrink", "boot/runs/latest", "--times", "1");
