@@ -184,6 +184,8 @@ async function runCluster(
     const hint = options.level === 1 && controller ? POOL_HINT : STATUS_HINT;
     if (!isUp) onProgress(`not redundant: ${plainHosts(describeHosts(rig))}. ${hint}`);
     if (signal.aborted) return null;
+    // Starting hosts answer pings late, so the first calibration can leave the links too short.
+    await rig.real.calibrate();
     const service = await ClusterService.open(rig, {
       name,
       folder,
