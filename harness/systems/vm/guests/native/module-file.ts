@@ -54,7 +54,7 @@ export async function loadNativeGuest(
   path: string,
   taken: readonly string[],
 ): Promise<GuestDefinition> {
-  const kind = { noun: "guest", schema, guide: "docs/guides/guests.md" };
+  const kind = { noun: "guest", schema, guide: "docs/guides/protect-a-program.md" };
   const guest = await importUserModule<GuestFile>(path, kind);
   const { name = nameOf(path, taken), data, command, install, ...members } = guest;
   if (taken.includes(name))
