@@ -105,7 +105,8 @@ const BUNDLED = new Set([
   "bin/agent.script",
   ...Object.keys(PROGRAMS).map((name) => `bin/${name}.js`),
 ]);
-const PACKAGE = /^node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/;
+/** The innermost package of a path, since npm nests some. */
+const PACKAGE = /^(?:.*\/)?node_modules\/(?:@[^/]+\/)?[^/]+(?=\/)/;
 
 /** For a package that ships no license text, such as toxiproxy-node-client. */
 function declaredLicense(folder) {
@@ -122,7 +123,7 @@ function writeLicenses(inputs) {
     const file = readdirSync(join(ROOT, folder)).find((name) => /^licen[cs]e/i.test(name));
     const text =
       file === undefined ? declaredLicense(folder) : readFileSync(join(ROOT, folder, file), "utf8");
-    return `${folder.replace("node_modules/", "")}\n\n${text}`;
+    return `${folder.split("node_modules/").at(-1)}\n\n${text}`;
   });
   writeFileSync(join(DIST, LICENSES), texts.join("\n---\n\n"));
 }

@@ -7,15 +7,17 @@ import { readFileSync } from "node:fs";
 import { constants, getPriority, setPriority } from "node:os";
 import { createInterface } from "node:readline";
 import { lanesOf, runScheduled } from "./test-schedule.mjs";
-import { tierOf } from "./test-tiers.mjs";
+import { canShareProcess, tierOf } from "./test-tiers.mjs";
 
 /** Seconds by path below suites/. test-times.mjs refreshes them. */
 const TIMES = JSON.parse(readFileSync(new URL("test-times.json", import.meta.url), "utf8"));
 /** A file without a time may be long, so it starts before most others. */
 const UNMEASURED_SECONDS = 60;
+/** The files of a group have no stored times. */
+const SHORT_SECONDS = 1;
 
 /**
- * The quick files of each group share a process. A process for each would spend most of its time
+ * The short files of each group share a process. A process for each would spend most of its time
  * on loading and compiling. A file belongs to the first group that has its folder. Real-time files
  * have groups of their own, which hold their lanes.
  */
@@ -31,12 +33,26 @@ const pathOf = (file) => file.replace("dist/suites/", "").replace(/\.js$/, ".ts"
 const isQuick = (file) => tierOf(pathOf(file)) === "quick";
 
 function groupOf(file) {
-  if (!isQuick(file)) return undefined;
+  if (!canShareProcess(pathOf(file))) return undefined;
   return GROUPS.find((folders) => folders.some((folder) => pathOf(file).startsWith(`${folder}/`)));
 }
 
-/** The figures of a failover on real processes. They are printed at once, as progress. */
-const FIGURES = /^\s*# (local|compose) \S+: downtime /;
+/** run-together.mjs prints this after each file. */
+const FILE_END = /^# (\S+) took \d+ ms of CPU time$/;
+
+/** Returns a reader for the lines of a group, which reports each of its files as it ends. */
+function followGroup(onFileEnd) {
+  let start = performance.now();
+  let isGood = true;
+  return (line) => {
+    if (line.startsWith("not ok")) isGood = false;
+    const [, file] = FILE_END.exec(line) ?? [];
+    if (file === undefined) return;
+    onFileEnd({ path: pathOf(file), isGood, took: Math.round(performance.now() - start) });
+    start = performance.now();
+    isGood = true;
+  };
+}
 
 /** tap's default timeout, in seconds. */
 const TIMEOUT = "1200";
@@ -49,7 +65,7 @@ function lowerPriority(child, priority) {
 }
 
 /** Runs one file, or the selected files of a group. */
-async function runFile({ file, args }, flags, isYielding) {
+async function runFile({ file, args }, flags, isYielding, onFileEnd) {
   const start = performance.now();
   const child = spawn(process.execPath, [...flags, ...args], {
     stdio: ["ignore", "pipe", "inherit"],
@@ -65,9 +81,10 @@ async function runFile({ file, args }, flags, isYielding) {
     child.on("close", (status) => resolve(status === 0));
   });
   const lines = [];
+  const follow = followGroup(onFileEnd);
   for await (const line of createInterface({ input: child.stdout })) {
     lines.push(line);
-    if (FIGURES.test(line)) console.log(line.trim());
+    follow(line);
   }
   const isGood = await ended;
   const isEmpty = isGood && !lines.some((line) => /^(not )?ok /.test(line));
@@ -75,10 +92,11 @@ async function runFile({ file, args }, flags, isYielding) {
 }
 
 /**
- * @param report gets the result of each file as a TAP subtest, and the line that closes it
+ * @param report gets the output of each process as a TAP subtest
+ * @param onFileEnd gets the path of each file below suites/, its result and its time
  * @param flags for Node
  */
-export async function runSuites(files, report, flags) {
+export async function runSuites(files, { report, onFileEnd }, flags) {
   const groups = GROUPS.flatMap((group) => {
     const own = files.filter((file) => groupOf(file) === group);
     const file = own.length === 1 ? own[0] : `dist/suites/{${group.join(",")}}`;
@@ -90,14 +108,17 @@ export async function runSuites(files, report, flags) {
   const jobs = [...groups, ...alone].map((job) => ({
     ...job,
     lanes: [...new Set(job.own.map(pathOf).flatMap(lanesOf))],
-    seconds: TIMES[pathOf(job.file)] ?? UNMEASURED_SECONDS,
+    seconds: groupOf(job.own[0])
+      ? job.own.length * SHORT_SECONDS
+      : (TIMES[pathOf(job.file)] ?? UNMEASURED_SECONDS),
     isQuick: job.own.every(isQuick),
   }));
   await runScheduled(jobs, async (job, isYielding) => {
-    const { file, lines, isGood, isEmpty, took } = await runFile(job, flags, isYielding);
+    const { file, lines, isGood, isEmpty, took } = await runFile(job, flags, isYielding, onFileEnd);
     const remark = isEmpty ? "SKIP no tests found" : `time=${took}ms`;
     const point = `${isGood ? "" : "not "}ok - ${file} # ${remark}`;
     const body = lines.map((line) => `    ${line}\n`).join("");
-    report({ text: `# Subtest: ${file}\n${body}${point}\n`, point, isGood });
+    report({ text: `# Subtest: ${file}\n${body}${point}\n`, isGood });
+    if (!groupOf(job.own[0])) onFileEnd({ path: pathOf(file), isGood, took });
   });
 }

@@ -8,6 +8,7 @@
  * - `hosts`: the others. Their clusters reserve addresses, so they can run beside the first two
  */
 import { existsSync, readFileSync } from "node:fs";
+import { availableParallelism } from "node:os";
 
 const REAL_TIME = [
   /^(e2e|project\/package|node\/io|harness\/(local|workload|adapter))\//,
@@ -31,9 +32,6 @@ const LANE_BY_IMPORT = {
   servers: /support\/(servers|native|gallery|vm-image)\.ts"/,
 };
 const ALL_LANES = [...Object.keys(LANE_BY_IMPORT), "hosts"];
-
-/** Hosts time out after 200 ms, so no more real-time files run than a small machine has cores. */
-const REAL_TIME_AT_ONCE = 2;
 
 /**
  * Empty for a file that only computes.
@@ -65,14 +63,16 @@ function inOrder(waiting) {
   );
 }
 
-/** Slow real-time files need the second core. The quick ones tolerate load. */
+/** Slow real-time files need half of the cores. The quick ones tolerate load. */
 const needsCore = (job) => isRealTime(job) && !job.isQuick;
 
-function canStart(job, running, waiting) {
+function canStart(job, running, waiting, cores) {
   const sameKind = running.filter((other) => isRealTime(other) === isRealTime(job));
-  if (!isRealTime(job)) return sameKind.length < ([...running, ...waiting].some(needsCore) ? 1 : 2);
+  if (!isRealTime(job))
+    return sameKind.length < ([...running, ...waiting].some(needsCore) ? cores / 2 : cores);
   const isLaneHeld = (lane) => running.some((other) => other.lanes.includes(lane));
-  return sameKind.length < REAL_TIME_AT_ONCE && !job.lanes.some(isLaneHeld);
+  // Hosts time out after 200 ms, so no more real-time files run than the machine has cores.
+  return sameKind.length < cores && !job.lanes.some(isLaneHeld);
 }
 
 /**
@@ -81,11 +81,13 @@ function canStart(job, running, waiting) {
  * @param jobs each with its `lanes`, its expected `seconds`, and whether it `isQuick`
  * @param run gets a job, and whether it must yield its core to the real-time files
  */
-export async function runScheduled(jobs, run) {
+export async function runScheduled(jobs, run, cores = availableParallelism()) {
   const waiting = new Set(jobs);
   const running = new Map();
   while (waiting.size + running.size > 0) {
-    const job = inOrder([...waiting]).find((next) => canStart(next, [...running.keys()], waiting));
+    const job = inOrder([...waiting]).find((next) =>
+      canStart(next, [...running.keys()], waiting, cores),
+    );
     if (job === undefined) {
       await Promise.race(running.values());
       continue;

@@ -1,4 +1,4 @@
-/** Assigns every test file to one tier, and each tier to the command that runs it. */
+/** Assigns every test file to one tier. */
 import { existsSync, readdirSync } from "node:fs";
 
 /** Folders below suites/ whose tests start clusters, servers or a browser, or simulate many runs. */
@@ -7,13 +7,18 @@ const SLOW = [
   ...["compare", "dr", "limits", "random", "shrink", "vms"].map((name) => `chaos/${name}`),
 ];
 
-const COMMANDS = {
-  quick: "npm test",
-  slow: "npm test -- --slow",
-  package: "npm test -- --package",
-  long: "npm test -- --long",
-  applications: ".ci/run --applications",
-};
+/** Also slow: folders of many short files, which share a process as the quick ones do. */
+const SLOW_IN_SUM = [
+  ...["batch", "cli", "faults", "guests", "plan", "run", "suite", "timeline"].map(
+    (name) => `chaos/${name}`,
+  ),
+  ...["compat", "harness/local", "harness/ssh", "harness/workload"],
+  ...["node/core/disk", "node/core/pair", "node/io", "node/machine"],
+];
+
+const isIn = (folders, file) => folders.some((folder) => file.startsWith(`${folder}/`));
+
+const TIERS = ["quick", "slow", "package", "long", "applications"];
 
 /** @param file its path below suites/ */
 export function tierOf(file) {
@@ -22,17 +27,20 @@ export function tierOf(file) {
   if (file.startsWith("project/package/")) return "package";
   if (file.includes("/quick/")) return "quick";
   if (file.includes("/slow/")) return "slow";
-  return SLOW.some((folder) => file.startsWith(`${folder}/`)) ? "slow" : "quick";
+  return isIn([...SLOW, ...SLOW_IN_SUM], file) ? "slow" : "quick";
 }
 
-/** Every tier with its command and files. `--slow` includes the quick tier, as does no flag. */
+export function canShareProcess(file) {
+  return tierOf(file) === "quick" || (isIn(SLOW_IN_SUM, file) && !file.includes("/slow/"));
+}
+
+/** Every tier with its files. `--slow` includes the quick tier, as does no flag. */
 export function tiersFor(flags) {
   const all = existsSync("suites") ? readdirSync("suites", { recursive: true }) : [];
   const files = all.filter((it) => it.endsWith(".test.ts"));
   const quick = flags.slow || Object.keys(flags).length === 0;
-  return Object.entries(COMMANDS).map(([name, command]) => ({
+  return TIERS.map((name) => ({
     name,
-    command,
     isChosen: { ...flags, quick }[name] === true,
     files: files
       .filter((file) => tierOf(file) === name)

@@ -1,8 +1,8 @@
 /**
  * Builds, then runs the tests. The last line is `N passed, N failed`. It counts assertions, plus one
- * failure for a failed build or a run without assertions. The lines before it name what did not run.
- * Without arguments, costly tests run at their small size (suites/support/size.ts).
- * Usage: node .config/test.mjs [--slow] [--package] [--long] | file ...
+ * failure for a failed build or a run without assertions. The line before it names what did not run.
+ * The quick and the slow tier run costly tests at their small size (suites/support/size.ts).
+ * Usage: node .config/test.mjs [--slow [--part <name>]...] [--package] [--long] | file ...
  */
 import { spawnSync } from "node:child_process";
 import { createWriteStream, existsSync, mkdirSync } from "node:fs";
@@ -10,6 +10,7 @@ import { parseArgs } from "node:util";
 import { refuseWindows } from "./refuse-windows.mjs";
 import { runSuites } from "./run-suites.mjs";
 import { countTap } from "./tap-counter.mjs";
+import { PARTS, partOf } from "./test-parts.mjs";
 import { tiersFor } from "./test-tiers.mjs";
 
 refuseWindows("npm test");
@@ -20,13 +21,24 @@ const RAW_TAP = ".tap/last-run.tap";
 const isTimed = (file) =>
   /\/e2e\/(failover\/recovery-time|stacks\/cells)\.|\/long\/same-plans\./.test(file);
 
-const { values: flags, positionals: named } = parseArgs({
-  options: { slow: { type: "boolean" }, package: { type: "boolean" }, long: { type: "boolean" } },
+const { values, positionals: named } = parseArgs({
+  options: {
+    slow: { type: "boolean" },
+    package: { type: "boolean" },
+    long: { type: "boolean" },
+    part: { type: "string", multiple: true },
+  },
   allowPositionals: true,
 });
 
+const { part: parts, ...flags } = values;
+if (parts !== undefined && !(flags.slow && parts.every((part) => PARTS.includes(part)))) {
+  console.error(`--part needs --slow, and one of ${PARTS.join(", ")}`);
+  process.exit(2);
+}
+
 const isPlain = named.length + Object.keys(flags).length === 0;
-process.env.FAULTLINE_TEST_SIZE ??= isPlain ? "small" : "full";
+process.env.FAULTLINE_TEST_SIZE ??= named.length > 0 || flags.long ? "full" : "small";
 
 const asBuilt = (word) => word.replace(/^suites\/(.*)\.ts$/, "dist/suites/$1.js");
 
@@ -35,6 +47,19 @@ const TAP_AS_BUILT = "node_modules/@tapjs/test/test-built/node_modules";
 
 function buildTap() {
   if (!existsSync(TAP_AS_BUILT)) spawnSync("node_modules/.bin/tap", ["build"], { stdio: "ignore" });
+}
+
+/** The figures of a failover on real processes. */
+const FIGURES = /# (local|compose) \S+: downtime .*/g;
+
+const secondsByPart = new Map();
+
+function onFileEnd({ path, isGood, took }) {
+  const seconds = took / 1_000;
+  console.log(`${isGood ? "" : "not "}ok - suites/${path} (${seconds.toFixed(1)} s)`);
+  if (!flags.slow) return;
+  const part = partOf(path);
+  secondsByPart.set(part, (secondsByPart.get(part) ?? 0) + seconds);
 }
 
 /**
@@ -48,23 +73,27 @@ async function countSuites(runAll) {
   const total = { passed: 0, failed: 0, skipped: 0 };
   let count = 0;
   const failures = [];
+  const figures = [];
   raw.write("TAP version 14\n");
-  const report = ({ text, point, isGood }) => {
+  const report = ({ text, isGood }) => {
     raw.write(text);
     const counts = countTap(text, (line) => {
       if (line.startsWith("not ok")) failures.push(line.split("\n")[0]);
-      console.log(line);
+      if (!(isPlain && line.startsWith("skipped"))) console.log(line);
     });
     count += 1;
     total.skipped += counts.skipped;
     total.passed += counts.passed;
     total.failed += Math.max(counts.failed, isGood ? 0 : 1);
-    console.log(point);
+    figures.push(...(text.match(FIGURES) ?? []));
   };
   // Source maps slow the start of every process, so only named files get them.
   const nodeFlags = named.length > 0 ? ["--enable-source-maps"] : [];
-  await runAll((files) => runSuites(files.map(asBuilt), report, nodeFlags));
+  await runAll((files) => runSuites(files.map(asBuilt), { report, onFileEnd }, nodeFlags));
   raw.end(`1..${count}\n`);
+  for (const line of figures) console.log(line);
+  for (const [part, seconds] of secondsByPart)
+    console.log(`time: ${seconds.toFixed(0)} s in the files of part ${part}`);
   // Repeated here, because CI services often show only the end of a log.
   for (const failure of failures) console.log(failure);
   return total;
@@ -85,22 +114,19 @@ function fail(why) {
 const counted = (count, noun) => `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 function printNotRun(tiers, skipped) {
-  if (isPlain) console.log("left out: the static checks; run npm run check");
-  if (process.env.FAULTLINE_TEST_SIZE === "small")
-    console.log("left out: the full size of costly tests; run npm test -- --slow");
-  for (const { files, command, isChosen } of tiers) {
-    if (!isChosen) console.log(`left out: ${counted(files.length, "file")}; run ${command}`);
-  }
-  const remedy = skipped === 0 ? "" : "; .ci/run installs what they need and runs them";
-  console.log(`skipped: ${counted(skipped, "test")}${remedy}`);
+  const others = tiers.filter(({ isChosen }) => !isChosen).flatMap(({ files }) => files);
+  const leftOut = `; left out: ${counted(others.length, "file")} of other tiers (docs/CONTRIBUTING.md)`;
+  console.log(`skipped: ${counted(skipped, "test")}${others.length === 0 ? "" : leftOut}`);
 }
 
 const tiers = named.length > 0 ? [] : tiersFor(flags);
 const filesOf = (...names) =>
   tiers.flatMap(({ name, isChosen, files }) => (isChosen && names.includes(name) ? files : []));
 
+const isInParts = (file) => parts?.includes(partOf(file.replace("suites/", ""))) ?? true;
+
 async function runAll(run) {
-  const files = [...named, ...filesOf("quick", "slow", "long")];
+  const files = [...named, ...filesOf("quick", "slow").filter(isInParts), ...filesOf("long")];
   for (const file of files.filter(isTimed)) await run([file]);
   await run(files.filter((file) => !isTimed(file)));
   // Packing may rebuild dist/, so no other test may run beside it.

@@ -1,5 +1,5 @@
-# Faultline's own long tests, the search for mutants and the real applications. Projects that use
-# Faultline need only chaos.yml.
+# Faultline's own long tests, the search for mutants, the real applications, and the slow tier at its
+# full size. Projects that use Faultline need only chaos.yml.
 name: nightly
 
 on:
@@ -12,11 +12,14 @@ permissions:
 
 jobs:
   long:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 150
     strategy:
       fail-fast: false
-      matrix: { part: [nightly, applications] }
+      matrix:
+        part: [nightly, applications, part sim, part hosts, part servers, part docker]
+    env:
+      FAULTLINE_TEST_SIZE: full
     # .ci/run needs root on Debian 12. It starts a Docker engine, whose data in /tmp cannot be on
     # the container's overlay file system.
     container:
@@ -31,6 +34,8 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
       - run: git config --global --add safe.directory "$PWD"
+      # Ubuntu's kernel refuses user namespaces to a process without capabilities, as some tests are.
+      - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
       - run: .ci/nest-cgroups && .ci/run --${{ matrix.part }}
       - if: ${{ failure() }}
         uses: actions/upload-artifact@v6

@@ -13,21 +13,20 @@ concurrency:
   cancel-in-progress: true
 
 jobs:
-  # What a contributor runs, as an ordinary user.
+  # The README's two commands, as an ordinary user.
   quick:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
         with: { node-version: 20, cache: npm }
-      - run: npm ci
-      - run: npm run check
+      - run: npm ci --ignore-scripts && npm start
       - run: npm test
 
   # .ci/run only imitates a Mac.
   macos:
-    runs-on: macos-latest
+    runs-on: macos-15
     timeout-minutes: 20
     steps:
       - uses: actions/checkout@v5
@@ -36,11 +35,15 @@ jobs:
       - run: npm ci
       - run: npm start
       - run: npm test
-      - run: npm test -- suites/e2e/local/macos.test.ts
+      - run: npm test -- suites/e2e/local/macos.test.ts suites/{node/io,harness/local}/*.test.ts
 
-  full:
-    runs-on: ubuntu-latest
-    timeout-minutes: 90
+  part:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    strategy:
+      fail-fast: false
+      matrix:
+        part: [check, sim, hosts, servers, docker, package]
     # The same container as in nightly.yml, which gives the reasons.
     container:
       image: golang:bookworm
@@ -54,17 +57,19 @@ jobs:
       - uses: mamba-org/setup-micromamba@v2
         with: { init-shell: none }
       - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/nest-cgroups && .ci/run
+      # Ubuntu's kernel refuses user namespaces to a process without capabilities, as some tests are.
+      - run: echo 0 >/proc/sys/kernel/apparmor_restrict_unprivileged_userns
+      - run: .ci/nest-cgroups && .ci/run --part ${{ matrix.part }}
       - if: ${{ failure() }}
         uses: actions/upload-artifact@v6
         with:
-          name: tap-output
+          name: tap-output-${{ matrix.part }}
           path: .tap/last-run.tap
           include-hidden-files: true
 
   # .ci/run replaces every image with a stand-in. This job uses the runner's engine and the real ones.
   real-images:
-    runs-on: ubuntu-latest
+    runs-on: ubuntu-24.04
     timeout-minutes: 40
     env:
       FAULTLINE_REQUIRE_TOOLS: "1"

@@ -7,7 +7,6 @@ import { join } from "node:path";
 import t from "tap";
 import type { VerdictDocument } from "../../harness/record/types.ts";
 import { commandHere } from "../chaos/cli/here.ts";
-import { fullSizeTest } from "../support/size.ts";
 import { unpacked } from "./fixtures.ts";
 
 const run = unpacked("f1906709/run");
@@ -29,7 +28,7 @@ await t.test("report and trace show the run", async (t) => {
   t.match(await commandHere(dir, "trace", "."), { status: 0, out: /kill-host/ });
 });
 
-await fullSizeTest("its summary serves as a baseline", async (t) => {
+await t.test("its summary serves as a baseline", async (t) => {
   const dir = t.testdir({ last: run });
   const flags = ["--workload", "probe", "--baseline", "last/summary.json", "--out", "now"];
   t.match(await commandHere(dir, ...RUN, ...flags), { status: 0 });
@@ -38,7 +37,7 @@ await fullSizeTest("its summary serves as a baseline", async (t) => {
   });
 });
 
-await fullSizeTest("the guide's workload runs, and its checker passes", async (t) => {
+await t.test("the guide's workload runs, and its checker passes", async (t) => {
   const dir = t.testdir(unpacked("f1906709/guides"));
   const { out } = await commandHere(dir, ...RUN, "--workload", "./counter.mjs", "--json");
   const { verdict, checks } = JSON.parse(out) as VerdictDocument;

@@ -6,6 +6,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
 import * as v from "valibot";
+import { sampled } from "../support/size.ts";
 import { untimedCopy } from "../support/untimed.ts";
 
 const ROOT = process.cwd();
@@ -42,14 +43,17 @@ async function traceOf(record: string): Promise<readonly string[]> {
   return stdout.split("\n");
 }
 
-const LOCAL = [
-  ["level2/kill-active", "as found"],
-  ["level2/hang-active", "as found"],
-  ["level3/kill-active", "as found"],
-  ["level3/migrate", "embedded"],
-  ["split/resolved", "embedded"],
-  ["resync/blank-disk", "embedded"],
-] as const;
+const LOCAL = sampled(
+  [
+    ["level2/kill-active", "as found"],
+    ["level2/hang-active", "as found"],
+    ["level3/kill-active", "as found"],
+    ["level3/migrate", "embedded"],
+    ["split/resolved", "embedded"],
+    ["resync/blank-disk", "embedded"],
+  ] as const,
+  3,
+);
 
 /** The runs that a busy machine left without a verdict, with the reason. */
 const undecided: string[] = [];

@@ -3,6 +3,7 @@
  * longest start first. A lane is a shared resource, such as the Docker engine, that only one
  * running file may hold. A file that only computes needs no lane.
  */
+import { readFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { setImmediate } from "node:timers/promises";
 import { pathToFileURL } from "node:url";
@@ -18,22 +19,30 @@ const { lanesOf, runScheduled } = (await import(
   pathToFileURL(resolve(".config/test-schedule.mjs")).href
 )) as {
   lanesOf: (path: string) => readonly string[];
-  runScheduled: (jobs: readonly Job[], run: (job: Job) => Promise<void>) => Promise<void>;
+  runScheduled: (
+    jobs: readonly Job[],
+    run: (job: Job) => Promise<void>,
+    cores: number,
+  ) => Promise<void>;
 };
 
 /**
  * For each job's start, the jobs that were running, with the new one last. One turn of the event
  * loop stands for a second.
  */
-async function startsOf(jobs: readonly Job[]): Promise<readonly (readonly Job[])[]> {
+async function startsOf(jobs: readonly Job[], cores = 2): Promise<readonly (readonly Job[])[]> {
   const running = new Set<Job>();
   const starts: Job[][] = [];
-  await runScheduled(jobs, async (job) => {
-    running.add(job);
-    starts.push([...running]);
-    for (let second = 0; second < job.seconds; second += 1) await setImmediate();
-    running.delete(job);
-  });
+  await runScheduled(
+    jobs,
+    async (job) => {
+      running.add(job);
+      starts.push([...running]);
+      for (let second = 0; second < job.seconds; second += 1) await setImmediate();
+      running.delete(job);
+    },
+    cores,
+  );
   return starts;
 }
 
@@ -65,4 +74,25 @@ await t.test("files that compute run in pairs, longest first", async (t) => {
     starts.map((running) => running.map(({ seconds }) => seconds)),
     [[9], [9, 5], [9, 2]],
   );
+});
+
+await t.test("as many files compute as there are cores", async (t) => {
+  const jobs = [1, 2, 3, 4, 5, 6].map((seconds) => ({ lanes: [], seconds }));
+  for (const cores of [1, 4])
+    t.equal(Math.max(...(await startsOf(jobs, cores)).map(({ length }) => length)), cores);
+});
+
+await t.test("a file is in the part that has its tools, and CI runs every part", async (t) => {
+  const { PARTS, partOf } = (await import(pathToFileURL(".config/test-parts.mjs").href)) as {
+    PARTS: readonly string[];
+    partOf: (path: string) => string;
+  };
+  t.equal(partOf("failover/level2.test.ts"), "sim");
+  t.equal(partOf("e2e/scenarios.test.ts"), "hosts");
+  t.equal(partOf("e2e/ssh/runs.test.ts"), "servers");
+  t.equal(partOf("e2e/console/console.test.ts"), "docker");
+  t.equal(partOf("harness/systems/compose-file.test.ts"), "docker");
+  const all = ["check", ...PARTS, "package"];
+  t.match(readFileSync(".ci/run", "utf8"), `(${all.join(" ")})`);
+  t.match(readFileSync(".github/workflows/test.yml", "utf8"), `[${all.join(", ")}]`);
 });

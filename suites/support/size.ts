@@ -1,13 +1,13 @@
 /**
- * Gives a costly test two sizes. Plain `npm test` asks for the small one. Every other way to run a
- * test gets the full one, so CI and the mutants cannot lose a case.
+ * Gives a costly test two sizes. The quick and the slow tier ask for the small one. The nightly run,
+ * the mutants and a file that is run by name get the full one.
  */
 import t, { type Test } from "tap";
 
-const IS_SMALL = process.env["FAULTLINE_TEST_SIZE"] === "small";
+export const IS_FULL_SIZE = process.env["FAULTLINE_TEST_SIZE"] !== "small";
 
 export function sized<const Value>(sizes: { readonly small: Value; readonly full: Value }): Value {
-  return IS_SMALL ? sizes.small : sizes.full;
+  return IS_FULL_SIZE ? sizes.full : sizes.small;
 }
 
 /** All cases, or at the small size `count` of them, evenly spread from the first to the last. */
@@ -17,8 +17,18 @@ export function sampled<const Case>(cases: readonly Case[], count: number): read
   return sized({ small: cases.filter((_, index) => kept.has(index)), full: cases });
 }
 
-/** As `t.test`, for a costly case that cannot be made smaller. The small size only names it. */
-export async function fullSizeTest(title: string, body: (t: Test) => unknown): Promise<void> {
-  if (IS_SMALL) t.comment(`only at full size: ${title}`);
-  else await t.test(title, body);
+type Body = (t: Test) => unknown;
+interface Options {
+  readonly skip?: string | boolean;
+  readonly timeout?: number;
+}
+
+/** As `t.test`, for a costly case of a feature that has another. The small size only names it. */
+export async function fullSizeTest(
+  title: string,
+  ...rest: [Body] | [Options, Body]
+): Promise<void> {
+  if (!IS_FULL_SIZE) t.comment(`only at full size: ${title}`);
+  else if (rest.length === 1) await t.test(title, rest[0]);
+  else await t.test(title, rest[0], rest[1]);
 }

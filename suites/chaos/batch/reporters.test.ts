@@ -14,7 +14,6 @@ import { renderTap } from "../../../reports/ci/tap.ts";
 import { summarizeBatch } from "../../../reports/model/batch.ts";
 import { renderBatch } from "../../../reports/text/batch.ts";
 import { renderSummary } from "../../../reports/text/results.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import { entry } from "./entries.ts";
 
 const SCREEN = { width: 80, colour: false, isTty: false };
@@ -75,7 +74,7 @@ await t.test("user-supplied text is escaped in every format", async (t) => {
   t.notMatch(renderSummary(summary, SCREEN), "\u001b");
 });
 
-await fullSizeTest("no text changes the structure of a report", async (t) => {
+await t.test("no text changes the structure of a report", async (t) => {
   const structure = (summary: RunSummary): string =>
     JSON.stringify([
       casesFromTap(renderTap(summary)).map(({ status }) => status),

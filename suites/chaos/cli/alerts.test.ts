@@ -19,7 +19,6 @@ import { selectSystem } from "../../../chaos/plan/system.ts";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
-import { fullSizeTest } from "../../support/size.ts";
 
 const out = t.testdir();
 const SECOND = 1e6;
@@ -34,7 +33,7 @@ async function idlePair() {
   return { rig, wait };
 }
 
-await fullSizeTest("a stall that nobody caused is reported for a while", async (t) => {
+await t.test("a stall that nobody caused is reported for a while", async (t) => {
   const { rig, wait } = await idlePair();
   t.same(recentAlerts(rig, BUSY), []);
   const stall = async () => {
@@ -145,7 +144,7 @@ await t.test("an unelected host reports why it cannot serve, and what to run", a
   t.ok(lines.every((line) => line.length <= SCREEN.width));
 });
 
-await fullSizeTest("full disks ask for space, and failed disks for no forced boot", async (t) => {
+await t.test("full disks ask for space, and failed disks for no forced boot", async (t) => {
   const hintsAfter = async (code: "ENOSPC" | "EIO", cure: string | null = null) => {
     const { rig, wait } = await idlePair();
     for (const host of ["a", "b"])
@@ -165,7 +164,7 @@ await fullSizeTest("full disks ask for space, and failed disks for no forced boo
   t.notMatch(failed.join(" "), /Free space|force-boot/);
 });
 
-await fullSizeTest("an alert about a corrupt block ends when the block is repaired", async (t) => {
+await t.test("an alert about a corrupt block ends when the block is repaired", async (t) => {
   const cluster = await startCluster({ bed: "sim", seed: 1, out });
   t.teardown(() => cluster.close());
   await cluster.load("bulky");

@@ -53,7 +53,7 @@ await fullSizeTest("long EDN values on one line fit in a small heap", async (t) 
   t.match((await node(process.execPath, args, { input })).stdout, /^PASS[\s\S]*2,000 ok/);
 });
 
-await fullSizeTest("SIGTERM ends the command without waiting for the search", async (t) => {
+await t.test("SIGTERM ends the command without waiting for the search", async (t) => {
   const shape = { keys: 10, operations: 10_000, clients: 500, infoShare: 0.1, values: 30 };
   const lines = generateHistory({ ...shape, seed: 1, kind: "register", deleteShare: 0 });
   const hard = join(t.testdir({ hard: toJepsen(lines, "log") }), "hard");

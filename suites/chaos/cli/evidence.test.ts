@@ -138,7 +138,7 @@ await t.test(
   },
 );
 
-await fullSizeTest("a run can be checked again from its folder alone", async (t) => {
+await t.test("a run can be checked again from its folder alone", async (t) => {
   const args = ["level2/kill-active", "--bed", "sim", "--seed", "3", "--workload", "short"];
   await faultline("run", ...args);
   const folder = realpathSync(join(cwd, ".faultline/runs/latest"));

@@ -8,14 +8,13 @@ import { join } from "node:path";
 import t from "tap";
 import { claimForGuest } from "../../../harness/systems/vm/real/stored-guest.ts";
 import { assembleGuest, type TinyGuest } from "../../node/machine/tiny-guest.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import { commandHere } from "./here.ts";
 
 const RUN = "run level3/kill-active --bed sim --seed 1";
 const moduleOf = (guest: TinyGuest): Buffer => Buffer.from(assembleGuest(guest));
 const faultline = (dir: string, line: string) => commandHere(dir, ...line.split(" "));
 
-await fullSizeTest("the example guest survives a failover, and replay needs it too", async (t) => {
+await t.test("the example guest survives a failover, and replay needs it too", async (t) => {
   const source = readFileSync("node/guests/example/index.ts", "utf8");
   t.ok(source.split("\n").length < 100);
   const dir = t.testdir({ "mine.wasm": readFileSync("node/guests/example.wasm") });

@@ -14,7 +14,6 @@ import { describeFaults, type FaultSpec, inject } from "../../../chaos/faults/re
 import type { PairRig } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import type { Wrongs } from "../fake-parts.ts";
 import { createFakeRig, type FakeRig } from "../fake-rig.ts";
 import { both, CASES, HARDWARE_FAULTS, SERVER_FAULTS, TOPOLOGY_FAULTS } from "../fault-cases.ts";
@@ -249,7 +248,7 @@ async function simRig(seed: number, switches: "one" | "two" = "one"): Promise<Pa
   return rig;
 }
 
-await fullSizeTest(
+await t.test(
   "in simulated time every fault bites, and the pair lives on when healed",
   async (t) => {
     for (const [kind, { spec }] of Object.entries(CASES)) {

@@ -13,7 +13,6 @@ import { scenarioJsonSchema } from "../../../chaos/plan/json-schema.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario, type Scenario } from "../../../chaos/plan/scenario.ts";
 import { type ClusterOptions, planOf } from "../../../chaos/run/suite/options.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import { commandHere } from "../cli/here.ts";
 
 const STEP = "{atMs: 100, fault: kill-host, on: active}";
@@ -83,7 +82,7 @@ await t.test("startCluster takes a scenario's spellings and warns of others", as
   t.match(await once(process, "warning"), [{ message: '"linkDelay"; did you mean "linkDelayMs"' }]);
 });
 
-await fullSizeTest("the JSON Schema accepts valid scenarios and rejects mistakes", (t) => {
+await t.test("the JSON Schema accepts valid scenarios and rejects mistakes", (t) => {
   const validate = new Ajv({ strictTypes: false }).compile(
     JSON.parse(scenarioJsonSchema()) as object,
   );
@@ -100,7 +99,7 @@ await fullSizeTest("the JSON Schema accepts valid scenarios and rejects mistakes
   t.end();
 });
 
-await fullSizeTest("init writes a scenario that passes, and keeps existing files", async (t) => {
+await t.test("init writes a scenario that passes, and keeps existing files", async (t) => {
   const cwd = t.testdir({ ".git": {} });
   t.equal((await commandHere(cwd, "init")).status, 0);
   const run = await commandHere(cwd, "run", join(cwd, "scenarios"), "--bed", "sim", "--seed", "1");

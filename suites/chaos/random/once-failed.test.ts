@@ -4,6 +4,7 @@ import { join } from "node:path";
 import t from "tap";
 import * as v from "valibot";
 import { parsePlan } from "../../../chaos/plan/plan.ts";
+import { sampled } from "../../support/size.ts";
 import { passes } from "../passes.ts";
 
 /**
@@ -20,7 +21,7 @@ const onceFailedSchema = v.object({ found: v.string(), plan: v.looseObject({}) }
 
 await t.test("plans that once failed", async (t) => {
   t.ok(ONCE_FAILED.length >= 25);
-  for (const line of ONCE_FAILED) {
+  for (const line of sampled(ONCE_FAILED, 10)) {
     const { found, plan: drawn } = v.parse(onceFailedSchema, JSON.parse(line));
     const failed = parsePlan(JSON.stringify(drawn), "once-failed.ndjson");
     await passes(t, failed, `${failed.scenario} ${failed.seed}, Level ${failed.level}: ${found}`);

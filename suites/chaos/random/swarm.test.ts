@@ -11,6 +11,7 @@ import { parsePlan } from "../../../chaos/plan/plan.ts";
 import { isFaultStep, nameOfStep } from "../../../chaos/plan/steps.ts";
 import { planSwarm, profileNamed } from "../../../chaos/random/draw-plan.ts";
 import { PROFILES, type ProfileName } from "../../../harness/rig/profiles.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { passes } from "../passes.ts";
 
 const SEEDS = Array.from({ length: 300 }, (_, index) => index + 1);
@@ -137,7 +138,7 @@ for (const [level, seeds] of [
   [2, 16],
   [3, 8],
 ] as const) {
-  await t.test(`the first ${seeds} seeds of everything at Level ${level}`, async (t) => {
+  await fullSizeTest(`the first ${seeds} seeds of everything at Level ${level}`, async (t) => {
     for (const seed of SEEDS.slice(0, seeds)) {
       await passes(t, planSwarm("everything", { seed, bed: "sim", level }), `seed ${seed}`);
     }

@@ -27,7 +27,6 @@ import type { RunEvent, VerdictDocument } from "../../../harness/record/types.ts
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { summaryView } from "../../../reports/model/summary.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import type { Wrongs } from "../fake-parts.ts";
 import { createFakeRig, type FakeRig } from "../fake-rig.ts";
 
@@ -146,7 +145,7 @@ await t.test("the folder holds what was planned, what happened, and the verdict"
   t.end();
 });
 
-await fullSizeTest("each misbehaviour of the pair fails the matching check", async (t) => {
+await t.test("each misbehaviour of the pair fails the matching check", async (t) => {
   const table: readonly (readonly [string, Wrongs])[] = [
     ["durability", { losesWrite: true }],
     ["divergence", { diverges: true }],
@@ -235,7 +234,7 @@ await t.test(
   },
 );
 
-await fullSizeTest("the output for another system never mentions a pair", async (t) => {
+await t.test("the output for another system never mentions a pair", async (t) => {
   const etcd = planRun(loadScenario("any/kill-primary", "etcd"), { seed: SEED, bed: "local" });
   const endings = [
     [{ neverDuplex: true }, /the cluster was not redundant/],
@@ -285,7 +284,7 @@ await t.test("an interrupted run is torn down, kept, and unknown", async (t) => 
   t.end();
 });
 
-await fullSizeTest("the history of an unfinished run is counted and checked", async (t) => {
+await t.test("the history of an unfinished run is counted and checked", async (t) => {
   const interruptedAt = (line: string, wrongs: Wrongs): Promise<Ran> => {
     const interruption = new AbortController();
     const onProgress = (it: string): void => (it === line ? interruption.abort() : undefined);

@@ -10,6 +10,7 @@ import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import type { CampaignSummary } from "../../../reports/model/campaign.ts";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { type Ended, inShell } from "../cli/here.ts";
 
 const cwd = mkdtempSync(join(tmpdir(), "faultline-campaigns-"));
@@ -48,7 +49,7 @@ await t.test("run stops at its time limit, and resumes with the next seed", asyn
   t.match(other, { status: 4, err: /no campaign to resume/ }, "other settings do not inherit them");
 });
 
-await t.test("a campaign does not resume after its workload file has changed", async (t) => {
+await fullSizeTest("a campaign does not resume after its workload file has changed", async (t) => {
   const source = `export default {
     name: "own",
     generator: () => ({ next: () => ({ f: "get" }) }),
@@ -68,7 +69,7 @@ await t.test("a bed that the system lacks is refused before any seed", async (t)
   t.match(await faultline("sim --runs 1 --bed containers"), { status: 4, err: /not run in bed/ });
 });
 
-await t.test("an interrupted range resumes, and keeps the failures so far", async (t) => {
+await fullSizeTest("an interrupted range resumes, and keeps the failures so far", async (t) => {
   const line = `run ${KILL} --runs 2 --max-downtime 1ms --out range`;
   t.match(await faultline(line, {}, "[1/2]"), { status: 130 });
   const resumed = await campaign(`${line} --resume`);

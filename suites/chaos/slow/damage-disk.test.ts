@@ -10,6 +10,7 @@ import { planRun } from "../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../chaos/plan/scenario.ts";
 import { planDraws } from "../../../harness/workload/plan-draws.ts";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
+import { sized } from "../../support/size.ts";
 import { verdictOf } from "../passes.ts";
 
 const out = t.testdir();
@@ -50,7 +51,7 @@ async function loaded(options: {
   return cluster;
 }
 
-for (let seed = 1; seed <= ROUNDS * CASES.length; seed += 1) {
+for (let seed = 1; seed <= ROUNDS * CASES.length; seed += sized({ small: 3, full: 1 })) {
   const draws = planDraws(seed, "damage test");
   const damage = {
     ...CASES[seed % CASES.length],

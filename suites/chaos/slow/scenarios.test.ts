@@ -11,6 +11,7 @@ import { type Plan, type PlanOptions, planRun } from "../../../chaos/plan/plan.t
 import { bedStarter } from "../../../chaos/run/beds.ts";
 import { runScenario } from "../../../chaos/run/run.ts";
 import type { VerdictDocument } from "../../../harness/record/types.ts";
+import { IS_FULL_SIZE } from "../../support/size.ts";
 
 const ROOT = process.cwd();
 const out = mkdtempSync(join(tmpdir(), "faultline-scenarios-"));
@@ -130,13 +131,13 @@ for (const name of scenarios) {
   const scenario = loadScenario(name);
   // Real servers cannot be simulated. See e2e/systems/known-results.test.ts.
   if (!scenario.beds.includes("sim")) continue;
-  await t.test(`${name} passes two seeds in simulated time, one in lockstep`, async (t) => {
+  await t.test(`${name} passes in simulated time`, async (t) => {
     const short = (options: Pick<PlanOptions, "seed" | "level">): Plan => {
       const plan = planRun(scenario, { ...options, bed: "sim", workload: "short" });
       return { ...plan, workload: { ...plan.workload, probePeriodMs: PROBE } };
     };
     await simulate(t, short({ seed: 1 }));
-    await simulate(t, short({ seed: 2, level: 3 }));
+    if (IS_FULL_SIZE) await simulate(t, short({ seed: 2, level: 3 }));
     for (const run of ONCE_FAILED[name] ?? []) {
       await simulate(t, planRun(scenario, { ...run, bed: "sim" }));
     }

@@ -13,6 +13,7 @@ import { readCampaign } from "../../../harness/record/campaign-file.ts";
 import type { CampaignSummary } from "../../../reports/model/campaign.ts";
 import { eventually } from "../../e2e/local/echo.ts";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
 const cwd = realpathSync(mkdtempSync(join(tmpdir(), "faultline-sim-")));
@@ -46,7 +47,7 @@ await t.test("passing seeds print totals and leave no run folder", async (t) => 
   t.notOk(existsSync(join(cwd, ".faultline/runs")), "no run folder");
 });
 
-await t.test("one and two threads give equal coverage; --json is one document", async (t) => {
+await fullSizeTest("one and two threads give equal coverage; --json is one document", async (t) => {
   const of = async (jobs: string): Promise<CampaignSummary> => {
     const { stdout } = await sim(
       "--seeds",

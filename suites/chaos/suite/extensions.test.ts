@@ -8,7 +8,6 @@ import { pathToFileURL } from "node:url";
 import t from "tap";
 import { type Checker, type CustomFault, startCluster } from "../../../chaos/index.ts";
 import { builtFile } from "../../../harness/support/package-paths.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import { commandHere } from "../cli/here.ts";
 
 const SIM = { bed: "sim", seed: 7 } as const;
@@ -106,31 +105,28 @@ const adapterWith = (members: string): string =>
    export default { ...etcd, ${members} };`;
 const FAULT = 'name: "wipe", summary: "wipes a node", fields: { files: 1 }, inject() {}';
 
-await fullSizeTest(
-  "an adapter's faults and checkers are listed, and known to scenarios",
-  async (t) => {
-    const dir = t.testdir({
-      "mine.ts": adapterWith(`faults: [{ ${FAULT} }], checkers: [{ name: "calm", check() {} }]`),
-      "typo.yaml": "steps: [{ atMs: 0, fault: wipe, file: 2 }]\nchecks: [calm]",
-      "target.yaml": "steps: [{ atMs: 0, fault: wipe, on: d }]",
-      "sneaky.yaml": "system: ./other.mjs\nsteps: [{ atMs: 0, fault: wipe }]",
-      "other.mjs": 'throw new Error("this file was imported");',
-    });
-    const { out } = await commandHere(dir, "list", "--system", "./mine.ts");
-    t.match(out, /^ {2}wipe +wipes a node$/m);
-    t.match(out, /^ {2}calm\b/m);
-    t.notMatch((await commandHere(dir, "list")).out, /\bwipe\b/);
-    const run = (...words: string[]) => commandHere(dir, "run", ...words);
-    t.match(await run("typo.yaml", "--system", "./mine.ts"), { status: 4, err: /mean "?files/ });
-    t.match(await run("target.yaml", "--system", "./mine.ts"), {
-      status: 4,
-      err: /no process "d"/,
-    });
-    const sneaky = await run("sneaky.yaml");
-    t.equal(sneaky.status, 4);
-    t.notMatch(sneaky.err, /was imported/);
-  },
-);
+await t.test("an adapter's faults and checkers are listed, and known to scenarios", async (t) => {
+  const dir = t.testdir({
+    "mine.ts": adapterWith(`faults: [{ ${FAULT} }], checkers: [{ name: "calm", check() {} }]`),
+    "typo.yaml": "steps: [{ atMs: 0, fault: wipe, file: 2 }]\nchecks: [calm]",
+    "target.yaml": "steps: [{ atMs: 0, fault: wipe, on: d }]",
+    "sneaky.yaml": "system: ./other.mjs\nsteps: [{ atMs: 0, fault: wipe }]",
+    "other.mjs": 'throw new Error("this file was imported");',
+  });
+  const { out } = await commandHere(dir, "list", "--system", "./mine.ts");
+  t.match(out, /^ {2}wipe +wipes a node$/m);
+  t.match(out, /^ {2}calm\b/m);
+  t.notMatch((await commandHere(dir, "list")).out, /\bwipe\b/);
+  const run = (...words: string[]) => commandHere(dir, "run", ...words);
+  t.match(await run("typo.yaml", "--system", "./mine.ts"), { status: 4, err: /mean "?files/ });
+  t.match(await run("target.yaml", "--system", "./mine.ts"), {
+    status: 4,
+    err: /no process "d"/,
+  });
+  const sneaky = await run("sneaky.yaml");
+  t.equal(sneaky.status, 4);
+  t.notMatch(sneaky.err, /was imported/);
+});
 
 await t.test("a broken extension gets exit 4 with its file and member", async (t) => {
   const cases = {

@@ -9,7 +9,6 @@ import { ScriptedSession } from "../../../chaos/run/scripted-session.ts";
 import { RunSession } from "../../../chaos/run/session.ts";
 import { planOf } from "../../../chaos/run/suite/options.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import type { Wrongs } from "../fake-parts.ts";
 import { createFakeRig } from "../fake-rig.ts";
 
@@ -47,7 +46,7 @@ await t.test("old-disk in a suite restores the disk that the cluster began with"
   await cluster.close();
 });
 
-await fullSizeTest("a cluster without load has a verdict, too", async (t) => {
+await t.test("a cluster without load has a verdict, too", async (t) => {
   const cluster = await startCluster({ name: "suite/idle", seed: 7, out: t.testdir() });
   const { checks, verdict, broken } = await cluster.finish();
   t.equal(broken, null);

@@ -10,7 +10,6 @@ import { bedStarter } from "../../../chaos/run/beds.ts";
 import { runScenario } from "../../../chaos/run/run.ts";
 import { phaseStart } from "../../../harness/check/operations.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
-import { fullSizeTest } from "../../support/size.ts";
 
 const KILL = { atMs: 0, fault: "kill-host", on: "active" };
 /** The simulated probe writes every 10 ms. */
@@ -60,7 +59,7 @@ await t.test(
   },
 );
 
-await fullSizeTest("a phase with too few replies ends on time", async (t) => {
+await t.test("a phase with too few replies ends on time", async (t) => {
   const phases = await phasesOf(planOf("sim"), { warmUp: 1e6, calm: 1e6 });
   t.same(phases, await phasesOf(planOf("sim")));
 });
@@ -83,16 +82,13 @@ await t.test("every system on real processes gets the same burst", async (t) => 
   t.equal(planOf("sim").workload.spec.burst, undefined, "sim");
 });
 
-await fullSizeTest(
-  "the baseline waits for the burst, which is quicker than the probe",
-  async (t) => {
-    const plan = planOf("sim");
-    const spec = { ...plan.workload.spec, burst: { writes: 300, withinMs: 5_000 } };
-    const [warmUp = 0, calm] = await phasesOf(
-      { ...plan, workload: { ...plan.workload, spec } },
-      ENOUGH,
-    );
-    t.ok(warmUp > 2 && warmUp < 15, `at the probe's rate it would take 30: ${warmUp}`);
-    t.equal(calm, 2, "the baseline has the probe's own rate");
-  },
-);
+await t.test("the baseline waits for the burst, which is quicker than the probe", async (t) => {
+  const plan = planOf("sim");
+  const spec = { ...plan.workload.spec, burst: { writes: 300, withinMs: 5_000 } };
+  const [warmUp = 0, calm] = await phasesOf(
+    { ...plan, workload: { ...plan.workload, spec } },
+    ENOUGH,
+  );
+  t.ok(warmUp > 2 && warmUp < 15, `at the probe's rate it would take 30: ${warmUp}`);
+  t.equal(calm, 2, "the baseline has the probe's own rate");
+});

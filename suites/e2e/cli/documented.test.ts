@@ -15,6 +15,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import t, { type Test } from "tap";
 import { clusterFolder, findCluster } from "../../../chaos/live/control/cluster-file.ts";
+import { sampled } from "../../support/size.ts";
 import { eventually, openClient } from "../local/echo.ts";
 
 const BIN = join(process.cwd(), "harness/cli/bin.js");
@@ -119,7 +120,7 @@ await t.test("every block that starts a cluster has a test case", (t) => {
   t.end();
 });
 
-for (const [index, { up, says, audited }] of SESSIONS.entries()) {
+for (const [index, { up, says, audited }] of sampled([...SESSIONS.entries()], 2)) {
   await t.test(`a cluster by hand: ${up}`, async (t) => {
     const all = commandsIn("reference/cluster.md", "sh");
     const begins = all.flatMap((line, at) => (/faultline up /.test(line) ? [at] : []));

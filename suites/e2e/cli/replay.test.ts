@@ -26,6 +26,7 @@ import { loadScenario } from "../../../chaos/plan/catalogue.ts";
 import { planRun } from "../../../chaos/plan/plan.ts";
 import { planSwarm } from "../../../chaos/random/draw-plan.ts";
 import { differenceOf } from "../../../harness/record/first-difference.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 const ROOT = process.cwd();
 const SHORT = ["--seed", "3", "--bed", "sim", "--workload", "short"];
@@ -199,7 +200,7 @@ await t.test("what cannot be done is refused before anything runs", async (t) =>
   );
 });
 
-await t.test("a plan of real processes is repeated and counted", async (t) => {
+await fullSizeTest("a plan of real processes is repeated and counted", async (t) => {
   const plan = planRun(loadScenario("level2/kill-active"), {
     seed: 3,
     bed: "local",

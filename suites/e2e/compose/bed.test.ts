@@ -12,6 +12,7 @@ import type { Findings } from "../../../reports/limits/curves.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { newProject, resourcesOf, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
+import { fullSizeTest, sampled } from "../../support/size.ts";
 import { untimedCopy } from "../../support/untimed.ts";
 
 t.setTimeout(900_000);
@@ -28,7 +29,7 @@ await t.test("without an engine the message says what to do", async (t) => {
   });
 });
 
-for (const level of [2, 3]) {
+for (const level of sampled([2, 3], 1)) {
   await t.test(`kill-active passes at Level ${level} and leaves a record`, options, async (t) => {
     const dir = t.testdir({});
     const file = basename(untimedCopy(`level${level}/kill-active`, dir));
@@ -45,21 +46,29 @@ for (const level of [2, 3]) {
   });
 }
 
-await t.test("a start that times out leaves the logs that its hint names", options, async (t) => {
-  const dir = t.testdir({});
-  const env = { ...process.env, FAULTLINE_START_TIMEOUT: "1ms" };
-  const { status, out } = await faultline(dir, "run level2/kill-active --bed compose --json", env);
-  t.equal(status, 3);
-  t.notMatch(out, "/state/runs", "no path in the removed container");
-  t.ok(existsSync(join(dir, ".faultline/runs/latest/compose.log")));
-});
+await fullSizeTest(
+  "a start that times out leaves the logs that its hint names",
+  options,
+  async (t) => {
+    const dir = t.testdir({});
+    const env = { ...process.env, FAULTLINE_START_TIMEOUT: "1ms" };
+    const { status, out } = await faultline(
+      dir,
+      "run level2/kill-active --bed compose --json",
+      env,
+    );
+    t.equal(status, 3);
+    t.notMatch(out, "/state/runs", "no path in the removed container");
+    t.ok(existsSync(join(dir, ".faultline/runs/latest/compose.log")));
+  },
+);
 
-await t.test("a Level 1 scenario passes in containers", options, async (t) => {
+await fullSizeTest("a Level 1 scenario passes in containers", options, async (t) => {
   const ran = await faultline(t.testdir({}), "run level1/kill-host --bed compose --workload short");
   t.match(ran, { status: 0, out: /^PASS.*bed compose, level 1/ });
 });
 
-await t.test("the pool profile serves clients and restarts a VM", options, async (t) => {
+await fullSizeTest("the pool profile serves clients and restarts a VM", options, async (t) => {
   const project = await newProject({ FAULTLINE_LEVEL: "1" });
   t.teardown(() => project.remove());
   await project.build();
@@ -75,7 +84,7 @@ await t.test("the pool profile serves clients and restarts a VM", options, async
   t.equal(await askGuest(client, "GET", "hello"), "world");
 });
 
-await t.test("two clusters of a suite run side by side", options, async (t) => {
+await fullSizeTest("two clusters of a suite run side by side", options, async (t) => {
   const start = () => startCluster({ bed: "compose", out: t.testdirName, failureTimeout: "1s" });
   const [cluster, other] = await Promise.all([start(), start()]);
   t.teardown(() => Promise.all([cluster.close(), other.close()]));
@@ -93,7 +102,7 @@ await t.test("two clusters of a suite run side by side", options, async (t) => {
   t.has(await cluster.finish(), { verdict: "pass", bed: "compose" });
 });
 
-await t.test("limits measures a point", options, async (t) => {
+await fullSizeTest("limits measures a point", options, async (t) => {
   const line =
     "limits --bed compose --distance 150mi --level 2 --samples 100 --failure-timeout 2s --json";
   const { curves } = JSON.parse((await faultline(t.testdir({}), line)).out) as Findings;
@@ -107,18 +116,22 @@ await t.test("limits measures a point", options, async (t) => {
   t.ok(point?.incomplete === null || isStarved, facts);
 });
 
-await t.test("the dr profile serves on the same port after a disaster", options, async (t) => {
-  const project = await newProject({ FAULTLINE_DR: "20ms" });
-  t.teardown(() => project.remove());
-  await project.build();
-  await project.compose("--profile=dr", "up", "-d", "--wait");
-  const dr = (...args: string[]) =>
-    project.compose("exec", "-T", "controller", "faultline", "dr", ...args);
-  const client = await project.clientAddress("s1");
-  t.equal(await askGuest(client, "SET", "hello", "world"), "OK");
-  await dr("failover");
-  await dr("failback");
-  await project.compose("kill", "host-a", "host-b");
-  await dr("failover", "--force");
-  t.equal(await askGuest(client, "GET", "hello"), "world");
-});
+await fullSizeTest(
+  "the dr profile serves on the same port after a disaster",
+  options,
+  async (t) => {
+    const project = await newProject({ FAULTLINE_DR: "20ms" });
+    t.teardown(() => project.remove());
+    await project.build();
+    await project.compose("--profile=dr", "up", "-d", "--wait");
+    const dr = (...args: string[]) =>
+      project.compose("exec", "-T", "controller", "faultline", "dr", ...args);
+    const client = await project.clientAddress("s1");
+    t.equal(await askGuest(client, "SET", "hello", "world"), "OK");
+    await dr("failover");
+    await dr("failback");
+    await project.compose("kill", "host-a", "host-b");
+    await dr("failover", "--force");
+    t.equal(await askGuest(client, "GET", "hello"), "world");
+  },
+);

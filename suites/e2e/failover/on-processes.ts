@@ -1,4 +1,4 @@
-/** The cases that `npm test` runs on real processes. CI runs the others too. */
+/** The cases that `npm test` runs on real processes. The nightly run has all the others. */
 export const QUICK = "(level2/crash|level3/crash)$";
 
 /** Runs the cases of suites/failover whose names match, on real processes behind Toxiproxy. */

@@ -9,6 +9,7 @@ import t from "tap";
 import { runProgram } from "../../../chaos/cli/program.ts";
 import { inShell } from "../../chaos/cli/here.ts";
 import { askGuest, freePort } from "../../support/guest.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 const dir = t.testdir();
 const target = { address: "127.0.0.1", port: await freePort() };
@@ -56,7 +57,7 @@ await t.test("a block that is damaged on one disk is repaired", async (t) => {
   t.equal(await up(/kept in data/, read), "precious");
 });
 
-await t.test("a block damaged on both disks stops the hosts, with a hint", async (t) => {
+await fullSizeTest("a block damaged on both disks stops the hosts, with a hint", async (t) => {
   for (const host of ["a", "b"]) damage(host);
   for (const start of ["first", "second"]) {
     await t.resolves(

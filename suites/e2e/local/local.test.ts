@@ -14,6 +14,7 @@ import { readLines } from "../../../harness/bed/process/lines.ts";
 import { findProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import type { Rig, WorkloadSpec } from "../../../harness/rig/rig.ts";
 import { startLocal } from "../../../harness/systems/pair/real/start-real.ts";
+import { fullSizeTest, sampled } from "../../support/size.ts";
 import { eventually } from "./echo.ts";
 import {
   clusterOf,
@@ -301,7 +302,7 @@ async function leavesNothing(runDir: string, cluster: number): Promise<boolean> 
   return eventually(isGone, 2_000);
 }
 
-for (const end of ["stay", "pause", "exit", "throw"]) {
+for (const end of sampled(["stay", "pause", "exit", "throw"], 2)) {
   await t.test(
     `nothing is left 2 s after a harness ended without a teardown: ${end}`,
     async (t) => {
@@ -326,7 +327,7 @@ for (const end of ["stay", "pause", "exit", "throw"]) {
   );
 }
 
-await t.test("nothing is left after a SIGKILL at any stage of the start", async (t) => {
+await fullSizeTest("nothing is left after a SIGKILL at any stage of the start", async (t) => {
   const marks = ["toxiproxy.log", ".private/secret", ".private/a.json", "a.stderr", "s1.stderr"];
   const folders = t.testdir(Object.fromEntries(marks.map((_, index) => [`run${index}`, {}])));
   for (const [index, mark] of marks.entries()) {

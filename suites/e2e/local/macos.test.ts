@@ -13,6 +13,7 @@ import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { pairMembersOf } from "../../../harness/systems/pair/members.ts";
 import { faultline, waitFor } from "../../support/command.ts";
 import { askGuest } from "../../support/guest.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 const timeout = 300_000;
 t.setTimeout(timeout);
@@ -82,6 +83,6 @@ if (process.platform === "linux") {
 } else {
   await t.test("a busy port is noticed, and its block is skipped", reservesBlocks);
   await t.test("`up` survives a hung host, and keeps its data", { timeout }, survivesHang);
-  await t.test("`limits` measures a round trip and a site loss", { timeout }, measuresLimits);
+  await fullSizeTest("`limits` measures a round trip and a site loss", { timeout }, measuresLimits);
   await t.test("what needs Linux says so", { timeout }, refusesTheRest);
 }

@@ -12,6 +12,7 @@ import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { faultline, waitFor } from "../../support/command.ts";
 import { needsMount, processesWith, sandboxLoops } from "../../support/native.ts";
 import { BIN, needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 t.setTimeout(600_000);
 
@@ -56,19 +57,23 @@ function needsGuest(system: string): ReturnType<typeof needs> {
   return needsMount().skip === false ? needs(system) : needsMount();
 }
 
-await t.test("Redis loses writes unless it syncs them", needsGuest("redis-sentinel"), async (t) => {
-  const run = (mode: string): Promise<VerdictDocument> =>
-    runIn(project(t), `kill.yaml --guest redis --option appendfsync=${mode}`);
-  const [always, never] = await Promise.all([run("always"), run("no")]);
-  t.same(problemsOf(always), []);
-  t.equal(always.lost.acknowledged, 0);
-  t.equal(never.verdict, "fail");
-  t.ok(never.lost.acknowledged > 0);
-  t.match(
-    never.checks.find(({ name }) => name === "file-system"),
-    { verdict: "pass" },
-  );
-});
+await fullSizeTest(
+  "Redis loses writes unless it syncs them",
+  needsGuest("redis-sentinel"),
+  async (t) => {
+    const run = (mode: string): Promise<VerdictDocument> =>
+      runIn(project(t), `kill.yaml --guest redis --option appendfsync=${mode}`);
+    const [always, never] = await Promise.all([run("always"), run("no")]);
+    t.same(problemsOf(always), []);
+    t.equal(always.lost.acknowledged, 0);
+    t.equal(never.verdict, "fail");
+    t.ok(never.lost.acknowledged > 0);
+    t.match(
+      never.checks.find(({ name }) => name === "file-system"),
+      { verdict: "pass" },
+    );
+  },
+);
 
 await t.test("PostgreSQL recovers on the peer", needsGuest("postgres"), async (t) => {
   const run = await runIn(project(t), "kill.yaml --guest postgres --workload bank");

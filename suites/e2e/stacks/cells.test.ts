@@ -5,6 +5,7 @@
 import t, { type Test } from "tap";
 import { skipWithoutDocker } from "../../support/docker.ts";
 import { runNotes, skipWithoutVolumeDisks } from "../../support/notes-stack.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { checksOf, latestVerdict, leftOf, projectIn } from "../../support/stacks.ts";
 
 const timeout = 300_000;
@@ -33,7 +34,7 @@ await Promise.all([
       t.same(await leftOf(projectIn(err)), []);
     },
   ),
-  t.test(
+  fullSizeTest(
     "a reboot breaks an application that relies on depends_on",
     { ...containers },
     async (t) => {
@@ -43,13 +44,17 @@ await Promise.all([
       assertNoRecovery(t, dir);
     },
   ),
-  t.test("control: a correct application recovers from both", { ...containers }, async (t) => {
-    const dir = t.testdir();
-    for (const cell of ["replace/store/address", "reboot/all"]) {
-      await runNotes(dir, "none", `${cell} --deadline 1s`);
-      t.match(checksOf(latestVerdict(dir)), { faults: /^pass: /, recovery: /^pass: / }, cell);
-    }
-  }),
+  fullSizeTest(
+    "control: a correct application recovers from both",
+    { ...containers },
+    async (t) => {
+      const dir = t.testdir();
+      for (const cell of ["replace/store/address", "reboot/all"]) {
+        await runNotes(dir, "none", `${cell} --deadline 1s`);
+        t.match(checksOf(latestVerdict(dir)), { faults: /^pass: /, recovery: /^pass: / }, cell);
+      }
+    },
+  ),
   t.test("a power loss drops the writes that were not synced", { ...disks }, async (t) => {
     const dir = t.testdir();
     const { status, out, err } = await runNotes(dir, "no-fsync", "power/store");

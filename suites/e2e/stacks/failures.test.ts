@@ -8,6 +8,7 @@ import t from "tap";
 import { faultline, waitFor } from "../../support/command.ts";
 import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
 import { processesWith } from "../../support/native.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import {
   allText,
   checksOf,
@@ -43,7 +44,7 @@ await t.test("a service that never becomes healthy is named, with its log", opti
   t.same(await leftOf(projectIn(err)), []);
 });
 
-await t.test("SIGKILL during the start leaves nothing", options, async (t) => {
+await fullSizeTest("SIGKILL during the start leaves nothing", options, async (t) => {
   const run = faultline(RUN, t.testdir({ "compose.yml": CACHE }));
   const project = projectIn(await run.prints(/as the project \S+/));
   await waitFor(async () => (await leftOf(project)).length > 0);

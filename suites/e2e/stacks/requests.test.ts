@@ -8,6 +8,7 @@ import t, { type Test } from "tap";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
 import { problemsOf } from "../../support/servers.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { allText, checksOf, inProject, latestVerdict } from "../../support/stacks.ts";
 
 t.setTimeout(900_000);
@@ -73,19 +74,31 @@ await t.test(
   },
 );
 
-await t.test("a worker that acknowledges a job before doing it loses jobs", options, async (t) => {
-  const flags = "--system queue.yml --option primary=worker --workload ./queue.http";
-  const [faulty, fixed] = await runBoth(t, ORDERS, flags, setFixed);
-  t.match(faulty, { status: 1, checks: { durability: /^fail/, duplicates: /^pass/ } }, faulty.out);
-  t.match(fixed, { lost: 0, checks: { durability: /^pass/ } }, fixed.out);
-  const written = faulty.out + faulty.err + allText(join(faulty.dir, ".faultline"));
-  t.match(written, "login with [secret] gives [secret]");
-  t.notMatch(written, /plum-tree|token-[\da-f]{8}/);
-});
+await fullSizeTest(
+  "a worker that acknowledges a job before doing it loses jobs",
+  options,
+  async (t) => {
+    const flags = "--system queue.yml --option primary=worker --workload ./queue.http";
+    const [faulty, fixed] = await runBoth(t, ORDERS, flags, setFixed);
+    t.match(
+      faulty,
+      { status: 1, checks: { durability: /^fail/, duplicates: /^pass/ } },
+      faulty.out,
+    );
+    t.match(fixed, { lost: 0, checks: { durability: /^pass/ } }, fixed.out);
+    const written = faulty.out + faulty.err + allText(join(faulty.dir, ".faultline"));
+    t.match(written, "login with [secret] gives [secret]");
+    t.notMatch(written, /plum-tree|token-[\da-f]{8}/);
+  },
+);
 
-await t.test("a client that retries without an idempotency key duplicates", options, async (t) => {
-  const flags = "--system retry.yml --option primary=orders --workload ./retry.http";
-  const [faulty, fixed] = await runBoth(t, ORDERS, flags, setFixed);
-  t.match(faulty, { status: 1, lost: 0, checks: { duplicates: /^fail.* 2 times/ } }, faulty.out);
-  t.match(fixed, { checks: { duplicates: /^pass/ } }, fixed.out);
-});
+await fullSizeTest(
+  "a client that retries without an idempotency key duplicates",
+  options,
+  async (t) => {
+    const flags = "--system retry.yml --option primary=orders --workload ./retry.http";
+    const [faulty, fixed] = await runBoth(t, ORDERS, flags, setFixed);
+    t.match(faulty, { status: 1, lost: 0, checks: { duplicates: /^fail.* 2 times/ } }, faulty.out);
+    t.match(fixed, { checks: { duplicates: /^pass/ } }, fixed.out);
+  },
+);

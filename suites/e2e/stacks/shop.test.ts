@@ -12,6 +12,7 @@ import t from "tap";
 import { findComposeProgram } from "../../../harness/systems/stack/file/config.ts";
 import { faultline, waitFor } from "../../support/command.ts";
 import { docker, skipWithoutDocker as skip } from "../../support/docker.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import {
   allText,
   checksOf,
@@ -67,7 +68,7 @@ if (skip === false) {
 }
 const before = skip === false ? await userState() : {};
 
-await t.test("up runs a copy that is apart from the user's project", options, async (t) => {
+await fullSizeTest("up runs a copy that is apart from the user's project", options, async (t) => {
   const up = faultline(`up ${SYSTEM} --site b=db`, dir);
   t.teardown(() => up.stop());
   const project = projectIn(await up.prints(/as the project \S+/));

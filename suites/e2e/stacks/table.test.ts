@@ -8,6 +8,7 @@ import { join } from "node:path";
 import t from "tap";
 import type { RunSummary } from "../../../reports/ci/summary.ts";
 import { skipWithoutDocker as skip } from "../../support/docker.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { checksOf, inProject, latestVerdict } from "../../support/stacks.ts";
 
 const options = { skip, timeout: 600_000 };
@@ -70,7 +71,7 @@ await t.test("cells share a stack, and only an idle service is left out", option
   t.match(await inProject(dir, "check .faultline/runs/latest"), { status: 0 });
 });
 
-await t.test("two copies of a named container run side by side", options, async (t) => {
+await fullSizeTest("two copies of a named container run side by side", options, async (t) => {
   const dir = t.testdir(project(`\n  web: ${service("slow 0", ", container_name: web")}`));
   const ran = await inProject(
     dir,
@@ -103,7 +104,7 @@ await t.test(
   },
 );
 
-await t.test("an exit with 0 is no crash that on-failure restarts", options, async (t) => {
+await fullSizeTest("an exit with 0 is no crash that on-failure restarts", options, async (t) => {
   const dir = t.testdir(project(`\n  web: ${service("quit 100", ", restart: on-failure")}`));
   const ran = await inProject(dir, `run restart/web ${RUN} --deadline 1s`);
   t.equal(ran.status, 1);
@@ -111,7 +112,7 @@ await t.test("an exit with 0 is no crash that on-failure restarts", options, asy
   t.match(checksOf(latestVerdict(dir)), { processes: /^fail: .*web ended with status 0/ });
 });
 
-await t.test("a late recovery is reported with its time and the flag", options, async (t) => {
+await fullSizeTest("a late recovery is reported with its time and the flag", options, async (t) => {
   const dir = t.testdir(project(`\n  web: ${service("slow 6000")}`));
   const ran = await inProject(dir, `run crash/web ${RUN} --deadline 1s --option stableMs=1s`);
   t.equal(ran.status, 1);

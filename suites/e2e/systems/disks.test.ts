@@ -17,6 +17,7 @@ import { defineSystem } from "../../../harness/systems/adapter/definition.ts";
 import { faultline, waitFor } from "../../support/command.ts";
 import { needsMount, sandboxLoops } from "../../support/native.ts";
 import { BIN, needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { processesWith } from "../local/fake-bed.ts";
 
 t.setTimeout(600_000);
@@ -172,7 +173,7 @@ await Promise.all([
     t.match(run.system, { notes: [/a power fault drops unflushed writes/] });
   }),
 
-  t.test("a power loss works without root, and says so", needsEtcd(), async (t) => {
+  fullSizeTest("a power loss works without root, and says so", needsEtcd(), async (t) => {
     const cwd = userProject(t);
     const scenario = { system: "etcd", options: { heartbeatMs: 50, electionMs: 500 } };
     const steps = [{ atMs: 0, ...CUT }];

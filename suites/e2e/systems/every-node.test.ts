@@ -8,6 +8,7 @@ import t from "tap";
 import { allOperationsOf } from "../../../harness/check/operations.ts";
 import { readHistory } from "../../../harness/record/reader.ts";
 import { BIN, nodeIn, problemsOf, runIn } from "../../support/servers.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { mockProject } from "./mock/project.ts";
 
 t.setTimeout(240_000);
@@ -71,7 +72,7 @@ await Promise.all([
     t.equal(whyOf("late-port"), '{"connections":0}', "a port that opens on demand gets no probe");
   }),
 
-  t.test("the probe leaves a peer that hangs", async (t) => {
+  fullSizeTest("the probe leaves a peer that hangs", async (t) => {
     const steps = [{ atMs: 0, fault: "pause-host", on: "active" }];
     const cwd = mockProject(t, { workload: "probe", calmMs: 200, steps }, PEERS);
     t.same(problemsOf(await runIn(cwd, RUN)), []);
@@ -94,7 +95,7 @@ await Promise.all([
     });
   }),
 
-  t.test("readers stay on a deposed primary, and writers do not", async (t) => {
+  fullSizeTest("readers stay on a deposed primary, and writers do not", async (t) => {
     const steps = [
       { atMs: 0, fault: "isolate-host", on: "active" },
       { when: { after: "takeover", plusMs: 1_500 }, fault: "kill-host", on: "same" },

@@ -4,13 +4,14 @@
  */
 import t from "tap";
 import { BIN, needs, nodeIn, problemsOf, runIn, userProject } from "../../support/servers.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 t.setTimeout(300_000);
 // These runs mostly wait for timeouts, and none of their times is asserted.
 t.jobs = 2;
 
 await Promise.all([
-  t.test("serializable reads of etcd are stale", needs("etcd"), async (t) => {
+  fullSizeTest("serializable reads of etcd are stale", needs("etcd"), async (t) => {
     const run = await runIn(userProject(t), "etcd/stale-reads --workload short");
     t.same(problemsOf(run), []);
     t.match(run.checks[0], { name: "linearizability", why: /^violated as expected: .* read/ });
@@ -18,7 +19,7 @@ await Promise.all([
     t.match(run.checks[2], { name: "divergence", why: /keys and the digests compared on a, b, c/ });
   }),
 
-  t.test("an isolated Redis primary loses writes", needs("redis-sentinel"), async (t) => {
+  fullSizeTest("an isolated Redis primary loses writes", needs("redis-sentinel"), async (t) => {
     const run = await runIn(userProject(t), "redis-sentinel/lost-writes --workload short");
     t.same(problemsOf(run), []);
     t.ok(run.lost.acknowledged > 0);

@@ -7,6 +7,7 @@ import type { CampaignSummary } from "../../../reports/model/campaign.ts";
 import { faultline } from "../../support/command.ts";
 import { BUGS } from "../../support/planted/bugs.ts";
 import { ADAPTER } from "../../support/planted/search.ts";
+import { fullSizeTest } from "../../support/size.ts";
 
 t.setTimeout(600_000);
 
@@ -57,7 +58,7 @@ export default { ...planted, open: (cluster) => ({ ...planted.open(cluster), com
   t.equal(await seedsRun("--json --keep-going"), 2);
 });
 
-await t.test("a node that cannot restart fails the run, but not the recovery", async (t) => {
+await fullSizeTest("a node that cannot restart fails the run, but not the recovery", async (t) => {
   const checksAfter = async (command: readonly string[]) => {
     const restart = { when, fault: "restart-host", on: "all", forMs: 100 };
     const cwd = t.testdir({
@@ -85,7 +86,7 @@ export default { ...planted, open(cluster) {
   );
 });
 
-await t.test("the correct server gets every round", async (t) => {
+await fullSizeTest("the correct server gets every round", async (t) => {
   const { stdout } = await search(t, "--runs 1 --json");
   const { verdict, faults } = JSON.parse(stdout) as CampaignSummary;
   t.equal(verdict, "pass", stdout);

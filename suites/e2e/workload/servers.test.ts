@@ -8,6 +8,7 @@ import t from "tap";
 import { fileOf, Shop } from "../../harness/workload/requests/shop.ts";
 import { exampleIn } from "../../support/guide.ts";
 import { BIN, needs, nodeIn, problemsOf, runIn, userProject } from "../../support/servers.ts";
+import { fullSizeTest } from "../../support/size.ts";
 import { inProject } from "../../support/stacks.ts";
 
 t.setTimeout(300_000);
@@ -51,7 +52,7 @@ await Promise.all([
     t.ok(run.checks.some(({ name }) => name === "counter"));
   }),
 
-  t.test("requests to a URL measure downtime and check no data", needs("etcd"), async (t) => {
+  fullSizeTest("requests to a URL measure downtime and check no data", needs("etcd"), async (t) => {
     const flags = "--system etcd --workload http://cluster/health";
     const run = await runIn(userProject(t), `any/kill-primary ${flags}`);
     t.same(problemsOf(run), []);
@@ -67,7 +68,7 @@ await Promise.all([
     t.ok(run.checks.some(({ name }) => name === "durability"));
   }),
 
-  t.test("a request file is validated on the pair too", { timeout: 180_000 }, async (t) => {
+  fullSizeTest("a request file is validated on the pair too", { timeout: 180_000 }, async (t) => {
     const cwd = userProject(t);
     const file = fileOf("/orders/{{write.response.body.$.none}}");
     const host = `127.0.0.1:${await new Shop().listen(t)}`;
@@ -76,9 +77,16 @@ await Promise.all([
     t.match({ status, out }, { status: 4, out: /BAD_REQUESTS +a.http:8: [\s\S]*{"number":0}/ });
   }),
 
-  t.test("PostgreSQL keeps the bank's total only if serializable", needs("postgres"), async (t) => {
-    t.same(problemsOf(await runIn(userProject(t), BANK)), []);
-    const weak = await runIn(userProject(t), `${BANK} --workload-option isolation=read-committed`);
-    t.match(problemsOf(weak), [{ name: "bank", verdict: "fail" }]);
-  }),
+  fullSizeTest(
+    "PostgreSQL keeps the bank's total only if serializable",
+    needs("postgres"),
+    async (t) => {
+      t.same(problemsOf(await runIn(userProject(t), BANK)), []);
+      const weak = await runIn(
+        userProject(t),
+        `${BANK} --workload-option isolation=read-committed`,
+      );
+      t.match(problemsOf(weak), [{ name: "bank", verdict: "fail" }]);
+    },
+  ),
 ]);

@@ -23,6 +23,7 @@ import type { ClusterSpec, Workload, WorkloadSpec } from "../../../harness/rig/r
 import { distanceOf } from "../../../harness/rig/sites.ts";
 import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
+import { sampled } from "../../support/size.ts";
 import { BASE_SPEC } from "../../support/spec.ts";
 
 const MS = 1_000;
@@ -113,7 +114,7 @@ const CUTS = [
 ] as const;
 
 await t.test("a site whose link to the VM's host is cut is served over the trunk", async (t) => {
-  for (const [index, [kind, direction]] of CUTS.entries()) {
+  for (const [index, [kind, direction]] of sampled([...CUTS.entries()], 2)) {
     const what = `${kind}, ${direction}`;
     const it = await scene(index + 1);
     const { rig } = it;
@@ -137,7 +138,7 @@ await t.test("a site whose link to the VM's host is cut is served over the trunk
 });
 
 await t.test("a cut trunk does not affect clients while the direct links work", async (t) => {
-  for (const [index, [kind, direction]] of CUTS.entries()) {
+  for (const [index, [kind, direction]] of sampled([...CUTS.entries()], 2)) {
     const it = await scene(index + 20);
     const { rig } = it;
     const at = await rig.cut(["s1>s2/trunk"], kind, direction);

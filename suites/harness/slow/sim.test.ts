@@ -12,6 +12,7 @@ import { planRun } from "../../../chaos/plan/plan.ts";
 import { type RunOutcome, runScenario } from "../../../chaos/run/run.ts";
 import type { SimPairRig } from "../../../harness/systems/pair/sim/sim-rig.ts";
 import { type SimOptions, startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
+import { sampled } from "../../support/size.ts";
 
 const root = mkdtempSync(join(tmpdir(), "faultline-sim-"));
 process.once("exit", () => rmSync(root, { recursive: true, force: true }));
@@ -49,7 +50,7 @@ async function run(
 const filesOf = ({ folder }: Ran): readonly string[] =>
   ["history.ndjson", "events.ndjson"].map((name) => readFileSync(join(folder, name), "utf8"));
 
-for (const scenario of ["level2/kill-active", "level2/isolate-active"]) {
+for (const scenario of sampled(["level2/kill-active", "level2/isolate-active"], 1)) {
   await t.test(`${scenario} passes`, async (t) => {
     for (const seed of [1, 2, 3]) {
       const { verdict } = await run(scenario, seed);

@@ -16,7 +16,6 @@ import { startClosedLoop } from "../../../harness/workload/loops.ts";
 import { PROBE_PERIOD_US } from "../../../harness/workload/probe.ts";
 import { awaitService } from "../../../harness/workload/readiness.ts";
 import { realClock } from "../../../harness/workload/real-clock.ts";
-import { fullSizeTest } from "../../support/size.ts";
 import {
   at,
   bench,
@@ -234,7 +233,7 @@ await t.test("a final read without an answer ends with the deadline", async (t) 
   t.same(brokenRules(history.lines), []);
 });
 
-await fullSizeTest(
+await t.test(
   "the probe's old keys are read back and deleted, in fault windows only when they are many",
   async (t) => {
     const guest = await guestOf(t);
@@ -291,7 +290,7 @@ await t.test("a guest that cannot be reached yet is asked until it answers", asy
   t.same(guest.commands[0], ["PING"]);
 });
 
-await fullSizeTest(
+await t.test(
   "a guest that keeps what it acknowledged passes the checkers, one that forgets a key does not",
   async (t) => {
     for (const isForgetful of [false, true]) {

@@ -8,7 +8,6 @@ import t, { type Test } from "tap";
 import { WebSocket, WebSocketServer } from "ws";
 import { createLink, type Link } from "../../../node/io/link.ts";
 import { within } from "../../e2e/node/small-cluster.ts";
-import { fullSizeTest } from "../../support/size.ts";
 
 const MIB = 1024 * 1024;
 /** More than the link's limit plus the kernel's buffers. */
@@ -66,7 +65,7 @@ await t.test(
   },
 );
 
-await fullSizeTest("a peer that resumes reading after 2 s loses nothing", async (t) => {
+await t.test("a peer that resumes reading after 2 s loses nothing", async (t) => {
   const { link, peer, closed } = await linked(t);
   peer.pause();
   let received = 0;

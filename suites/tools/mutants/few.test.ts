@@ -4,6 +4,7 @@
  */
 import t from "tap";
 import { HUNG_AFTER_MS } from "../../support/hung.ts";
+import { sampled } from "../../support/size.ts";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
 import { MUTATIONS } from "./mutations.ts";
 import { hunt } from "./plant.ts";
@@ -19,7 +20,7 @@ const FEW = [
 
 t.setTimeout(HUNG_AFTER_MS);
 
-for (const name of FEW) {
+for (const name of sampled(FEW, 2)) {
   await t.test(`found within ${RUNS_MAX} runs: ${name}`, async (t) => {
     const mutation = MUTATIONS.find((one) => one.name === name);
     if (mutation === undefined) throw new Error(`there is no mutation "${name}"`);

@@ -19,7 +19,7 @@ await t.test("the named test fails with the mutant and passes without it", async
   const run = (suite: string, tap: Record<string, string>) =>
     execa(process.execPath, [join(folder, "dist", suite.replace(/\.ts$/, ".js"))], {
       ...options,
-      env: { ...env, ...tap },
+      env: { ...env, ...tap, FAULTLINE_TEST_SIZE: "full" },
     });
   for (const mutation of MUTATIONS) {
     if (mutation.beyondPlans === undefined) continue;

@@ -6,7 +6,7 @@
  * verdicts. `copy` is a fresh instance of the shop, which no fault has hit.
  */
 import t from "tap";
-import { fullSizeTest, sampled } from "../../../support/size.ts";
+import { sampled } from "../../../support/size.ts";
 import { brokenRules } from "../kept-history.ts";
 import { BY_NUMBER, fileOf, proved, type Reply, Shop, shopWith } from "./shop.ts";
 
@@ -87,7 +87,7 @@ await t.test("a read that gets no reply shows no loss", async (t) => {
   t.match(await load.judge(), { lost: 0, reads: /^fail: .* of 1 acknowledged write/ });
 });
 
-await fullSizeTest("a listing that the load may have made too long is unknown", async (t) => {
+await t.test("a listing that the load may have made too long is unknown", async (t) => {
   for (const setting of [{ copy: outgrown() }, {}]) {
     const load = await proved(t, outgrown(), fileOf(LIST), setting);
     await load.write(20);

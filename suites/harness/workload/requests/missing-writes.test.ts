@@ -8,7 +8,6 @@
  * is a fresh instance of the shop, on which a size limit can be tested.
  */
 import t from "tap";
-import { fullSizeTest } from "../../../support/size.ts";
 import { brokenRules } from "../kept-history.ts";
 import { BY_NUMBER, fileOf, proved, Shop, shopWith } from "./shop.ts";
 
@@ -30,7 +29,7 @@ function stall(shop: Shop): void {
     request.line.startsWith("POST") ? [201, { number: 9_999 }] : handle(request, usual);
 }
 
-await fullSizeTest("by default a write may come after 60 s, and is lost after 70 s", async (t) => {
+await t.test("by default a write may come after 60 s, and is lost after 70 s", async (t) => {
   for (const [redeliveredMs, lost] of [
     [60_000, 0],
     [Number.POSITIVE_INFINITY, 1],
@@ -60,7 +59,7 @@ await t.test("nothing is waited for if no write is missing", async (t) => {
   }
 });
 
-await fullSizeTest("new writes that no longer appear fail, at a round count too", async (t) => {
+await t.test("new writes that no longer appear fail, at a round count too", async (t) => {
   for (const read of [BY_NUMBER, LIST]) {
     const shop = new Shop();
     const load = await proved(t, shop, fileOf(read), { copy: new Shop() });
@@ -73,23 +72,16 @@ await fullSizeTest("new writes that no longer appear fail, at a round count too"
   }
 });
 
-await fullSizeTest(
-  "a listing with a size limit is unknown at any size, which it names",
-  async (t) => {
-    for (const size of [113, 120, 150]) {
-      for (const range of [[0, size], [-size]]) {
-        const load = await proved(t, limited(...range), fileOf(LIST), { copy: limited(...range) });
-        await load.write(160);
-        const durability = new RegExp(`^unknown.*size limit of ${size} rows`);
-        t.match(
-          await load.judge(),
-          { lost: 0, code: "writes-unreadable", durability },
-          range.join(),
-        );
-      }
+await t.test("a listing with a size limit is unknown at any size, which it names", async (t) => {
+  for (const size of [113, 120, 150]) {
+    for (const range of [[0, size], [-size]]) {
+      const load = await proved(t, limited(...range), fileOf(LIST), { copy: limited(...range) });
+      await load.write(160);
+      const durability = new RegExp(`^unknown.*size limit of ${size} rows`);
+      t.match(await load.judge(), { lost: 0, code: "writes-unreadable", durability }, range.join());
     }
-  },
-);
+  }
+});
 
 await t.test("a size limit that was not reached hides no loss", async (t) => {
   const shop = limited(0, 150);

@@ -11,7 +11,6 @@ import { type DiskIdentity, layoutOf } from "../../../../node/core/disk/layout.t
 import { blankPage } from "../../../../node/core/disk/page.ts";
 import { createStore } from "../../../../node/core/disk/store.ts";
 import { VOLUMES_MAX } from "../../../../node/core/units.ts";
-import { fullSizeTest } from "../../../support/size.ts";
 import {
   block,
   contentsOf,
@@ -124,7 +123,7 @@ function interrupted(
   return disk;
 }
 
-await fullSizeTest(
+await t.test(
   "a first format that is interrupted anywhere gives a fresh disk at the next start",
   (t) => {
     const small = (): MemoryDisk => memoryDisk(new Uint8Array(2 * 1024 * 1024));

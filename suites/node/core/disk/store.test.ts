@@ -12,7 +12,6 @@ import { auditDisks } from "../../../../harness/check/disk/divergence.ts";
 import { sumOfBlock } from "../../../../node/core/block-sum.ts";
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import type { Page } from "../../../../node/core/disk/page.ts";
-import { fullSizeTest } from "../../../support/size.ts";
 import {
   BOOT,
   block,
@@ -38,7 +37,7 @@ await t.test("a page with every field set is read back, at each sequence number"
   t.end();
 });
 
-await fullSizeTest("a page write torn at any sector leaves the older page or the new one", (t) => {
+await t.test("a page write torn at any sector leaves the older page or the new one", (t) => {
   for (const sequenceBefore of [2, 3]) {
     const disk = memoryDisk();
     const { store } = opened(disk);

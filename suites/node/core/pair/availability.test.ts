@@ -15,7 +15,6 @@
  */
 import t from "tap";
 import { BLOCK_SIZE } from "../../../../node/core/units.ts";
-import { fullSizeTest } from "../../../support/size.ts";
 import {
   alertCodesOf,
   assertDuplex,
@@ -199,7 +198,7 @@ await t.test("a corrupt block found between sessions does not bar the elected ho
   t.end();
 });
 
-await fullSizeTest("a block that is rewritten faster than it can be copied still resyncs", (t) => {
+await t.test("a block that is rewritten faster than it can be copied still resyncs", (t) => {
   // 1. `a` is standalone. Its guest writes block 3 with every commit, like a database header.
   // 2. `b` returns. Block 3 is dirty, so its writes are not mirrored, and each invalidates the copy
   //    in flight.

@@ -13,7 +13,7 @@
 
 import t from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
-import { fullSizeTest, sampled, sized } from "../../../support/size.ts";
+import { sampled, sized } from "../../../support/size.ts";
 import {
   commandResultsOf,
   cutLinks,
@@ -148,7 +148,7 @@ await t.test(
   },
 );
 
-await fullSizeTest("b is partitioned, and forced after the links return while a serves", (t) => {
+await t.test("b is partitioned, and forced after the links return while a serves", (t) => {
   for (let after = 5; after < 2_000; after += 400) {
     const world = pairWithWrites();
     inputEvery(world, 1_000, 20_000, 50);

@@ -18,7 +18,7 @@
  */
 import t, { type Test } from "tap";
 import { timingFor } from "../../../../node/core/timing.ts";
-import { fullSizeTest, sampled } from "../../../support/size.ts";
+import { sampled } from "../../../support/size.ts";
 import {
   assertDuplex,
   CONTINUE,
@@ -73,7 +73,7 @@ await t.test("a round trip of 160 ms, no service configured, policy continue", (
   t.end();
 });
 
-await fullSizeTest("a standby that lags only by the link delay counts as caught up", (t) => {
+await t.test("a standby that lags only by the link delay counts as caught up", (t) => {
   // At 10,000 reads a second and a round trip of 20 ms, 200 entries are always unacknowledged.
   // Regression: the limit was 64, so the machine was copied again every minute, without success.
   const world = pairWithWrites(createWorld(timingFor({ peer: 20, quorum: 0 })));

@@ -5,7 +5,7 @@
  * 3 also runs the VM in lockstep.
  */
 import t from "tap";
-import { fullSizeTest, sampled } from "../../../../support/size.ts";
+import { sampled } from "../../../../support/size.ts";
 import { run } from "./run.ts";
 
 /** No reboot of the VM, no reset connection and no unanswered request. */
@@ -49,29 +49,26 @@ for (const [level, on, fault, resync] of sampled(
   });
 }
 
-await fullSizeTest("a low resyncKBps does not reboot the VM when its disk returns", async (t) => {
+await t.test("a low resyncKBps does not reboot the VM when its disk returns", async (t) => {
   const topology = { policy: { resyncKBps: 20 } };
   const { problems } = await run([broken("a", { forMs: 300 })], { topology, expect: UNNOTICED });
   t.same(problems, []);
 });
 
-await fullSizeTest(
-  "an earlier slow handshake does not reboot the VM when its disk fails",
-  async (t) => {
-    const steps = [
-      { atMs: 0, fault: "delay-link", on: "between-sites", latencyMs: 55, forMs: 3_000 },
-      { atMs: 100, fault: "restart-host", on: "b", forMs: 300 },
-      broken("a", { atMs: 6_000, forMs: 300 }),
-    ];
-    const { problems } = await run(steps, {
-      topology: { distance: "150mi" },
-      expect: { boots: 0, resets: 0 },
-    });
-    t.same(problems, []);
-  },
-);
+await t.test("an earlier slow handshake does not reboot the VM when its disk fails", async (t) => {
+  const steps = [
+    { atMs: 0, fault: "delay-link", on: "between-sites", latencyMs: 55, forMs: 3_000 },
+    { atMs: 100, fault: "restart-host", on: "b", forMs: 300 },
+    broken("a", { atMs: 6_000, forMs: 300 }),
+  ];
+  const { problems } = await run(steps, {
+    topology: { distance: "150mi" },
+    expect: { boots: 0, resets: 0 },
+  });
+  t.same(problems, []);
+});
 
-await fullSizeTest("a disk below slowDiskMs stays in service", async (t) => {
+await t.test("a disk below slowDiskMs stays in service", async (t) => {
   const topology = { policy: { slowDiskMs: 300 } };
   const { problems, eventsNamed } = await run([broken("b", { how: "slow", slowMs: 110 })], {
     topology,
@@ -79,7 +76,7 @@ await fullSizeTest("a disk below slowDiskMs stays in service", async (t) => {
   t.same([...problems, ...eventsNamed("alert")], []);
 });
 
-await fullSizeTest("the last disk is kept although it is slow or unreadable", async (t) => {
+await t.test("the last disk is kept although it is slow or unreadable", async (t) => {
   const steps = [
     { atMs: 0, fault: "kill-host", on: "b" },
     broken("a", { atMs: 300, how: "read-error" }),
@@ -90,37 +87,34 @@ await fullSizeTest("the last disk is kept although it is slow or unreadable", as
   t.same([...problems, ...eventsNamed("reattached")], []);
 });
 
-await fullSizeTest("the VM comes back when both disks fail and are repaired", async (t) => {
+await t.test("the VM comes back when both disks fail and are repaired", async (t) => {
   const { problems, eventsNamed } = await run([broken("a", {}), broken("b", {})]);
   t.same(problems, []);
   t.equal(eventsNamed("reattached").length, 2);
 });
 
-await fullSizeTest(
-  "the scrub repairs a corrupt block on either host, unless it is off",
-  async (t) => {
-    const corrupt = (on: string) => [
-      { atMs: 0, fault: "rot-disk", on, place: 0, forMs: 1_500, restart: false },
-    ];
-    for (const [level, on] of [
-      [2, "a"],
-      [3, "b"],
-    ] as const) {
-      const { problems, eventsNamed } = await run(corrupt(on), {
-        level,
-        expect: { ...UNNOTICED, alone: 0 },
-      });
-      t.same(problems, []);
-      t.same(
-        eventsNamed("repaired").map(({ source }) => source),
-        [`host ${on}`],
-      );
-    }
-    const off = await run(corrupt("b"), {
-      topology: { policy: { scrubKBps: 0 } },
-      expect: { alerts: ["bad-block"] },
+await t.test("the scrub repairs a corrupt block on either host, unless it is off", async (t) => {
+  const corrupt = (on: string) => [
+    { atMs: 0, fault: "rot-disk", on, place: 0, forMs: 1_500, restart: false },
+  ];
+  for (const [level, on] of [
+    [2, "a"],
+    [3, "b"],
+  ] as const) {
+    const { problems, eventsNamed } = await run(corrupt(on), {
+      level,
+      expect: { ...UNNOTICED, alone: 0 },
     });
-    t.match(off.problems.join("\n"), /^divergence/m);
-    t.match(off.problems.join("\n"), /no alert bad-block/);
-  },
-);
+    t.same(problems, []);
+    t.same(
+      eventsNamed("repaired").map(({ source }) => source),
+      [`host ${on}`],
+    );
+  }
+  const off = await run(corrupt("b"), {
+    topology: { policy: { scrubKBps: 0 } },
+    expect: { alerts: ["bad-block"] },
+  });
+  t.match(off.problems.join("\n"), /^divergence/m);
+  t.match(off.problems.join("\n"), /no alert bad-block/);
+});

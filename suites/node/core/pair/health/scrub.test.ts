@@ -6,7 +6,7 @@
 import t from "tap";
 import type { MetadataName } from "../../../../../node/core/disk/scrub.ts";
 import { checkDisk, diskChecked } from "../../../../../node/core/pair/health/scrub.ts";
-import { fullSizeTest, sampled } from "../../../../support/size.ts";
+import { sampled } from "../../../../support/size.ts";
 import { newHost } from "../../support/host-state.ts";
 import { run } from "./run.ts";
 
@@ -56,7 +56,7 @@ const eraseChecksums = (forMs: number) => ({
   place: 500,
 });
 
-await fullSizeTest("the scrub reports an erased sector of the checksum table", async (t) => {
+await t.test("the scrub reports an erased sector of the checksum table", async (t) => {
   const { problems, eventsNamed } = await run([eraseChecksums(3_000)], BULKY);
   t.same(problems, []);
   t.match(eventsNamed("alert"), [
@@ -64,20 +64,17 @@ await fullSizeTest("the scrub reports an erased sector of the checksum table", a
   ]);
 });
 
-await fullSizeTest(
-  "a resync copies blocks whose checksums were erased on the source",
-  async (t) => {
-    const steps = [
-      eraseChecksums(10),
-      replaceDisk("b", FILLED_AT + 10),
-      replaceDisk("a", FILLED_AT + 3_000),
-    ];
-    const { problems } = await run(steps, { ...BULKY, topology: { policy: { scrubKBps: 0 } } });
-    t.same(problems, []);
-  },
-);
+await t.test("a resync copies blocks whose checksums were erased on the source", async (t) => {
+  const steps = [
+    eraseChecksums(10),
+    replaceDisk("b", FILLED_AT + 10),
+    replaceDisk("a", FILLED_AT + 3_000),
+  ];
+  const { problems } = await run(steps, { ...BULKY, topology: { policy: { scrubKBps: 0 } } });
+  t.same(problems, []);
+});
 
-await fullSizeTest(
+await t.test(
   "a resync that a corrupt block holds up raises an alert, a slow one none",
   async (t) => {
     const wait = { atMs: 12_000, fault: "pause-host", on: "b", forMs: 1 };

@@ -5,7 +5,6 @@
  */
 import t from "tap";
 import { DEFAULT_POLICY } from "../../../../../node/core/pair/contract/policy.ts";
-import { fullSizeTest } from "../../../../support/size.ts";
 import { crash, pairWithWrites } from "../../support/schedules.ts";
 import { inputEvery, statusOf } from "../../support/world.ts";
 import { at, createWorld, type Host, runTo, type World } from "../../support/world-state.ts";
@@ -42,7 +41,7 @@ await t.test("the standby takes over after both disks were equally slow", async 
   t.match(statusOf(world, "b"), { running: true, acceptsInput: true });
 });
 
-await fullSizeTest("both disks stay in service while neither is much faster", async (t) => {
+await t.test("both disks stay in service while neither is much faster", async (t) => {
   const cases: Record<string, Disks> = {
     "the active host's is slower": { a: always(200), b: always(150) },
     "the standby's is slower": { a: always(150), b: always(200) },
@@ -68,7 +67,7 @@ await t.test("a disk that is much slower than the other is given up", async (t) 
   t.equal(firstToDrop({ a: (ms) => (ms < 1_500 ? 150 : 1), b: always(150) }), "b", "a recovered");
 });
 
-await fullSizeTest("an unreadable disk is given up although the other is slow", async (t) => {
+await t.test("an unreadable disk is given up although the other is slow", async (t) => {
   const broken = { atMs: 0, fault: "break-disk", forMs: 2_000 };
   const { problems, eventsNamed } = await run([
     { ...broken, on: "a", how: "slow", slowMs: 150 },

@@ -13,7 +13,6 @@ import type { MakeCore } from "../../../../../harness/systems/pair/sim/core.ts";
 import { startSim } from "../../../../../harness/systems/pair/sim/start-sim.ts";
 import { createHost } from "../../../../../node/core/pair/host/host.ts";
 import { Eligibility } from "../../../../../node/core/pair/state/eligibility.ts";
-import { fullSizeTest } from "../../../../support/size.ts";
 
 const SECOND = 1e6;
 
@@ -99,7 +98,7 @@ await t.test("a guest stays down after guestCrashLimit reboots in quick successi
   t.same(leftDown([0, 2_000, 70_000]), [false, false, false]);
 });
 
-await fullSizeTest("a level set by command survives a restart of both hosts", async (t) => {
+await t.test("a level set by command survives a restart of both hosts", async (t) => {
   const { rig } = await idlePair();
   const settle = () => rig.until(rig.now() + 4 * SECOND);
   const restartBoth = async (): Promise<number | undefined> => {

@@ -18,7 +18,7 @@
 
 import t, { type Test } from "tap";
 import { sessionOf } from "../../../../../node/core/switch/home.ts";
-import { fullSizeTest, sampled } from "../../../../support/size.ts";
+import { sampled } from "../../../../support/size.ts";
 import {
   alertCodesOf,
   assertDuplex,
@@ -91,7 +91,7 @@ for (const why of ["no service is configured", "the quorum service is down"] as 
   for (const how of why === "the quorum service is down"
     ? (["traps"] as const)
     : (["traps", "hangs"] as const)) {
-    await fullSizeTest(`the guest ${how} only on elected a, and ${why}`, (t) => {
+    await t.test(`the guest ${how} only on elected a, and ${why}`, (t) => {
       const isAway = why === "the quorum service is down";
       const world = pairWithWrites(createWorld(undefined, isAway ? undefined : NO_SERVICE));
       if (isAway) at(world, 1_500, () => cutService(world));
@@ -183,7 +183,7 @@ await t.test("a machine hangs on one host, and the links drop before that is det
   t.end();
 });
 
-await fullSizeTest("the guest traps only on elected a, during writes", (t) => {
+await t.test("the guest traps only on elected a, during writes", (t) => {
   const world = pairWithWrites(createWorld(undefined, NO_SERVICE));
   inputEvery(world, 3_000, 30_000, 3);
   world.commitTime = (host) => (host === "b" ? 6 : 0.5);

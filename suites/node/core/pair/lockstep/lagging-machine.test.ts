@@ -11,7 +11,6 @@
  *   both instances in lockstep. An entry is one logged input.
  */
 import t from "tap";
-import { fullSizeTest } from "../../../../support/size.ts";
 import { alertCodesOf, NO_SERVICE, pairWithWrites, sendCommand } from "../../support/schedules.ts";
 import { input, statusOf } from "../../support/world.ts";
 import { deliver, READ } from "../../support/world-effects.ts";
@@ -25,7 +24,7 @@ import {
   type World,
 } from "../../support/world-state.ts";
 
-await fullSizeTest("a VM reaches lockstep although each input takes a millisecond", (t) => {
+await t.test("a VM reaches lockstep although each input takes a millisecond", (t) => {
   // 1. Copying the machine takes 4 s, during which 2,000 inputs arrive. Each takes 1.1 ms, so a
   //    machine is half idle.
   // 2. The standby catches up in batches of 1,024 entries, and reports progress after each: every
@@ -70,7 +69,7 @@ await t.test("a VM reaches lockstep although each entry takes 18 ms", (t) => {
   t.end();
 });
 
-await fullSizeTest("a VM that migrates to a lagging machine keeps its clients", (t) => {
+await t.test("a VM that migrates to a lagging machine keeps its clients", (t) => {
   // 1. There is no quorum service. `a` is elected, and the VM has moved to `b`.
   // 2. `a`'s machine is slower, and is 2 s behind after 2.5 s of reads.
   // 3. The VM moves back. `a` has the log, and executes its backlog in one batch.

@@ -15,7 +15,6 @@
  */
 import t from "tap";
 import type { Entry } from "../../../../../node/core/machine/entry.ts";
-import { fullSizeTest } from "../../../../support/size.ts";
 import {
   commandResultsOf,
   crash,
@@ -102,25 +101,22 @@ await t.test("a read-only VM replies after a migration, and can migrate back", (
   t.end();
 });
 
-await fullSizeTest(
-  "a VM under load is lowered to Level 2, and handed over right afterwards",
-  (t) => {
-    for (const op of ["level", "switch-over"] as const) {
-      const world = pairInLockstep();
-      inputEvery(world, 1_500, 1_900, 0.4);
-      at(world, 1_600, () => sendCommand(world, "a", { op: "level", level: 2 }));
-      if (op === "switch-over") at(world, 1_600, () => sendCommand(world, "a", { op }));
-      runTo(world, 1_900);
-      const done = commandResultsOf(world, "a").filter((answer) => answer === `${op} done`);
-      // The first reply was for raising the level.
-      t.equal(done.length, op === "level" ? 2 : 1, `${op} is done under load`);
-      const name = op === "level" ? "a" : "b";
-      t.match(statusOf(world, name), { running: true, acceptsInput: true }, `${name} serves`);
-      t.equal(world.hosts[name].core.peek().lockstep, null, "at Level 2");
-    }
-    t.end();
-  },
-);
+await t.test("a VM under load is lowered to Level 2, and handed over right afterwards", (t) => {
+  for (const op of ["level", "switch-over"] as const) {
+    const world = pairInLockstep();
+    inputEvery(world, 1_500, 1_900, 0.4);
+    at(world, 1_600, () => sendCommand(world, "a", { op: "level", level: 2 }));
+    if (op === "switch-over") at(world, 1_600, () => sendCommand(world, "a", { op }));
+    runTo(world, 1_900);
+    const done = commandResultsOf(world, "a").filter((answer) => answer === `${op} done`);
+    // The first reply was for raising the level.
+    t.equal(done.length, op === "level" ? 2 : 1, `${op} is done under load`);
+    const name = op === "level" ? "a" : "b";
+    t.match(statusOf(world, name), { running: true, acceptsInput: true }, `${name} serves`);
+    t.equal(world.hosts[name].core.peek().lockstep, null, "at Level 2");
+  }
+  t.end();
+});
 
 await t.test("a standby whose machine hangs is dropped before it stalls the active host", (t) => {
   // All clients wait for the standby's write, so no new entry arrives that could reveal the hang.
@@ -139,7 +135,7 @@ await t.test("a standby whose machine hangs is dropped before it stalls the acti
   t.end();
 });
 
-await fullSizeTest("a standby whose machine cannot keep up with the writes is dropped", (t) => {
+await t.test("a standby whose machine cannot keep up with the writes is dropped", (t) => {
   // Its machine makes progress, so it is not hung, and its backlog is small because every client
   // waits. Each write is delayed all the same.
   for (const runTime of [400, 900]) {

@@ -15,7 +15,6 @@
 import t from "tap";
 import type { Page } from "../../../../../node/core/disk/page.ts";
 import { timingFor } from "../../../../../node/core/timing.ts";
-import { fullSizeTest } from "../../../../support/size.ts";
 import {
   crash,
   cutLinks,
@@ -60,7 +59,7 @@ function slowCopy(world: World, span: number): void {
   };
 }
 
-await fullSizeTest("clients do not wait for a standby to catch up after a long copy", (t) => {
+await t.test("clients do not wait for a standby to catch up after a long copy", (t) => {
   // 1. Copying the machine takes 10 s, during which 20,000 entries arrive.
   // 2. The standby starts 20,000 entries behind, and executes 2,000 a second.
   // Regression: `a` paused input until the backlog was under 4,096, which took 8 s. The limit of

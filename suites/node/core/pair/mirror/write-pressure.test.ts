@@ -12,7 +12,7 @@ import t from "tap";
 import { sumOfBlock } from "../../../../../node/core/block-sum.ts";
 import type { GuestWrite, MachineResult } from "../../../../../node/core/machine/entry.ts";
 import { BLOCK_SIZE, type Instant } from "../../../../../node/core/units.ts";
-import { fullSizeTest, sized } from "../../../../support/size.ts";
+import { sized } from "../../../../support/size.ts";
 import {
   alertCodesOf,
   assertDuplex,
@@ -86,7 +86,7 @@ await t.test("an epoch whose transfer outlasts the failure timeout completes", (
   t.end();
 });
 
-await fullSizeTest("a guest that never flushes is still throttled by its disk", (t) => {
+await t.test("a guest that never flushes is still throttled by its disk", (t) => {
   // The guest updates one block 1,000 times a second, and its disk makes 20 commits a second.
   // The risk: only incomplete flushes hold input back, so the queue grows until memory runs
   // out.

@@ -12,7 +12,6 @@ import { judgeUnfinished } from "../../../chaos/run/verdict/unfinished.ts";
 import { DISK_FAILED_STATUS } from "../../../harness/check/invariants.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
-import { fullSizeTest } from "../../support/size.ts";
 
 const CUTS = 8;
 
@@ -33,7 +32,7 @@ await t.test("an exit fails an interrupted run unless a fault explains it", asyn
 });
 
 for (const name of ["dr/site-loss", "split/resolved"]) {
-  await fullSizeTest(`no prefix of ${name} passes or fails`, async (t) => {
+  await t.test(`no prefix of ${name} passes or fails`, async (t) => {
     const plan = planRun(loadScenario(name), { seed: 1, bed: "sim", workload: "short" });
     const rigs: Rig[] = [];
     const { verdict, covered } = await runScenario(plan, {
