@@ -6,14 +6,11 @@ import type { Duplex } from "node:stream";
 
 type DiskCall = "read" | "write" | "flush";
 
-/** A device throws this from `read` or `write` to have the request, and all later ones, wait. */
-export class NotReadable extends Error {}
-
 /** Offsets and lengths are in bytes, lie within `size` and need not be aligned. */
 export interface NbdDevice {
   readonly size: number;
-  /** Reflects every earlier write. */
-  read(offset: number, length: number): Uint8Array;
+  /** Reflects every write that is done. Reads may complete in any order. */
+  read(offset: number, length: number, done: (bytes: Uint8Array) => void): void;
   /** `bytes` are valid only during the call. The write may stay volatile until a flush. */
   write(offset: number, bytes: Uint8Array, done: () => void): void;
   /** Calls `done` once every earlier write is durable. */
@@ -39,11 +36,6 @@ const FUA = 1;
 /** The protocol's default limit for one payload. */
 const PAYLOAD_MAX = 32 * 1_024 * 1_024;
 
-/** Yielded to be resumed after `RETRY_MS`. */
-const WAIT = -1;
-/** How often a request is retried while the device throws `NotReadable`. */
-export const RETRY_MS = 5;
-
 /** Yields the number of bytes that it needs next. Returns when the connection must end. */
 type Reader<Result = void> = Generator<number, Result, Buffer>;
 
@@ -55,9 +47,9 @@ export function serveNbd(socket: Duplex, device: NbdDevice): void {
   let length = 0;
   socket.on("error", () => socket.destroy());
   const advance = (): void => {
-    if (wanted.done === true || wanted.value === WAIT || length < wanted.value) return;
+    if (wanted.done === true || length < wanted.value) return;
     let rest = chunks.length === 1 && chunks[0] ? chunks[0] : Buffer.concat(chunks);
-    while (wanted.done !== true && wanted.value !== WAIT && rest.length >= wanted.value) {
+    while (wanted.done !== true && rest.length >= wanted.value) {
       const piece = rest.subarray(0, wanted.value);
       rest = rest.subarray(wanted.value);
       wanted = reader.next(piece);
@@ -65,30 +57,12 @@ export function serveNbd(socket: Duplex, device: NbdDevice): void {
     chunks = rest.length === 0 ? [] : [rest];
     length = rest.length;
     if (wanted.done === true) socket.end(() => socket.destroy());
-    else if (wanted.value === WAIT) setTimeout(retry, RETRY_MS);
-  };
-  const retry = (): void => {
-    if (socket.destroyed) return;
-    // Asks for no bytes, so that `advance` resumes the reader.
-    wanted = { done: false, value: 0 };
-    advance();
   };
   socket.on("data", (chunk: Buffer) => {
     chunks.push(chunk);
     length += chunk.length;
     advance();
   });
-}
-
-function* whenReadable(act: () => void): Reader {
-  for (;;) {
-    try {
-      return act();
-    } catch (error: unknown) {
-      if (!(error instanceof NotReadable)) throw error;
-    }
-    yield WAIT;
-  }
 }
 
 function* serveConnection(socket: Duplex, device: NbdDevice): Reader {
@@ -145,11 +119,10 @@ function* transmit(socket: Duplex, device: NbdDevice): Reader {
     if (command === COMMAND.write) {
       const bytes = yield length;
       const done = (head.readUInt16BE(4) & FUA) === 0 ? reply : flush;
-      if (isInside)
-        yield* whenReadable(() => perform("write", () => device.write(offset, bytes, done)));
+      if (isInside) perform("write", () => device.write(offset, bytes, done));
       else reply(NBD_ERROR.full);
     } else if (command === COMMAND.read && isInside)
-      yield* whenReadable(() => perform("read", () => reply(0, device.read(offset, length))));
+      perform("read", () => device.read(offset, length, (bytes) => reply(0, bytes)));
     else if (command === COMMAND.flush) flush();
     else reply(NBD_ERROR.invalid);
   }

@@ -20,8 +20,9 @@ export interface RelayOptions {
 }
 
 export interface SandboxOptions extends SandboxProgram {
-  /** The device is formatted unless it holds an ext4 file system. */
   readonly device: NbdDevice;
+  /** The device is formatted first. Take it from `checkBlank`. */
+  readonly isBlank: boolean;
   /** The PATH of the tools and the program. They inherit no other variable. */
   readonly path: string;
   readonly onMounted: () => void;
@@ -52,8 +53,12 @@ export interface Sandbox {
 const EXT4_MAGIC = { offset: 1_080, value: 0xef53 } as const;
 
 /** mkfs.ext4 writes the superblock last, so an interrupted format still counts as blank. */
-function isBlank(device: NbdDevice): boolean {
-  return Buffer.from(device.read(EXT4_MAGIC.offset, 2)).readUInt16LE() !== EXT4_MAGIC.value;
+export function checkBlank(device: NbdDevice): Promise<boolean> {
+  return new Promise((resolve) =>
+    device.read(EXT4_MAGIC.offset, 2, (bytes) =>
+      resolve(Buffer.from(bytes).readUInt16LE() !== EXT4_MAGIC.value),
+    ),
+  );
 }
 
 /** Implements `flush` and `finishInstall` from the script's two reports. */
@@ -86,7 +91,7 @@ function descriptorOf(listener: Server): number {
 export function startSandbox(options: SandboxOptions): Sandbox {
   const { device, relay, isolation } = options;
   const isRoot = process.getuid?.() === 0;
-  const [file, ...args] = sandboxCommand({ ...options, isRoot, isBlank: isBlank(device) });
+  const [file, ...args] = sandboxCommand({ ...options, isRoot });
   const inherited = relay === undefined ? [] : [descriptorOf(relay.listener)];
   const child = spawn(file, args, {
     cwd: "/",

@@ -142,8 +142,8 @@ function handle(
       machine?.resume();
       break;
     case "flush-guest":
-      if (machine?.native === undefined) break;
-      machine.native.flush(() => answer({}));
+      if (machine?.flush === undefined) break;
+      machine.flush(() => answer({}));
       return;
     case "crash-machine":
       answer({ hasCrashed: machine?.crash() ?? false });

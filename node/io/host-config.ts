@@ -1,40 +1,23 @@
-/**
- * Builds the configuration of the state machine that runs one VM's failover protocol on a host.
- * `configOf` derives it from the process file, the JSON configuration that the host starts with.
- * Its field `native` is set if the VM runs an ordinary program instead of a WebAssembly module.
- */
-import { createHash } from "node:crypto";
-import { readFileSync } from "node:fs";
-import { type MachineBuild, NATIVE_ENGINE } from "../core/machine/entry.ts";
+import type { MachineBuild } from "../core/machine/entry.ts";
 import type { HostConfig } from "../core/pair/contract/contract.ts";
 import { ABI_VERSION } from "../machine/abi.ts";
 import type { HostFile, VmFile } from "../ports/process-file.ts";
-import { codeOf, EndProcess } from "./end-process.ts";
-
-export function readGuest(path: string): Uint8Array {
-  try {
-    return new Uint8Array(readFileSync(path));
-  } catch (error: unknown) {
-    throw new EndProcess("badFile", `guest ${path}: ${codeOf(error)}`, error);
-  }
-}
+import { EndProcess } from "./end-process.ts";
+import type { BuiltMachine } from "./machines.ts";
 
 /** What the two hosts' VMs must have in common to compute the same results. */
-function buildOf(vm: VmFile, { hardware }: HostFile): MachineBuild {
-  const { guest, guestName, native, memoryPages } = vm;
+function buildOf(vm: VmFile, { hardware }: HostFile, { build }: BuiltMachine): MachineBuild {
+  const { guestName, memoryPages } = vm;
   return {
-    guest: createHash("sha256")
-      .update(native?.name ?? readGuest(guest))
-      .digest("hex"),
+    ...build,
     ...(guestName === undefined ? {} : { guestName }),
     abi: ABI_VERSION,
     memoryPages,
-    engine: native === undefined ? `V8 ${process.versions.v8}` : NATIVE_ENGINE,
     processor: hardware?.processor ?? process.arch,
   };
 }
 
-export function configOf(vm: VmFile, file: HostFile): HostConfig {
+export function configOf(vm: VmFile, file: HostFile, built: BuiltMachine): HostConfig {
   const peer = vm.hosts.find((name) => name !== file.host);
   if (peer === undefined)
     throw new EndProcess("badFile", "vms.0.hosts: must name another host too");
@@ -57,7 +40,8 @@ export function configOf(vm: VmFile, file: HostFile): HostConfig {
     release: vm.release,
     mismatch: vm.mismatch,
     level: vm.level,
-    machine: buildOf(vm, file),
+    machine: buildOf(vm, file, built),
+    traits: built.machine.traits,
     bootDelay: vm.bootDelayMs,
     timing: file.timing,
     dr: file.dr,

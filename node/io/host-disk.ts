@@ -168,7 +168,7 @@ function createHostDisk(
     },
     readAll: (done, only) =>
       whenFlushed(() => {
-        if (only !== undefined) return done(attempt(() => verifyOnly(store, only)));
+        if (only !== undefined) return done(attempt(() => store.verifyOnly(only)));
         const since = written;
         reading += 1;
         return readInTurns(
@@ -206,14 +206,6 @@ function readInTurns(
   if ("error" in turn) done(turn);
   else if (turn.done === true) done(withOwnBadBlocks(turn.value));
   else setImmediate(readInTurns, store, wasWritten, done, turns);
-}
-
-function verifyOnly(
-  store: DiskStore,
-  only: readonly Pick<BootBlock, "volume" | "lba">[],
-): VolumesRead {
-  const read = only.flatMap(({ volume, lba }) => store.readBlocks(volume, [lba]));
-  return { blocks: [], bad: read.filter(({ isBad }) => isBad) };
 }
 
 /** `blocks` are transferred to the machine, so `bad` needs buffers of its own. */

@@ -12,6 +12,7 @@ import type { RandomId } from "../core/identity.ts";
 import type { DiskEffect, HostEffect, HostEvent } from "../core/pair/contract/contract.ts";
 import type { DiskUpkeepEffect } from "../core/pair/contract/health.ts";
 import type { ToSwitch } from "../core/switch/frames.ts";
+import type { HostVolumes } from "../native/host-volumes.ts";
 import { monotonicMs } from "./clock.ts";
 import { DelayedAcks } from "./delayed-acks.ts";
 import type { HostDisk } from "./host-disk.ts";
@@ -38,6 +39,7 @@ export interface HostDriverOptions {
   readonly disk: HostDisk;
   readonly links: HostLinks;
   readonly machine: MachineClient;
+  readonly reads: HostVolumes;
   readonly reporter: Reporter;
   readonly save: SaveBlocks;
   readonly wan: WanLinks;
@@ -59,7 +61,7 @@ export function createHostDriver(options: HostDriverOptions): HostDriver {
   const acks = new DelayedAcks((effect) => perform(effect, options, loop));
   const lan = new LanBatching<HostInput>(
     // Requests to a native guest (an ordinary program) bypass the host: nothing to batch.
-    () => options.machine.native === undefined && isBusy(),
+    () => !options.machine.traits.hasOwnNetwork && isBusy(),
     (effect) => perform(effect, options, loop),
   );
   let queue: HostInput[] = [];
@@ -163,6 +165,10 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
       return;
     case "machine-stop":
       machine.stop();
+      options.reads.dropReads();
+      return;
+    case "guest-data":
+      options.reads.answer(effect.id, effect.bytes);
       return;
     case "need-ids":
       // The core needs the ids within its next few steps.
@@ -201,6 +207,12 @@ function sendToDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop):
             : { kind: "volumes-read", token, ...read },
         );
       disk.readAll(done, effect.only);
+      return;
+    }
+    case "read-range": {
+      const { request } = effect;
+      const result = disk.readRange(request.volume, request);
+      loop.dispatchNext({ kind: "range-read", id: request.id, result });
       return;
     }
     case "read-blocks": {

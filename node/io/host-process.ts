@@ -58,7 +58,7 @@ export async function runHost(options: RoleOptions<HostFile>): Promise<RunningRo
     quiesce: (done) => quiesce(hosted, links, file.timing.beat, done),
     release() {
       links.setSwitches("reading");
-      for (const { machine } of hosted) machine.native?.setHeld(false);
+      for (const { machine } of hosted) machine.setHeld?.(false);
     },
     operate(command, name) {
       const vm = find(name);

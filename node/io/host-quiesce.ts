@@ -26,7 +26,7 @@ export function quiesce(
   done: (fields: Fields) => void,
 ): void {
   links.setSwitches("paused");
-  for (const { machine } of hosted) machine.native?.setHeld(true);
+  for (const { machine } of hosted) machine.setHeld?.(true);
   const quietMs = Math.max(QUIET_MS_MIN, QUIET_HEARTBEATS * beatMs);
   const askedAt = monotonicMs();
   const poll = setInterval(() => {

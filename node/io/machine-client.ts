@@ -11,6 +11,7 @@ import type { Worker } from "node:worker_threads";
 import type { VmBoot } from "../core/identity.ts";
 import { invariant, unreachable } from "../core/invariant.ts";
 import type { BootBlock, Entry, MachineResult, RestoredMachine } from "../core/machine/entry.ts";
+import { type MachineTraits, MODULE_TRAITS } from "../core/machine/traits.ts";
 import type { HostPeek } from "../core/pair/host/peek.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
 import { codeOf, type EndProcess } from "./end-process.ts";
@@ -42,6 +43,7 @@ export interface MachineClientOptions extends Omit<WorkerInput, "gate"> {
 }
 
 export interface MachineClient {
+  readonly traits: MachineTraits;
   /** Resolves once the guest has compiled. A rejected guest ends the process instead. */
   readonly loaded: Promise<void>;
   /** True if no machine is booting or executing. */
@@ -73,14 +75,12 @@ export interface MachineClient {
   stop(): void;
   /** Ends every thread. */
   close(): void;
-  /** Present for a native program, which also works without input. */
-  readonly native?: {
-    /** Receives the host's state after each of its steps. */
-    observe(host: HostPeek, now: Instant): void;
-    /** While held, the program is stopped and its disk does not change. */
-    setHeld(isHeld: boolean): void;
-    flush(done: () => void): void;
-  };
+  /** For a guest that also executes between runs: the host's state after each of its steps. */
+  observe?(host: HostPeek, now: Instant): void;
+  /** While held, such a guest is stopped and its disk does not change. */
+  setHeld?(isHeld: boolean): void;
+  /** Writes back the guest's page cache, if it has one. */
+  flush?(done: () => void): void;
 }
 
 class RunningMachine {
@@ -137,6 +137,7 @@ export function createMachineClient(given: MachineClientOptions): MachineClient 
   }
 
   return {
+    traits: MODULE_TRAITS,
     loaded,
     get isIdle() {
       return running === null || (running.isReady && running.runFrom === null);

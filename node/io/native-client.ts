@@ -9,25 +9,23 @@
 import type { VmBoot } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import type { BootBlock, Entry } from "../core/machine/entry.ts";
+import { PROGRAM_TRAITS } from "../core/machine/traits.ts";
 import type { HostPeek } from "../core/pair/host/peek.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
+import type { HostVolumes } from "../native/host-volumes.ts";
 import { type NativeHost, NativeMachine } from "../native/native-machine.ts";
 import type { NativeFile } from "../ports/process-file.ts";
-import type { HostDisk } from "./host-disk.ts";
 import type { MachineClient, MachineClientOptions } from "./machine-client.ts";
 import type { RouteLeases } from "./route-leases.ts";
-import { HostVolume, type StoredVolumeHooks } from "./stored-volume.ts";
 
 interface Options extends NativeHost, Pick<MachineClientOptions, "spec" | "ready" | "result"> {
-  readonly disk: HostDisk;
+  readonly openVolume: HostVolumes["open"];
   readonly grantRoute: RouteLeases["grant"];
-  readonly onCorrupt: StoredVolumeHooks["onCorrupt"];
 }
 
 interface Running {
   readonly vmBoot: VmBoot;
   readonly machine: NativeMachine;
-  readonly stored: HostVolume;
   readonly timer: NodeJS.Timeout;
   isPaused: boolean;
   /** A run that arrived during a pause. */
@@ -42,7 +40,7 @@ export class NativeClient implements MachineClient {
   readonly loaded = Promise.resolve();
   /** A run ends within its call. */
   readonly isIdle = true;
-  readonly native = this;
+  readonly traits = PROGRAM_TRAITS;
   readonly freeze = noSnapshots;
   readonly read = noSnapshots;
   readonly restore = noSnapshots;
@@ -62,18 +60,14 @@ export class NativeClient implements MachineClient {
     this.stop();
     const [shape] = this.#options.spec.volumes;
     invariant(shape !== undefined, "a VM has a volume");
-    const { disk, onCorrupt } = this.#options;
-    const stored = new HostVolume(disk, shape.id, {
-      onCorrupt,
-      onGiveUp: (why) => machine.fail(why),
-    });
-    const machine: NativeMachine = new NativeMachine(this.#file, shape, stored, this.#options);
+    const stored = this.#options.openVolume(vmBoot, shape.id);
+    const machine = new NativeMachine(this.#file, shape, stored, this.#options);
     const timer = setTimeout(() => {
       this.#options.ready(vmBoot);
       // The previous program may still hold the port.
       void this.#stopped.then(() => machine.start());
     }, delay);
-    this.#running = { vmBoot, machine, stored, timer, isPaused: false, waiting: null };
+    this.#running = { vmBoot, machine, timer, isPaused: false, waiting: null };
   }
 
   run(vmBoot: VmBoot, entries: readonly Entry[]): void {
@@ -85,7 +79,6 @@ export class NativeClient implements MachineClient {
 
   observe(host: HostPeek, now: Instant): void {
     const running = this.#running;
-    if (!host.isDiskGood) running?.stored.detach();
     if (running === null || !host.running || host.vmBoot?.id !== running.vmBoot.id) {
       this.#options.revokeRoute();
       return;

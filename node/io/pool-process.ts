@@ -4,7 +4,6 @@
  * (the core), and performs the resulting effects on links, disks and VMs.
  */
 import { randomBytes } from "node:crypto";
-import { readFileSync } from "node:fs";
 import type { VmId } from "../core/identity.ts";
 import { invariant } from "../core/invariant.ts";
 import {
@@ -24,7 +23,8 @@ import { encodeToSwitch } from "../wire/switch.ts";
 import { monotonicMs } from "./clock.ts";
 import { openFileDevice } from "./file-device.ts";
 import { type HostDisk, openHostDisk } from "./host-disk.ts";
-import { createMachineClient, type MachineClient } from "./machine-client.ts";
+import type { MachineClient } from "./machine-client.ts";
+import { createMachine } from "./machines.ts";
 import { PoolLinks } from "./pool-links.ts";
 import type { RoleOptions, RunningRole } from "./running-process.ts";
 
@@ -129,16 +129,13 @@ class PoolDriver {
     const { guest, pool } = this.#options.file;
     const memoryPages = pool.vms.find((planned) => planned.vm === vm)?.memoryPages;
     invariant(memoryPages !== undefined, "a host starts only the VMs of its pool");
-    const lockstepOnly = (): void => undefined;
-    return createMachineClient({
-      wasm: new Uint8Array(readFileSync(guest)),
+    return createMachine({
       spec: { guest, memoryPages, volumes: pool.volumes },
-      ready: (vmBoot) => this.#dispatch({ kind: "machine-ready", vm, vmBoot }),
-      result: (vmBoot, result) => this.#dispatch({ kind: "machine-result", vm, vmBoot, result }),
-      frozen: lockstepOnly,
-      part: lockstepOnly,
-      restored: lockstepOnly,
+      dispatch: (event) => {
+        if (event.kind === "machine-ready" || event.kind === "machine-result")
+          this.#dispatch({ ...event, vm });
+      },
       fatal: this.#options.fatal,
-    });
+    }).machine;
   }
 }

@@ -7,16 +7,14 @@
  * forwarded straight to the program while the host holds its lease (node/route).
  */
 import type { Server } from "node:net";
-import { setTimeout as sleep } from "node:timers/promises";
 import { startEmulator } from "../block/emulator.ts";
-import { NotReadable, RETRY_MS } from "../block/nbd-server.ts";
-import { type Sandbox, startSandbox } from "../block/sandbox.ts";
+import { checkBlank, type Sandbox, startSandbox } from "../block/sandbox.ts";
 import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { ProgramLog } from "./program-log.ts";
 import { claimPort, untilReachable, untilReady } from "./readiness.ts";
-import { MirroredVolume, type StoredVolume } from "./volume.ts";
+import { type Claim, MirroredVolume, type StoredVolume } from "./volume.ts";
 
 export interface NativeHost {
   /** Asks the host to call `run`. */
@@ -63,6 +61,9 @@ export class NativeMachine {
   /** Mounts the volume and starts the program, or boots the image. */
   async start(): Promise<void> {
     const { name, listen } = this.#file;
+    // These never resolve if the VM stops meanwhile, so they precede taking the port.
+    const claimed = await new Promise<Claim>((resolve) => this.volume.claim(this.#owner, resolve));
+    const isBlank = await checkBlank(this.volume);
     const listener = await claimPort(listen);
     if (listener === null) {
       const why = `${name} cannot start: another program listens on port ${listen.port}`;
@@ -70,25 +71,20 @@ export class NativeMachine {
       return;
     }
     if (this.#file.isolation === undefined) listener.close();
-    while (!this.#ending.signal.aborted && this.#failure === null) {
-      try {
-        this.#launch(listener);
-        break;
-      } catch (error: unknown) {
-        if (!(error instanceof NotReadable)) throw error;
-      }
-      await sleep(RETRY_MS);
-    }
+    if (!this.#ending.signal.aborted && this.#failure === null)
+      this.#launch(listener, claimed, isBlank);
     if (listener.listening) listener.close();
   }
 
-  /** @throws NotReadable before anything is started */
-  #launch(listener: Server): void {
+  /** The name in the volume's label. An image of another size would see a disk that is cut short. */
+  get #owner(): string {
+    const { name, imageBytes } = this.#file;
+    return imageBytes === undefined ? name : `${name} ${imageBytes}`;
+  }
+
+  #launch(listener: Server, claimed: Claim, isBlank: boolean): void {
     const file = this.#file;
     const isImage = file.imageBytes !== undefined;
-    // An image of another size would see a disk that is cut short.
-    const owner = isImage ? `${file.name} ${file.imageBytes}` : file.name;
-    const claimed = this.volume.claim(owner);
     if (claimed === "foreign") {
       this.fail(`the volume holds the data of another guest, so ${file.name} was not started`);
       return;
@@ -110,10 +106,15 @@ export class NativeMachine {
       ? startEmulator({
           ...shared,
           install: claimed === "installed" ? undefined : file.install,
-          onInstalled: (done) => this.volume.markInstalled(owner, done),
+          onInstalled: (done) => this.volume.markInstalled(this.#owner, done),
           onStarted: () => void this.#awaitStart("guest-booted"),
         })
-      : startSandbox({ ...shared, relay, onMounted: () => void this.#awaitStart("guest-mounted") });
+      : startSandbox({
+          ...shared,
+          relay,
+          isBlank,
+          onMounted: () => void this.#awaitStart("guest-mounted"),
+        });
     const giveUp = (): void => this.#failToStart("timeout", this.#explained(this.#late()));
     this.#timer = setTimeout(giveUp, file.startMs);
     this.#sandbox.setFrozen(this.#isFrozen);

@@ -4,13 +4,13 @@
  * collects writes with `take`, and reports them as complete (durable on every copy) with `settle`.
  *
  * Writes stay here until a flush or until the cache is full, so that a commit costs one batch on
- * each disk. A flush returns once the writes before it are complete. All other blocks are read from
- * the host's disk.
+ * each disk. A flush returns once the writes before it are complete. All other blocks are read
+ * through the host.
  */
 import type { NbdDevice } from "../block/nbd-server.ts";
 import { sumOfBlock } from "../core/block-sum.ts";
 import type { GuestWrite, VolumeShape } from "../core/machine/entry.ts";
-import { BLOCK_SIZE, eachBlock, type Lba } from "../core/units.ts";
+import { BLOCK_SIZE, type Lba } from "../core/units.ts";
 
 /** With this many cached blocks, a write waits for the host to take them. One mirrored batch. */
 const CACHE_BLOCKS = 256;
@@ -19,14 +19,17 @@ const INSTALLED = "installed\n";
 
 type Done = () => void;
 
-/** This host's copy of the volume. It holds every complete write. */
+/** The volume as the host serves it to one boot. */
 export interface StoredVolume {
-  /** No block was ever written. */
+  /** No block was written before this boot. */
   readonly isEmpty: boolean;
+  /** False only if no complete write has ever reached the block. */
   isWritten(lba: Lba): boolean;
-  /** @throws NotReadable while a block is corrupt or the disk fails */
-  read(first: Lba, count: number): Uint8Array;
+  /** Reflects every write that the host has taken. If no copy is good, the host stops the VM. */
+  read(first: Lba, count: number, done: (bytes: Uint8Array) => void): void;
 }
+
+export type Claim = "foreign" | "own" | "installed";
 
 export class MirroredVolume implements NbdDevice {
   readonly size: number;
@@ -38,8 +41,10 @@ export class MirroredVolume implements NbdDevice {
   readonly #stored: StoredVolume;
   readonly #wake: () => void;
   readonly #cached = new Map<Lba, Uint8Array>();
-  /** The last write of each block that the host has taken and not completed, oldest first. */
-  readonly #taken = new Map<Lba, GuestWrite>();
+  /** The number of each block's last write, if it is taken and not complete. Oldest first. */
+  readonly #taken = new Map<Lba, number>();
+  /** Writes and flushes behind a write that must first read the rest of a block. */
+  #waiting: Done[] | null = null;
   readonly #fullWrites: Done[] = [];
   readonly #newFlushes: Done[] = [];
   readonly #flushing: { readonly upTo: number; readonly done: readonly Done[] }[] = [];
@@ -60,11 +65,12 @@ export class MirroredVolume implements NbdDevice {
    * Labels an empty volume with the guest's name. A `foreign` volume holds anything else, and must
    * be neither formatted nor mounted.
    */
-  claim(guest: string): "foreign" | "own" | "installed" {
+  claim(guest: string, done: (claim: Claim) => void): void {
     if (this.#stored.isEmpty) this.write(this.#labelAt, labelOf(guest), () => undefined);
-    const found = this.read(this.#labelAt, BLOCK_SIZE);
-    if (labelOf(guest, INSTALLED).equals(found)) return "installed";
-    return labelOf(guest).equals(found) ? "own" : "foreign";
+    this.read(this.#labelAt, BLOCK_SIZE, (found) => {
+      if (labelOf(guest, INSTALLED).equals(found)) done("installed");
+      else done(labelOf(guest).equals(found) ? "own" : "foreign");
+    });
   }
 
   /** Records in the label that everything written so far is a whole image. */
@@ -72,36 +78,52 @@ export class MirroredVolume implements NbdDevice {
     this.flush(() => this.write(this.#labelAt, labelOf(guest, INSTALLED), () => this.flush(done)));
   }
 
-  read(offset: number, length: number): Uint8Array {
+  read(offset: number, length: number, done: (bytes: Uint8Array) => void): void {
     const first = Math.floor(offset / BLOCK_SIZE);
-    const end = Math.ceil((offset + length) / BLOCK_SIZE);
-    const parts: Uint8Array[] = [];
-    for (let lba = first; lba < end; ) {
-      const newer = this.#newer(lba);
-      let count = 1;
-      while (newer === undefined && lba + count < end && this.#newer(lba + count) === undefined)
-        count += 1;
-      parts.push(newer?.slice() ?? this.#stored.read(lba, count));
-      lba += count;
-    }
-    const from = offset % BLOCK_SIZE;
-    const [only] = parts;
-    return (parts.length === 1 && only ? only : Buffer.concat(parts)).subarray(from, from + length);
+    const count = Math.ceil((offset + length) / BLOCK_SIZE) - first;
+    // The host may take these blocks after it has answered, but before the answer arrives.
+    const cached = Array.from({ length: count }, (_, index) => this.#cached.get(first + index));
+    this.#stored.read(first, count, (bytes) => {
+      for (const [index, block] of cached.entries())
+        if (block !== undefined) bytes.set(block, index * BLOCK_SIZE);
+      const from = offset % BLOCK_SIZE;
+      done(bytes.subarray(from, from + length));
+    });
   }
 
-  /** Repeating a write that threw is harmless. */
   write(offset: number, bytes: Uint8Array, done: Done): void {
-    eachBlock(offset, bytes.length, (lba, from, at, count) => {
-      const piece = bytes.subarray(at, at + count);
-      // The volume is thin: a block that was never written reads as zeros on both hosts.
-      const isHole = this.#newer(lba) === undefined && !this.#stored.isWritten(lba);
-      if (isHole && ZEROS.subarray(0, count).equals(piece)) return;
-      const block =
-        this.#cached.get(lba) ??
-        (count === BLOCK_SIZE ? new Uint8Array(count) : this.read(lba * BLOCK_SIZE, BLOCK_SIZE));
-      block.set(piece, from);
-      this.#cached.set(lba, block);
+    if (this.#waiting === null && (offset | bytes.length) % BLOCK_SIZE === 0) {
+      this.#cache(offset, bytes, done);
+      return;
+    }
+    const kept = new Uint8Array(bytes);
+    if (this.#waiting === null) this.#writePart(offset, kept, done);
+    else this.#waiting.push(() => this.write(offset, kept, done));
+  }
+
+  /** Widens a write to whole blocks. Later writes wait, or one to the same block could be undone. */
+  #writePart(offset: number, bytes: Uint8Array, done: Done): void {
+    const waiting: Done[] = [];
+    const from = offset % BLOCK_SIZE;
+    const length = Math.ceil((from + bytes.length) / BLOCK_SIZE) * BLOCK_SIZE;
+    this.#waiting = waiting;
+    this.read(offset - from, length, (blocks) => {
+      blocks.set(bytes, from);
+      this.#cache(offset - from, blocks, done);
+      this.#waiting = null;
+      for (const resume of waiting) resume();
     });
+  }
+
+  #cache(offset: number, blocks: Uint8Array, done: Done): void {
+    for (let at = 0; at < blocks.length; at += BLOCK_SIZE) {
+      const lba = (offset + at) / BLOCK_SIZE;
+      const data = blocks.subarray(at, at + BLOCK_SIZE);
+      if (this.#isHole(lba) && ZEROS.equals(data)) continue;
+      const block = this.#cached.get(lba) ?? new Uint8Array(BLOCK_SIZE);
+      block.set(data);
+      this.#cached.set(lba, block);
+    }
     if (this.#cached.size < CACHE_BLOCKS) {
       done();
       return;
@@ -111,6 +133,10 @@ export class MirroredVolume implements NbdDevice {
   }
 
   flush(done: Done): void {
+    if (this.#waiting !== null) {
+      this.#waiting.push(() => this.flush(done));
+      return;
+    }
     this.#newFlushes.push(done);
     this.#wake();
   }
@@ -127,7 +153,7 @@ export class MirroredVolume implements NbdDevice {
     this.#cached.clear();
     for (const write of writes) {
       this.#taken.delete(write.lba);
-      this.#taken.set(write.lba, write);
+      this.#taken.set(write.lba, write.number);
     }
     if (this.#newFlushes.length > 0) {
       this.flushes += 1;
@@ -139,7 +165,7 @@ export class MirroredVolume implements NbdDevice {
 
   /** @param completed every write up to this number is complete */
   settle(completed: number): void {
-    for (const { lba, number } of this.#taken.values()) {
+    for (const [lba, number] of this.#taken) {
       if (number > completed) break;
       this.#taken.delete(lba);
     }
@@ -148,9 +174,9 @@ export class MirroredVolume implements NbdDevice {
     }
   }
 
-  /** The block, if the disk may not have its latest version. */
-  #newer(lba: Lba): Uint8Array | undefined {
-    return this.#cached.get(lba) ?? this.#taken.get(lba)?.data;
+  /** The volume is thin: a block that was never written reads as zeros on both hosts. */
+  #isHole(lba: Lba): boolean {
+    return !this.#cached.has(lba) && !this.#taken.has(lba) && !this.#stored.isWritten(lba);
   }
 }
 

@@ -47,11 +47,11 @@ export function storedOf(writes: readonly { lba: number; data: Uint8Array }[]): 
   return {
     isEmpty: writes.length === 0,
     isWritten: (lba) => writes.some((it) => it.lba === lba),
-    read(first, count) {
+    read(first, count, done) {
       const bytes = new Uint8Array(count * BLOCK_SIZE);
       for (const { lba, data } of writes)
         if (lba >= first && lba < first + count) bytes.set(data, (lba - first) * BLOCK_SIZE);
-      return bytes;
+      done(bytes);
     },
   };
 }

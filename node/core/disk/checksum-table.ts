@@ -61,11 +61,19 @@ export class ChecksumTable {
     this.#reader = reader;
     this.#place = place;
     this.#size = tableSize(place.blocks);
+  }
+
+  /** Reads the table from the disk, one chunk in each turn. Call it first. */
+  *load(): Generator<void> {
+    const { sums, blocks } = this.#place;
     for (let offset = 0; offset < this.#size; offset += CHUNK_SIZE) {
-      const bytes = reader.read(place.sums + offset, Math.min(CHUNK_SIZE, this.#size - offset));
+      const bytes = this.#reader.read(sums + offset, Math.min(CHUNK_SIZE, this.#size - offset));
       this.#chunks.push(isBlank(bytes) ? undefined : viewOf(bytes));
+      const first = offset / ENTRY_SIZE;
+      for (const _ of this.written(first, Math.min(blocks, first + CHUNK_BLOCKS)))
+        this.#writtenCount += 1;
+      yield;
     }
-    for (const _ of this.written()) this.#writtenCount += 1;
   }
 
   /** The checksum in a block's entry, intact or not. Null if the block was never written. */

@@ -57,13 +57,13 @@ const SCAN_SIZE = 16 * BLOCK_SIZE;
 const REPLACE_HINT =
   "Move this disk file away and start the host again: it then copies the disk of its peer.";
 
-export function findLayout(medium: Medium, identity: DiskIdentity): FoundLayout {
+export function* findLayout(medium: Medium, identity: DiskIdentity): Generator<void, FoundLayout> {
   const first = medium.raw.read(0, SUPERBLOCK_SIZE);
-  if (isBlank(first)) return { ok: true, layout: format(medium, identity), isFresh: true };
+  if (isBlank(first)) return { ok: true, layout: yield* format(medium, identity), isFresh: true };
   const slot = decodeSlot(medium.crc32, SUPER_MAGIC, first);
   if (slot === null) {
     if (isInterruptedFormat(medium, identity)) {
-      return { ok: true, layout: format(medium, identity), isFresh: true };
+      return { ok: true, layout: yield* format(medium, identity), isFresh: true };
     }
     const why = `its magic, length or checksum is wrong. ${REPLACE_HINT}`;
     return { ok: false, code: "BAD_SUPERBLOCK", why };
@@ -86,11 +86,11 @@ export function findLayout(medium: Medium, identity: DiskIdentity): FoundLayout 
  * leaves the disk blank. Wipes leftover metadata first, since an old metadata page would have a
  * higher sequence number.
  */
-function format({ raw, crc32 }: Medium, identity: DiskIdentity): VmLayout {
+function* format({ raw, crc32 }: Medium, identity: DiskIdentity): Generator<void, VmLayout> {
   const layout = layoutOf(identity);
   const [firstVolume] = layout.volumes;
-  wipe(raw, SUPERBLOCK_SIZE, firstVolume?.intents ?? layout.applied[1] + SECTOR_SIZE);
-  for (const volume of layout.volumes) wipe(raw, volume.intents, volume.data);
+  yield* wipe(raw, SUPERBLOCK_SIZE, firstVolume?.intents ?? layout.applied[1] + SECTOR_SIZE);
+  for (const volume of layout.volumes) yield* wipe(raw, volume.intents, volume.data);
   const page = { sequence: 1, json: firstPage(identity) };
   raw.write(layout.page[1], encodeSlot(crc32, PAGE_MAGIC, page, layout.pageSize));
   return layout;
@@ -125,23 +125,26 @@ function isInterruptedFormat({ raw, crc32 }: Medium, identity: DiskIdentity): bo
 }
 
 /** Zeroes only non-blank blocks, so that a sparse file stays sparse. */
-function wipe(raw: DiskBytes, start: number, end: number): void {
-  for (const { offset, bytes } of filledBlocks(raw, start, end))
-    raw.write(offset, new Uint8Array(bytes.length));
+function wipe(raw: DiskBytes, start: number, end: number): Generator<void> {
+  return eachFilledBlock(raw, start, end, ({ offset, bytes }) =>
+    raw.write(offset, new Uint8Array(bytes.length)),
+  );
 }
 
-/** The pieces of a range, each of at most one block, that are not all zeros. */
-export function* filledBlocks(
+/** Visits the pieces of a range, each of at most one block, that are not all zeros. */
+export function* eachFilledBlock(
   raw: DiskBytes,
   start: number,
   end: number,
-): Generator<ChangedSector> {
+  visit: (piece: ChangedSector) => void,
+): Generator<void> {
   for (let at = start; at < end; at += SCAN_SIZE) {
     const chunk = raw.read(at, Math.min(SCAN_SIZE, end - at));
     for (let from = 0; from < chunk.length; from += BLOCK_SIZE) {
       const bytes = chunk.subarray(from, from + BLOCK_SIZE);
-      if (!isBlank(bytes)) yield { offset: at + from, bytes };
+      if (!isBlank(bytes)) visit({ offset: at + from, bytes });
     }
+    yield;
   }
 }
 

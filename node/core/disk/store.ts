@@ -87,22 +87,26 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
     return disk;
   };
   const readInTurns = () => readVolumes(reader, opened().volumes.values());
+  function* openInTurns(): Generator<void, OpenResult> {
+    const found = yield* findLayout(medium, identity);
+    if (!found.ok) return found;
+    const { layout, isFresh } = found;
+    const loaded = yield* load(medium, identity, layout);
+    disk = loaded.disk;
+    const { headers } = disk;
+    const finishFormat = (): void => headers.write(0, encodeSuperblock(crc32, identity, layout));
+    return { ok: true, contents: loaded.contents, finishFormat: isFresh ? finishFormat : null };
+  }
   return {
     /**
      * Must be called first. Formats a blank disk (first block all zero) into the cache. Also
      * formats a disk whose first format was interrupted: its superblock is unreadable and no host
      * has ever started on it.
      */
-    open: (): OpenResult => {
-      const found = findLayout(medium, identity);
-      if (!found.ok) return found;
-      const { layout, isFresh } = found;
-      const loaded = load(medium, identity, layout);
-      disk = loaded.disk;
-      const { headers } = disk;
-      const finishFormat = (): void => headers.write(0, encodeSuperblock(crc32, identity, layout));
-      return { ok: true, contents: loaded.contents, finishFormat: isFresh ? finishFormat : null };
-    },
+    open: (): OpenResult => atOnce(openInTurns()),
+
+    /** Incremental `open`, so that a VM can keep running while its host reloads a large disk. */
+    openInTurns,
     /**
      * Writes to the cache, in order. Only the last page and the last applied record are written.
      */
@@ -112,6 +116,14 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
       readBlocks(reader, volumeOf(opened(), volume), lbas),
     readRange: (volume: VolumeId, run: BlockRun): VerifiedRange =>
       readRange(reader, volumeOf(opened(), volume), run),
+    /** As `readAll`, but verifies just these blocks and loads none. */
+    verifyOnly: (only: readonly Pick<ReadBlock, "volume" | "lba">[]): AllBlocks => {
+      const read = only.flatMap(({ volume, lba }) =>
+        readBlocks(reader, volumeOf(opened(), volume), [lba]),
+      );
+      return { blocks: [], bad: read.filter(({ isBad }) => isBad) };
+    },
+
     /** Reflects every op that was applied. */
     sumsOf: (volume: VolumeId): ChecksumTable => volumeOf(opened(), volume).sums,
     /** Verifies the headers and scrubs a slice. The next `apply` restores damaged metadata. */
@@ -127,13 +139,7 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
      * entry are in both lists. A block with an empty entry counts as unwritten, whatever its bytes,
      * so a first write that lost its entry has no effect.
      */
-    readAll: (): AllBlocks => {
-      const turns = readInTurns();
-      for (;;) {
-        const turn = turns.next();
-        if (turn.done === true) return turn.value;
-      }
-    },
+    readAll: (): AllBlocks => atOnce(readInTurns()),
     /**
      * Incremental `readAll`, so that a host keeps replying to its peer while it reads a large
      * volume.
@@ -142,11 +148,18 @@ export function createStore(raw: DiskBytes, crc32: Crc32, identity: DiskIdentity
   };
 }
 
-function load(
+function atOnce<Result>(turns: Generator<void, Result>): Result {
+  for (;;) {
+    const turn = turns.next();
+    if (turn.done === true) return turn.value;
+  }
+}
+
+function* load(
   medium: Medium,
   identity: DiskIdentity,
   layout: VmLayout,
-): { readonly disk: OpenDisk; readonly contents: DiskContents } {
+): Generator<void, { readonly disk: OpenDisk; readonly contents: DiskContents }> {
   const { raw, crc32 } = medium;
   const slot = newest(
     layout.page.map((offset) => decodeSlot(crc32, PAGE_MAGIC, raw.read(offset, layout.pageSize))),
@@ -156,9 +169,9 @@ function load(
   );
   const page = slot === null ? null : parseOwnPage(slot.json, identity);
   const reader = { read: raw.read.bind(raw), crc32 };
-  const volumes = new Map(
-    layout.volumes.map((volume) => [volume.volume, openVolume(reader, volume)]),
-  );
+  const volumes = new Map<VolumeId, OpenVolume>();
+  for (const volume of layout.volumes)
+    volumes.set(volume.volume, yield* openVolume(reader, volume));
   const written = countWritten({ volumes, appliedSequence: applied?.sequence ?? 0 });
   const disk: OpenDisk = {
     layout,
@@ -169,9 +182,8 @@ function load(
     appliedSector: new Uint8Array(SECTOR_SIZE),
     volumes,
   };
-  const verified = new Map(
-    Array.from(volumes, ([id, volume]) => [id, verify(medium, volume, page)] as const),
-  );
+  const verified = new Map<VolumeId, VerifiedVolume>();
+  for (const [id, volume] of volumes) verified.set(id, yield* verify(medium, volume, page));
   // An applied record from a different boot than the page's does not describe this copy.
   const isOfThisBoot = applied !== null && applied.boot === page?.vmBoot?.id;
   const contents: DiskContents = {
@@ -213,7 +225,11 @@ function recordedCount({ raw, crc32 }: Medium, layout: VmLayout, applied: number
  * A resync target accepts blocks without intent bits, so any of its blocks may be torn. The same
  * holds for a copy whose page is lost.
  */
-function verify({ raw, crc32 }: Medium, volume: OpenVolume, page: Page | null): VerifiedVolume {
+function verify(
+  { raw, crc32 }: Medium,
+  volume: OpenVolume,
+  page: Page | null,
+): Generator<void, VerifiedVolume> {
   const intents = volume.intents.indices();
   const mayBeTornAnywhere = page === null || page.copy === "inconsistent";
   return verifyVolume(

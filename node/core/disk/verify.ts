@@ -21,11 +21,11 @@ export interface VerifiedVolume {
 }
 
 /** A block with an empty entry was never written, whatever its bytes are. */
-export function verifyVolume(
+export function* verifyVolume(
   { read }: DiskReader,
   { layout, sums: table }: { readonly layout: VolumeLayout; readonly sums: ChecksumTable },
   mayBeTorn: (lba: Lba) => boolean,
-): VerifiedVolume {
+): Generator<void, VerifiedVolume> {
   const { volume, blocks } = layout;
   const sums = new Uint32Array(blocks).fill(ZERO_BLOCK_SUM);
   const torn: CorruptBlock[] = [];
@@ -44,6 +44,7 @@ export function verifyVolume(
     });
   };
   for (const { first, count } of writtenRuns(table)) {
+    yield;
     const run = read(layout.data + BLOCK_SIZE * first, BLOCK_SIZE * count);
     for (let index = 0; index < count; index += 1) {
       const bytes = run.subarray(BLOCK_SIZE * index, BLOCK_SIZE * (index + 1));

@@ -15,13 +15,15 @@ export interface OpenVolume {
   readonly sums: ChecksumTable;
 }
 
-export function openVolume(reader: DiskReader, layout: VolumeLayout): OpenVolume {
+export function* openVolume(reader: DiskReader, layout: VolumeLayout): Generator<void, OpenVolume> {
   const bitmapAt = (offset: number, bits: number): Bitmap =>
     openBitmap(reader.crc32, reader.read(offset, SECTOR_SIZE * bitmapSectors(bits)), bits);
-  return {
+  const volume = {
     layout,
     intents: bitmapAt(layout.intents, extentsOf(layout.blocks)),
     dirty: bitmapAt(layout.dirty, layout.blocks),
     sums: new ChecksumTable(reader, layout),
   };
+  yield* volume.sums.load();
+  return volume;
 }

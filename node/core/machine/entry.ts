@@ -191,9 +191,6 @@ export interface VolumeShape {
   readonly blocks: number;
 }
 
-/** `MachineBuild.engine` of a native program, which is not deterministic. */
-export const NATIVE_ENGINE = "native";
-
 /** What two hosts' machines must share to compute the same results from the same entries. */
 export interface MachineBuild {
   /** SHA-256 of the guest's `.wasm`, hexadecimal. */

@@ -18,6 +18,7 @@ import type { BootBlock } from "../../../node/core/machine/entry.ts";
 import { MirroredVolume } from "../../../node/native/volume.ts";
 import { waitFor } from "../../support/command.ts";
 import { needsMount, sandboxLoops, storedOf } from "../../support/native.ts";
+import { checkBlank } from "../../../node/block/sandbox.ts";
 
 /** A volume whose host completes every write at once, into `medium`. */
 function volumeOn(medium: BootBlock[], blocks = 16_385): MirroredVolume {
@@ -34,10 +35,11 @@ interface Started extends Sandbox {
   readonly lines: string[];
 }
 
-function run(medium: BootBlock[], script: string, install = "true"): Started {
+async function run(medium: BootBlock[], script: string, install = "true"): Promise<Started> {
+const device = volumeOn(medium);
   const lines: string[] = [];
   const sandbox = startSandbox({
-    device: volumeOn(medium),
+    device, isBlank: await checkBlank(device),
     path: withSystemFolders(process.env["PATH"]),
     install: ["sh", "-ec", install],
     command: ["sh", "-ec", script],
@@ -82,8 +84,8 @@ await t.test("a power cut keeps flushed data only, and leaves nothing", needsMou
   const before = sandboxLoops();
   const medium: BootBlock[] = [];
   const script = "echo kept >a; sync a .; echo lost >b; setsid sleep 600 & echo done; wait";
-  await cutAfter(run(medium, script, `echo "it's installed" >>log`), "done");
-  const second = run(medium, "cat log a; test -s b || id -u; exit 3", "echo again >>log");
+  await cutAfter(await run(medium, script, `echo "it's installed" >>log`), "done");
+  const second = await run(medium, "cat log a; test -s b || id -u; exit 3", "echo again >>log");
   await second.ended;
   t.same(second.lines.slice(-4), ["it's installed", "kept", "65534", "exit status 3"]);
   t.same(sandboxLoops(), before);
@@ -93,7 +95,7 @@ await t.test(
   "a program that exits on a full volume is told from another",
   needsMount(),
   async (t) => {
-    const [full, other] = [run([], "fallocate -l 1G big 2>&- || exit 3"), run([], "exit 3")];
+    const [full, other] = [await run([], "fallocate -l 1G big 2>&- || exit 3"), await run([], "exit 3")];
     await Promise.all([full.ended, other.ended]);
     t.match(full.lines.slice(-2), [/No space left on device/, "exit status 3"]);
     t.notMatch(other.lines.join(), /No space/);
@@ -105,8 +107,8 @@ await t.test("without root, every kind of sync call is durable", needsMount(), a
   t.capture(process as Required<typeof process>, "getuid", () => 1_000);
   const survivors = async (sync: string): Promise<string | undefined> => {
     const medium: BootBlock[] = [];
-    await cutAfter(run(medium, `echo kept >b; ${sync}; echo done; sleep 600`), "done");
-    const second = run(medium, 'echo "found $(cat b 2>&-)"');
+    await cutAfter(await run(medium, `echo kept >b; ${sync}; echo done; sleep 600`), "done");
+    const second = await run(medium, 'echo "found $(cat b 2>&-)"');
     await second.ended;
     return second.lines.at(-2);
   };
@@ -117,21 +119,21 @@ await t.test("without root, every kind of sync call is durable", needsMount(), a
 
 await t.test("an interrupted install starts again in an empty folder", needsMount(), async (t) => {
   const medium: BootBlock[] = [];
-  await cutAfter(run(medium, "true", "touch half; sync half .; echo waits; sleep 600"), "waits");
-  const second = run(medium, "ls", "touch whole");
+  await cutAfter(await run(medium, "true", "touch half; sync half .; echo waits; sleep 600"), "waits");
+  const second = await run(medium, "ls", "touch whole");
   await second.ended;
   t.same(second.lines.slice(-2), ["whole", "exit status 0"]);
   t.notOk(second.lines.includes("half"));
 });
 
 await t.test("a stopped sandbox does not delay the mount of another", needsMount(), async (t) => {
-  const first = run([], "echo runs; sleep 600");
+  const first = await run([], "echo runs; sleep 600");
   t.teardown(() => cutAfter(first, "runs"));
   await waitFor(() => first.lines.includes("runs"));
   first.setFrozen(true);
   // The kernel caches the attributes of a FUSE file for a second.
   await pause(1_200);
-  const second = run([], "echo mounted; sleep 600");
+  const second = await run([], "echo mounted; sleep 600");
   t.teardown(() => second.cutPower());
   await t.resolves(cutAfter(second, "mounted"));
 });

@@ -36,11 +36,11 @@ await t.test("a power loss leaves exactly what was there at the last flush", asy
       disk.losePower();
       current = Buffer.from(flushed);
     }
-    if (!disk.read(0, SIZE).equals(current)) wrong += 1;
+    if (!disk.bytesAt(0, SIZE).equals(current)) wrong += 1;
   }
   t.equal(wrong, 0);
   t.equal(disk.erase(), 16);
-  t.same(disk.read(0, SIZE), Buffer.alloc(SIZE));
+  t.same(disk.bytesAt(0, SIZE), Buffer.alloc(SIZE));
 });
 
 await t.test("only a flush that was performed makes a write durable", async (t) => {
@@ -57,7 +57,7 @@ await t.test("only a flush that was performed makes a write durable", async (t) 
     });
     after();
     disk.losePower();
-    return `${state}, ${disk.read(0, 1)[0] === count ? "kept" : "lost"}`;
+    return `${state}, ${disk.bytesAt(0, 1)[0] === count ? "kept" : "lost"}`;
   };
   const stall = (): void => disk.setFault({ kind: "stall" });
   const heal = (): void => disk.setFault({ kind: "none" });
@@ -90,7 +90,7 @@ function overwritten(t: Test, meanwhile: (disk: VolatileDisk) => void = ignore) 
   disk.flush(ignore);
   disk.losePower();
   const sectors = Array.from({ length: SIZE / 512 }, (_, index) => {
-    const sector = disk.read(512 * index, 512);
+    const sector = disk.bytesAt(512 * index, 512);
     if (sector.equals(Buffer.alloc(512, 2))) return "n";
     return sector.equals(before.subarray(512 * index, 512 * (index + 1))) ? "o" : "?";
   });
@@ -123,13 +123,13 @@ await t.test("a tear of new blocks changes no other block and no other disk", as
   const [kept, lost] = disk.tear(forkRandom(1, "tear"));
   disk.losePower();
   const count = (block: number, byte: number): number =>
-    disk.read(block * 4_096, 4_096).filter((stored) => stored === byte).length / 512;
+    disk.bytesAt(block * 4_096, 4_096).filter((stored) => stored === byte).length / 512;
   t.same([count(4, 4) + count(5, 5), count(4, 0) + count(5, 0)], [kept, lost]);
   t.equal(kept + lost, 16);
   const other = open(t);
   other.write(0, Buffer.alloc(4_096, 9), ignore);
   other.losePower();
-  t.same(other.read(0, 4_096), Buffer.alloc(4_096), "a lost first write leaves zeros");
+  t.same(other.bytesAt(0, 4_096), Buffer.alloc(4_096), "a lost first write leaves zeros");
 });
 
 await t.test("a disk is not torn after a failed request, until it has lost power", async (t) => {

@@ -97,7 +97,7 @@ export function look(name: string, forged: Forged = {}): HostView {
     derived: "duplex",
     barred: null,
     isClaiming: false,
-    isDiskGood: true,
+    isDetached: false,
     commitsUnderWay: 0,
     lockstep: null,
     mayAcceptInput: () => false,

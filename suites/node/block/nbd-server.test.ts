@@ -1,13 +1,7 @@
 /** The NBD server's replies to hand-written requests. */
 import { Duplex } from "node:stream";
 import t from "tap";
-import {
-  NBD_ERROR,
-  type NbdDevice,
-  NotReadable,
-  serveNbd,
-} from "../../../node/block/nbd-server.ts";
-import { waitFor } from "../../support/command.ts";
+import { NBD_ERROR, type NbdDevice, serveNbd } from "../../../node/block/nbd-server.ts";
 
 const SIZE = 4_096;
 /** The protocol's command numbers. */
@@ -38,10 +32,11 @@ function connect(failing?: string) {
   const replies: number[] = [];
   const device: NbdDevice = {
     size: SIZE,
-    read(_, length) {
+    read(_, length, done) {
       calls.push("read");
-      if (failing === "twice" && calls.length <= 2) throw new NotReadable();
-      return new Uint8Array(length);
+      const reply = () => done(new Uint8Array(length));
+      if (failing === "slow") flushes.push(reply);
+      else reply();
     },
     write(_, __, done) {
       calls.push("write");
@@ -66,19 +61,12 @@ function connect(failing?: string) {
   return { send, calls, flushes, replies, socket };
 }
 
-await t.test("a read that must wait holds back later requests, and then succeeds", async (t) => {
-  const { send, calls, replies } = connect("twice");
+await t.test("a read that must wait holds back no later request", async (t) => {
+  const { send, calls, flushes, replies } = connect("slow");
   send(Buffer.concat([request(READ), request(WRITE)]));
-  send(request(READ));
-  t.same([calls, replies], [["read"], []]);
-  await waitFor(() => replies.length === 3);
-  t.same(
-    [calls, replies],
-    [
-      ["read", "read", "read", "write", "read"],
-      [0, 0, 0],
-    ],
-  );
+  t.same([calls, replies], [["read", "write"], [0]]);
+  flushes[0]?.();
+  t.same(replies, [0, 0]);
 });
 
 await t.test("a FUA write and a flush are acknowledged only once durable", async (t) => {

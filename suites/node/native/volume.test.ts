@@ -16,12 +16,43 @@ const nothing = (): void => undefined;
 const filled = (blocks: number, byte = 1): Uint8Array =>
   new Uint8Array(blocks * BLOCK_SIZE).fill(byte);
 
+/** The value that `call` passes to its callback at once. */
+function now<Value>(call: (done: (value: Value) => void) => void): Value {
+  const values: Value[] = [];
+  call((value) => values.push(value));
+  return values[0] as Value;
+}
+const read = (volume: MirroredVolume, offset: number, length: number) =>
+  now<Uint8Array>((done) => volume.read(offset, length, done));
+const claim = (volume: MirroredVolume, guest: string) => now((done) => volume.claim(guest, done));
+
+await t.test("writes to parts of one block all survive a slow read of that block", async (t) => {
+  const answers: (() => void)[] = [];
+  const stored = storedOf([{ lba: 0, data: filled(1, 9) }]);
+  const slow: typeof stored = {
+    ...stored,
+    read: (...call) => void answers.push(() => stored.read(...call)),
+  };
+  const volume = new MirroredVolume(SHAPE, slow, nothing);
+  const bytes = Uint8Array.of(1);
+  volume.write(0, bytes, nothing);
+  volume.write(1, bytes.fill(2), nothing);
+  volume.flush(nothing);
+  t.same([volume.take(1), volume.flushes], [[], 0], "the flush waits for both");
+  for (const answer of answers) answer();
+  t.same([...(volume.take(2)[0]?.data.subarray(0, 3) ?? [])], [1, 2, 9]);
+});
+
 await t.test("reads see the latest write, however far the disk lags", async (t) => {
   const write = fc.record({ at: fc.nat(20_000), length: fc.nat(9_000), byte: fc.nat(2) });
   const step = fc.oneof(write, fc.constant("flush" as const), fc.nat(4));
   const property = fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
     const [onDisk, inFlight]: [GuestWrite[], GuestWrite[]] = [[], []];
-    const volume = new MirroredVolume(SHAPE, storedOf(onDisk), nothing);
+    const volume = new MirroredVolume(
+      SHAPE,
+      { ...storedOf(onDisk), read: (...call) => storedOf([...onDisk, ...inFlight]).read(...call) },
+      nothing,
+    );
     const model = Buffer.alloc(30_000);
     return steps.every((next) => {
       if (next === "flush") {
@@ -35,7 +66,7 @@ await t.test("reads see the latest write, however far the disk lags", async (t) 
         model.fill(next.byte, next.at, next.at + next.length);
       }
       const isIntact = [...onDisk, ...inFlight].every(({ data, sum }) => sumOfBlock(data) === sum);
-      return isIntact && model.subarray(100).equals(volume.read(100, model.length - 100));
+      return isIntact && model.subarray(100).equals(read(volume, 100, model.length - 100));
     });
   });
   t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 200 }));
@@ -78,30 +109,31 @@ await t.test("a write to a full cache waits for the host", async (t) => {
 await t.test("a boot from the flushed writes reads what was written", async (t) => {
   const write = fc.record({ at: fc.nat(20_000), length: fc.nat(9_000), byte: fc.nat(2) });
   const property = fc.property(fc.array(fc.array(write)), (epochs) => {
-    const volume = new MirroredVolume(SHAPE, storedOf([]), nothing);
+    const taken: GuestWrite[] = [];
+    const volume = new MirroredVolume(SHAPE, storedOf(taken), nothing);
     const model = Buffer.alloc(30_000);
-    const taken = epochs.flatMap((writes) => {
+    for (const writes of epochs) {
       for (const { at, length, byte } of writes) {
         volume.write(at, new Uint8Array(length).fill(byte), nothing);
         model.fill(byte, at, at + length);
       }
       volume.flush(nothing);
-      return volume.take(1);
-    });
-    return model.equals(new MirroredVolume(SHAPE, storedOf(taken), nothing).read(0, model.length));
+      taken.push(...volume.take(1));
+    }
+    return model.equals(read(new MirroredVolume(SHAPE, storedOf(taken), nothing), 0, model.length));
   });
   t.doesNotThrow(() => fc.assert(property, { seed: 1, numRuns: 100 }));
 });
 
 await t.test("a guest claims only an empty volume or its own", async (t) => {
   const first = new MirroredVolume(SHAPE, storedOf([]), nothing);
-  t.equal(first.claim("redis"), "own");
+  t.equal(claim(first, "redis"), "own");
   first.flush(nothing);
   const label = first.take(1);
-  t.equal(new MirroredVolume(SHAPE, storedOf(label), nothing).claim("redis"), "own");
+  t.equal(claim(new MirroredVolume(SHAPE, storedOf(label), nothing), "redis"), "own");
   for (const blocks of [label, [{ volume: 0, lba: 3, data: filled(1) }]]) {
     const volume = new MirroredVolume(SHAPE, storedOf(blocks), nothing);
-    t.equal(volume.claim("postgres"), "foreign");
+    t.equal(claim(volume, "postgres"), "foreign");
     volume.flush(nothing);
     t.same(volume.take(1), [], "nothing is written");
   }

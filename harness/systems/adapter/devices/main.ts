@@ -17,6 +17,7 @@ import type { DiskMessage, DiskRequest, DiskSetup } from "./protocol.ts";
 import { type CachedFile, cachedFiles, tearTail } from "./torn-tails.ts";
 import { UnsyncedNames } from "./unsynced-names.ts";
 import { VolatileDisk } from "./volatile-disk.ts";
+import { checkBlank } from "../../../../node/block/sandbox.ts";
 
 const DISK_BYTES = 8 * 2 ** 30;
 const INSTALL = 'cp -dR --preserve=mode,timestamps "$0/." . && chown -hR --reference=. .';
@@ -78,10 +79,11 @@ async function tear(): Promise<void> {
   loss = { torn: kept > 0 ? [`kept ${kept} of ${kept + lost} unflushed sectors`] : [], files };
 }
 
-function startHolder(): Promise<number> {
+async function startHolder(): Promise<number> {
+const isBlank = await checkBlank(disk);
   return new Promise((resolve) => {
     sandbox = startSandbox({
-      device: disk,
+      device: disk, isBlank,
       path: process.env["PATH"] ?? "",
       install: ["sh", "-ec", INSTALL, seed],
       command: ["sh", "-ec", HOLD_MOUNT, mountPoint, isBare ? "." : ".."],

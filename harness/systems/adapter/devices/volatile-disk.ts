@@ -52,7 +52,11 @@ export class VolatileDisk implements NbdDevice {
     return fault.code === "ENOSPC" ? NBD_ERROR.full : NBD_ERROR.io;
   }
 
-  read(offset: number, length: number): Buffer {
+  read(offset: number, length: number, done: (bytes: Uint8Array) => void): void {
+    done(this.bytesAt(offset, length));
+  }
+
+  bytesAt(offset: number, length: number): Buffer {
     const bytes = Buffer.alloc(length);
     readSync(this.#fd, bytes, 0, length, offset);
     return bytes;
@@ -63,7 +67,7 @@ export class VolatileDisk implements NbdDevice {
     for (let block = Math.floor(offset / BLOCK_SIZE); block * BLOCK_SIZE < end; block += 1) {
       this.#journal ??= journalIn(bytes.subarray(Math.max(0, block * BLOCK_SIZE - offset)), block);
       if (this.#flushed.has(block)) continue;
-      const before = this.#used.has(block) ? this.read(block * BLOCK_SIZE, BLOCK_SIZE) : ZEROS;
+      const before = this.#used.has(block) ? this.bytesAt(block * BLOCK_SIZE, BLOCK_SIZE) : ZEROS;
       this.#flushed.set(block, before);
       this.#used.add(block);
     }
@@ -117,7 +121,7 @@ export class VolatileDisk implements NbdDevice {
     for (const offset of kept) {
       const block = Math.floor(offset / BLOCK_SIZE);
       const durable = Buffer.from(this.#flushed.get(block) ?? ZEROS);
-      durable.set(this.read(offset, SECTOR_BYTES), offset % BLOCK_SIZE);
+      durable.set(this.bytesAt(offset, SECTOR_BYTES), offset % BLOCK_SIZE);
       this.#flushed.set(block, durable);
     }
     return [kept.length, changed.length - kept.length];
@@ -161,7 +165,7 @@ export class VolatileDisk implements NbdDevice {
     const changed: number[] = [];
     for (const [block, before] of this.#flushed) {
       if (block === 0 || (block >= from && block < to)) continue;
-      const now = this.read(block * BLOCK_SIZE, BLOCK_SIZE);
+      const now = this.bytesAt(block * BLOCK_SIZE, BLOCK_SIZE);
       for (let at = 0, end = SECTOR_BYTES; at < BLOCK_SIZE; at = end, end += SECTOR_BYTES)
         if (now.compare(before, at, end, at, end) !== 0) changed.push(block * BLOCK_SIZE + at);
     }

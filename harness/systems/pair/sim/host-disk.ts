@@ -7,7 +7,11 @@ import type { DiskContents } from "../../../../node/core/disk/ops.ts";
 import type { DiskEffect } from "../../../../node/core/pair/contract/contract.ts";
 import { attempt } from "../../../../node/ports/disk.ts";
 import type { World } from "../../../bed/sim/world.ts";
-import { type CommitQueueOptions, createCommitQueue } from "../../vm/sim/commit-queue.ts";
+import {
+  type CommitQueueOptions,
+  createCommitQueue,
+  drawBlockReadUs,
+} from "../../vm/sim/commit-queue.ts";
 
 type Failed = (code: string, why: string) => void;
 
@@ -47,13 +51,21 @@ export function createHostDisk(world: World, options: Options) {
   return {
     load: (done: (contents: DiskContents) => void, failed: Failed): void =>
       load(options, done, failed),
+    sumsOf: store.sumsOf,
     isIdle: (): boolean => queue.isIdle(),
     perform(effect: DiskEffect) {
       switch (effect.kind) {
         case "commit":
           return queue.commit(effect.token, effect.ops);
         case "read-volumes":
-          return queue.readAll(effect.token);
+          return queue.readAll(effect.token, effect.only);
+        case "read-range": {
+          const { request } = effect;
+          const result = attempt(() => store.readRange(request.volume, request));
+          return later(drawBlockReadUs(options.draws), () =>
+            deliver({ kind: "range-read", id: request.id, result }),
+          );
+        }
         case "read-blocks":
           return queue.readBlocks(effect.token, effect.volume, effect.lbas);
         case "save-blocks": {

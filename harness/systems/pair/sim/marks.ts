@@ -37,7 +37,13 @@ const EQUAL_SPEED = "a plan's machines are equally fast, and their stalls are br
 const BRIEF = "a plan's links flap at most eight times, and never prevent a session for 2 s";
 const NO_TRAP = "in a plan, a guest traps only where the peer can take over";
 
+const IN_MEMORY = "the default guest never reads its disk: the profile `native` reaches this";
+
 const BEYOND_PLANS: Readonly<Record<string, string>> = {
+  "no-good-copy": IN_MEMORY,
+  "read-from-peer": IN_MEMORY,
+  "reattached-under-guest": IN_MEMORY,
+  "resync-under-guest": IN_MEMORY,
   "answer-of-another-vm": ONE_CLUSTER,
   "reconnect-D1": ONE_CLUSTER,
   "switch-foreign-announcement": ONE_CLUSTER,

@@ -333,6 +333,7 @@ export class SimHost implements SimProcess {
       case "commit":
       case "read-volumes":
       case "read-blocks":
+      case "read-range":
       case "save-blocks":
       case "check-disk":
       case "probe-disk":
@@ -345,6 +346,7 @@ export class SimHost implements SimProcess {
       case "machine-read":
       case "machine-restore":
       case "machine-stop":
+      case "guest-data":
         this.#machine.perform(effect);
         return;
       case "need-ids":

@@ -16,6 +16,8 @@ import type { Draws } from "../../../bed/sim/draws.ts";
 import type { World } from "../../../bed/sim/world.ts";
 import type { HostInput } from "./host-input.ts";
 
+type Only = Parameters<DiskStore["verifyOnly"]>[0];
+
 export type CommitQueue = ReturnType<typeof createCommitQueue>;
 
 export interface CommitQueueOptions {
@@ -85,10 +87,10 @@ export function createCommitQueue({ clock, processingMs }: World, options: Commi
     });
   }
 
-  function read(token: number): void {
+  function read(token: number, only?: Only): void {
     clock.after(draws.between(READ_US.min, READ_US.max), () => {
       if (!isAlive()) return;
-      const all = attempt(() => store.readAll());
+      const all = attempt(() => (only === undefined ? store.readAll() : store.verifyOnly(only)));
       dispatch("error" in all ? failureOf(token, all) : { kind: "volumes-read", token, ...all });
     });
   }
@@ -104,8 +106,8 @@ export function createCommitQueue({ clock, processingMs }: World, options: Commi
       else readBlocks(token, volume, lbas);
     },
     /** Reads once every earlier commit is durable. */
-    readAll(token: number): void {
-      reads.push(() => read(token));
+    readAll(token: number, only?: Only): void {
+      reads.push(() => read(token, only));
       continueQueues();
     },
     whenIdle(action: () => void): void {
@@ -116,7 +118,7 @@ export function createCommitQueue({ clock, processingMs }: World, options: Commi
   };
 }
 
-function drawBlockReadUs(draws: Draws): number {
+export function drawBlockReadUs(draws: Draws): number {
   const isSlow = draws.chance(SLOW_READ.perMille);
   return draws.between(READ_BLOCKS_US.min, isSlow ? SLOW_READ.maxUs : READ_BLOCKS_US.max);
 }

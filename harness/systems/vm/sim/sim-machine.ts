@@ -12,7 +12,7 @@ import type { Draws } from "../../../bed/sim/draws.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
 import type { HostInput } from "./host-input.ts";
 
-type MachineEffect = Extract<HostEffect, { readonly kind: `machine-${string}` }>;
+type MachineEffect = Extract<HostEffect, { readonly kind: `machine-${string}` | "guest-data" }>;
 type MachineEvent = Extract<HostInput, { readonly kind: `machine-${string}` }>;
 
 export interface SimMachineOptions {
@@ -68,6 +68,9 @@ export class SimMachine {
   perform(effect: MachineEffect): void {
     const { draws, factory, dispatch } = this.#options;
     switch (effect.kind) {
+      case "guest-data":
+        // This machine holds its volumes in memory, and asks for none.
+        return;
       case "machine-stop":
         this.stop();
         return;

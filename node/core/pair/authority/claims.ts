@@ -34,6 +34,7 @@ import { persistBothSlots, persistMetadata } from "../state/commits.ts";
 import {
   copyStateOf,
   failoverRightOf,
+  hasOwnDisk,
   isHalted,
   isPersistingTransition,
   note,
@@ -86,7 +87,7 @@ function mayGoStandalone(host: HostState): boolean {
     !isAwaitingHello(host) &&
     host.suspicion.isSuspected &&
     host.isStarted &&
-    host.disk.isGood &&
+    hasOwnDisk(host) &&
     host.eligibility.barred === null &&
     (!isHalted(host) || host.mismatch.choice === "own") &&
     !isPersistingTransition(host) &&

@@ -8,7 +8,7 @@ import type { Milliseconds } from "../../units.ts";
 import { closeSession } from "../session/close.ts";
 import { reachableServices } from "../session/services.ts";
 import { receivedByStandby } from "../state/active-lockstep.ts";
-import { alert, failoverRightOf, isHalted, peerFlushMs } from "../state/context.ts";
+import { alert, failoverRightOf, hasOwnDisk, isHalted, peerFlushMs } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { mayStayArmed } from "./claims.ts";
 
@@ -20,7 +20,7 @@ const LAG_SHARE = 0.4;
 
 export function watchReplication(host: HostState, elapsed: Milliseconds): void {
   const { vm, mirror, replicationLag: lag } = host;
-  if (vm.kind !== "running" || !host.disk.isGood || isHalted(host)) {
+  if (vm.kind !== "running" || !hasOwnDisk(host) || isHalted(host)) {
     lag.reset();
     return;
   }

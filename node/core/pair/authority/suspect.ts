@@ -11,6 +11,7 @@ import { closeSession } from "../session/close.ts";
 import { isPeerSilent } from "../session/paths.ts";
 import {
   failoverRightOf,
+  hasOwnDisk,
   isHalted,
   isPersistingTransition,
   note,
@@ -44,7 +45,7 @@ export function suspectIfDue(host: HostState): void {
  */
 function excludeUnstablePeerIfDue(host: HostState): void {
   const { vm, suspicion, now, config } = host;
-  if (vm.kind !== "running" || !vm.isSuspended || suspicion.exclusion !== null || !host.disk.isGood)
+  if (vm.kind !== "running" || !vm.isSuspended || suspicion.exclusion !== null || !hasOwnDisk(host))
     return;
   if (failoverRightOf(host) !== "open" || isHalted(host)) return;
   // A silent peer is already suspected, and is readmitted as soon as it returns.

@@ -38,6 +38,7 @@ import type {
   RestoredMachine,
   VolumeShape,
 } from "../../machine/entry.ts";
+import type { MachineTraits } from "../../machine/traits.ts";
 import type { QuorumAnswer, QuorumFrame, QuorumRequest } from "../../quorum/messages.ts";
 import type { FromSwitch } from "../../switch/frames.ts";
 import type { Timing } from "../../timing.ts";
@@ -46,6 +47,7 @@ import type { VmEffect, VmNote } from "../../vm/host.ts";
 import type { BlockRuns, Level, PathId, PeerFrame } from "./frames.ts";
 import type { ComponentHealth, DiskUpkeepEffect, DiskUpkeepEvent } from "./health.ts";
 import type { Policy } from "./policy.ts";
+import type { ReadEffect, ReadEvent } from "./reads.ts";
 
 /** One path to the peer. */
 export interface PathConfig {
@@ -90,6 +92,8 @@ export interface HostConfig {
   /** The level at start. An operator can change it. */
   readonly level: Level;
   readonly machine: MachineBuild;
+  /** Default: `MODULE_TRAITS`. */
+  readonly traits?: MachineTraits | undefined;
   /** Models a longer guest boot; 0: none. */
   readonly bootDelay: Milliseconds;
   readonly timing: Timing;
@@ -167,6 +171,7 @@ export type HostEvent = {
   | { readonly kind: "blocks-saved"; readonly token: number; readonly file: string }
   | { readonly kind: "save-failed"; readonly token: number; readonly code: string }
   | DiskUpkeepEvent
+  | ReadEvent
   | { readonly kind: "operator"; readonly command: OperatorCommand }
   /** Adds entries to the running VM's next batch of input. */
   | { readonly kind: "inject"; readonly payloads: readonly EntryPayload[] }
@@ -199,6 +204,7 @@ export type HostEffect =
   | ({ readonly kind: "send-service"; readonly frame: QuorumFrame<QuorumRequest> } & OnService)
   | VmEffect
   | DiskUpkeepEffect
+  | ReadEffect
   /** Applies the ops in order, then flushes. `disk-done` follows, in the order of submission. */
   | { readonly kind: "commit"; readonly token: number; readonly ops: readonly DiskOp[] }
   /**
@@ -349,5 +355,5 @@ export type { SwitchId };
 
 export type DiskEffect = Extract<
   HostEffect,
-  { readonly kind: "commit" | `${string}-${"disk" | "blocks" | "volumes"}` }
+  { readonly kind: "commit" | `${string}-${"disk" | "blocks" | "volumes" | "range"}` }
 >;

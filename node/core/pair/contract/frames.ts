@@ -92,6 +92,8 @@ export interface ReportedState {
    */
   readonly digests: readonly number[];
   readonly diskGood: boolean;
+  /** The peer's standalone generation whose disk the VM uses, if its machine reads the disk. */
+  readonly redirectGen?: Generation | undefined;
   /** Extents with a corrupt block (bit rot) that a torn write cannot explain. */
   readonly rotten: readonly ExtentList[];
   /** The number of blocks that fail their checksum and may be torn writes. */
@@ -136,6 +138,9 @@ export interface CopiedBlock {
 
 /** Most blocks of one `copy`: 64 KiB. */
 export const COPY_MAX = 16;
+
+/** Most blocks of one `fetch`. */
+export const FETCH_MAX = 64;
 /** Most blocks of one `copied`, which acknowledges every `copy` of a flush. */
 export const COPIED_MAX = 1_024;
 
@@ -250,6 +255,11 @@ export type PeerBody =
       readonly volume: VolumeId;
       readonly blocks: readonly CopiedBlockSum[];
     }
+  /** The resync's target runs the VM, and is to take no more writes from it. */
+  | { readonly kind: "pause-writes" }
+  /** Confirms that: every write of the VM is durable at the source. */
+  | { readonly kind: "writes-paused" }
+  | { readonly kind: "resume-writes" }
   /** The operator chose the sender's copy: the receiver is to discard its own. */
   | { readonly kind: "discard" }
   /** After a split brain: the blocks that the discarding host changed on its own. */
@@ -261,8 +271,13 @@ export type PeerBody =
     }
   /** The blocks that the receiver must save before it discards its copy. */
   | { readonly kind: "mapped"; readonly blocks: readonly BlockRuns[] }
-  /** Asks for a block that is corrupt at the sender. */
-  | { readonly kind: "fetch"; readonly volume: VolumeId; readonly lba: Lba }
+  /** Asks for `count` blocks from `lba` on (default: one). Each gets its own `fetched`. */
+  | {
+      readonly kind: "fetch";
+      readonly volume: VolumeId;
+      readonly lba: Lba;
+      readonly count?: number | undefined;
+    }
   /** The reply to `fetch`. `block` is null if it is corrupt here too. */
   | {
       readonly kind: "fetched";

@@ -5,7 +5,6 @@
 
 import type { ScrubSlice } from "../../disk/scrub.ts";
 import type { DiskCheck } from "../../disk/store.ts";
-import type { VolumeId } from "../../identity.ts";
 export type ComponentHealth =
   | { readonly name: string; readonly state: "ok" }
   | ({ readonly name: string } & Problem);
@@ -45,10 +44,4 @@ export type DiskUpkeepEffect =
 
 export type DiskUpkeepEvent =
   | { readonly kind: "disk-checked"; readonly result: DiskCheck | { readonly error: string } }
-  /** A VM that reads from the disk as it runs has hit these blocks, and waits for their repair. */
-  | {
-      readonly kind: "disk-corrupt";
-      readonly volume: VolumeId;
-      readonly corrupt: DiskCheck["corrupt"];
-    }
   | { readonly kind: "disk-probed"; readonly error: string | null };

@@ -10,13 +10,14 @@
 
 import type { ReadBlock } from "../../disk/ops.ts";
 import { invariant } from "../../invariant.ts";
-import { type BootBlock, NATIVE_ENGINE } from "../../machine/entry.ts";
+import type { BootBlock } from "../../machine/entry.ts";
 import { drawId, markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import { isPeerForced, isPromiseOver } from "../authority/claims.ts";
 import type { EventOf } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
 import { backOff } from "../session/close.ts";
+import { fetchSession } from "../session/fetch.ts";
 import { sendHeartbeat } from "../session/heartbeats.ts";
 import { isPeerSilent, mustSendHello } from "../session/paths.ts";
 import { isPeerRunning, sendStream } from "../session/send.ts";
@@ -34,7 +35,6 @@ import {
 } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey } from "../state/keys.ts";
-import type { OpenSession } from "../state/session.ts";
 import type { VmState } from "../state/vm.ts";
 import { clearDirty } from "../storage/bitmaps.ts";
 import { resetWriteNumbers } from "../storage/writer.ts";
@@ -77,11 +77,10 @@ export function bootIfDue(host: HostState): void {
   note(host, { what: "vm", state: "booting", boot: vmBoot.id, why: failoverRightOf(host) });
   alertEarlierMismatch(host);
   persistMetadata(host, { ...host.pageNext, vmBoot }, { kind: "boot" });
-  const isNative = host.config.machine.engine === NATIVE_ENGINE;
   emit(host, {
     kind: "read-volumes",
     token: readToken,
-    ...(isNative && { only: host.corrupt.list() }),
+    ...(host.traits.readsDisk && { only: host.corrupt.list() }),
   });
 }
 
@@ -127,7 +126,8 @@ function isStandaloneBootTurn(host: HostState): boolean {
   if (session.kind !== "open") return false;
   const { verdict } = session;
   if (verdict.kind === "discard") return verdict.keeper === config.host;
-  return verdict.kind === "resync" || verdict.kind === "refuse";
+  if (verdict.kind === "resync") return verdict.activeHost === undefined;
+  return verdict.kind === "refuse";
 }
 
 /** After a VM failure here, a reachable peer gets a moment to resync and boot instead. */
@@ -165,13 +165,6 @@ export function volumesRead(host: HostState, event: EventOf<"volumes-read">): vo
     vm.fetching.set(key, sum);
     sendStream(host, session, { kind: "fetch", volume, lba });
   }
-}
-
-/** The session, if the peer may have a good copy of a corrupt block. */
-function fetchSession(host: HostState): OpenSession | null {
-  const { session } = host;
-  const isSource = session.kind === "open" && session.resync?.side === "source";
-  return isSource ? session : syncedSession(host);
 }
 
 /** Accepts the peer's block if it matches the checksum that was written here. */

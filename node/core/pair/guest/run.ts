@@ -31,6 +31,7 @@ import { isLockstepOn, releasableTo } from "../state/active-lockstep.ts";
 import { alert, isHalted, isStandalone, note } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { RunningVm } from "../state/vm.ts";
+import { showWrites } from "./reads.ts";
 
 export function startRunning(host: HostState, vmBoot: VmBoot): void {
   host.vm = new RunningVm(host, vmBoot);
@@ -79,6 +80,7 @@ export function machineResult(host: HostState, boot: VmBoot, result: MachineResu
   vm.timerAt = result.timerAt;
   const hasFinishedInherited = vm.exec < vm.inheritedTo && result.exec >= vm.inheritedTo;
   vm.exec = result.exec;
+  showWrites(vm, result.writes);
   onWrites(host, result);
   vm.held.push(...result.outputs);
   noteResult(host, vm, result);

@@ -20,7 +20,7 @@ import { cancelClaim } from "../authority/claims.ts";
 import type { BodyOf, PeerFrame, ReportedState } from "../contract/frames.ts";
 import { isStalledTooLong, onPeerDiskDead } from "../health/failed-disk.ts";
 import { compareSettings, settingsOf } from "../health/settings.ts";
-import { describeIncompatibility } from "../lockstep/compatibility.ts";
+import { describeIncompatibility, NO_SNAPSHOT } from "../lockstep/compatibility.ts";
 import { isCopySuspect, isCopyUnverified } from "../lockstep/mismatch.ts";
 import { lockstepView } from "../lockstep/takeover.ts";
 import { reconnect } from "../reconnect/reconnect.ts";
@@ -30,7 +30,7 @@ import { isReplicationLinkUp, pathOf, resetSilence } from "../session/paths.ts";
 import { hasLowerName, sendStream, sendUnordered } from "../session/send.ts";
 import { reachableServices } from "../session/services.ts";
 import { persistMetadata } from "../state/commits.ts";
-import { failoverRightOf, note, syncedSession } from "../state/context.ts";
+import { failoverRightOf, hasOwnDisk, note, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { type CompletedHandshake, OpenSession, type PathState } from "../state/session.ts";
 import { hasPendingWrites } from "../storage/complete.ts";
@@ -62,6 +62,7 @@ function hasWithdrawn(host: HostState): boolean {
 
 function viewOf(host: HostState): ReportedState {
   const { vm } = host;
+  const redirectGen = vm.kind === "running" && host.traits.readsDisk ? vm.redirectGen : null;
   return {
     host: host.config.host,
     page: host.page,
@@ -74,6 +75,7 @@ function viewOf(host: HostState): ReportedState {
     intents: host.intents.list(),
     digests: host.checksums.digests(),
     diskGood: host.disk.isGood,
+    ...(redirectGen !== null && { redirectGen }),
     rotten: host.corrupt.extents(),
     torn: host.corrupt.torn.count,
     mustFetch: host.corrupt.torn.count > 0 && !host.corrupt.torn.wasFetched,
@@ -139,7 +141,7 @@ export function openIfDue(host: HostState): void {
 function helloTimeout(host: HostState): number {
   const { claimRetry, redial, silence, stepTimeout } = host.config.timing;
   // Without a disk the VM waits until the peer is standalone, so retry quickly.
-  const shortest = host.disk.isGood ? Math.max(claimRetry, silence / 2) : redial;
+  const shortest = hasOwnDisk(host) ? Math.max(claimRetry, silence / 2) : redial;
   return Math.max(shortest, Math.min(2 * host.handshake.roundTrip, stepTimeout));
 }
 
@@ -238,7 +240,9 @@ export function answerHelloIfDue(host: HostState): void {
 
 function openSession(host: HostState, hello: CompletedHandshake): OpenSession {
   const verdict = reconnect(hello.mine, hello.view);
-  const incompatibility = describeIncompatibility(hello.mine.machine, hello.view.machine);
+  const incompatibility = host.traits.canSnapshot
+    ? describeIncompatibility(hello.mine.machine, hello.view.machine)
+    : NO_SNAPSHOT;
   const session = new OpenSession(hello, verdict, incompatibility, host);
   host.session = session;
   host.lease.sessionOpened(host.now);

@@ -31,14 +31,16 @@ import type { InSyncVerdict, Refusal, Verdict } from "../reconnect/verdict.ts";
 import { protect } from "../resync/pairing.ts";
 import { beginSource, reportUnmarked } from "../resync/source.ts";
 import { fetchTorn } from "../resync/torn.ts";
+import { reopenSession } from "../session/close.ts";
 import { followBoot, sendHeartbeat } from "../session/heartbeats.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { commit, persistBothSlots, persistMetadata } from "../state/commits.ts";
-import { alert, failoverRightOf } from "../state/context.ts";
+import { alert, failoverRightOf, isDetached, isRedirected } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { ResyncTarget } from "../state/resync-target.ts";
 import type { OpenSession } from "../state/session.ts";
 import { clearAllIntents } from "../storage/bitmaps.ts";
+import { detachVm } from "../storage/detach.ts";
 
 export function enterVerdict(
   host: HostState,
@@ -47,6 +49,7 @@ export function enterVerdict(
   peer: ReportedState,
 ): void {
   markCoverage(host, `reconnect-${session.verdict.row}`);
+  if (!settleDetachedVm(host, session)) return;
   host.eligibility.sessionOpened();
   // The peer's copy is unusable, so only this host could serve.
   const isSurvivor =
@@ -88,6 +91,19 @@ export function enterVerdict(
       connectInSync(host, session, verdict, { mine, peer, isResumed });
       return;
   }
+}
+
+/**
+ * A VM that is detached from a working disk continues only on the peer's copy (rule P40). Returns
+ * false if the verdict counts on a VM that no longer runs, so that the hosts must decide again.
+ */
+function settleDetachedVm(host: HostState, session: OpenSession): boolean {
+  if (isRedirected(host)) {
+    if (host.vm.kind === "running" || !host.traits.readsDisk) return true;
+  } else if (!isDetached(host) || !host.disk.isGood) return true;
+  stopVm(host, "the peer no longer holds this VM's disk");
+  if (host.session === session) reopenSession(host, "the VM has stopped");
+  return false;
 }
 
 /** Neither host may continue, so an operator must decide. A VM on a failed disk does not serve. */
@@ -171,7 +187,13 @@ function connectStandalone(
     beginSource(host, session, { isFull: verdict.isFull, ...views });
     return;
   }
-  stopVm(host, "the peer is standalone");
+  if (verdict.activeHost === undefined) stopVm(host, "the peer is standalone");
+  else {
+    markCoverage(host, "resync-under-guest");
+    // The VM is attached only if the peer missed the end of the last resync.
+    detachVm(host);
+    redirectToPeer(host, session, views.peer);
+  }
   session.resync = new ResyncTarget();
 }
 

@@ -3,15 +3,16 @@
  * `retryDisk`, which sends one probe. After enough good probes the host reloads the disk as at a
  * start, and the next handshake chooses a partial or a full resync.
  *
- * A VM may still be running here on the peer's disk, which is called redirected. The reload would
- * stop it, so it first gets time to migrate to the peer.
+ * A VM may still be running here on the peer's disk, which is called redirected. A machine that
+ * reads its disk keeps running through the reload and the resync. The reload would stop any other,
+ * so that first gets time to migrate to the peer.
  */
 import type { Milliseconds } from "../../units.ts";
 import { peerIncompatibility } from "../lockstep/join.ts";
 import { closeSession } from "../session/close.ts";
 import { dropShadow } from "../session/end-lockstep.ts";
 import { stopVm } from "../session/stop-vm.ts";
-import { emit, isRedirected } from "../state/context.ts";
+import { emit, isDetached, isRedirected } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 
 /** A redirected VM that cannot migrate within this time reboots on the peer instead. */
@@ -25,10 +26,13 @@ export function retryDisk(host: HostState): void {
     emit(host, { kind: "probe-disk" });
     return;
   }
-  const why = "the disk is being reloaded";
-  stopVm(host, why);
-  dropShadow(host, why);
-  closeSession(host, why);
+  // Only a redirect proves that the peer is standalone. Otherwise this disk may be needed to boot.
+  if (!isDetached(host) || !isRedirected(host)) {
+    const why = "the disk is being reloaded";
+    stopVm(host, why);
+    dropShadow(host, why);
+    closeSession(host, why);
+  }
   probation.reloading(host.now);
   emit(host, { kind: "reload-disk" });
 }
@@ -40,7 +44,7 @@ export function retryDisk(host: HostState): void {
 function isMigrationPossible(host: HostState, waited: Milliseconds): boolean {
   if (host.vm.kind !== "running" || host.page.right === "sole") return false;
   if (!isRedirected(host)) return waited < host.config.timing.stepTimeout;
-  return peerIncompatibility(host) === null && waited < MIGRATION_TIMEOUT;
+  return !host.traits.readsDisk && peerIncompatibility(host) === null && waited < MIGRATION_TIMEOUT;
 }
 
 /** Handles the result of a probe. It passes if it succeeded and was fast enough. */

@@ -11,10 +11,11 @@ import { cancelClaim, mayStayArmed } from "../authority/claims.ts";
 import { closeSession, reopenSession } from "../session/close.ts";
 import { isReplicationLinkUp, pathOf } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
-import { stopVm } from "../session/stop-vm.ts";
+import { stopVm, stopWithoutCopy } from "../session/stop-vm.ts";
 import { abandonPages } from "../state/commits.ts";
-import { alert, failoverRightOf, peerFlushMs } from "../state/context.ts";
+import { alert, failoverRightOf, isDetached, peerFlushMs } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
+import { detachVm } from "../storage/detach.ts";
 
 /**
  * Takes the disk out of service, and tells the peer. The metadata on it (`host.page`) no longer
@@ -24,6 +25,7 @@ import type { HostState } from "../state/host-state.ts";
 export function diskFailed(host: HostState, code: string): void {
   if (!host.disk.isGood) return;
   host.disk.fail(code, host.now);
+  detachVm(host);
   host.handshake.dropPending();
   abandonPages(host);
   // A pending request to the quorum service would block the handshake that reports the failure.
@@ -92,7 +94,10 @@ export function watchDisk(host: HostState, elapsed: Milliseconds): void {
  * metadata and that being written count, as either may be on the disk. Without a session there is
  * no peer to hand over to: it takes over by timeout, if it can.
  */
-function isPeerUnableToTakeOver({ page, pageNext, pages, session, config }: HostState): boolean {
+function isPeerUnableToTakeOver(host: HostState): boolean {
+  const { page, pageNext, pages, session, config } = host;
+  // The VM does not depend on this disk.
+  if (isDetached(host)) return false;
   if (session.kind !== "open") return true;
   if ([page, pageNext].some(({ right }) => right === "sole" || right === "elected")) return true;
   // The peer may not continue until this host has told it that the quorum service decides again.
@@ -108,6 +113,10 @@ function isPeerUnableToTakeOver({ page, pageNext, pages, session, config }: Host
  */
 export function onPeerDiskDead(host: HostState): void {
   markCoverage(host, "peer-disk-dead");
+  if (isDetached(host)) {
+    stopWithoutCopy(host, "the peer's disk has failed, and it held the only current copy");
+    return;
+  }
   alert(host, "peer-disk-dead", "this host will try to continue standalone");
   const right = failoverRightOf(host);
   if (right !== "open" && right !== "elected") return;

@@ -14,7 +14,7 @@ import { markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import type { EventOf } from "../contract/contract.ts";
 import type { CopiedBlock } from "../contract/frames.ts";
-import { sendStream } from "../session/send.ts";
+import { fetchBlocks } from "../session/fetch.ts";
 import { commit, persistMetadata } from "../state/commits.ts";
 import { alert, emit, note, peerFlushMs, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
@@ -91,7 +91,7 @@ export function requestRepairs(
     // The guest has overwritten the block since it was read.
     if (sum !== null && sum !== host.corrupt.expectedSum(volume, lba)) continue;
     host.corrupt.add(volume, lba);
-    if (session !== null) sendStream(host, session, { kind: "fetch", volume, lba });
+    if (session !== null) fetchBlocks(host, session, volume, [lba]);
   }
   if (host.corrupt.count === known) return;
   const found = counted(host.corrupt.count - known, "corrupt block");

@@ -26,13 +26,14 @@ import { takeOverFromMemory } from "../lockstep/takeover.ts";
 import { onRoundDurable } from "../mirror/mirror.ts";
 import { onMergeDurable, sendCopies } from "../resync/source.ts";
 import { beginReceiving, noteCopied, sendReady } from "../resync/target.ts";
+import { reattachVm } from "../resync/under-guest.ts";
 import { reopenSession } from "../session/close.ts";
 import { endLockstep } from "../session/end-lockstep.ts";
 import { sendHeartbeat } from "../session/heartbeats.ts";
 import { sendStream } from "../session/send.ts";
 import { overrideRecord, watchService } from "../session/services.ts";
 import { pageStored, persistMetadata } from "../state/commits.ts";
-import { note, noteOperator } from "../state/context.ts";
+import { hasOwnDisk, note, noteOperator } from "../state/context.ts";
 import type { AfterPage } from "../state/disk-health.ts";
 import type { HostState } from "../state/host-state.ts";
 import { type OpenSession, withUniformShape } from "../state/session.ts";
@@ -72,7 +73,7 @@ export function committed(host: HostState, token: number): void {
     }
     case "started":
       host.isStarted = true;
-      pageDurable(host, host.pageNext, { kind: "nothing" }, "started");
+      pageDurable(host, host.pages[0]?.page ?? host.pageNext, { kind: "nothing" }, "started");
       for (const service of host.services) if (service.conn !== null) watchService(host, service);
       return;
     case "page":
@@ -136,6 +137,9 @@ function pageDurable(host: HostState, page: Page, next: AfterPage, why: string):
       why,
     });
   }
+  // Only a peer that has paired grants a new right (rule P45).
+  if (host.vm.kind === "running" && hasOwnDisk(host) && page.right !== "ceded")
+    host.vm.redirectGen = null;
   continueAfterPage(host, next);
   // Write the other slot too. Otherwise corruption of this one would bring back `before`.
   const isNewBoot = before.vmBoot?.id !== page.vmBoot?.id;
@@ -225,6 +229,7 @@ function reportTransition(
   if (next.kind === "say-paired") {
     // In sync again, so the peer no longer gets to claim first.
     host.claim.schedule(host.now);
+    reattachVm(host);
     const parent = host.page.parent?.id ?? null;
     if (session !== null)
       sendStream(host, session, { kind: "paired", gen: currentGeneration(host) }, parent);

@@ -14,11 +14,12 @@ import { watchReplication } from "../authority/slow-peer.ts";
 import type { EventOf, HostConfig, HostEffect, HostEvent } from "../contract/contract.ts";
 import { machineReady, volumesRead } from "../guest/boot.ts";
 import { onSwitchEvent, withdrawPassedIfDue } from "../guest/lan.ts";
+import { onGuestRead, onRangeRead } from "../guest/reads.ts";
 import { machineResult } from "../guest/run.ts";
 import { pathDown, pathRefused, pathUp } from "../handshake/path-events.ts";
 import { diskProbed } from "../health/disk-return.ts";
 import { diskFailed, watchDisk } from "../health/failed-disk.ts";
-import { diskChecked, requestRepairs } from "../health/scrub.ts";
+import { diskChecked } from "../health/scrub.ts";
 import { validate } from "../health/validation.ts";
 import { watchMachine, watchStandby } from "../lockstep/hang.ts";
 import { machineFrozen, machinePart } from "../lockstep/join.ts";
@@ -104,8 +105,8 @@ function dispatch(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): 
     case "disk-done":
     case "disk-failed":
     case "disk-checked":
-    case "disk-corrupt":
     case "disk-probed":
+    case "range-read":
     case "volumes-read":
     case "blocks-read":
     case "blocks-saved":
@@ -115,6 +116,7 @@ function dispatch(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): 
     case "operator":
       onCommand(host, event.command);
       return;
+    case "guest-read":
     case "machine-ready":
     case "machine-result":
     case "machine-frozen":
@@ -127,12 +129,15 @@ function dispatch(host: HostState, event: Exclude<HostEvent, { kind: "wan" }>): 
   }
 }
 
-type MachineEvent = Extract<HostEvent, { readonly kind: `machine-${string}` }>;
+type MachineEvent = Extract<HostEvent, { readonly kind: `machine-${string}` | "guest-read" }>;
 
 function onMachineEvent(host: HostState, event: MachineEvent): void {
   // The shadow is the standby's running copy of the VM in lockstep.
   const { shadow } = host;
   switch (event.kind) {
+    case "guest-read":
+      onGuestRead(host, event);
+      return;
     case "machine-ready":
       machineReady(host, event);
       return;
@@ -182,7 +187,7 @@ function onServiceEvent(
 
 type DiskEvent = Extract<
   HostEvent,
-  { readonly kind: `${"disk" | "volumes" | "blocks" | "save"}-${string}` }
+  { readonly kind: `${"disk" | "volumes" | "blocks" | "range" | "save"}-${string}` }
 >;
 
 function onDiskEvent(host: HostState, event: DiskEvent): void {
@@ -196,8 +201,8 @@ function onDiskEvent(host: HostState, event: DiskEvent): void {
     case "disk-checked":
       diskChecked(host, event);
       return;
-    case "disk-corrupt":
-      if (host.disk.isGood) requestRepairs(host, event.volume, event.corrupt, "a read");
+    case "range-read":
+      onRangeRead(host, event);
       return;
     case "disk-probed":
       diskProbed(host, event.error);

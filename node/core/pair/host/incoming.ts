@@ -11,8 +11,10 @@ import { markCoverage } from "../../vm/host.ts";
 import { onArmed, onCede, onCeded } from "../authority/arming.ts";
 import { cancelDiscard, onDiscard, onMapped, onMaps } from "../authority/split-brain.ts";
 import type { BodyOf, PathId, PeerBody, PeerFrame } from "../contract/frames.ts";
+import { FETCH_MAX } from "../contract/frames.ts";
 import { onFetched } from "../guest/boot.ts";
 import { onBye, onHandover } from "../guest/handover.ts";
+import { onBlockFetched } from "../guest/reads.ts";
 import { acceptFrame, onHello } from "../handshake/hello.ts";
 import { onPeerDiskDead } from "../health/failed-disk.ts";
 import { repairScrubbed } from "../health/scrub.ts";
@@ -27,6 +29,7 @@ import { onPair, onPaired } from "../resync/pairing.ts";
 import { onCopied, onReady, onSums } from "../resync/source.ts";
 import { onCopy, onMerged, onSumsNext } from "../resync/target.ts";
 import { repairTorn } from "../resync/torn.ts";
+import { onPauseRequest, onWritesPaused } from "../resync/under-guest.ts";
 import { onHeartbeat, onHeartbeatAck } from "../session/heartbeats.ts";
 import { pathOf } from "../session/paths.ts";
 import { expectRead } from "../state/commits.ts";
@@ -94,10 +97,15 @@ const FRAME_HANDLERS: FrameHandlers = {
   maps: (host, body, { session }) => onMaps(host, session, body),
   mapped: (host, body, { session }) => onMapped(host, session, body),
   fetch: (host, body, { session }) => readForPeer(host, session, body),
-  fetched: (host, { volume, lba, block }) => {
+  "pause-writes": (_, __, { session }) => onPauseRequest(session, true),
+  "resume-writes": (_, __, { session }) => onPauseRequest(session, false),
+  "writes-paused": (_, __, { session }) => onWritesPaused(session),
+  fetched: (host, body, { session }) => {
+    const { volume, lba, block } = body;
     repairTorn(host, volume, lba, block);
     onFetched(host, volume, lba, block);
     repairScrubbed(host, volume, block);
+    onBlockFetched(host, session, body);
   },
   handover: (host, { vmBoot }, { session }) => onHandover(host, session, vmBoot),
   join: (host, body, { session }) => onJoin(host, session, body),
@@ -133,8 +141,9 @@ const FRAME_HANDLERS: FrameHandlers = {
 function readForPeer(
   host: HostState,
   session: OpenSession,
-  { volume, lba }: BodyOf<"fetch">,
+  { volume, lba, count = 1 }: BodyOf<"fetch">,
 ): void {
   const token = expectRead(host, { kind: "fetch", session: session.id, volume });
-  emit(host, { kind: "read-blocks", token, volume, lbas: [lba] });
+  const lbas = Array.from({ length: Math.min(count, FETCH_MAX) }, (_, index) => lba + index);
+  emit(host, { kind: "read-blocks", token, volume, lbas });
 }

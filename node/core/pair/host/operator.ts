@@ -35,6 +35,7 @@ import { stopVm } from "../session/stop-vm.ts";
 import { persistBothSlots, persistMetadata } from "../state/commits.ts";
 import {
   alert,
+  isDetached,
   isHalted,
   isPersistingTransition,
   noteOperator,
@@ -63,6 +64,8 @@ export function onCommand(host: HostState, command: OperatorCommand): void {
 function refusalOf(host: HostState, command: PairCommand): string | null {
   if (!host.isStarted) return "the host is starting";
   if (!host.disk.isGood) return "the disk is dead";
+  if (isDetached(host) && command.op !== "force-boot")
+    return "the disk is being resynced: try again";
   // `undrain` writes no metadata, and must be able to cancel a drain that waits for a slow disk.
   if (isPersistingTransition(host) && command.op !== "undrain")
     return "a state change is being persisted: try again";

@@ -12,7 +12,7 @@ import type { Instant } from "../../units.ts";
 import type { DerivedState } from "../contract/contract.ts";
 import { mayAcceptInput } from "../session/heartbeats.ts";
 import { isLockstepOn } from "../state/active-lockstep.ts";
-import { copyStateOf, failoverRightOf } from "../state/context.ts";
+import { copyStateOf, failoverRightOf, isDetached } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { hasPendingWrites } from "../storage/complete.ts";
 
@@ -155,9 +155,12 @@ export class Peek {
     return lockstepOf(this.#host);
   }
 
-  get isDiskGood(): boolean {
-    return this.#host.disk.isGood;
+  /** The running VM reads its disk, and this host's copy lacks some of its writes. */
+  get isDetached(): boolean {
+    return isDetached(this.#host);
   }
+
+  
 
   /** The number of commits that are submitted and not yet durable. */
   get commitsUnderWay(): number {

@@ -25,6 +25,7 @@ import type { DerivedState } from "../contract/contract.ts";
 import { bootIfDue, startMachineIfDue } from "../guest/boot.ts";
 import { endMoveIfCut, handOverIfDue, leaveIfDue, yieldBootIfDue } from "../guest/handover.ts";
 import { leaveSilentLanIfDue } from "../guest/lan.ts";
+import { answerReadsIfDue } from "../guest/reads.ts";
 import { feedInput, releaseOutput } from "../guest/run.ts";
 import {
   answerHelloIfDue,
@@ -44,6 +45,7 @@ import {
 } from "../resync/source.ts";
 import { sendChecksumsIfDue, sendCopiedIfDue, stepDownIfDue } from "../resync/target.ts";
 import { resolveTornIfDue } from "../resync/torn.ts";
+import { confirmPauseIfDue, offerDiskIfDue, paceWritesIfDue } from "../resync/under-guest.ts";
 import { endBackOffIfDue } from "../session/close.ts";
 import { heartbeatIfDue } from "../session/heartbeats.ts";
 import { leaveSlowPathIfDue } from "../session/slow-path.ts";
@@ -94,6 +96,7 @@ function connectOrClaim(host: HostState): void {
   giveUpHelloIfDue(host);
   goStandaloneIfDue(host);
   compareAgainIfDue(host);
+  offerDiskIfDue(host);
   openIfDue(host);
 }
 
@@ -107,6 +110,8 @@ function resync(host: HostState): void {
   sendChecksumsIfDue(host);
   sendCopiedIfDue(host);
   sendMapsIfDue(host);
+  paceWritesIfDue(host);
+  confirmPauseIfDue(host);
   pairIfDue(host);
 }
 
@@ -132,6 +137,7 @@ function protectVm(host: HostState): void {
 
 /** Finished output and queued writes go out before new input is accepted. */
 function runVm(host: HostState): void {
+  answerReadsIfDue(host);
   releaseOutput(host);
   startRoundIfDue(host);
   feedInput(host);

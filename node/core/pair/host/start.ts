@@ -15,9 +15,11 @@ import { drawId, markCoverage } from "../../vm/host.ts";
 import { counted } from "../../wording.ts";
 import type { EventOf } from "../contract/contract.ts";
 import { acceptTornBlocks } from "../resync/torn.ts";
+import { closeSession } from "../session/close.ts";
 import { resetSilence } from "../session/paths.ts";
+import { stopVm } from "../session/stop-vm.ts";
 import { persistStart } from "../state/commits.ts";
-import { alert, isHalted, note } from "../state/context.ts";
+import { alert, isDetached, isHalted, note } from "../state/context.ts";
 import { DiskCopyState, HostState } from "../state/host-state.ts";
 import { markIntentsDirty } from "../storage/bitmaps.ts";
 
@@ -115,12 +117,26 @@ function loadCopy(host: HostState, disk: DiskContents): void {
 
 /**
  * A reload counts as a start. Everything derived from the failed disk is reset; connections and an
- * operator's requests stay. Returns the contents to start from.
+ * operator's requests stay, and so do a detached VM and its session. Returns the contents to start
+ * from.
  */
 function forgetFailedDisk(host: HostState, found: DiskContents): DiskContents {
   // The disk may have failed before it recorded that the two VMs in lockstep diverged.
   const isHeld = isHalted(host) && found.page?.copy === "in-sync";
   const page = isHeld ? { ...found.page, hold: host.pageNext.hold } : found.page;
+  // A standalone state that reached the failed disk unnoticed must be settled by a handshake.
+  if (page?.right === "sole") stopVm(host, "the reloaded disk is standalone");
+  if (isDetached(host))
+    Object.assign(host, new DiskCopyState(host.config), { mirror: host.mirror });
+  else restart(host);
+  host.disk.reloaded();
+  for (const service of host.services) service.record = null;
+  note(host, { what: "reattached", isBlank: page?.copy === "blank" });
+  return { ...found, page };
+}
+
+function restart(host: HostState): void {
+  closeSession(host, "the disk was reloaded");
   const { handshake, claim, suspicion } = new HostState(host.config);
   Object.assign(host, new DiskCopyState(host.config), {
     handshake,
@@ -128,11 +144,7 @@ function forgetFailedDisk(host: HostState, found: DiskContents): DiskContents {
     suspicion,
     isStarted: false,
   });
-  host.disk.reloaded();
   host.eligibility.sessionOpened();
   host.handshake.linkUp(host.now, true);
   for (const path of host.paths) resetSilence(path);
-  for (const service of host.services) service.record = null;
-  note(host, { what: "reattached", isBlank: page?.copy === "blank" });
-  return { ...found, page };
 }

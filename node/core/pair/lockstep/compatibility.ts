@@ -3,7 +3,7 @@
  * builds. Each handshake compares the builds. Hosts that differ still mirror the disk at Level 2.
  */
 
-import { type MachineBuild, NATIVE_ENGINE } from "../../machine/entry.ts";
+import type { MachineBuild } from "../../machine/entry.ts";
 
 /** Hosts with different guest names never open a session. */
 type Property = Exclude<keyof MachineBuild, "guestName">;
@@ -16,10 +16,10 @@ const LABELS: Readonly<Record<Property, string>> = {
   processor: "processor family",
 };
 
+export const NO_SNAPSHOT = "the memory of this guest cannot be copied to the peer";
+
 /** @returns a message that says how the hosts differ, or null if they match */
 export function describeIncompatibility(here: MachineBuild, peer: MachineBuild): string | null {
-  if (here.engine === NATIVE_ENGINE)
-    return "a native program is not deterministic, so it cannot run in lockstep";
   const differing = (Object.keys(LABELS) as Property[]).filter((key) => here[key] !== peer[key]);
   if (differing.length === 0) return null;
   const differences = differing.map(

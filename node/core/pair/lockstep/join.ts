@@ -20,6 +20,7 @@ import { ActiveLockstep, isLockstepOn } from "../state/active-lockstep.ts";
 import {
   alert,
   emit,
+  isDetached,
   isHalted,
   isLockstepWanted,
   isRedirected,
@@ -69,6 +70,7 @@ export function joinIfDue(host: HostState): void {
 }
 
 function isJoinWanted(host: HostState, { verdict, isLeaving }: OpenSession): boolean {
+  if (isDetached(host)) return false;
   if (!host.disk.isGood) return isRedirected(host) && host.disk.probation.passedAt !== null;
   if (verdict.kind !== "in-sync" || verdict.resyncSource !== null || isCopyUnverified(host))
     return false;

@@ -19,7 +19,7 @@ import type { BodyOf, ReportedState } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { sendStream } from "../session/send.ts";
 import { isLockstepOn } from "../state/active-lockstep.ts";
-import { alert, isHalted, isStandalone, replicationSession } from "../state/context.ts";
+import { alert, hasOwnDisk, isHalted, isStandalone, replicationSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blockKey } from "../state/keys.ts";
 import type { OpenSession } from "../state/session.ts";
@@ -49,7 +49,7 @@ export function onWrites(host: HostState, result: MachineResult): void {
     if (session !== null) sendWrites(host, session, toSend);
   }
   mirror.executed(result);
-  if (host.disk.isGood) enqueue(host, result.writes);
+  if (hasOwnDisk(host)) enqueue(host, result.writes);
   completeWrites(host);
 }
 

@@ -19,6 +19,7 @@ import { isSameShape } from "../../disk/format.ts";
 import { type Generation, type HostId, sameBoot, sameGeneration } from "../../identity.ts";
 import type { ExtentList, ReportedState } from "../contract/frames.ts";
 import { chooseSource, hasRestarted } from "./choose-source.ts";
+import { keepDetachedVm } from "./detached-vm.ts";
 import { countExtents, differencesOf, extentsIn } from "./digests.ts";
 import {
   hasSuperseded,
@@ -32,6 +33,10 @@ import type { InSyncVerdict, Refusal, Row, Verdict } from "./verdict.ts";
 export function reconnect(one: ReportedState, two: ReportedState): Verdict {
   const low = one.host < two.host ? one : two;
   const high = one.host < two.host ? two : one;
+  return keepDetachedVm(firstRow(low, high), low, high);
+}
+
+function firstRow(low: ReportedState, high: ReportedState): Verdict {
   return (
     /** Case D1: the hosts do not belong to the same pair. */
     differentVms(low, high) ??

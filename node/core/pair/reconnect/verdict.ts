@@ -43,12 +43,14 @@ export type Verdict =
   | Refusal
   /** Both disks are blank: `source` creates the first data generation. */
   | { readonly kind: "protect"; readonly row: "D3"; readonly source: HostId }
-  /** The host that is not `source` stops its VM and becomes the target. */
+  /** The host that is not `source` becomes the target. It stops its VM, unless it is `activeHost`. */
   | {
       readonly kind: "resync";
       readonly row: "D2" | "D7" | "D8" | "D15" | "D16";
       readonly source: HostId;
       readonly isFull: boolean;
+      /** The target, if its VM keeps running on the source's copy. */
+      readonly activeHost?: HostId;
     }
   /** The active host's disk has failed, and its VM continues on the copy of `diskHost`. */
   | {

@@ -37,6 +37,7 @@ import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { resetWriteNumbers } from "../storage/writer.ts";
 import { isCopied } from "./source.ts";
+import { acceptCopy } from "./under-guest.ts";
 
 /**
  * Both disks are blank, so the host that was told to protect the VM makes generation 1
@@ -91,6 +92,7 @@ function isPairDue(host: HostState, session: OpenSession): boolean {
  */
 function isCaughtUp({ mirror }: HostState, { resync }: OpenSession): boolean {
   if (resync?.side !== "source") return false;
+  if (resync.pace !== null) return resync.pace.flow === "paused";
   const copiedTo = resync.finishAt(mirror.lastWrite);
   const [first] = mirror.unacked;
   return first === undefined || first.number > copiedTo;
@@ -118,6 +120,7 @@ export function onPair(
     }
     resetWriteNumbers(host);
   }
+  if (!acceptCopy(host)) return;
   const { gen, parent, history } = body;
   persistMetadata(
     host,

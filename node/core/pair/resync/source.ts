@@ -27,7 +27,14 @@ import { countExtents, differencesOf, digestOf } from "../reconnect/digests.ts";
 import { isLanLost } from "../session/paths.ts";
 import { sendStream } from "../session/send.ts";
 import { commit, expectRead } from "../state/commits.ts";
-import { alert, emit, isStandalone, isUnprotected, note } from "../state/context.ts";
+import {
+  alert,
+  emit,
+  isStandalone,
+  isUnprotected,
+  note,
+  redirectedHostOf,
+} from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { type BlockKey, blockKey, blocksOf, lbaOfKey, volumeOfKey } from "../state/keys.ts";
 import { ResyncSource } from "../state/resync-source.ts";
@@ -47,7 +54,8 @@ export function beginSource(
     readonly peer: ReportedState;
   },
 ): void {
-  session.resync = new ResyncSource(handshake.isFull, handshake.peer);
+  const isUnderGuest = redirectedHostOf(session) !== undefined;
+  session.resync = new ResyncSource(handshake.isFull, handshake.peer, isUnderGuest);
   if (!handshake.isFull) findUnmarkedExtents(host, handshake.mine, handshake.peer);
 }
 
@@ -219,7 +227,8 @@ function commitClearingIfDue(host: HostState, volume: VolumeId): void {
  * The pause lasts at most a step timeout, which covers both disks' queues.
  */
 export function mustPauseInput({ session, config, handshake, now }: HostState): boolean {
-  if (session.kind !== "open" || session.resync?.side !== "source") return false;
+  if (session.kind !== "open" || session.resync === null) return false;
+  if (session.resync.side === "target") return session.resync.flow !== "flowing";
   return session.resync.isOutrunByGuest(config.timing.stepTimeout + 3 * handshake.roundTrip, now);
 }
 
@@ -229,8 +238,11 @@ export function copyIfDue(host: HostState): void {
   if (session.kind !== "open" || session.resync?.side !== "source") return;
   const { resync } = session;
   if (resync.phase !== "copying" || !resync.hasQueued) return;
-  const window = isGuestWriting(host) ? resync.window.bytes : WINDOW_MAX;
+  // A guest on the target also waits behind the copy for each read.
+  const window = isGuestWriting(host) || resync.pace !== null ? resync.window.bytes : WINDOW_MAX;
   const { pacer } = resync;
+  // The rate limit protects the guest, so it must not prolong a pause of the guest.
+  const rateKBps = (resync.pace?.flow ?? "flowing") === "flowing" ? host.policy.resyncKBps : 0;
   const isBusy = (key: BlockKey): boolean => host.writer.isPending(key);
   for (;;) {
     const bytes = pacer.allowance(resync.bytesInFlight, window, host.now);
@@ -239,7 +251,7 @@ export function copyIfDue(host: HostState): void {
     const [first] = batch;
     if (first === undefined) return;
     const volume = volumeOfKey(first);
-    pacer.sent(batch.length * BLOCK_SIZE, host.policy.resyncKBps, host.now);
+    pacer.sent(batch.length * BLOCK_SIZE, rateKBps, host.now);
     const token = expectRead(host, { kind: "copy", session: session.id, volume });
     emit(host, { kind: "read-blocks", token, volume, lbas: batch.map(lbaOfKey) });
   }

@@ -16,6 +16,7 @@ import { markCoverage } from "../../vm/host.ts";
 import type { BodyOf, CopiedBlockSum } from "../contract/frames.ts";
 import { sendStream } from "../session/send.ts";
 import { commit, persistBothSlots, persistMetadata } from "../state/commits.ts";
+import { isDetached } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import { blocksOf } from "../state/keys.ts";
 import type { ResyncTarget } from "../state/resync-target.ts";
@@ -35,13 +36,16 @@ function targetOf(
 export function stepDownIfDue(host: HostState): void {
   const target = targetOf(host);
   if (target === null || target.resync.phase !== "stopping") return;
-  if (!host.writer.isIdle || host.pages.length > 0 || host.vm.kind !== "none") return;
+  if (!host.writer.isIdle || host.pages.length > 0) return;
+  const { vm } = host;
+  if (vm.kind !== "none" && !isDetached(host)) return;
   const { session, resync } = target;
   resync.stepDown();
   const page = steppedDown(host.pageNext);
-  const boot = session.peerBoot;
+  const boot = vm.kind === "none" ? session.peerBoot : vm.vmBoot;
   // The source may have continued this same boot and reused its write numbers.
-  resetWriteNumbers(host);
+  if (vm.kind === "none") resetWriteNumbers(host);
+  else host.writer.startFrom(0);
   const vmBoot = boot ?? page.vmBoot;
   const ops: DiskOp[] = vmBoot === null ? [] : [{ op: "applied", boot: vmBoot.id, number: 0 }];
   // Write both metadata slots, since the old record of the last durable write (`applied`) would

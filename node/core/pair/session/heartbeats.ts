@@ -14,9 +14,10 @@ import { persistMetadata } from "../state/commits.ts";
 import {
   copyStateOf,
   failoverRightOf,
+  hasOwnDisk,
   isHalted,
   isRedirected,
-  isStandalone,
+  redirectedHostOf,
 } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
 import type { OpenSession, PathState } from "../state/session.ts";
@@ -116,7 +117,8 @@ function mayPromise(host: HostState, session: OpenSession, vmBoot: VmBoot | null
   if (host.vm.kind !== "none" || host.claim.pending !== null || !host.disk.isGood) return false;
   // If both hosts are configured as preferred, the one with the lower name boots.
   if (vmBoot === null && session.bootHost === host.config.host && hasLowerName(host)) return false;
-  if (verdict.kind === "redirect") return isStandalone(host) && sameBoot(host.page.vmBoot, vmBoot);
+  if (redirectedHostOf(session) !== undefined)
+    return host.page.right === "sole" && sameBoot(host.page.vmBoot, vmBoot);
   return (
     verdict.kind === "in-sync" &&
     verdict.resyncSource === null &&
@@ -157,6 +159,9 @@ export function onHeartbeatAck(
   }
   path.roundTrip = host.now - sentAt;
   if (ack.gen?.id === session.peerGen?.id) session.peerRight = ack.right;
+  // The peer has paired too, so it will not boot under its standalone generation (rule P45).
+  if (host.vm.kind === "running" && hasOwnDisk(host) && ack.gen?.id === host.page.gen?.id)
+    host.vm.redirectGen = null;
   if (!ack.promised || !isAckValid(host, session, ack)) return;
   host.lease.extend(sentAt);
 }
@@ -166,8 +171,7 @@ function isAckValid(
   { verdict, bootHost }: OpenSession,
   ack: BodyOf<"beat-ok">,
 ): boolean {
-  if (verdict.kind === "redirect")
-    return host.vm.kind === "running" && sameBoot(ack.vmBoot, host.vm.vmBoot);
+  if (isRedirected(host)) return host.vm.kind === "running" && sameBoot(ack.vmBoot, host.vm.vmBoot);
   // After a handover the peer's lease counts, not this host's.
   const isHandedOver = host.vm.kind === "none" && bootHost !== host.config.host;
   return verdict.kind === "in-sync" && !isHandedOver && copyStateOf(host) === "in-sync";
@@ -180,7 +184,7 @@ function isAckValid(
  */
 export function mayAcceptInput(host: HostState, now: number): boolean {
   if (host.vm.kind !== "running" || isHalted(host)) return false;
-  if (!host.disk.isGood) return isRedirected(host) && host.lease.isHeld(now);
+  if (!hasOwnDisk(host)) return isRedirected(host) && host.lease.isHeld(now);
   switch (failoverRightOf(host)) {
     case "sole":
       return true;

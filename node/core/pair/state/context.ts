@@ -17,6 +17,7 @@
  */
 
 import { type CopyState, type Right, UNPROTECTED } from "../../disk/page.ts";
+import type { HostId } from "../../identity.ts";
 import type { HostEffect, HostNote } from "../contract/contract.ts";
 import type { HostState } from "./host-state.ts";
 import type { OpenSession } from "./session.ts";
@@ -99,7 +100,9 @@ export function replicationSession(host: HostState): OpenSession | null {
     case "redirect":
       return session;
     case "resync":
-      return isResyncMirroring(session) ? session : null;
+      return session.verdict.activeHost !== undefined || isResyncMirroring(session)
+        ? session
+        : null;
     case "refuse":
     case "protect":
     case "split-brain":
@@ -121,13 +124,24 @@ export function syncedSession(host: HostState): OpenSession | null {
   return session.kind === "open" && session.verdict.kind === "in-sync" ? session : null;
 }
 
-/** The VM runs on the peer's copy. */
+/** The host whose VM runs on its peer's copy in this session, if there is one. */
+export function redirectedHostOf({ verdict }: OpenSession): HostId | undefined {
+  return verdict.kind === "redirect" || verdict.kind === "resync" ? verdict.activeHost : undefined;
+}
+
+/** The VM runs on the peer's copy. This host's disk has failed, or is being resynced. */
 export function isRedirected({ session, config }: HostState): boolean {
-  return (
-    session.kind === "open" &&
-    session.verdict.kind === "redirect" &&
-    session.verdict.activeHost === config.host
-  );
+  return session.kind === "open" && redirectedHostOf(session) === config.host;
+}
+
+/** A VM that reads its disk runs here, and this host's copy lacks some of its writes. */
+export function isDetached({ vm }: HostState): boolean {
+  return vm.kind === "running" && vm.detachedSums !== null;
+}
+
+/** This host's disk works, and takes the writes of any VM that runs here. */
+export function hasOwnDisk(host: HostState): boolean {
+  return host.disk.isGood && !isDetached(host);
 }
 
 /** Lockstep serves Level 3 and live migration. A move by reboot ends it. */

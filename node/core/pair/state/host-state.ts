@@ -9,6 +9,7 @@
 import type { DiskOp } from "../../disk/ops.ts";
 import { blankPage, type Page } from "../../disk/page.ts";
 import type { RandomId } from "../../identity.ts";
+import { type MachineTraits, MODULE_TRAITS } from "../../machine/traits.ts";
 import { reshaped } from "../../shape.ts";
 import type { Instant } from "../../units.ts";
 import { Lan } from "../../vm/lan.ts";
@@ -57,6 +58,7 @@ export class DiskCopyState {
 export class HostState extends DiskCopyState {
   readonly config: HostConfig;
   readonly policy: Policy;
+  readonly traits: MachineTraits;
 
   /** The time of the current step (host/host.ts). */
   now: Instant = 0;
@@ -121,6 +123,7 @@ export class HostState extends DiskCopyState {
     const config = reshaped(given);
     this.config = config;
     this.policy = config.policy ?? DEFAULT_POLICY;
+    this.traits = config.traits ?? MODULE_TRAITS;
     this.page = blankPage(config);
     this.reportedLevel = config.level;
     this.pageNext = this.page;

@@ -5,11 +5,19 @@
  * `acknowledged`, and is queued again if the guest wrote to it meanwhile.
  */
 
-import { BLOCK_SIZE, BLOCKS_PER_EXTENT, type Instant, type Milliseconds } from "../../units.ts";
+import type { GuestWrite } from "../../machine/entry.ts";
+import {
+  BLOCK_SIZE,
+  BLOCKS_PER_EXTENT,
+  extentOf,
+  type Instant,
+  type Milliseconds,
+} from "../../units.ts";
 import type { ExtentList, ReportedState } from "../contract/frames.ts";
 import { type BlockKey, blockKey, volumeOfKey } from "./keys.ts";
 import { Pacer } from "./pacer.ts";
 import { ResyncWindow } from "./resync-window.ts";
+import { WritePace } from "./write-pace.ts";
 
 /** Bounds the work of one step when every queued block is being written. */
 const SCANNED_MAX = 64;
@@ -34,6 +42,8 @@ export class ResyncSource {
   readonly target: ReportedState;
   readonly pacer = new Pacer();
   readonly window = new ResyncWindow();
+  /** Set if the VM runs on the target. */
+  readonly pace: WritePace | null;
   /**
    * - `unready`: the target is persisting that it will not serve.
    * - `merging`: its intent log is being added to this host's dirty map.
@@ -60,7 +70,8 @@ export class ResyncSource {
   #fewestLeft: { readonly left: number; readonly since: Instant } | null = null;
   #copiedTo: number | null = null;
 
-  constructor(isFull: boolean, target: ReportedState) {
+  constructor(isFull: boolean, target: ReportedState, isUnderGuest = false) {
+    this.pace = isUnderGuest ? new WritePace() : null;
     this.isFull = isFull;
     this.target = target;
   }
@@ -79,6 +90,27 @@ export class ResyncSource {
 
   get #blocksLeft(): number {
     return this.#queue.length - this.#head + this.#copying.size;
+  }
+
+  /** Every block that is left is in flight, or waits only for a write to this disk. */
+  hasCaughtUp(isBusy: (key: BlockKey) => boolean): boolean {
+    if (this.phase !== "copying" || this.#uncompared.size > 0 || this.#corrupt.size > 0)
+      return false;
+    for (let at = this.#head; at < this.#queue.length; at += 1) {
+      if (!isBusy(this.#queue[at] ?? 0)) return false;
+    }
+    return true;
+  }
+
+  get hasCorrupt(): boolean {
+    return this.#corrupt.size > 0;
+  }
+
+  /** A guest on the target made a clean block dirty. The comparison finds it, or else the queue. */
+  dirtied({ volume, lba }: GuestWrite): void {
+    if (this.phase !== "copying" || this.#uncompared.has(blockKey(volume, extentOf(lba)))) return;
+    this.enqueue(blockKey(volume, lba));
+    this.pace?.blockAdded();
   }
 
   isCopying(key: BlockKey): boolean {
@@ -173,6 +205,8 @@ export class ResyncSource {
     if (copy === undefined) return null;
     this.#copying.delete(key);
     this.#copyCredit += 1;
+    this.pace?.blockCopied(this.#blocksLeft);
+    if (copy.isTouched) this.pace?.blockAdded();
     const delay = now - copy.since;
     this.pacer.acknowledged(BLOCK_SIZE, delay);
     this.window.acknowledged({ bytes: BLOCK_SIZE, delay, inFlight: copy.inFlight });

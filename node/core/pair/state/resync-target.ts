@@ -9,6 +9,7 @@ import { COPIED_MAX, type CopiedBlockSum, type ExtentList } from "../contract/fr
 import { entryOf } from "./keys.ts";
 import { Pacer } from "./pacer.ts";
 import { ResyncWindow } from "./resync-window.ts";
+import type { WriteFlow } from "./write-pace.ts";
 
 /** Neighbouring extents whose checksums share a frame. */
 interface ExtentRun {
@@ -37,6 +38,8 @@ export class ResyncTarget {
    * - `receiving`: it sends checksums and stores blocks.
    */
   phase: "stopping" | "stepping-down" | "unmerged" | "merging" | "receiving" = "stopping";
+  /** Whether the source has paused the writes of a VM that runs here. */
+  flow: WriteFlow = "flowing";
   readonly #unsent: ExtentRun[] = [];
   /** For each unacknowledged `sums` frame: when it was sent, and the bytes in flight with it. */
   readonly #sumsInFlight: { readonly sentAt: Instant; readonly inFlight: number }[] = [];
@@ -44,6 +47,10 @@ export class ResyncTarget {
   readonly #window = new ResyncWindow();
   /** Durable here, and not yet acknowledged. */
   readonly #copied = new Map<VolumeId, CopiedBlockSum[]>();
+
+  setFlow(flow: WriteFlow): void {
+    this.flow = flow;
+  }
 
   stepDown(): void {
     this.phase = "stepping-down";

@@ -16,6 +16,7 @@ import type { Instant, Milliseconds } from "../../units.ts";
 import type { HostConfig, PathConfig } from "../contract/contract.ts";
 import type { BodyOf, Level, PathId, ReportedState } from "../contract/frames.ts";
 import type { Verdict } from "../reconnect/verdict.ts";
+import type { BlockKey } from "./keys.ts";
 import type { ResyncSource } from "./resync-source.ts";
 import type { ResyncTarget } from "./resync-target.ts";
 
@@ -152,6 +153,8 @@ export class OpenSession {
   /** The boot that the peer handed over. Its late heartbeats are ignored. */
   endedBoot: RandomId | null = null;
   resync: Readonly<ResyncSource> | Readonly<ResyncTarget> | null = null;
+  /** For each block, the `fetch` requests of a scrub or a read that have no reply yet. */
+  readonly fetches = new Map<BlockKey, number>();
   /** The peer is draining, so this host gets elected and goes standalone. */
   isLeaving = false;
   isLeaveSent = false;

@@ -4,10 +4,11 @@
  */
 
 import type { ReadBlock } from "../../disk/ops.ts";
-import type { VmBoot } from "../../identity.ts";
+import type { VmBoot, VolumeId } from "../../identity.ts";
 import type { BootBlock } from "../../machine/entry.ts";
 import { Vm } from "../../vm/state.ts";
 import type { ActiveLockstep } from "./active-lockstep.ts";
+import type { GuestRead } from "./guest-read.ts";
 import type { BlockKey } from "./keys.ts";
 
 export type VmState =
@@ -33,4 +34,11 @@ export type VmState =
 export class RunningVm extends Vm {
   /** Null at Level 2 and while standalone. */
   lockstep: Readonly<ActiveLockstep> | null = null;
+  /** The guest's unanswered reads, by their id. */
+  readonly reads = new Map<number, GuestRead>();
+  /**
+   * Set while the VM is detached from this host's disk (storage/detach.ts): the checksum of the
+   * guest's last write to each block.
+   */
+  detachedSums: ReadonlyMap<VolumeId, Uint32Array> | null = null;
 }

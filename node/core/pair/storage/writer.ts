@@ -14,6 +14,7 @@ import type { GuestWrite } from "../../machine/entry.ts";
 import { commit } from "../state/commits.ts";
 import { isStandalone } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
+import { blockKey } from "../state/keys.ts";
 import { evictIntentsIfFull } from "./bitmaps.ts";
 
 export function enqueue(host: HostState, writes: readonly GuestWrite[]): void {
@@ -81,7 +82,18 @@ function commitBlocks(host: HostState, writes: readonly GuestWrite[]): void {
  */
 function dirtyOps(host: HostState, writes: readonly GuestWrite[]): readonly DiskOp[] {
   if (host.page.right !== "sole" && host.pageNext.right !== "sole") return [];
+  copyBack(host, writes);
   return host.dirty.addWrites(host.writer.unmirrored(writes));
+}
+
+/** The writes of a guest on a resync's target reach that host's disk only through the copy. */
+function copyBack({ session, dirty }: HostState, writes: readonly GuestWrite[]): void {
+  const resync = session.kind === "open" ? session.resync : null;
+  if (resync?.side !== "source" || resync.pace === null) return;
+  for (const write of writes) {
+    if (dirty.has(write.volume, write.lba)) resync.touch(blockKey(write.volume, write.lba));
+    else resync.dirtied(write);
+  }
 }
 
 /** Returns the writes that are now durable: none after the commit of the intent bits. */

@@ -80,7 +80,9 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
     case "read-volumes":
       readVolumes(world, host, effect.token);
       return;
-    case "check-disk":
+    case "read-range":
+case "guest-data":
+case "check-disk":
     case "probe-disk":
     case "reload-disk":
     case "send-wan":

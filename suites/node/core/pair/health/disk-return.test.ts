@@ -74,7 +74,12 @@ await t.test("the reload waits while the VM can still move to the peer", async (
   const waits = (right: Right, waitedMs: number, session?: object): boolean => {
     const host = withFailedDisk(right);
     for (let probes = 0; probes < 3; probes += 1) diskProbed(host, null);
-    const vm = { kind: "running", vmBoot: { id: "boot", n: 1 }, lockstep: null };
+    const vm = {
+      kind: "running",
+      vmBoot: { id: "boot", n: 1 },
+      lockstep: null,
+      detachedSums: null,
+    };
     Object.assign(host, { vm, now: waitedMs });
     if (session !== undefined)
       openSession(host, { verdict: { kind: "redirect", activeHost: "a" }, ...session });

@@ -1,0 +1,91 @@
+/**
+ * Builds the machine of a VM, for the hosts of a pair and of a pool. Only this file knows the kinds
+ * of guest. Everything else decides by the machine's traits.
+ */
+import { createHash } from "node:crypto";
+import { readFileSync } from "node:fs";
+import { invariant } from "../core/invariant.ts";
+import type { MachineBuild, MachineSpec } from "../core/machine/entry.ts";
+import type { HostVolumes } from "../native/host-volumes.ts";
+import type { NativeHost } from "../native/native-machine.ts";
+import type { Endpoint, NativeFile } from "../ports/process-file.ts";
+import { codeOf, EndProcess } from "./end-process.ts";
+import type { HostInput } from "./host-links.ts";
+import {
+  createMachineClient,
+  type MachineClient,
+  type MachineClientOptions,
+} from "./machine-client.ts";
+import { NativeClient } from "./native-client.ts";
+import type { RouteLeases } from "./route-leases.ts";
+
+export type MachineEvent = Extract<HostInput, { readonly kind: `machine-${string}` | "inject" }>;
+
+export interface MachineWiring {
+  readonly spec: MachineSpec;
+  /** Set for an unmodified program or a VM image. */
+  readonly native?: NativeFile | undefined;
+  readonly dispatch: (event: MachineEvent) => void;
+  readonly fatal: MachineClientOptions["fatal"];
+  /** Absent on a host that can neither serve reads nor lease a route. */
+  readonly devices?: MachineDevices;
+}
+
+export interface MachineDevices {
+  readonly openVolume: HostVolumes["open"];
+  /** @param guest where the guest listens */
+  readonly openRoute: (guest: Endpoint) => Pick<RouteLeases, "grant" | "revoke">;
+  readonly report: NativeHost["report"];
+}
+
+export interface BuiltMachine {
+  readonly machine: MachineClient;
+  /** What the peer's machine must have in common with it. */
+  readonly build: Pick<MachineBuild, "guest" | "engine">;
+}
+
+export function createMachine({
+  spec,
+  native,
+  dispatch,
+  fatal,
+  devices,
+}: MachineWiring): BuiltMachine {
+  const callbacks: Omit<MachineClientOptions, "wasm"> = {
+    spec,
+    ready: (vmBoot) => dispatch({ kind: "machine-ready", vmBoot }),
+    result: (vmBoot, result) => dispatch({ kind: "machine-result", vmBoot, result }),
+    frozen: (vmBoot) => dispatch({ kind: "machine-frozen", vmBoot }),
+    part: (vmBoot, bytes) =>
+      dispatch({ kind: "machine-part", vmBoot, bytes, isLast: bytes.length === 0 }),
+    restored: (vmBoot, state) => dispatch({ kind: "machine-restored", vmBoot, state }),
+    fatal,
+  };
+  if (native === undefined) {
+    const wasm = readGuest(spec.guest);
+    const build = { guest: hashOf(wasm), engine: `V8 ${process.versions.v8}` };
+    return { machine: createMachineClient({ ...callbacks, wasm }), build };
+  }
+  invariant(devices !== undefined, "the host of a program offers it a volume and a route");
+  const route = devices.openRoute(native.listen);
+  const machine = new NativeClient(native, {
+    ...callbacks,
+    ...devices,
+    grantRoute: (host, now) => route.grant(host, now),
+    revokeRoute: () => route.revoke(),
+    wake: () => dispatch({ kind: "inject", payloads: [{ kind: "tick" }] }),
+  });
+  return { machine, build: { guest: hashOf(native.name), engine: "native" } };
+}
+
+function hashOf(guest: Uint8Array | string): string {
+  return createHash("sha256").update(guest).digest("hex");
+}
+
+function readGuest(path: string): Uint8Array {
+  try {
+    return new Uint8Array(readFileSync(path));
+  } catch (error: unknown) {
+    throw new EndProcess("badFile", `guest ${path}: ${codeOf(error)}`, error);
+  }
+}
