@@ -13,12 +13,11 @@ import t from "tap";
 import { pause } from "../../../harness/bed/process/deadline.ts";
 import { withSystemFolders } from "../../../harness/bed/process/mount-tools.ts";
 import { serveNbd } from "../../../node/block/nbd-server.ts";
-import { type Sandbox, startSandbox } from "../../../node/block/sandbox.ts";
+import { checkBlank, type Sandbox, startSandbox } from "../../../node/block/sandbox.ts";
 import type { BootBlock } from "../../../node/core/machine/entry.ts";
 import { MirroredVolume } from "../../../node/native/volume.ts";
 import { waitFor } from "../../support/command.ts";
 import { needsMount, sandboxLoops, storedOf } from "../../support/native.ts";
-import { checkBlank } from "../../../node/block/sandbox.ts";
 
 /** A volume whose host completes every write at once, into `medium`. */
 function volumeOn(medium: BootBlock[], blocks = 16_385): MirroredVolume {
@@ -36,10 +35,11 @@ interface Started extends Sandbox {
 }
 
 async function run(medium: BootBlock[], script: string, install = "true"): Promise<Started> {
-const device = volumeOn(medium);
+  const device = volumeOn(medium);
   const lines: string[] = [];
   const sandbox = startSandbox({
-    device, isBlank: await checkBlank(device),
+    device,
+    isBlank: await checkBlank(device),
     path: withSystemFolders(process.env["PATH"]),
     install: ["sh", "-ec", install],
     command: ["sh", "-ec", script],
@@ -95,7 +95,10 @@ await t.test(
   "a program that exits on a full volume is told from another",
   needsMount(),
   async (t) => {
-    const [full, other] = [await run([], "fallocate -l 1G big 2>&- || exit 3"), await run([], "exit 3")];
+    const [full, other] = [
+      await run([], "fallocate -l 1G big 2>&- || exit 3"),
+      await run([], "exit 3"),
+    ];
     await Promise.all([full.ended, other.ended]);
     t.match(full.lines.slice(-2), [/No space left on device/, "exit status 3"]);
     t.notMatch(other.lines.join(), /No space/);
@@ -119,7 +122,10 @@ await t.test("without root, every kind of sync call is durable", needsMount(), a
 
 await t.test("an interrupted install starts again in an empty folder", needsMount(), async (t) => {
   const medium: BootBlock[] = [];
-  await cutAfter(await run(medium, "true", "touch half; sync half .; echo waits; sleep 600"), "waits");
+  await cutAfter(
+    await run(medium, "true", "touch half; sync half .; echo waits; sleep 600"),
+    "waits",
+  );
   const second = await run(medium, "ls", "touch whole");
   await second.ended;
   t.same(second.lines.slice(-2), ["whole", "exit status 0"]);

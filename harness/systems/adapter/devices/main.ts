@@ -9,7 +9,7 @@
 import { openSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
 import { createInterface } from "node:readline";
-import { type Sandbox, startSandbox } from "../../../../node/block/sandbox.ts";
+import { checkBlank, type Sandbox, startSandbox } from "../../../../node/block/sandbox.ts";
 import type { DiskFault } from "../../../rig/bed.ts";
 import { unreachable } from "../../../support/errors.ts";
 import { forkRandom } from "../../../workload/forked-random.ts";
@@ -17,7 +17,6 @@ import type { DiskMessage, DiskRequest, DiskSetup } from "./protocol.ts";
 import { type CachedFile, cachedFiles, tearTail } from "./torn-tails.ts";
 import { UnsyncedNames } from "./unsynced-names.ts";
 import { VolatileDisk } from "./volatile-disk.ts";
-import { checkBlank } from "../../../../node/block/sandbox.ts";
 
 const DISK_BYTES = 8 * 2 ** 30;
 const INSTALL = 'cp -dR --preserve=mode,timestamps "$0/." . && chown -hR --reference=. .';
@@ -80,10 +79,11 @@ async function tear(): Promise<void> {
 }
 
 async function startHolder(): Promise<number> {
-const isBlank = await checkBlank(disk);
+  const isBlank = await checkBlank(disk);
   return new Promise((resolve) => {
     sandbox = startSandbox({
-      device: disk, isBlank,
+      device: disk,
+      isBlank,
       path: process.env["PATH"] ?? "",
       install: ["sh", "-ec", INSTALL, seed],
       command: ["sh", "-ec", HOLD_MOUNT, mountPoint, isBare ? "." : ".."],

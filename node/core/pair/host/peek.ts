@@ -160,8 +160,6 @@ export class Peek {
     return isDetached(this.#host);
   }
 
-  
-
   /** The number of commits that are submitted and not yet durable. */
   get commitsUnderWay(): number {
     return this.#host.disk.commits.size;

@@ -81,8 +81,8 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
       readVolumes(world, host, effect.token);
       return;
     case "read-range":
-case "guest-data":
-case "check-disk":
+    case "guest-data":
+    case "check-disk":
     case "probe-disk":
     case "reload-disk":
     case "send-wan":
