@@ -325,7 +325,6 @@ export function acceptFrame(
     return null;
   }
   resetSilence(path);
-  path.wasUsed = true;
   if (frame.number === 0) return session;
   if (
     path.config.id !== session.path ||

@@ -23,7 +23,7 @@ export function pathUp(host: HostState, id: PathId, conn: number): void {
   path.roundTrip = null;
   if (!isRedialLoop(host, path)) path.silentFor = 0;
   path.isUnproven = true;
-  path.wasUsed = false;
+  path.wasSilentInSession = false;
   path.isRefused = false;
   if (path.config.role !== "alink" || host.session.kind !== "none") return;
   const isFirst = host.paths.every((other) => other === path || !isReplicationLinkUp(other));

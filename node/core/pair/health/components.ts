@@ -68,12 +68,12 @@ export function assess(host: HostState): readonly Finding[] {
  */
 function linkProblem(
   host: HostState,
-  { config: { id, role }, conn, silentFor, wasUsed }: PathState,
+  { config: { id, role }, conn, silentFor, wasSilentInSession }: PathState,
 ): Problem | null {
   const missesHeartbeats = host.session.kind === "open" && silentFor > 2 * host.config.timing.beat;
   if (conn === null || missesHeartbeats) return failed("link-down", `${id} is down`);
-  // The handshake uses a replication link. Before its first heartbeat, another link is only idle.
-  if (role !== "alink" && !wasUsed) return null;
+  // The handshake uses a replication link. Without a session, another link is only idle.
+  if (role !== "alink" && !wasSilentInSession) return null;
   const isWithdrawn =
     !host.disk.isGood || host.eligibility.barred?.by === "own" || host.suspicion.hasWithdrawn;
   return isWithdrawn || !isPeerSilent(host) ? null : degraded("link-down", `${id} is silent`);

@@ -9,7 +9,7 @@ import type { HostState } from "../state/host-state.ts";
 import type { OpenSession } from "../state/session.ts";
 import { markUnackedDirty } from "../storage/complete.ts";
 import { dropShadow, suspendLockstep } from "./end-lockstep.ts";
-import { pathOf } from "./paths.ts";
+import { noteSilentPaths, pathOf } from "./paths.ts";
 import { sendUnordered } from "./send.ts";
 
 /**
@@ -61,6 +61,7 @@ export function closeSession(host: HostState, why: string): void {
     if (path?.conn === session.conn)
       sendUnordered(host, path, session.id, { kind: "bye", reason: why });
     note(host, { what: "session", state: "closed", verdict: session.verdict.row, why });
+    noteSilentPaths(host);
     host.handshake.begin(host.now);
     if (path?.conn !== session.conn || path.silentFor >= host.config.timing.silence) linkLost(host);
   } else host.handshake.abandon(session);

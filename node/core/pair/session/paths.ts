@@ -60,6 +60,15 @@ export function resetSilence(path: PathState): void {
   path.isUnproven = false;
 }
 
+/**
+ * Records which paths were timing out as the session ends. Heartbeats end with it, so later silence
+ * is no evidence. Paths that fail together can differ by a heartbeat and a tick.
+ */
+export function noteSilentPaths({ paths, config }: HostState): void {
+  const { silence, beat, tick } = config.timing;
+  for (const path of paths) path.wasSilentInSession = path.silentFor + beat + tick >= silence;
+}
+
 export const isReplicationLinkUp = ({ config, conn }: PathState): boolean =>
   config.role === "alink" && conn !== null;
 

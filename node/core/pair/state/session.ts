@@ -29,8 +29,8 @@ export class PathState {
   silentFor = 0;
   /** The last connection has carried no frame yet. */
   isUnproven = false;
-  /** This connection has carried a frame of a session. Only the health checks read it. */
-  wasUsed = false;
+  /** This connection was timing out when the last session ended. Only the health checks read it. */
+  wasSilentInSession = false;
   /** A redial failed since the path went down. */
   isRefused = false;
   /** The round trip of the last heartbeat that got a reply on this connection. */
