@@ -12,8 +12,8 @@ const SLOW_IN_SUM = [
   ...["batch", "cli", "faults", "guests", "plan", "run", "suite", "timeline"].map(
     (name) => `chaos/${name}`,
   ),
-  ...["compat", "harness/local", "harness/ssh", "harness/workload"],
-  ...["node/core/disk", "node/core/pair", "node/io", "node/machine"],
+  ...["compat", "reports", "harness/local", "harness/sim", "harness/ssh", "harness/workload"],
+  ...["node/core", "node/io", "node/machine", "node/route"],
 ];
 
 const isIn = (folders, file) => folders.some((folder) => file.startsWith(`${folder}/`));
@@ -31,7 +31,8 @@ export function tierOf(file) {
 }
 
 export function canShareProcess(file) {
-  return tierOf(file) === "quick" || (isIn(SLOW_IN_SUM, file) && !file.includes("/slow/"));
+  if (tierOf(file) === "quick") return true;
+  return isIn(SLOW_IN_SUM, file) && !isIn(SLOW, file) && !file.includes("/slow/");
 }
 
 /** Every tier with its files. `--slow` includes the quick tier, as does no flag. */
