@@ -19,7 +19,11 @@ module.exports = {
     only("wire-carries-core-types", "^node/wire/", "^node/(core|wire)/"),
     only("machine-knows-no-io", "^node/machine/", "^node/(core|ports|machine)/"),
     only("node-knows-no-harness", "^node/", "^node/"),
-    only("beds-drive-hosts", "^harness/", "^(harness/|node/(core|ports|machine|wire|block)/)"),
+    only(
+      "beds-drive-hosts",
+      "^harness/",
+      "^(harness/|node/(core|ports|machine|wire|block|native|route)/)",
+    ),
     only("block-stands-alone", "^node/block/", "^node/block/"),
     only(
       "chaos-sits-on-the-rig",

@@ -12,6 +12,7 @@ export const PROFILES = [
   "grey",
   "everything",
   "dr",
+  "native",
 ] as const;
 export type ProfileName = (typeof PROFILES)[number];
 
@@ -109,6 +110,12 @@ export const PROFILE_TABLE: Readonly<Record<ProfileName, Profile>> = {
     title: "DR failovers and failbacks among WAN, host and site faults",
     families: {},
     twoSites: 200,
+  },
+  // Drawn by native-plan.ts.
+  native: {
+    title: "a guest that reads its disk, among all faults and interrupted disk repairs",
+    families: {},
+    twoSites: 300,
   },
   everything: {
     title: "all fault families",

@@ -167,7 +167,7 @@ export interface ClientDriver {
 /** Where the clients find a guest's driver. It is plain data, since they run in another process. */
 export type GuestClient =
   /** The guest speaks RESP, in one of the dialects of ./clients/dialects.ts. */
-  | { readonly dialect: "kv" | "sqlite" }
+  | { readonly dialect: "kv" | "sqlite" | "uncached" }
   | {
       /** Absolute path of a module that exports a `ClientDriver`. */
       readonly module: string;

@@ -10,6 +10,7 @@ import type { SkewedClock } from "../core/faults/skewed-clock.ts";
 import type { HostPeek } from "../core/pair/host/peek.ts";
 import type { Instant } from "../core/units.ts";
 import type { Endpoint, HostFile } from "../ports/process-file.ts";
+import { routeExpiryOf } from "../route/route-expiry.ts";
 import { FRAME_BYTES_MAX } from "../wire/envelope.ts";
 import { encodeRouteLease, type RouteLease } from "../wire/route-lease.ts";
 import { startDialler } from "./dialler.ts";
@@ -56,7 +57,8 @@ export class RouteLeases {
   grant(host: HostPeek, now: Instant): void {
     const { vmBoot, servingGen: gen } = host;
     if (vmBoot === null || gen === null) return;
-    const untilUs = Math.floor(this.#clock.trueTimeOf(this.#expiryOf(host, now)) * 1_000);
+    const expiry = routeExpiryOf(host, now, this.#options.file.timing);
+    const untilUs = Math.floor(this.#clock.trueTimeOf(expiry) * 1_000);
     const last = this.#lease;
     if (last?.untilUs === untilUs && last.gen === gen && last.vmBoot === vmBoot) return;
     this.#send({ vmBoot, gen, ...this.#guest, untilUs });
@@ -64,18 +66,6 @@ export class RouteLeases {
 
   revoke(): void {
     if (this.#lease !== null) this.#send(null);
-  }
-
-  /**
-   * The route expires with the lease that the host has from its peer. A host that is standalone, or
-   * elected in advance as the survivor, needs no such lease. It renews its route once per heartbeat
-   * interval, so that its guest stops serving if the host hangs.
-   */
-  #expiryOf(host: HostPeek, now: Instant): Instant {
-    const needsLease = !host.mayAcceptInput(Number.POSITIVE_INFINITY);
-    if (needsLease) return host.leaseUntil ?? now;
-    const { beat, lease } = this.#options.file.timing;
-    return Math.floor(now / beat) * beat + lease;
   }
 
   /** Flushes, so that a revocation is at the switches before the peer can learn of its cause. */

@@ -14,6 +14,7 @@ export type Passage = (lease: RouteLease, nowUs: number) => void;
 
 export class LeaseGate {
   readonly #nowUs: () => number;
+  readonly #nextTurn: (act: () => void) => void;
   #lease: RouteLease | null = null;
   /** Packets that wait for a valid lease, oldest first. */
   #waiting: Passage[] = [];
@@ -22,7 +23,9 @@ export class LeaseGate {
   #readBefore: Passage[] = [];
   #isTurnScheduled = false;
 
-  constructor(nowUs: () => number) {
+  /** @param nextTurn calls back in the next turn of the event loop */
+  constructor(nowUs: () => number, nextTurn: (act: () => void) => void = setImmediate) {
+    this.#nextTurn = nextTurn;
     this.#nowUs = nowUs;
   }
 
@@ -56,7 +59,7 @@ export class LeaseGate {
   #scheduleTurn(): void {
     if (this.#isTurnScheduled) return;
     this.#isTurnScheduled = true;
-    setImmediate(() => this.#endTurn());
+    this.#nextTurn(() => this.#endTurn());
   }
 
   #endTurn(): void {

@@ -116,7 +116,9 @@ const sqlite: Dialect = {
   },
 };
 
-export const DIALECTS = { kv, sqlite } as const;
+const uncached: Dialect = { ping, read: kv.read, write: kv.write, cas: kv.cas };
+
+export const DIALECTS = { kv, sqlite, uncached } as const;
 
 /** A session over a RESP connection, in real or virtual time. */
 export function respSession(connection: Connection, dialect: Dialect): SystemSession {

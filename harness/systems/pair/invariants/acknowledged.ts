@@ -10,7 +10,7 @@ import type { RandomId, VmBoot } from "../../../../node/core/identity.ts";
 import type { BootBlock } from "../../../../node/core/machine/entry.ts";
 import { type BlockKey, nameOfKey } from "./disk-image.ts";
 import { type Ledger, sumsOf, UNKNOWN_VERSION } from "./ledger.ts";
-import { acceptsInput, type Finding, type PairView } from "./view.ts";
+import { acceptsInput, type Finding, type HostView, type PairView } from "./view.ts";
 
 export function bootHoldsAcknowledged(
   name: string,
@@ -18,9 +18,25 @@ export function bootHoldsAcknowledged(
   blocks: readonly BootBlock[],
 ): Finding {
   const sums = sumsOf(blocks);
+  return holdsAcknowledged(name, ledger, (key) => sums.get(key) ?? null);
+}
+
+/** The same for a guest that loads nothing at its boot. Its reads verify each block themselves. */
+export function diskHoldsAcknowledged(
+  { name, image, isUntrusted }: HostView,
+  ledger: Ledger,
+): Finding {
+  return isUntrusted ? null : holdsAcknowledged(name, ledger, (key) => image.sum(key));
+}
+
+function holdsAcknowledged(
+  name: string,
+  ledger: Ledger,
+  sumOf: (key: BlockKey) => number | null,
+): Finding {
   for (const key of ledger.acknowledgedKeys()) {
     const wanted = ledger.required(key);
-    const sum = sums.get(key) ?? null;
+    const sum = sumOf(key);
     if (holdsVersion(ledger, key, sum, wanted)) continue;
     const found = ledger.versionOf(key, sum);
     return `${name} boots with version ${found} of ${nameOfKey(key)}, version ${wanted} was acknowledged`;

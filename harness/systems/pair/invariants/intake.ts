@@ -16,10 +16,19 @@ import { type Finding, type HostView, type PairView, peerIn } from "./view.ts";
 
 /** Input counts as accepted when its entries are passed to the host's instance of the VM. */
 export function intakeHasRight(view: PairView, name: string, effect: HostEffect): Finding {
-  if (effect.kind !== "machine-run") return null;
+  return effect.kind === "machine-run" ? hasRight(view, name) : null;
+}
+
+/** reply-has-lease: a native program's reply leaves only while its host could accept input. */
+export function replyHasLease(view: PairView, name: string): Finding {
+  return hasRight(view, name) === null ? null : `a reply of ${name} passes an ended lease`;
+}
+
+function hasRight(view: PairView, name: string): Finding {
   const host = view.hosts.find((candidate) => candidate.name === name);
   // A standby only replays input that the active host accepted.
   if (host?.peek?.lockstep?.role === "standby") return null;
+  if (host?.peek?.isDetached === true) return hasPeerDisk(view, host);
   // A redirected VM keeps running, under a lease, while its host's disk is swapped for a blank one.
   const page = host?.image.page() ?? (host?.isUntrusted === true ? host.peek?.page : null);
   if (host?.peek === null || host === undefined || page === null || page === undefined) {
@@ -41,6 +50,15 @@ export function intakeHasRight(view: PairView, name: string, effect: HostEffect)
     default:
       return unreachable(page.right);
   }
+}
+
+/** The metadata on a disk that the VM has left gives no right, whatever it says. */
+function hasPeerDisk(view: PairView, host: HostView): Finding {
+  if (!isLeased(host, view.now)) return `${host.name} accepts input without a disk or a lease`;
+  const peer = peerIn(view, host.name);
+  if (peer?.isUntrusted === true || peer?.image.page()?.vmBoot?.id === host.peek?.vmBoot?.id)
+    return null;
+  return `${host.name} accepts input on a peer's disk that belongs to another boot`;
 }
 
 function isLeased({ peek, clock }: HostView, now: number): boolean {

@@ -296,6 +296,12 @@ export class Ledger {
     return this.#required.get(key) ?? 0;
   }
 
+  /** A guest that waits for its own flushes was told that this one is complete. */
+  flushed({ id }: Pick<VmBoot, "id">, epoch: number): void {
+    const boot = this.#boots.get(id);
+    if (boot !== undefined) this.#acknowledge(boot, epoch);
+  }
+
   /** The blocks that have an acknowledged version. */
   acknowledgedKeys(): Iterable<BlockKey> {
     return this.#required.keys();

@@ -60,8 +60,10 @@ export function counterMonotone(name: string, before: Page | null, after: Page |
 
 /**
  * stale-never-boots: a host holds a running VM, even a suspended one, only on an up-to-date copy.
+ * A VM that has left its host's disk for the peer's is covered by intake-has-right.
  */
 export function staleNeverBoots({ name, peek, image }: HostView): Finding {
+  if (peek?.isDetached === true) return null;
   const copy = image.page()?.copy;
   if (peek?.running !== true || copy === undefined || copy === "in-sync" || copy === "ahead")
     return null;

@@ -7,10 +7,8 @@
 import type { DiskOp } from "../../../../node/core/disk/ops.ts";
 import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
-import type { QuorumRecord } from "../../../../node/core/quorum/messages.ts";
 import type { ToSwitch } from "../../../../node/core/switch/frames.ts";
-import type { Micros } from "../../../record/types.ts";
-import { bootHoldsAcknowledged, newestBootRuns } from "./acknowledged.ts";
+import { bootHoldsAcknowledged, diskHoldsAcknowledged, newestBootRuns } from "./acknowledged.ts";
 import {
   appliedTrue,
   clearedWhenEqual,
@@ -31,7 +29,9 @@ import { Ledger } from "./ledger.ts";
 import { LockstepWatch, outputRule } from "./lockstep.ts";
 import { closedLog, LogWatch } from "./log-watch.ts";
 import { MachineChecksums } from "./machine-checksums.ts";
+import type { RuleWatchOptions } from "./options.ts";
 import { counterMonotone, lineage, singleArbiter, staleNeverBoots } from "./pages.ts";
+import { watchProgram } from "./program-watch.ts";
 import { OrphanWatch, oneGrant, oneRight, oneRunner } from "./rights.ts";
 import { type RuleName, SPLIT_RULES } from "./rules.ts";
 import { type StaleViews, sessionTruth } from "./session-truth.ts";
@@ -44,31 +44,12 @@ import {
   compareCopies,
   LiveView,
   noteRepairs,
-  type ObservedHost,
   retentionOf,
   takeCompleted,
   type Watched,
   wasForced,
   watch,
 } from "./watched.ts";
-
-export interface RuleWatchOptions {
-  readonly now: () => Micros;
-  /** In host order. */
-  readonly hosts: () => readonly ObservedHost[];
-  readonly record: (service: string) => QuorumRecord | null;
-  /** The longest that a step of the protocol may take. Unit: microseconds. */
-  readonly stepUs: Micros;
-  /** The failure timeout, if the plan sets one. */
-  readonly silenceUs?: Micros;
-  /** A fault has flipped a bit of the VM's memory, so the two hosts' results may differ. */
-  readonly mayFlip: () => boolean;
-  /** The policy allows a split brain, which another check measures. */
-  readonly maySplit: boolean;
-  /** Lockstep output needs matching results from both machines. */
-  readonly isCompared: boolean;
-  readonly violated: (name: RuleName, detail: string) => void;
-}
 
 /**
  * Steps between full checks, which back up the incremental ones. The interval grows with the number
@@ -168,7 +149,14 @@ export class RuleWatch implements Watch {
     if (started === undefined) return;
     this.#started.delete(name);
     if (started.vmBoot.id !== id) return;
-    this.#check("no-lost-ack", bootHoldsAcknowledged(name, this.#ledger, started.blocks));
+    const reader = this.#options.readsDisk === true ? this.#find(name) : null;
+    if (reader !== null) this.#check("no-lost-ack", diskHoldsAcknowledged(reader, this.#ledger));
+    else this.#check("no-lost-ack", bootHoldsAcknowledged(name, this.#ledger, started.blocks));
+  }
+
+  programStarted(name: string, vmBoot: VmBoot): ReturnType<Watch["programStarted"]> {
+    const check = (rule: RuleName, finding: Finding): void => this.#check(rule, finding);
+    return watchProgram(name, vmBoot, { view: this.#currentView(), ledger: this.#ledger, check });
   }
 
   readonly #idOf = (host: string, boot: string): string => this.#lockstep.forkOf(host, boot);

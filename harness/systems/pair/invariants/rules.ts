@@ -35,6 +35,8 @@ export const RULES = [
   "cleared-when-equal",
   "damage-contained",
   "scrub-reports",
+  "last-write-read",
+  "reply-has-lease",
 ] as const;
 export type RuleName = (typeof RULES)[number];
 

@@ -8,6 +8,7 @@ import type { VmBoot } from "../../../../node/core/identity.ts";
 import type { MachineResult } from "../../../../node/core/machine/entry.ts";
 import type { HostEffect } from "../../../../node/core/pair/contract/contract.ts";
 import type { LandedRange, SilentDamage } from "../../../bed/sim/disk.ts";
+import type { ProgramWatch } from "../../vm/sim/program/watched-device.ts";
 
 export interface Watch {
   /** Called before the effect is performed. */
@@ -16,6 +17,8 @@ export interface Watch {
   stepped(host: string): void;
   /** Called before the host receives the result of executing the guest. */
   result(host: string, vmBoot: VmBoot, result: MachineResult): void;
+  /** A simulated native program boots. */
+  programStarted(host: string, vmBoot: VmBoot): ProgramWatch;
   /** A write enters the cache of a host's disk. */
   given(host: string, offset: number, length: number): void;
   /** A flush or a power failure made these ranges durable, in this order. */
@@ -44,6 +47,12 @@ export const UNWATCHED: Watch = {
   effect: ignore,
   stepped: ignore,
   result: ignore,
+  programStarted: () => ({
+    reading: () => ignore,
+    writing: () => ignore,
+    flushed: ignore,
+    replied: ignore,
+  }),
   given: ignore,
   landed: ignore,
   died: ignore,

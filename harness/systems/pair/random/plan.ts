@@ -14,6 +14,7 @@ import type { DrawnStep } from "./episode.ts";
 import { EPISODES, IMAGE_BEFORE, loseQuorum } from "./families.ts";
 import { greySteps } from "./grey-steps.ts";
 import { type Flips, inLockstep } from "./lockstep-steps.ts";
+import { type DrawnPlan, planNative } from "./native-plan.ts";
 import { FAST_SCRUB, scrubSteps, withSectorDamage } from "./sector-damage.ts";
 import { drawBurst, drawFailureTimeout, drawLoad } from "./settings.ts";
 
@@ -57,8 +58,12 @@ const CALM = 20_000;
 const FAULTS_MAX = 30_000;
 
 export function randomPlan(request: RandomRequest): object {
-  const { profile, seed, level, volumeBlocks, loadFor } = request;
-  if (profile === "dr") return planDr(request);
+  if (request.profile === "dr") return planDr(request);
+  if (request.profile !== "native") return planFamilies(request);
+  return planNative(request, planFamilies({ ...request, profile: "everything" }));
+}
+
+function planFamilies({ profile, seed, level, volumeBlocks, loadFor }: RandomRequest): DrawnPlan {
   const shape = drawShape(profile, seed);
   const { quorum, peerLoss, switches } = shape;
   const maySplit = peerLoss === "continue";

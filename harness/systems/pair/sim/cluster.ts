@@ -28,6 +28,7 @@ import type { ClusterSpec, LinkName, Topology } from "../../../rig/rig.ts";
 import { timingOf } from "../../../rig/sites.ts";
 import { noHost } from "../../../rig/targets.ts";
 import { DivergenceMeter } from "../../vm/divergence/meter.ts";
+import { guestOf } from "../../vm/guests/registry.ts";
 import { joinSwitch, type LinkMaker, linkMaker, type Outlet } from "../../vm/sim/links.ts";
 import { SimSwitch, type TrunkLink } from "../../vm/sim/sim-switch.ts";
 import { type Vm, vmNamesOf, vmsOf, volumesOf } from "../../vm/vms.ts";
@@ -61,7 +62,8 @@ export interface Cluster {
 
 export interface ClusterOptions {
   readonly spec: ClusterSpec;
-  readonly factory: MachineFactory;
+  /** Null for a simulated native program. */
+  readonly factory: MachineFactory | null;
   readonly makeCore: MakeCore;
   readonly watchOf: (world: World, hosts: SimVm["hosts"]) => Watch;
   readonly exited: (process: string, status: number) => void;
@@ -218,6 +220,7 @@ function configOf(
       processor: spec.hardware?.[name]?.processor ?? MACHINE.processor,
       memoryPages: spec.memoryPages,
     },
+    traits: guestOf(spec).simulatedAs,
     bootDelay: spec.bootDelayMs,
     timing,
   };

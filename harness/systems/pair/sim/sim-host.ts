@@ -44,11 +44,13 @@ import type { Watch } from "../invariants/watch.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
 import { type LinkOwner, pathEnd, SimWan, serviceEnd, switchEnd } from "./host-ends.ts";
+import { ProgramHost } from "./program-host.ts";
 import { usedDisk } from "./used-disk.ts";
 
 export interface SimHostOptions {
   readonly config: HostConfig;
-  readonly factory: MachineFactory;
+  /** Null for a simulated native program. */
+  readonly factory: MachineFactory | null;
   readonly machines: Pick<ClusterSpec, "memoryPages" | "stallMs">;
   readonly makeCore: MakeCore;
   readonly watch: Watch;
@@ -79,6 +81,7 @@ export class SimHost implements SimProcess {
   #driver: HostDisk | null = null;
   readonly #standstill: Standstill;
   #machine: SimMachine;
+  readonly #program: ProgramHost | null;
   #isAlive = true;
   /** The incarnation, from 0. Timers of older ones are ignored. */
   #incarnation = 0;
@@ -103,7 +106,9 @@ export class SimHost implements SimProcess {
       replaced: (ranges) => watch.replaced(this.name, ranges),
       damaged: (damage) => watch.damaged(this.name, damage),
     });
-    this.#machine = this.#createMachine();
+    const factory = options.factory ?? this.#createProgramHost();
+    this.#program = factory instanceof ProgramHost ? factory : null;
+    this.#machine = this.#createMachine(factory);
   }
 
   /** Null while the process is down or still starting. */
@@ -133,6 +138,7 @@ export class SimHost implements SimProcess {
     this.#areIdsWanted = false;
     this.#standstill.reset();
     this.#machine.stop();
+    this.#program?.stop();
     this.#disk.powerOff();
     this.#options.watch.died(this.name);
   }
@@ -292,8 +298,11 @@ export class SimHost implements SimProcess {
     if (core === null || !this.#isAlive) return;
     const at = this.#world.clock.now();
     try {
-      this.#perform(stepAt(core, event, this.clock, at));
-      if (this.isAlive()) this.#options.watch.stepped(this.name);
+      const effects = stepAt(core, event, this.clock, at);
+      this.#perform(effects);
+      if (!this.isAlive()) return;
+      this.#options.watch.stepped(this.name);
+      this.#program?.stepped(core.peek(), effects);
       // Refill the ids ahead of any queued event: the core needs them within its next steps.
       if (!this.#areIdsWanted) return;
       this.#areIdsWanted = false;
@@ -363,8 +372,8 @@ export class SimHost implements SimProcess {
     }
   }
 
-  #createMachine(): SimMachine {
-    const { factory, machines, watch } = this.#options;
+  #createMachine(factory: MachineFactory): SimMachine {
+    const { machines, watch } = this.#options;
     return new SimMachine(this.#world, {
       draws: this.#draws,
       stalls: drawsOf(this.#world, `${this.source}/machine`),
@@ -375,6 +384,15 @@ export class SimHost implements SimProcess {
         this.#deliver(event);
       },
     });
+  }
+
+  #createProgramHost(): ProgramHost {
+    const sumsOf: HostDisk["sumsOf"] = (volume) => {
+      invariant(this.#driver !== null, "a program runs on a host that has started");
+      return this.#driver.sumsOf(volume);
+    };
+    const { deliver: dispatch } = this.#owner;
+    return new ProgramHost(this.#world, { ...this.#options, clock: this.clock, sumsOf, dispatch });
   }
 
   #drawIds(): readonly string[] {

@@ -6,6 +6,7 @@ import type { MachineFactory } from "../../../../node/ports/machine.ts";
 import { SimBed, type SimBedOptions } from "../../../bed/sim/sim-bed.ts";
 import { millis, type World } from "../../../bed/sim/world.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
+import { guestOf } from "../../vm/guests/registry.ts";
 import { builtFactory } from "../../vm/sim/guest.ts";
 import { RuleWatch } from "../invariants/rule-watch.ts";
 import { buildCluster, type Cluster, type ClusterOptions } from "./cluster.ts";
@@ -53,6 +54,7 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
       silenceUs: millis(spec.failureTimeout ?? 0),
       mayFlip: () => rig.machinesOf(vm).hasFlipped,
       maySplit: spec.peerLoss === "continue" && spec.quorum === "none",
+      readsDisk: guestOf(spec).simulatedAs?.readsDisk,
       isCompared: spec.release === "compared",
       violated(name, detail) {
         if (bed.isStopped) return;
@@ -62,7 +64,7 @@ export function startParts(spec: ClusterSpec, options: SimOptions): SimParts {
     });
   const cluster: Cluster = buildCluster(bed, {
     spec,
-    factory: options.factory ?? builtFactory(spec),
+    factory: options.factory ?? (guestOf(spec).wasm === undefined ? null : builtFactory(spec)),
     makeCore: options.makeCore ?? makeCore,
     watchOf,
     exited: (name, status) => bed.endedByItself(name, status),

@@ -4,6 +4,7 @@
  * run.
  */
 
+import type { MachineTraits } from "../../../../node/core/machine/traits.ts";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
 import type { BedName } from "../../../record/beds.ts";
 import type { CheckResult } from "../../../record/types.ts";
@@ -23,6 +24,8 @@ export interface GuestDefinition {
   readonly whyNotElsewhere?: string;
   /** Path of its WebAssembly module. A native guest has none. */
   wasm?(): string;
+  /** Set for a stand-in, which the simulator runs in place of a machine with these traits. */
+  readonly simulatedAs?: MachineTraits;
   /**
    * The program of a native guest, which runs unmodified on the mirrored disk. Absent if only a
    * stored plan names the guest.

@@ -17,9 +17,13 @@ import { isNativeFile, loadNativeGuest } from "./native/module-file.ts";
 import { postgres } from "./native/postgres.ts";
 import { redis } from "./native/redis.ts";
 import { sqlite } from "./sqlite.ts";
+import { uncached } from "./uncached.ts";
 import { loadWasmGuest, recordedGuest } from "./wasm.ts";
 
 export const GUESTS: readonly GuestDefinition[] = [kv, sqlite, postgres, redis];
+
+/** These test Faultline's own hosts in the simulator, and are not listed. */
+const STAND_INS: readonly GuestDefinition[] = [uncached];
 
 export type GuestChoice = Pick<ClusterSpec, "guest">;
 
@@ -60,7 +64,7 @@ export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
   if (isNativeFile(guest)) return loaded.get(guest) ?? recordedNative(parse(guest).name);
   if (isImageFile(guest)) return loaded.get(guest) ?? recordedImage(guest);
   if (isModulePath(guest)) return loaded.get(guest) ?? recordedGuest(guest);
-  const found = GUESTS.find(({ name }) => name === guest);
+  const found = [...GUESTS, ...STAND_INS].find(({ name }) => name === guest);
   if (found !== undefined) return found;
   const names = GUESTS.map(({ name }) => name).join(", ");
   throw new HarnessError("BAD_SCENARIO", `there is no guest "${guest}": use ${names} or a file`, {

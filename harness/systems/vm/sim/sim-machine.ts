@@ -69,7 +69,7 @@ export class SimMachine {
     const { draws, factory, dispatch } = this.#options;
     switch (effect.kind) {
       case "guest-data":
-        // This machine holds its volumes in memory, and asks for none.
+        // A guest gets its blocks between runs, from its host.
         return;
       case "machine-stop":
         this.stop();

@@ -32,6 +32,7 @@ export function paceWritesIfDue(host: HostState): void {
   // Only a write can replace a corrupt block, so a pause would never end.
   if (resync.hasCorrupt) pace.isFinal = false;
   else pace.isFinal ||= resync.hasCaughtUp((key) => writer.isPending(key));
+  if (!resync.hasQueued) pace.queueEmptied();
   const mustPause = pace.isFinal || pace.isGuestAhead(resync.bytesInFlight / BLOCK_SIZE);
   if (mustPause === (pace.flow === "paused")) return;
   pace.flow = mustPause ? "pausing" : "flowing";

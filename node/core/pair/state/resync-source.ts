@@ -205,7 +205,7 @@ export class ResyncSource {
     if (copy === undefined) return null;
     this.#copying.delete(key);
     this.#copyCredit += 1;
-    this.pace?.blockCopied(this.#blocksLeft);
+    this.pace?.blockCopied();
     if (copy.isTouched) this.pace?.blockAdded();
     const delay = now - copy.since;
     this.pacer.acknowledged(BLOCK_SIZE, delay);

@@ -23,13 +23,17 @@ export class WritePace {
     this.#debt += COPIES_PER_WRITE;
   }
 
-  blockCopied(blocksLeft: number): void {
-    this.#debt = Math.max(0, Math.min(this.#debt - 1, blocksLeft));
+  blockCopied(): void {
+    this.#debt = Math.max(0, this.#debt - 1);
+  }
+
+  /** Nothing is left to copy for now, so a pause would gain nothing. */
+  queueEmptied(): void {
+    this.#debt = 0;
   }
 
   /** A guest that was paused for being ahead stays paused until the copy has made up for it. */
   isGuestAhead(blocksInFlight: number): boolean {
-    if (blocksInFlight === 0) return false;
     const allowed = this.flow === "flowing" ? COPIES_PER_WRITE * LEAD_BLOCKS + blocksInFlight : 0;
     return this.#debt > allowed;
   }

@@ -60,7 +60,23 @@ export function deliver(world: World, host: WorldHost, event: HostInput): void {
   if (host.isAlive) watch.stepped(host.name);
 }
 
+/** These need a formatted disk or a recovery site, and are tested in the simulator. */
+const SIMULATED = [
+  "read-range",
+  "guest-data",
+  "check-disk",
+  "probe-disk",
+  "reload-disk",
+  "send-wan",
+] as const;
+
+const isSimulated = (
+  effect: HostEffect,
+): effect is Extract<HostEffect, { kind: (typeof SIMULATED)[number] }> =>
+  SIMULATED.some((kind) => kind === effect.kind);
+
 function perform(world: World, host: WorldHost, effect: HostEffect): void {
+  if (isSimulated(effect)) return;
   switch (effect.kind) {
     case "send-peer":
       sendPeer(world, host, effect);
@@ -80,13 +96,7 @@ function perform(world: World, host: WorldHost, effect: HostEffect): void {
     case "read-volumes":
       readVolumes(world, host, effect.token);
       return;
-    case "read-range":
-    case "guest-data":
-    case "check-disk":
-    case "probe-disk":
-    case "reload-disk":
-    case "send-wan":
-      return; // These need a formatted disk or a recovery site, and are tested in the simulator.
+
     case "read-blocks":
       readBlocks(world, host, effect);
       return;

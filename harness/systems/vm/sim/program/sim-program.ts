@@ -1,0 +1,208 @@
+/**
+ * One boot of a simulated native program, on the real `MirroredVolume` and `LeaseGate`. Like a real
+ * one it executes between its host's runs, and goes on while that host hangs. It is never frozen,
+ * so the gate alone must fence it.
+ *
+ * Beyond the gate, the host's frames carry the clients' bytes across the simulated links.
+ */
+import type { NbdDevice } from "../../../../../node/block/nbd-server.ts";
+import { invariant } from "../../../../../node/core/invariant.ts";
+import type {
+  Entry,
+  MachineResult,
+  Segment,
+  SessionId,
+  VolumeShape,
+} from "../../../../../node/core/machine/entry.ts";
+import type { HostPeek } from "../../../../../node/core/pair/host/peek.ts";
+import type { Timing } from "../../../../../node/core/timing.ts";
+import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
+import { createNic } from "../../../../../node/machine/nic.ts";
+import { createOutbox } from "../../../../../node/machine/outbox.ts";
+import { MirroredVolume, type StoredVolume } from "../../../../../node/native/volume.ts";
+import { LeaseGate } from "../../../../../node/route/lease-gate.ts";
+import { routeExpiryOf } from "../../../../../node/route/route-expiry.ts";
+import type { Draws } from "../../../../bed/sim/draws.ts";
+import type { HostClock } from "../../../../bed/sim/host-clock.ts";
+import type { World } from "../../../../bed/sim/world.ts";
+import { createReplyDecoder, type Reply, type ReplyDecoder } from "../../../../workload/resp.ts";
+import { STORE_BLOCKS, UncachedStore } from "./uncached-store.ts";
+import { type ProgramWatch, watchedDevice } from "./watched-device.ts";
+
+export interface ProgramOptions {
+  readonly clock: World["clock"];
+  readonly hostClock: HostClock;
+  readonly timing: Timing;
+  readonly draws: Draws;
+  readonly shape: VolumeShape;
+  readonly stored: StoredVolume;
+  readonly watch: ProgramWatch;
+  /** Asks the host for a run. */
+  readonly wake: () => void;
+}
+
+interface Client {
+  readonly decoder: ReplyDecoder;
+  /** In the order of the requests. `text` is null until the command has ended. */
+  readonly replies: { text: string | null }[];
+}
+
+const DEVICE_US = 60;
+/** Some reads take longer than a lease, so that replies also arrive at a closed gate. */
+const SLOW_READ = { perMille: 100, maxUs: 500_000 } as const;
+/** Some writes are read back with their neighbours while they are still in flight. */
+const READ_AHEAD = { perMille: 250, maxUs: 2_000, blocks: 3 } as const;
+
+export class SimProgram {
+  readonly #options: ProgramOptions;
+  readonly #volume: MirroredVolume;
+  readonly #store: UncachedStore;
+  readonly #gate: LeaseGate;
+  readonly #outbox = createOutbox();
+  readonly #nic = createNic(this.#outbox, { sessions: [], dropped: [] });
+  readonly #clients = new Map<SessionId, Client>();
+  /** Replies that have passed the gate, for the next run. */
+  readonly #passed: { readonly session: SessionId; readonly text: string }[] = [];
+  #isWoken = false;
+  #isOver = false;
+
+  constructor(options: ProgramOptions) {
+    const { clock, draws } = options;
+    const later = (act: () => void): void => this.#after(draws.between(1, DEVICE_US), act);
+    this.#options = options;
+    this.#volume = new MirroredVolume(options.shape, options.stored, () => this.#wake());
+    this.#store = new UncachedStore(
+      this.#withReadAhead(watchedDevice(this.#volume, options.watch, later)),
+    );
+    this.#gate = new LeaseGate(() => clock.now(), later);
+  }
+
+  run(entries: readonly Entry[]): MachineResult {
+    const exec = entries.at(-1)?.i ?? 0;
+    const trap = this.#isOver ? { at: exec, why: "injected crash" } : null;
+    this.#isWoken = false;
+    for (const entry of entries) this.#take(entry);
+    // The program has waited for its flushes itself.
+    for (const { session, text } of this.#passed.splice(0))
+      this.#nic.send(session, new Uint8Array(Buffer.from(text, "latin1")), {
+        cause: exec,
+        barrier: 0,
+      });
+    const writes = this.#volume.take(exec);
+    const { flushes } = this.#volume;
+    return {
+      exec,
+      writes,
+      flushes,
+      ...this.#outbox.take(),
+      timerAt: null,
+      trap,
+      chains: [],
+      pages: [],
+    };
+  }
+
+  /** Follows the host's state after each of its steps. */
+  observe(host: HostPeek): void {
+    const { clock, hostClock, timing } = this.#options;
+    const { vmBoot, servingGen: gen } = host;
+    const now = hostClock.read(clock.now());
+    if (vmBoot === null || gen === null) return;
+    const untilUs = Math.floor(hostClock.when(routeExpiryOf(host, now, timing)));
+    this.#gate.setLease(
+      host.mayAcceptInput(now) ? { vmBoot, gen, untilUs, address: "", port: 0 } : null,
+    );
+    this.#volume.settle(host.completed);
+  }
+
+  crash(): void {
+    this.stop();
+    this.#wake();
+  }
+
+  stop(): void {
+    this.#isOver = true;
+    this.#gate.clear();
+  }
+
+  #take(entry: Entry): void {
+    if (entry.kind === "input") for (const segment of entry.segments) this.#receive(segment);
+    if (entry.kind === "sent-through") this.#nic.sentThrough(entry.session, entry.position);
+    if (entry.kind !== "session") return;
+    const { session, what } = entry;
+    const stamp = { cause: entry.i, barrier: 0 };
+    if (what === "open" && this.#nic.open(session, stamp))
+      this.#clients.set(session, { decoder: createReplyDecoder(), replies: [] });
+    if (what === "fin" && this.#nic.receiveFin(session)) this.#nic.close(session, stamp);
+    if (what === "reset") this.#nic.receiveReset(session);
+    if (what !== "open") this.#clients.delete(session);
+  }
+
+  #receive(segment: Segment): void {
+    const { session } = segment;
+    const client = this.#clients.get(session);
+    if (client === undefined) return;
+    const requests = client.decoder.push(this.#nic.receive(segment));
+    invariant(requests.ok, "simulated clients speak the Redis protocol");
+    for (const request of requests.value)
+      this.#gate.admitRequest(() => this.#serve(session, client, wordsOf(request)));
+  }
+
+  #serve(session: SessionId, client: Client, words: readonly string[]): void {
+    const { draws } = this.#options;
+    const reply: Client["replies"][number] = { text: null };
+    client.replies.push(reply);
+    const finish = (text: string): void => {
+      reply.text = text;
+      this.#sendFinished(session, client);
+    };
+    const isSlow =
+      words[0] === "GET" && client.replies.length === 1 && draws.chance(SLOW_READ.perMille);
+    const delayed = (text: string): void =>
+      this.#after(draws.below(SLOW_READ.maxUs), () => finish(text));
+    // The host must have the result of this run before it gets another read.
+    this.#after(1, () => this.#store.execute(words, isSlow ? delayed : finish));
+  }
+
+  #sendFinished(session: SessionId, { replies }: Client): void {
+    for (let next = replies[0]; typeof next?.text === "string"; next = replies[0]) {
+      const { text } = next;
+      replies.shift();
+      this.#gate.admitReply(() => {
+        this.#options.watch.replied();
+        this.#passed.push({ session, text });
+        this.#wake();
+      });
+    }
+  }
+
+  #withReadAhead(device: NbdDevice): NbdDevice {
+    const { draws } = this.#options;
+    const write: NbdDevice["write"] = (offset, bytes, done) => {
+      device.write(offset, bytes, done);
+      if (!draws.chance(READ_AHEAD.perMille)) return;
+      const first = Math.floor(offset / BLOCK_SIZE);
+      const count = Math.min(READ_AHEAD.blocks, STORE_BLOCKS - first);
+      const read = (): void => device.read(first * BLOCK_SIZE, count * BLOCK_SIZE, () => undefined);
+      this.#after(draws.below(READ_AHEAD.maxUs), read);
+    };
+    return { ...device, write };
+  }
+
+  #wake(): void {
+    if (this.#isWoken) return;
+    this.#isWoken = true;
+    this.#options.wake();
+  }
+
+  #after(delayUs: number, act: () => void): void {
+    this.#options.clock.after(delayUs, () => {
+      if (!this.#isOver) act();
+    });
+  }
+}
+
+function wordsOf(request: Reply): readonly string[] {
+  const items = request.kind === "array" ? (request.items ?? []) : [];
+  return items.map((item) => (item.kind === "bulk" ? (item.text ?? "") : ""));
+}
