@@ -2,11 +2,12 @@
  * Backward compatibility: the guides' example adapter and custom fault from release f1906709 still
  * work, and so do data volumes that earlier releases wrote.
  */
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { unpackData, unpackInto } from "../../compat/fixtures.ts";
 import { faultline, waitFor } from "../../support/command.ts";
+import { isolatedCounter, writeCounter } from "../../support/counter-guest.ts";
 import { askGuest, freePort } from "../../support/guest.ts";
 import { needsMount } from "../../support/native.ts";
 import { needs, problemsOf, runIn, userProject } from "../../support/servers.ts";
@@ -52,6 +53,24 @@ for (const release of ["f1906709", "86958241", "cffc5150"]) {
     }
   });
 }
+
+// The release copied one hit from the `data` folder, and a client wrote another.
+await t.test("the `data` volume of 229772ca opens with its files", needsMount(), async (t) => {
+  const cwd = userProject(t);
+  writeCounter(cwd);
+  writeFileSync(join(cwd, "guest.mjs"), isolatedCounter());
+  writeFileSync(join(cwd, "data/hits.log"), "local");
+  unpackData(join(cwd, "disks"), "229772ca/data-volume");
+  const port = await freePort();
+  const up = faultline(`up --guest ./guest.mjs --data disks --port ${port}`, cwd);
+  try {
+    await up.prints(/is up/);
+    for (const [hit, status] of Object.entries({ copied: 200, written: 200, local: 404 }))
+      t.equal((await fetch(`http://127.0.0.1:${port}/hits/${hit}`)).status, status, hit);
+  } finally {
+    await up.stop();
+  }
+});
 
 // The image is a boot sector that counts its boots on its disk and prints the count. It serves no
 // client. The release booted it once, so a new copy of the image would print "boot 1".
