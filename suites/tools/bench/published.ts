@@ -33,5 +33,5 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "resync-rate": { rows: /^[`…]/ },
   native: { rows: /slope|pgbench|against/ },
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes/ },
-  "real-sites": { rows: /^(Level|Relay|`limits|Its answer)/ },
+  "real-sites": { rows: /^(Level|Relay|`limits)/ },
 };

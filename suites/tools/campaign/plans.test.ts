@@ -22,7 +22,7 @@ await t.test("seeds that ran are not run again", (t) => {
   t.notMatch(text, "| 1..100 |", "the earlier Level 2 row is replaced");
   t.match(
     text,
-    "| 2 | 101..150 | 2 | 5 h | 10 min | 2026-01-02 | 0123456 | 2 × some machine | seeds that did not pass: 120, 130; not reached: join-refused, log-gap |",
+    "| 2 | 101..150 | 2 | 5 h | 10 min | 2026-01-02 | 0123456 | 2 × some machine | seeds that did not pass: 120, 130; coverage points not reached: 2 |",
   );
   const rows = rowsOf(text);
   t.equal(renderPlans(rows), text, "what was read is written as it was");

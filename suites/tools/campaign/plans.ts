@@ -73,7 +73,8 @@ export function rowOf(
   const { level, first, next, speed, commit, marksMissed } = found;
   const last = next - 1;
   const bad = [...found.failures, ...found.broken, ...found.unknown].map(({ seed }) => seed);
-  const unreached = marksMissed.length === 0 ? [] : [`not reached: ${marksMissed.join(", ")}`];
+  const unreached =
+    marksMissed.length === 0 ? [] : [`coverage points not reached: ${marksMissed.length}`];
   const named = bad.length === 0 ? [] : [`seeds that did not pass: ${bad.join(", ")}`];
   const remarks = [...(of.note === undefined ? [] : [of.note]), ...named, ...unreached];
   const cells = [
