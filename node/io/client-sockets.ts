@@ -53,7 +53,6 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
   let isStopped = false;
 
   function accept(vm: VmId, socket: Socket): void {
-    if (isStopped) return void socket.resetAndDestroy();
     const session = sessionOf(site, next);
     next = (next + 1) % SESSIONS_OF_SITE;
     sockets.set(session, socket);
@@ -66,6 +65,7 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
       const isComplete = socket.readableEnded && socket.writableFinished;
       if (!isComplete) dispatch({ kind: "client-gone", session });
     });
+    if (isStopped) socket.pause();
     dispatch({ kind: "client-accepted", vm, session });
   }
 
@@ -101,7 +101,7 @@ export function createClientSockets(site: SiteNumber, step: (input: SwitchInput)
           return unreachable(effect);
       }
     },
-    /** Stops reading from clients and resets new connections. */
+    /** Stops reading from clients, including those that connect meanwhile. */
     stopIntake(): void {
       isStopped = true;
       for (const socket of sockets.values()) socket.pause();

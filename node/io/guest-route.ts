@@ -32,8 +32,12 @@ export class GuestRoute {
   readonly #vm: SwitchFile["vms"][number];
   readonly #options: RoleOptions<SwitchFile>;
   readonly #loops: ReadonlyMap<string, LinkLoop>;
-  readonly #paths: readonly { host: HostId; via: PathKind; links: LinkPath }[];
-  #isIntakeStopped = false;
+  readonly #paths: readonly {
+    host: HostId;
+    via: PathKind;
+    link: string | undefined;
+    links: LinkPath;
+  }[];
 
   constructor(
     file: GuestRouteFile,
@@ -46,9 +50,10 @@ export class GuestRoute {
     this.#vm = vm;
     this.#options = options;
     this.#loops = new Map(file.loops.map(({ link }) => [link, new LinkLoop()]));
-    this.#paths = file.paths.map(({ host, via, hops }) => ({
+    this.#paths = file.paths.map(({ host, via, link, hops }) => ({
       host,
       via,
+      link,
       links: this.#linksOf(hops),
     }));
     this.forwarder = new Forwarder({
@@ -69,29 +74,23 @@ export class GuestRoute {
       loop.dial(dial);
     }
     await this.#acceptLeases();
-    await listenForClients(this.#vm.client, (socket) => {
-      if (this.#isIntakeStopped) socket.resetAndDestroy();
-      else this.forwarder.accept(socket);
-    });
+    await listenForClients(this.#vm.client, (socket) => this.forwarder.accept(socket));
   }
 
   follow(followed: Followed | null): void {
     if (followed === null) return;
     const { host, vmBoot } = followed.announcement;
     const via = followed.path?.via;
-    const path = this.#paths.find((known) => known.host === host && known.via === via);
+    const link = followed.path?.via === "bridge" ? followed.path.link : undefined;
+    const path = this.#paths.find(
+      (known) => known.host === host && known.via === via && known.link === link,
+    );
     this.forwarder.follow({ host, vmBoot, path: path?.links ?? null });
   }
 
   /** @param links every link that has neither a configured delay nor a fault */
   setClearLinks(links: readonly string[]): void {
     for (const [link, loop] of this.#loops) loop.isClear = links.includes(link);
-  }
-
-  /** While stopped, nothing is read from clients and new connections are reset. */
-  setIntakeStopped(isStopped: boolean): void {
-    this.#isIntakeStopped = isStopped;
-    this.forwarder.setIntakeStopped(isStopped);
   }
 
   /** A lease ends with its connection, so the guest of a killed host is cut off at once. */

@@ -9,6 +9,7 @@
 import { randomBytes } from "node:crypto";
 import type { SkewedClock } from "../core/faults/skewed-clock.ts";
 import type { RandomId } from "../core/identity.ts";
+import { bridgeFramesOf } from "../core/pair/contract/bridged.ts";
 import type { DiskEffect, HostEffect, HostEvent } from "../core/pair/contract/contract.ts";
 import type { DiskUpkeepEffect } from "../core/pair/contract/health.ts";
 import type { ToSwitch } from "../core/switch/frames.ts";
@@ -146,7 +147,7 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
       links.sendService(effect.service, effect.conn, effect.frame);
       return;
     case "send-switch":
-      links.sendSwitch(effect.switch, effect.conn, onTrueClock(effect.frame, options.clock));
+      sendToSwitch(effect, options);
       return;
     case "machine-start":
       machine.start(effect.vmBoot, effect.blocks, effect.delay);
@@ -185,6 +186,18 @@ function perform(effect: HostEffect, options: HostDriverOptions, loop: Loop): vo
     default:
       sendToDisk(effect, options, loop);
   }
+}
+
+function sendToSwitch(
+  effect: Extract<HostEffect, { readonly kind: "send-switch" }>,
+  { links, clock, vm }: HostDriverOptions,
+): void {
+  const { bridge, conn } = effect;
+  const frame = onTrueClock(effect.frame, clock);
+  if (bridge === undefined) links.sendSwitch(effect.switch, conn, frame);
+  else
+    for (const piece of bridgeFramesOf(vm, effect.switch, frame))
+      links.sendPeer(bridge, conn, piece);
 }
 
 function sendToDisk(effect: DiskEffect, options: HostDriverOptions, loop: Loop): void {

@@ -63,6 +63,7 @@ export class HostLinks {
   readonly #events: LinkEvents;
   readonly #byPlace = new Map<string, Connection>();
   readonly #byNumber = new Map<number, Connection>();
+  readonly #held: FrameInput[] = [];
   #lastConn = 0;
   #isPaused = false;
 
@@ -149,14 +150,19 @@ export class HostLinks {
     for (const { link, lan } of this.#byPlace.values()) (lan ?? link).flush();
   }
 
-  /** While paused, nothing is read from the switches, so that client data queues there. */
+  /**
+   * While paused, the switches' frames wait here, within the window of each client. Probes and the
+   * peer's bridged frames still pass, or the pause would look like a lost client network.
+   */
   setSwitches(state: "paused" | "reading"): void {
     this.#isPaused = state === "paused";
-    for (const { place, link } of this.#byPlace.values()) {
-      if (place.kind !== "switch") continue;
-      if (this.#isPaused) link.pause();
-      else link.resume();
-    }
+    if (this.#isPaused) return;
+    for (const input of this.#held.splice(0)) this.#events.frame(input);
+  }
+
+  #deliver(input: FrameInput): void {
+    if (this.#isPaused && isClientTraffic(input)) this.#held.push(input);
+    else this.#events.frame(input);
   }
 
   #find(id: string, conn: number): Connection | null {
@@ -187,7 +193,6 @@ export class HostLinks {
       older.link.close();
       this.#events.changed(place, changeOf(place, "down", older.conn));
     }
-    if (this.#isPaused && place.kind === "switch") link.pause();
     this.#events.changed(place, changeOf(place, "up", conn));
   }
 
@@ -196,12 +201,16 @@ export class HostLinks {
     if (connection === undefined) return;
     const inputs = parseInputs(connection, data);
     if (inputs.ok) {
-      for (const input of inputs.value) this.#events.frame(input);
+      for (const input of inputs.value) this.#deliver(input);
       return;
     }
     this.#options.reporter.mark(`bad frame on ${keyOf(connection.place)}: ${inputs.why}`);
     connection.link.close();
   }
+}
+
+function isClientTraffic({ kind, frame }: FrameInput): boolean {
+  return kind === "switch-frame" && frame.kind !== "beat" && frame.kind !== "bridged";
 }
 
 /** Counts a refused handshake. The first one with an incompatible release raises an alert. */

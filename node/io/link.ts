@@ -43,9 +43,6 @@ export interface Link {
   flush(): void;
   /** Drops the connection without a closing handshake. `closed` follows. Idempotent. */
   close(): void;
-  /** Stops reading until `resume`. The peer's data queues in the kernel. */
-  pause(): void;
-  resume(): void;
 }
 
 export type MessageKind = "binary" | "text";
@@ -122,7 +119,5 @@ export function createLink(
     },
     flush,
     close,
-    pause: () => socket.pause(),
-    resume: () => socket.resume(),
   };
 }

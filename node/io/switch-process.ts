@@ -37,13 +37,13 @@ export async function runSwitch(options: RoleOptions<SwitchFile>): Promise<Runni
   return {
     quiesce(done) {
       clients.stopIntake();
-      route?.setIntakeStopped(true);
+      route?.forwarder.setIntakeStopped(true);
       driver.dispatch({ kind: "report" });
       done({});
     },
     release() {
       clients.resumeIntake();
-      route?.setIntakeStopped(false);
+      route?.forwarder.setIntakeStopped(false);
     },
     setClearLinks: (links) => route?.setClearLinks(links),
     beforeExit: () => driver.dispatch({ kind: "report" }),

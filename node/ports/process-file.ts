@@ -192,7 +192,9 @@ const guestRoute = v.object({
   paths: v.array(
     v.object({
       host: name,
-      via: v.picklist(["lan", "trunk"]),
+      via: v.picklist(["lan", "trunk", "bridge"]),
+      /** The A-link of a bridge. */
+      link: v.optional(name),
       hops: v.array(v.object({ link: v.string(), direction: v.picklist(["forward", "backward"]) })),
     }),
   ),

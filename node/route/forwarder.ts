@@ -47,26 +47,36 @@ export interface ForwarderOptions {
 
 export class Forwarder {
   readonly #onReply: ForwarderOptions["onReply"];
+  readonly #nowUs: () => number;
   readonly #gate: LeaseGate;
   readonly #requests = new Transit();
   readonly #replies = new Transit();
   readonly #leases = new Map<HostId, RouteLease | null>();
   readonly #connections = new Set<Connection>();
   #destination: Destination | null = null;
+  #isIntakeStopped = false;
 
   constructor({ nowUs, onReply }: ForwarderOptions) {
     this.#gate = new LeaseGate(nowUs);
     this.#onReply = onReply;
+    this.#nowUs = nowUs;
   }
 
   get connectionCount(): number {
     return this.#connections.size;
   }
 
-  /** Resets the client if no host is reachable, or if the VM has too many connections. */
+  /**
+   * Resets the client if no host serves the VM, or if the VM has too many connections. While only
+   * the path is missing the client waits, as it would by repeating its SYN (rule RT5).
+   */
   accept(client: Socket): void {
     const destination = this.#destination;
-    if (destination?.path == null || this.#connections.size >= SESSIONS_MAX) {
+    if (
+      destination === null ||
+      !this.#isServed(destination) ||
+      this.#connections.size >= SESSIONS_MAX
+    ) {
       client.resetAndDestroy();
       return;
     }
@@ -75,6 +85,7 @@ export class Forwarder {
       this.#connections.delete(connection),
     );
     this.#connections.add(connection);
+    connection.setIntakeStopped(this.#isIntakeStopped);
   }
 
   /** Call `resetConnections` first if the boot changes. */
@@ -102,9 +113,16 @@ export class Forwarder {
     return count;
   }
 
-  /** Stops or resumes reading from the connected clients. */
+  /** Stops or resumes reading from clients, including those that connect meanwhile. */
   setIntakeStopped(isStopped: boolean): void {
+    this.#isIntakeStopped = isStopped;
     for (const connection of this.#connections) connection.setIntakeStopped(isStopped);
+  }
+
+  #isServed({ host, vmBoot, path }: Destination): boolean {
+    if (path !== null) return true;
+    const lease = this.#leases.get(host) ?? null;
+    return lease !== null && sameBoot(lease.vmBoot, vmBoot) && this.#nowUs() < lease.untilUs;
   }
 
   /** A host reuses the guest's port for every boot, so the lease of another boot opens nothing. */

@@ -46,6 +46,7 @@ import {
   parseFetched,
   parseWrite,
 } from "./peer-blocks.ts";
+import { encodePeerBridged, parsePeerFromSwitch, parsePeerToSwitch } from "./peer-bridge.ts";
 import { encodeLog, encodeMachinePart, parseLog, parseMachinePart } from "./peer-log.ts";
 
 /** Maximum writes in one `wrote`, so that it fits in a frame. */
@@ -133,7 +134,7 @@ const pageSum = shape<PageSum>({ i: count, page: uint32, sum: uint32 });
 
 type JsonBody = Exclude<
   PeerBody,
-  { readonly kind: "write" | "copy" | "fetched" | "log" | "machine-part" }
+  { readonly kind: "write" | "copy" | "fetched" | "log" | "machine-part" | `${string}-switch` }
 >;
 interface JsonFrame extends Omit<PeerFrame, "body"> {
   readonly body: JsonBody;
@@ -220,6 +221,8 @@ export function encodePeerFrame(frame: PeerFrame): Uint8Array {
   if (content.kind === "copy") return encodeCopy(frame, content);
   if (content.kind === "fetched") return encodeFetched(frame, content);
   if (content.kind === "machine-part") return encodeMachinePart(frame, content);
+  if (content.kind === "to-switch" || content.kind === "from-switch")
+    return encodePeerBridged(frame.vm, content);
   return encodeJson(FRAME_TYPE.peer, frame);
 }
 
@@ -244,6 +247,10 @@ export function parsePeerFrame(bytes: Uint8Array): Parsed<PeerFrame> {
       return parseLog(frame);
     case FRAME_TYPE.peerMachinePart:
       return parseMachinePart(frame);
+    case FRAME_TYPE.peerToSwitch:
+      return parsePeerToSwitch(frame);
+    case FRAME_TYPE.peerFromSwitch:
+      return parsePeerFromSwitch(frame);
     default:
       return refuse(`type ${type} is no peer frame`);
   }

@@ -9,10 +9,14 @@ import type { Generation, VmBoot } from "../core/identity.ts";
 import { SESSIONS_MAX } from "../core/switch/contract.ts";
 import type {
   Announcement,
+  Bridged,
   FromSwitch,
+  HostFrame,
   SessionPositions,
+  SwitchFrame,
   ToSwitch,
 } from "../core/switch/frames.ts";
+import { encodeBridged, parseBridged } from "./bridged.ts";
 import {
   countAt,
   firstUnsafe,
@@ -45,14 +49,15 @@ import {
   PAYLOAD_BYTES_MAX,
   parseJson,
   seal,
+  typeOf,
 } from "./envelope.ts";
 import { generation, vmBoot } from "./identity.ts";
 import { type Parsed, refuse } from "./parsed.ts";
 
 type ToSwitchData = Extract<ToSwitch, { readonly kind: "data" }>;
-type ToSwitchJson = Exclude<ToSwitch, ToSwitchData>;
+type ToSwitchJson = Exclude<HostFrame, ToSwitchData>;
 type FromSwitchClient = Extract<FromSwitch, { readonly kind: "client" }>;
-type FromSwitchJson = Exclude<FromSwitch, FromSwitchClient>;
+type FromSwitchJson = Exclude<SwitchFrame, FromSwitchClient>;
 
 /** A cluster has at most two sites, each with one switch. */
 const HOMES_MAX = 2;
@@ -96,6 +101,10 @@ const fromSwitchJson = variants<FromSwitchJson>({
   taken: { vm: name, vmBoot, session: count, position: count },
 });
 
+const bridgeEnds = variants<Omit<Bridged<never>, "frame">>({
+  bridged: { vm: name, host: name, link: name },
+});
+
 const OUTPUT_WORDS = ["accept", "data", "fin", "reset"] as const;
 const CLIENT_WORDS = ["open", "data", "fin", "reset"] as const;
 const KIND_WORDS = ["joint", "alone", "forced", "damaged"] as const;
@@ -132,6 +141,10 @@ const IN = {
 
 /** Returns one frame, or consecutive pieces for data above the payload limit. */
 export function encodeToSwitch(frame: ToSwitch): readonly Uint8Array[] {
+  if (frame.kind === "bridged") {
+    const { frame: carried, ...ends } = frame;
+    return [encodeBridged(FRAME_TYPE.toSwitchBridged, ends, carried, encodeToSwitch)];
+  }
   if (frame.kind !== "data") return [encodeJson(FRAME_TYPE.toSwitch, frame)];
   if (frame.bytes.length <= PAYLOAD_BYTES_MAX) return [encodeData(frame)];
   const pieces: Uint8Array[] = [];
@@ -144,10 +157,20 @@ export function encodeToSwitch(frame: ToSwitch): readonly Uint8Array[] {
 
 /** Always one frame, since the switch core splits its data itself. */
 export function encodeFromSwitch(frame: FromSwitch): Uint8Array {
+  if (frame.kind === "bridged") {
+    const { frame: carried, ...ends } = frame;
+    return encodeBridged(FRAME_TYPE.fromSwitchBridged, ends, carried, encodeFromSwitch);
+  }
   return frame.kind === "client" ? encodeClient(frame) : encodeJson(FRAME_TYPE.fromSwitch, frame);
 }
 
 export function parseToSwitch(bytes: Uint8Array): Parsed<ToSwitch> {
+  if (typeOf(bytes) !== FRAME_TYPE.toSwitchBridged) return parseHostFrame(bytes);
+  const envelope = openEnvelope(bytes);
+  return envelope.ok ? parseBridged(envelope.value.frame, bridgeEnds, parseHostFrame) : envelope;
+}
+
+export function parseHostFrame(bytes: Uint8Array): Parsed<HostFrame> {
   const envelope = openEnvelope(bytes);
   if (!envelope.ok) return envelope;
   const { type, frame } = envelope.value;
@@ -157,6 +180,12 @@ export function parseToSwitch(bytes: Uint8Array): Parsed<ToSwitch> {
 }
 
 export function parseFromSwitch(bytes: Uint8Array): Parsed<FromSwitch> {
+  if (typeOf(bytes) !== FRAME_TYPE.fromSwitchBridged) return parseSwitchFrame(bytes);
+  const envelope = openEnvelope(bytes);
+  return envelope.ok ? parseBridged(envelope.value.frame, bridgeEnds, parseSwitchFrame) : envelope;
+}
+
+export function parseSwitchFrame(bytes: Uint8Array): Parsed<SwitchFrame> {
   const envelope = openEnvelope(bytes);
   if (!envelope.ok) return envelope;
   const { type, frame } = envelope.value;
@@ -186,7 +215,7 @@ function encodeData(frame: ToSwitchData): Uint8Array {
   return seal(bytes);
 }
 
-function parseData(frame: Buffer): Parsed<ToSwitch> {
+function parseData(frame: Buffer): Parsed<HostFrame> {
   if (frame.length < OUT.names) return refuse("data without its header");
   const vmLength = frame.readUInt8(OUT.vmLength);
   const byLength = frame.readUInt8(OUT.byLength);
@@ -247,7 +276,7 @@ function encodeClient(frame: FromSwitchClient): Uint8Array {
   return seal(bytes);
 }
 
-function parseClient(frame: Buffer): Parsed<FromSwitch> {
+function parseClient(frame: Buffer): Parsed<SwitchFrame> {
   if (frame.length < IN.vm) return refuse("client data without its header");
   const vmLength = frame.readUInt8(IN.vmLength);
   const bytesAt = IN.vm + vmLength;

@@ -139,8 +139,11 @@ export type SwitchEffect =
   /** Counts a coverage point. */
   | { readonly kind: "mark"; readonly mark: SwitchMark };
 
-/** The path to a host: `lan` is its link to this switch, `trunk` goes through the other switch. */
-export type PathKind = "lan" | "trunk";
+/**
+ * The path to a host: `lan` is its link to this switch, `trunk` goes through the other switch, and
+ * `bridge` through its peer.
+ */
+export type PathKind = "lan" | "trunk" | "bridge";
 /** Why the followed host was lost: it withdrew, its last path closed, or it timed out. */
 export type LossReason = "withdrawn" | "closed" | "silent";
 

@@ -159,14 +159,17 @@ function followIfBest(
 }
 
 /**
- * Prefers the host's newest direct link, then the trunk. Returns null if no usable path announces
- * this boot.
+ * Prefers a bridge, since a host opens one only when its own links fail (rule BR4). Then come its
+ * newest direct link and the trunk. Returns null if no usable path announces this boot.
  */
 function bestPath(state: SwitchState, { vm, vmBoot, host }: Announcement): HostPath | null {
   const paths = pathsTo(state, host).filter(
     (path) => isUsable(path) && announcesBoot(vmBoot, path.announcements.get(vm)),
   );
-  return paths.findLast(({ via }) => via === "lan") ?? paths.at(-1) ?? null;
+  const bridges = paths.filter(({ via }) => via === "bridge");
+  // The bridge in use announced first, so it is the faster one.
+  const bridge = bridges.find((path) => path === state.vms.get(vm)?.followed?.path) ?? bridges[0];
+  return bridge ?? paths.findLast(({ via }) => via === "lan") ?? paths.at(-1) ?? null;
 }
 
 /**
@@ -217,7 +220,11 @@ function abandonPath(
 
 /** Reconsiders announcements that were ignored in favour of the lost host (rule LAN3). */
 function followNextBest(state: SwitchState, vm: VmState, out: Effects): void {
-  const candidates = [...state.lan.values(), ...(state.trunk?.paths.values() ?? [])]
+  const candidates = [
+    ...state.lan.values(),
+    ...state.bridges,
+    ...(state.trunk?.paths.values() ?? []),
+  ]
     .filter(isUsable)
     .flatMap((path): readonly ReceivedAnnouncement[] => {
       const announcement = path.announcements.get(vm.vm);
@@ -256,7 +263,7 @@ function relayAnnouncementLost(
   vm: string,
   out: Effects,
 ): void {
-  if (via === "trunk" || isAnnouncedOnLan(state, host, vm)) return;
+  if (via !== "lan" || isAnnouncedOnLan(state, host, vm)) return;
   sendTrunk(state, { kind: "unheard", vm, host }, out);
 }
 

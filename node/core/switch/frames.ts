@@ -72,7 +72,25 @@ export type SessionFrame =
   /** Receive acknowledgement: the machine has the client's bytes below `position`. */
   | ({ readonly kind: "rack" } & StreamPlace);
 
-export type ToSwitch =
+export type ToSwitch = HostFrame | Bridged<HostFrame>;
+export type FromSwitch = SwitchFrame | Bridged<SwitchFrame>;
+
+/** A frame that a host passes between a switch and its peer, which has lost its client network. */
+export interface Bridged<Frame> {
+  readonly kind: "bridged";
+  readonly vm: VmId;
+  /** The peer. */
+  readonly host: HostId;
+  /** The A-link between the two hosts. */
+  readonly link: string;
+  readonly frame: Frame | BridgeSignal;
+}
+
+/** A host asks for a bridge with `open`, and the switch confirms with `open`. Either may `close`. */
+export type BridgeSignal = { readonly kind: "open" } | { readonly kind: "close" };
+
+/** What a host sends on its own behalf. */
+export type HostFrame =
   | { readonly kind: "announce"; readonly announcement: Announcement }
   /**
    * The VM stopped on this host. Ignored unless the host announced this boot. `isLost`: no host
@@ -88,7 +106,8 @@ export type ToSwitch =
   | { readonly kind: "beat-ok"; readonly vm: VmId; readonly sentAtMs?: number | undefined }
   | SessionFrame;
 
-export type FromSwitch =
+/** What a switch sends to the host that it is meant for. */
+export type SwitchFrame =
   /** Answer to an accepted announcement: the sessions of that boot, all of one home. */
   | {
       readonly kind: "positions";

@@ -22,9 +22,9 @@ export function trunkPath({ paths, conn, silence }: Trunk, host: HostId): HostPa
   return path;
 }
 
-/** Direct links, oldest first, then the trunk. */
+/** Direct links, oldest first, then bridges and the trunk. */
 export function pathsTo(state: SwitchState, host: HostId): readonly HostPath[] {
-  const own = [...state.lan.values()].filter((path) => path.host === host);
+  const own = [...state.lan.values(), ...state.bridges].filter((path) => path.host === host);
   const other = state.trunk?.paths.get(host);
   return other === undefined ? own : [...own, other];
 }

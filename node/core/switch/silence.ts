@@ -8,6 +8,8 @@
  * A host claims a VM's clients with an announcement, much like gratuitous ARP. The switch picks one
  * announcing host, the `followed` one, and disregards announcements from a silent path.
  */
+
+import { closeBridge } from "./bridge.ts";
 import {
   LAN_HEARTBEAT_US,
   LAN_SILENCE_US,
@@ -17,7 +19,14 @@ import {
 } from "./contract.ts";
 import { epochOf, onPathLost, onPathRecovered } from "./follow.ts";
 import { sendTrunk } from "./paths.ts";
-import type { Effects, HostPath, Silence, SwitchState, Trunk } from "./state.ts";
+import {
+  type Effects,
+  type HostPath,
+  type Silence,
+  type SwitchState,
+  sendHost,
+  type Trunk,
+} from "./state.ts";
 
 /**
  * Sends heartbeats even on links with recent traffic. That traffic proves only one direction, and a
@@ -30,19 +39,11 @@ export function tickHeartbeats(state: SwitchState, nowUs: number, out: Effects):
   const countedUs = gapUs <= LATE_TICK_US ? gapUs : 0;
   for (const path of state.lan.values()) {
     if (addSilence(path.silence, countedUs)) onPathLost(state, path, "silent", out);
-    if (!isDue(path.silence, nowUs, LAN_HEARTBEAT_US)) continue;
-    const isHeard = repliesInTime(path.silence);
-    const sentAtMs = Math.floor(nowUs / 1_000);
-    for (const { vm, followed } of state.vms.values()) {
-      const frame = {
-        kind: "beat",
-        vm,
-        isHeard,
-        sentAtMs,
-        ...epochOf(followed?.announcement),
-      } as const;
-      out.push({ kind: "send-host", conn: path.conn, frame });
-    }
+    probeIfDue(state, path, nowUs, out);
+  }
+  for (const path of state.bridges) {
+    if (addSilence(path.silence, countedUs)) closeBridge(state, path, "silent", out);
+    else probeIfDue(state, path, nowUs, out);
   }
   const { trunk } = state;
   if (trunk === null) return;
@@ -51,6 +52,20 @@ export function tickHeartbeats(state: SwitchState, nowUs: number, out: Effects):
     for (const path of trunk.paths.values()) onPathLost(state, path, "silent", out);
   }
   if (isDue(trunk.silence, nowUs, TRUNK_HEARTBEAT_US)) sendTrunk(state, { kind: "beat" }, out);
+}
+
+function probeIfDue(state: SwitchState, path: HostPath, nowUs: number, out: Effects): void {
+  if (!isDue(path.silence, nowUs, LAN_HEARTBEAT_US)) return;
+  const isHeard = repliesInTime(path.silence);
+  const sentAtMs = Math.floor(nowUs / 1_000);
+  for (const { vm, followed } of state.vms.values()) {
+    if (path.via === "bridge" && path.vm !== vm) continue;
+    sendHost(
+      path,
+      { kind: "beat", vm, isHeard, sentAtMs, ...epochOf(followed?.announcement) },
+      out,
+    );
+  }
 }
 
 /** Any frame from a host proves liveness, and reinstates its earlier announcements. */

@@ -13,7 +13,13 @@ import {
   type SwitchConfig,
   type SwitchEffect,
 } from "./contract.ts";
-import type { Announcement, FromSwitch, SessionFrame, SessionPositions } from "./frames.ts";
+import type {
+  Announcement,
+  BridgeSignal,
+  SessionFrame,
+  SessionPositions,
+  SwitchFrame,
+} from "./frames.ts";
 
 /** One client connection: a byte stream in each direction, with a position for every byte. */
 export class Session {
@@ -66,10 +72,18 @@ export class Silence {
 }
 
 /** A path to a host. */
-export interface HostPath {
+export type HostPath = (PathBase & { readonly via: "lan" | "trunk" }) | BridgePath;
+
+/** A path for one VM, through the host's peer and the A-link `link`. */
+export interface BridgePath extends PathBase {
+  readonly via: "bridge";
+  readonly vm: VmId;
+  readonly link: string;
+}
+
+interface PathBase {
   readonly host: HostId;
-  readonly via: PathKind;
-  /** The host's direct connection, or the trunk's. */
+  /** The host's direct connection, the trunk's, or that of the host's peer. */
   readonly conn: number;
   /**
    * The host's current announcement over this path, by VM. It is kept even if ignored, in case the
@@ -133,6 +147,7 @@ export class SwitchState {
   /** Hosts' own connections, oldest first. */
   readonly lan = new Map<number, HostPath>();
   trunk: Trunk | null = null;
+  bridges: BridgePath[] = [];
   nextRoute: number;
   /** By boot, generation and host. */
   readonly tallies: Tally[] = [];
@@ -173,10 +188,20 @@ export function positionsOf(vm: VmState): readonly SessionPositions[] {
   }));
 }
 
-/** Best effort, over the host's direct link or relayed by the other switch. */
-export function sendHost({ via, conn, host }: HostPath, frame: FromSwitch, out: Effects): void {
-  if (via === "lan") out.push({ kind: "send-host", conn, frame });
+/** Best effort, over the host's direct link or relayed by the other switch or by its peer. */
+export function sendHost(path: HostPath, frame: SwitchFrame, out: Effects): void {
+  const { conn, host } = path;
+  if (path.via === "bridge") sendBridged(path, frame, out);
+  else if (path.via === "lan") out.push({ kind: "send-host", conn, frame });
   else out.push({ kind: "send-trunk", conn, frame: { kind: "to", host, frame } });
+}
+
+export function sendBridged(
+  { conn, vm, host, link }: BridgePath,
+  frame: SwitchFrame | BridgeSignal,
+  out: Effects,
+): void {
+  out.push({ kind: "send-host", conn, frame: { kind: "bridged", vm, host, link, frame } });
 }
 
 /**

@@ -5,13 +5,15 @@
  */
 import { unreachable } from "../invariant.ts";
 import type { SessionId } from "../machine/entry.ts";
+import { closeBridge, closeBridgesOver, findBridge, openBridge } from "./bridge.ts";
 import { acceptClient, onClientData, onClientFin, onClientLost } from "./client-stream.ts";
 import { REPORT_EVERY_US, type SwitchEffect, type SwitchEvent } from "./contract.ts";
 import { onAnnouncement, onPathLost, onWithdrawal, sendPositions } from "./follow.ts";
+import type { Bridged, HostFrame } from "./frames.ts";
 import { onDrained, sendReceipts } from "./host-stream.ts";
 import { openLan } from "./paths.ts";
 import { onLanTraffic, tickHeartbeats } from "./silence.ts";
-import type { Effects, Session, SwitchState, VmState } from "./state.ts";
+import type { Effects, HostPath, Session, SwitchState, VmState } from "./state.ts";
 import { countOutput, reportOutputs } from "./tally.ts";
 import { handleOrRelay, loseTrunk, onTrunkFrame, openTrunk } from "./trunk.ts";
 
@@ -85,6 +87,42 @@ function onFrame(
   // Its connection closed while the frame was in flight.
   if (path === undefined) return;
   onLanTraffic(state, path, out);
+  if (frame.kind === "bridged") onBridged(state, conn, { frame, nowUs }, out);
+  else onHostFrame(state, path, { frame, nowUs }, out);
+}
+
+interface Received<Frame> {
+  readonly frame: Frame;
+  readonly nowUs: number;
+}
+
+function onBridged(
+  state: SwitchState,
+  conn: number,
+  { frame: bridged, nowUs }: Received<Bridged<HostFrame>>,
+  out: Effects,
+): void {
+  const { frame } = bridged;
+  if (frame.kind === "open") {
+    openBridge(state, conn, bridged, out);
+    return;
+  }
+  const path = findBridge(state, conn, bridged);
+  if (path === undefined) return;
+  if (frame.kind === "close") {
+    closeBridge(state, path, "closed", out);
+    return;
+  }
+  onLanTraffic(state, path, out);
+  onHostFrame(state, path, { frame, nowUs }, out);
+}
+
+function onHostFrame(
+  state: SwitchState,
+  path: HostPath,
+  { frame, nowUs }: Received<HostFrame>,
+  out: Effects,
+): void {
   switch (frame.kind) {
     case "announce":
       onAnnouncement(state, path, frame.announcement, out);
@@ -113,6 +151,7 @@ function onFrame(
 function loseHost(state: SwitchState, conn: number, out: Effects): void {
   const path = state.lan.get(conn);
   state.lan.delete(conn);
+  closeBridgesOver(state, conn, out);
   if (path !== undefined) onPathLost(state, path, "closed", out);
 }
 

@@ -36,6 +36,8 @@ export type VmEffect =
       readonly switch: SwitchId;
       readonly conn: number;
       readonly frame: ToSwitch;
+      /** The A-link of `conn`, if the frame goes through the peer (pair/contract/bridged.ts). */
+      readonly bridge?: string;
     }
   /** Starts a machine in place of any other. `machine-ready` follows after at least `delay`. */
   | {

@@ -5,7 +5,7 @@
  */
 import type { SwitchId } from "../identity.ts";
 import type { FromSwitch } from "../switch/frames.ts";
-import type { Milliseconds } from "../units.ts";
+import type { Instant, Milliseconds } from "../units.ts";
 
 /** Silence that shows a missed probe. */
 const MISSED_PROBE: Milliseconds = 90;
@@ -21,7 +21,29 @@ interface Backlog {
   queuedFor: Milliseconds;
 }
 
+/** A path to a switch through the peer (pair/guest/bridge.ts). */
+export interface Bridge {
+  /** Stands in for the switch's name wherever a VM records which switch carries a session. */
+  readonly id: string;
+  readonly switch: SwitchId;
+  /** The A-link, and its connection. */
+  readonly link: string;
+  readonly conn: number;
+  /** The switch has confirmed it. */
+  isOpen: boolean;
+  silentFor: Milliseconds;
+  requestedAt: Instant;
+}
+
+export function bridgeId(id: SwitchId, link: string): string {
+  return `${id}/${link}`;
+}
+
 export class Lan {
+  /** By `bridgeId`. Their traffic proves nothing about this host's own links. */
+  readonly bridges = new Map<string, Bridge>();
+  /** Counted time since the last missed probe. */
+  stableFor: Milliseconds = 0;
   readonly switches = new Map<SwitchId, number>();
   /** Counted time since any switch was known to work in both directions. */
   silentFor: Milliseconds = 0;
@@ -34,8 +56,26 @@ export class Lan {
     return this.switches.size === 0 || this.silentFor >= MISSED_PROBE;
   }
 
+  get isBridged(): boolean {
+    return [...this.bridges.values()].some(({ isOpen }) => isOpen);
+  }
+
+  /** The names of the connected switches, and the ids of the bridges. */
+  get uplinks(): readonly string[] {
+    return [...this.switches.keys(), ...this.bridges.keys()];
+  }
+
+  addBridge(to: SwitchId, link: string, conn: number): void {
+    const id = bridgeId(to, link);
+    if (this.bridges.has(id)) return;
+    const requestedAt = Number.NEGATIVE_INFINITY;
+    this.bridges.set(id, { id, switch: to, link, conn, isOpen: false, silentFor: 0, requestedAt });
+  }
+
   tick(counted: Milliseconds): void {
     this.silentFor += counted;
+    this.stableFor = this.hasMissedProbe ? 0 : this.stableFor + counted;
+    for (const bridge of this.bridges.values()) bridge.silentFor += counted;
     for (const backlog of this.#backlogs.values()) backlog.queuedFor += counted;
   }
 
@@ -57,6 +97,7 @@ export class Lan {
    * report queues behind client traffic, so the host measures the queue too.
    */
   received(id: SwitchId, frame: FromSwitch): void {
+    if (this.bridges.has(id)) return;
     if (frame.kind === "beat") {
       this.#measure(id, frame.sentAtMs);
       if (frame.isHeard) this.#unreachedSwitches.delete(id);

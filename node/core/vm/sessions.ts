@@ -21,11 +21,19 @@ import {
 import type { FromSwitch, ToSwitch } from "../switch/frames.ts";
 import { homeOf } from "../switch/home.ts";
 import { markCoverage, noteVm, type VmHost } from "./host.ts";
+import type { Bridge } from "./lan.ts";
 import { ENDED_KEPT, type Vm } from "./state.ts";
 
 function sendSwitch(host: VmHost, id: SwitchId, frame: ToSwitch): void {
   const conn = host.lan.switches.get(id);
   if (conn !== undefined) host.out.push({ kind: "send-switch", switch: id, conn, frame });
+  else sendOverBridge(host, host.lan.bridges.get(id), frame);
+}
+
+function sendOverBridge(host: VmHost, bridge: Bridge | undefined, frame: ToSwitch): void {
+  if (bridge?.isOpen !== true) return;
+  const { conn, link } = bridge;
+  host.out.push({ kind: "send-switch", switch: bridge.switch, conn, frame, bridge: link });
 }
 
 /** Sends through the switch that last carried the session, which forwards to its home switch. */
@@ -76,7 +84,7 @@ export function announceIfDue(host: VmHost, vm: Vm): void {
   const { announcedGen: last } = vm;
   if (gen === null || isBooting || (sameGeneration(last, gen) && last?.n === gen.n)) return;
   vm.announcedGen = gen;
-  for (const id of host.lan.switches.keys()) announceTo(host, vm, id);
+  for (const id of host.lan.uplinks) announceTo(host, vm, id);
   if (!vm.isAnnounced)
     noteVm(host, { what: "vm", state: "announced", boot: vm.vmBoot.id, why: "runs" });
   vm.isAnnounced = true;
@@ -99,7 +107,7 @@ export function announceTo(host: VmHost, vm: Vm, id: SwitchId): void {
 
 /** @param isLost acknowledged writes of this boot are being discarded */
 export function withdraw(host: VmHost, vm: Pick<Vm, "vmBoot">, isLost: boolean): void {
-  for (const id of host.lan.switches.keys()) {
+  for (const id of host.lan.uplinks) {
     sendSwitch(host, id, { kind: "withdraw", vm: host.config.vm, vmBoot: vm.vmBoot, isLost });
   }
 }
@@ -117,7 +125,7 @@ export function onSwitchFrame(
     if (frame.vm === host.config.vm) sendSwitch(host, id, reply);
     return false;
   }
-  if (vm === null || !sameBoot(vm.vmBoot, frame.vmBoot)) return false;
+  if (vm === null || frame.kind === "bridged" || !sameBoot(vm.vmBoot, frame.vmBoot)) return false;
   switch (frame.kind) {
     case "client":
       if (vm.routes.get(homeOf(frame.session)) !== frame.route) {

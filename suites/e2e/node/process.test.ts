@@ -6,6 +6,7 @@
 
 import { readdirSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import t from "tap";
 import { WebSocket } from "ws";
 import type { HostFile, ProcessFile } from "../../../node/ports/process-file.ts";
@@ -59,7 +60,12 @@ await t.test(
     await s1.ask("quiesce");
     t.ok(s1.events.some((it) => it.what === "outputs" && it.fields["host"] === "b"));
     t.match((await b.ask("status")).fields, { right: "sole", derived: "simplex" });
-    t.equal(await ask(client, ["PING"]), null, "a quiesced switch accepts no client");
+    const asking = ask(client, ["PING"]);
+    const early = await Promise.race([asking, sleep(200, "waiting")]);
+    t.equal(early, "waiting", "a quiesced switch neither serves nor resets a new client");
+    await s1.ask("release");
+    await b.ask("release");
+    t.equal(await asking, "+PONG\r\n");
     for (const it of [b, s1, q1]) {
       await it.ask("stop");
       t.equal(await it.exited, EXIT.asked);

@@ -36,7 +36,7 @@ export interface Started {
   readonly events: ControlEvent[];
   readonly exited: Promise<number | NodeJS.Signals>;
   stderr(): string;
-  ask(kind: "quiesce" | "status" | "stop"): Promise<ControlDone>;
+  ask(kind: "quiesce" | "release" | "status" | "stop"): Promise<ControlDone>;
   /** Resolves with the first event, from the start, that fits. */
   event(fits: (event: ControlEvent) => boolean, what: string): Promise<ControlEvent>;
 }

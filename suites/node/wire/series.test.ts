@@ -126,8 +126,6 @@ await t.test("only a peer whose hello offers it is sent a series", async (t) => 
       send: (message) => void sent.push(message),
       flush: nothing,
       close: nothing,
-      pause: nothing,
-      resume: nothing,
     };
     const sender = createLanSender(link, TO_SWITCH);
     for (const frame of frames) sender.send(frame);

@@ -8,6 +8,7 @@ import { crc32 } from "node:zlib";
 import type { DiskContents } from "../../../../node/core/disk/ops.ts";
 import { createStore } from "../../../../node/core/disk/store.ts";
 import { invariant, unreachable } from "../../../../node/core/invariant.ts";
+import { bridgeFramesOf } from "../../../../node/core/pair/contract/bridged.ts";
 import type {
   HostConfig,
   HostEffect,
@@ -222,8 +223,7 @@ export class SimHost implements SimProcess {
   readonly #owner: LinkOwner = {
     state: { isAlive: () => this.core() !== null, isPaused: () => this.#standstill.all.isClosed() },
     deliver: (event) => {
-      const isClient = event.kind === "switch-frame" && event.frame.kind === "client";
-      if (isClient) this.#standstill.clients.pass(() => this.#deliver(event));
+      if (isClientInput(event)) this.#standstill.clients.pass(() => this.#deliver(event));
       else this.#deliver(event);
     },
   };
@@ -322,6 +322,17 @@ export class SimHost implements SimProcess {
     if (isCut) this.kill();
   }
 
+  #sendToSwitch(effect: Extract<HostEffect, { readonly kind: "send-switch" }>): void {
+    const { bridge, conn } = effect;
+    const frame = onRunClock(this.clock, effect.frame);
+    if (bridge === undefined) {
+      this.#switches.get(effect.switch)?.send(conn, frame);
+      return;
+    }
+    for (const piece of bridgeFramesOf(this.#options.config.vm, effect.switch, frame))
+      this.#paths.get(bridge)?.send(conn, piece);
+  }
+
   #start(effect: HostEffect): void {
     switch (effect.kind) {
       case "send-wan":
@@ -337,7 +348,7 @@ export class SimHost implements SimProcess {
         this.#services.get(effect.service)?.send(effect.conn, effect.frame);
         return;
       case "send-switch":
-        this.#switches.get(effect.switch)?.send(effect.conn, onRunClock(this.clock, effect.frame));
+        this.#sendToSwitch(effect);
         return;
       case "commit":
       case "read-volumes":
@@ -398,4 +409,11 @@ export class SimHost implements SimProcess {
   #drawIds(): readonly string[] {
     return Array.from({ length: IDS_AT_ONCE }, () => this.#ids.id());
   }
+}
+
+function isClientInput(event: HostInput): boolean {
+  if (event.kind === "switch-frame") return event.frame.kind === "client";
+  if (event.kind !== "peer-frame") return false;
+  const { body } = event.frame;
+  return body.kind === "from-switch" && body.frame.kind === "client";
 }

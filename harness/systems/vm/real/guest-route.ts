@@ -15,10 +15,14 @@ import { ROUTE_LEASE_PORT } from "../routes.ts";
 
 type Path = GuestRouteFile["paths"][number];
 
+const A_LINKS = ["alink0", "alink1"];
+
 /** Gives every switch a loop for each link that its clients' traffic may cross. */
 export function withLinkLoops(members: Members): Members {
   const routes = members.routes.map((route) =>
-    ["lan", "trunk"].includes(route.channel) ? { ...route, loopOwners: members.switches } : route,
+    ["lan", "trunk", ...A_LINKS].includes(route.channel)
+      ? { ...route, loopOwners: members.switches }
+      : route,
   );
   return { ...members, routes };
 }
@@ -40,7 +44,11 @@ export function guestRouteOf(name: string, { links }: AddressPlan): GuestRouteFi
       .filter(({ owner }) => owner === name)
       .map(({ listen, upstream }) => ({ link: id, dial: listen, listen: upstream })),
   );
-  return { leases, loops, paths: lans.map((lan) => pathOver(lan, trunk, name)) };
+  const aLinks = links.filter(({ channel }) => A_LINKS.includes(channel));
+  const bridges = lans
+    .filter(({ listener }) => listener === name)
+    .flatMap((lan) => aLinks.flatMap((aLink) => bridgeOver(lan, aLink) ?? []));
+  return { leases, loops, paths: [...lans.map((lan) => pathOver(lan, trunk, name)), ...bridges] };
 }
 
 /** Hosts dial their switches, so a request crosses a host's link backward. */
@@ -50,4 +58,19 @@ function pathOver(lan: LinkPlan, trunk: LinkPlan | undefined, from: string): Pat
   if (lan.listener === from || trunk === undefined) return { host, via: "lan", hops: [lastHop] };
   const direction = trunk.dialler === from ? "forward" : "backward";
   return { host, via: "trunk", hops: [{ link: trunk.id, direction }, lastHop] };
+}
+
+/** The path through the host of `lan` to its peer. Null if that host is no end of the A-link. */
+function bridgeOver(lan: LinkPlan, aLink: LinkPlan): Path | null {
+  const isForward = aLink.dialler === lan.dialler;
+  if (!isForward && aLink.listener !== lan.dialler) return null;
+  return {
+    host: isForward ? aLink.listener : aLink.dialler,
+    via: "bridge",
+    link: aLink.channel,
+    hops: [
+      { link: lan.id, direction: "backward" },
+      { link: aLink.id, direction: isForward ? "forward" : "backward" },
+    ],
+  };
 }

@@ -14,7 +14,7 @@ type SwitchEffect = Extract<HostEffect, { readonly kind: "send-switch" }>;
 
 export class Announcer {
   readonly #emit: (effect: HostEffect) => void;
-  /** The latest announcement for each switch. */
+  /** The latest announcement for each path to a switch. */
   readonly #latest = new Map<string, readonly [SwitchEffect, Announcement]>();
   #epoch: number | null = null;
 
@@ -23,7 +23,7 @@ export class Announcer {
   }
 
   announce(effect: SwitchEffect, announcement: Announcement): void {
-    this.#latest.set(effect.switch, [effect, announcement]);
+    this.#latest.set(`${effect.switch}/${effect.bridge ?? ""}`, [effect, announcement]);
     const epoch = this.#epoch;
     if (epoch === null) return;
     this.#emit({

@@ -19,6 +19,7 @@ import type {
   HostId,
   RandomId,
   ServiceId,
+  SwitchId,
   VmBoot,
   VmId,
   VolumeId,
@@ -32,6 +33,7 @@ import type {
   Position,
   SessionId,
 } from "../../machine/entry.ts";
+import type { BridgeSignal, HostFrame, SwitchFrame } from "../../switch/frames.ts";
 import type { Lba } from "../../units.ts";
 
 /** A path between the hosts: the replication links `alink0` and `alink1`, or `mgmt`. */
@@ -341,6 +343,18 @@ export type PeerBody =
   | { readonly kind: "reserve" }
   /** `shortage` is null if it did. */
   | { readonly kind: "reserved"; readonly shortage: string | null }
+  /** Outside any session: the receiver passes `frame` to that switch (guest/bridge.ts). */
+  | {
+      readonly kind: "to-switch";
+      readonly switch: SwitchId;
+      readonly frame: HostFrame | BridgeSignal;
+    }
+  /** Outside any session: a frame of that switch, which the sender passes on. */
+  | {
+      readonly kind: "from-switch";
+      readonly switch: SwitchId;
+      readonly frame: SwitchFrame | BridgeSignal;
+    }
   /** Closes the session. */
   | { readonly kind: "bye"; readonly reason: string };
 

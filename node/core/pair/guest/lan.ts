@@ -1,17 +1,28 @@
 /**
  * Handles this host's connections to the network switches, through which clients reach the VM. An
- * active host that loses them all moves the VM to its peer, if the peer still reaches one. The host
+ * active host that loses them all moves the VM to its peer, if the peer still reaches one. A VM that
+ * cannot migrate stays, and the peer carries its clients (bridge.ts). The host
  * calls `leaveSilentLanIfDue` after every event, and `onSwitchEvent` for those of a switch.
  */
 
+import type { FromSwitch } from "../../switch/frames.ts";
+import { bridgeId } from "../../vm/lan.ts";
 import { announceTo, onSwitchFrame, withdraw } from "../../vm/sessions.ts";
 import type { EventOf } from "../contract/contract.ts";
+import type { BodyOf } from "../contract/frames.ts";
 import { closeSession } from "../session/close.ts";
 import { isLanLost } from "../session/paths.ts";
 import { stopVm } from "../session/stop-vm.ts";
 import { alert, failoverRightOf, isHalted, isRedirected, syncedSession } from "../state/context.ts";
 import type { HostState } from "../state/host-state.ts";
-import type { OpenSession } from "../state/session.ts";
+import type { OpenSession, PathState } from "../state/session.ts";
+import {
+  maintainBridges,
+  onBridgeSignal,
+  passToPeer,
+  passToSwitch,
+  usesBridges,
+} from "./bridge.ts";
 
 /** Milliseconds. If the switch itself were down, the peer would have missed a probe too. */
 const SWITCH_ALIVE_WITHIN = 60;
@@ -20,6 +31,10 @@ const PEER_LAN_SILENCE = 1_000;
 
 /** This automatic move is cancelled if a switch returns before the peer has the VM. */
 export function leaveSilentLanIfDue(host: HostState): void {
+  if (usesBridges(host)) {
+    maintainBridges(host);
+    return;
+  }
   const { handover } = host.move;
   if (host.vm.kind !== "running" || isHalted(host)) return;
   if (!isLanLost(host)) {
@@ -74,7 +89,32 @@ export function onSwitchEvent(
     host.lan.disconnected(event.switch);
     return;
   }
-  const isRejected = onSwitchFrame(host, vm, event.switch, event.frame);
+  if (event.frame.kind === "bridged") passToPeer(host, event.switch, event.frame);
+  receive(host, event.switch, event.frame);
+}
+
+/** Handles a frame that crosses an A-link on its way to or from a switch. */
+export function onBridgeFrame(
+  host: HostState,
+  path: PathState,
+  body: BodyOf<"to-switch" | "from-switch">,
+): void {
+  if (body.kind === "to-switch") {
+    passToSwitch(host, path, body);
+    return;
+  }
+  const bridge = host.lan.bridges.get(bridgeId(body.switch, path.config.id));
+  if (bridge === undefined) return;
+  bridge.silentFor = 0;
+  const { frame } = body;
+  if (frame.kind === "open" || frame.kind === "close") onBridgeSignal(host, bridge, frame);
+  else if (bridge.isOpen) receive(host, bridge.id, frame);
+}
+
+/** @param uplink the name of a switch, or the id of a bridge */
+function receive(host: HostState, uplink: string, frame: FromSwitch): void {
+  const vm = host.vm.kind === "running" ? host.vm : null;
+  const isRejected = onSwitchFrame(host, vm, uplink, frame);
   // The peer is not running the VM, so the switch remembers a data generation of earlier disks.
   // Registering again raises this pair's generation above it.
   if (isRejected && syncedSession(host) !== null && isArming(host)) host.claim.requireRearm();

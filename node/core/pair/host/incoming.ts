@@ -14,6 +14,7 @@ import type { BodyOf, PathId, PeerBody, PeerFrame } from "../contract/frames.ts"
 import { FETCH_MAX } from "../contract/frames.ts";
 import { onFetched } from "../guest/boot.ts";
 import { onBye, onHandover } from "../guest/handover.ts";
+import { onBridgeFrame } from "../guest/lan.ts";
 import { onBlockFetched } from "../guest/reads.ts";
 import { acceptFrame, onHello } from "../handshake/hello.ts";
 import { onPeerDiskDead } from "../health/failed-disk.ts";
@@ -49,6 +50,10 @@ export function onPeerFrame(host: HostState, id: PathId, conn: number, frame: Pe
     onHello(host, path, frame.body);
     return;
   }
+  if (frame.body.kind === "to-switch" || frame.body.kind === "from-switch") {
+    onBridgeFrame(host, path, frame.body);
+    return;
+  }
   const session = acceptFrame(host, path, frame);
   if (session === null) return;
   // Each handler accepts the body of its own kind.
@@ -68,7 +73,7 @@ interface Arrival {
 }
 
 type FrameHandlers = {
-  readonly [Kind in Exclude<PeerBody["kind"], "hello">]: (
+  readonly [Kind in Exclude<PeerBody["kind"], "hello" | "to-switch" | "from-switch">]: (
     host: HostState,
     body: BodyOf<Kind>,
     arrival: Arrival,

@@ -265,6 +265,8 @@ function frameLine(frame: FromSwitch, isFull: boolean): string {
       );
       return `positions${isFull ? ` r${frame.route}` : ""}${list.join("")}`;
     }
+    case "bridged":
+      return `${frame.link} ${frame.frame.kind}`;
     case "ignored":
     case "beat":
       return frame.kind;
