@@ -9,9 +9,16 @@ import { type DiskFault, has, type RigWith } from "../../harness/rig/rig.ts";
 import { HarnessError, unreachable } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { fillVolumes } from "./container-faults.ts";
-import { DISK_PARTS, damagePart, PART_FLAG, SECTOR_DAMAGES } from "./disk-parts.ts";
+import {
+  type DamageProof,
+  DISK_PARTS,
+  damagePart,
+  PART_FLAG,
+  SECTOR_DAMAGES,
+} from "./disk-parts.ts";
 import { defineFault, type Proof } from "./fault.ts";
 import { powerCycle, powerOff, RESTART_FLAG, restartEntry, returnOf } from "./process-end.ts";
+import { repairWait } from "./repair-wait.ts";
 import { A_HOST, HOSTS, itsTarget, resolveHost, resolveHosts, targetSchema } from "./target.ts";
 import { lookAt, PLACE_FLAG, placeEntry, writtenBlocks } from "./written-blocks.ts";
 
@@ -253,6 +260,8 @@ export const rotDisk = defineFault({
     /** The first block to corrupt, as a position among the written blocks in thousandths. */
     place: placeEntry,
     restart: restartEntry,
+    /** With `restart: false`, the heal waits at most this long until the damage is repaired. */
+    repairWithinMs: v.optional(duration()),
   },
   flags: {
     how: { flag: "--how <kind>", help: SECTOR_DAMAGES.join(", ") },
@@ -260,28 +269,43 @@ export const rotDisk = defineFault({
     blocks: { flag: "--blocks <n>", help: "number of blocks" },
     place: PLACE_FLAG,
     restart: RESTART_FLAG,
+    repairWithinMs: {
+      flag: "--repair-within <time>",
+      help: "without a restart, the heal waits for the repair",
+      parse: "duration",
+    },
   },
   editsFiles: true,
   targets: A_HOST,
   impairs: itsTarget,
   vm: "one",
   damage: "silent",
-  async inject({ on, how = "flip", part = "data", blocks, place, restart = true }, rig) {
+  async inject(
+    { on, how = "flip", part = "data", blocks, place, restart = true, repairWithinMs },
+    rig,
+  ) {
     const target = resolveHost(on, rig);
     const isBlockFlip = how === "flip" && part === "data";
     if (!isBlockFlip && blocks > 1) {
       const message = "rot-disk: `blocks` needs `how: flip` and `part: data`";
       throw new HarnessError("BAD_SCENARIO", message, { hint: "Other damage hits one sector." });
     }
+    if (restart && repairWithinMs !== undefined) {
+      const message = "rot-disk: `repairWithinMs` needs `restart: false`";
+      throw new HarnessError("BAD_SCENARIO", message, {
+        hint: "A restart verifies the whole disk.",
+      });
+    }
     const comeBack = returnOf(target, rig);
     const at = rig.now();
-    const proof = isBlockFlip
+    const { offsets, ...proof } = isBlockFlip
       ? await flipBlocks(target, { blocks, place }, rig)
       : await damagePart(target, { how, part, place }, rig);
+    const untilRepaired = repairWait(target, { offsets, withinMs: repairWithinMs ?? 0 }, rig);
     return {
       target,
       at,
-      heal: () => (restart ? powerCycle(target, rig, comeBack) : Promise.resolve()),
+      heal: () => (restart ? powerCycle(target, rig, comeBack) : untilRepaired()),
       proof: () => proof,
     };
   },
@@ -291,7 +315,7 @@ async function flipBlocks(
   host: string,
   { blocks, place }: { readonly blocks: number; readonly place: number },
   rig: RigWith<"disks">,
-): Promise<Proof> {
+): Promise<DamageProof> {
   const written = lookAt(host, rig, (disk) => writtenBlocks(disk, place));
   const offsets = written.slice(0, blocks);
   const read = (): readonly string[] =>
@@ -300,5 +324,5 @@ async function flipBlocks(
   await rig.rotDisk(host, offsets);
   const changed = read().filter((byte, index) => byte !== before[index]).length;
   const why = `${changed} of ${written.length} written blocks were corrupted`;
-  return { hasBitten: changed > 0, why };
+  return { hasBitten: changed > 0, why, offsets };
 }

@@ -28,7 +28,7 @@ export const PART_FLAG = { flag: "--part <name>", help: DISK_PARTS.join(", ") } 
 
 /** `flip` changes one bit, `zero` erases a sector and `garble` changes every byte of one. */
 export const SECTOR_DAMAGES = ["flip", "zero", "garble"] as const;
-const SECTOR_BYTES = 512;
+export const SECTOR_BYTES = 512;
 
 export interface Damage {
   readonly how: (typeof SECTOR_DAMAGES)[number] | "truncate";
@@ -37,21 +37,27 @@ export interface Damage {
   readonly place: number;
 }
 
+export interface DamageProof extends Proof {
+  /** Offsets of bytes that changed, one in each damaged place. */
+  readonly offsets: readonly number[];
+}
+
 export async function damagePart(
   host: string,
   { how, part, place }: Damage,
   rig: RigWith<"disks">,
-): Promise<Proof> {
+): Promise<DamageProof> {
   const offset = lookAt(host, rig, (disk) => {
     // An empty bitmap has nothing to erase, but it can be garbled.
     const unused = how === "garble" ? rangesOf(disk, part)[0]?.[0] : undefined;
     return usedOffsetIn(disk, part, place) ?? unused ?? null;
   });
-  if (offset === null) return { hasBitten: false, why: `${host} has not written any ${part}` };
+  if (offset === null)
+    return { hasBitten: false, why: `${host} has not written any ${part}`, offsets: [] };
   const sector = offset - (offset % SECTOR_BYTES);
   const read = (): Buffer =>
     lookAt(host, rig, (disk) => {
-      const length = how === "truncate" ? Math.max(0, disk.size - sector) : SECTOR_BYTES;
+      const length = Math.min(SECTOR_BYTES, Math.max(0, disk.size - sector));
       return Buffer.from(disk.read(sector, length));
     });
   const before = read();
@@ -61,7 +67,11 @@ export async function damagePart(
   else await rig.eraseDisk(host, { offset, length: null });
   const hasBitten = !before.equals(read());
   const outcome = hasBitten ? "changed" : "did not change";
-  return { hasBitten, why: `${how} at byte ${offset} ${outcome} the ${part} of ${host}` };
+  return {
+    hasBitten,
+    why: `${how} at byte ${offset} ${outcome} the ${part} of ${host}`,
+    offsets: hasBitten ? [offset] : [],
+  };
 }
 
 function offsetsOfSector(sector: number): readonly number[] {

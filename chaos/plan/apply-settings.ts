@@ -8,19 +8,23 @@ import { isSimulated } from "../../harness/record/beds.ts";
 import { HarnessError } from "../../harness/support/errors.ts";
 import { bedsOf, systemOf } from "../../harness/systems/registry.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import { requireFeatures } from "../../harness/systems/vm/guests/support.ts";
+import { limitFor } from "./expectations-schema.ts";
 import { withLoad } from "./load.ts";
 import { completePlan, type Plan, sharedByVms } from "./plan.ts";
 import { refusalsOf, type Scenario } from "./scenario.ts";
 import { fieldsOf, type RunSettings } from "./settings.ts";
-import { defaultChecks, parseGuest, type SystemChoice } from "./system.ts";
+import { defaultChecks, parseGuest, parseSystem, type SystemChoice } from "./system.ts";
 import { MEMORY_PAGES, withGuestDefaults } from "./topology.ts";
 import { workloadFor } from "./workloads.ts";
 
 const VOLUME_BLOCKS_MIN = 768;
+/** A pass of a random plan's scrub over about 900 MB. */
+const NATIVE_SCRUB_MS = 120_000;
 
 /** @throws HarnessError BAD_SCENARIO if the guest or the load does not fit the random plan */
 export function applyToRandomPlan(drawn: Plan, settings: RunSettings): Plan {
-  const plan = withWorkload(withGuest(drawn, settings.guest), settings.workload);
+  const plan = withWorkload(withGuest(drawn, settings), settings.workload);
   return withLoad(plan, fieldsOf(settings, "load"));
 }
 
@@ -56,7 +60,7 @@ export function withoutBuiltInLimit(plan: Plan): Plan {
   return { ...plan, expect: { ...untimed(expect), ...ofVms } };
 }
 
-function withGuest(plan: Plan, guest: string | undefined): Plan {
+function withGuest(plan: Plan, { guest, option }: RunSettings): Plan {
   const choice = parseGuest({ system: plan.topology.system, guest });
   if (choice.guest === undefined) return plan;
   // Only the default guest is known to fit in less than the default memory, or in a tiny volume.
@@ -64,12 +68,34 @@ function withGuest(plan: Plan, guest: string | undefined): Plan {
   const volumeBlocks =
     guestOf(choice).defaults?.volumeBlocks ??
     Math.max(plan.topology.volumeBlocks, VOLUME_BLOCKS_MIN);
+  const options = { ...plan.topology.options, ...option };
+  const configured = parseSystem({ ...plan.topology, ...choice, options });
   const topology = withGuestDefaults(
-    { ...plan.topology, ...choice, memoryPages, volumeBlocks },
+    { ...plan.topology, ...configured, memoryPages, volumeBlocks },
     choice,
   );
-  guestOf(topology).validate?.(topology);
-  return { ...plan, topology };
+  const definition = guestOf(topology);
+  requireFeatures(definition, topology);
+  definition.validate?.(topology);
+  return definition.program === undefined
+    ? { ...plan, topology }
+    : atNativePace({ ...plan, topology });
+}
+
+/** A random plan's times suit the default guest, with its small volume and its cheap client. */
+function atNativePace(plan: Plan): Plan {
+  const { workload, topology } = plan;
+  const { probePeriodMs = workload.probePeriodMs, clientTimeoutMs } = guestOf(topology);
+  const spec = {
+    ...workload.spec,
+    ...(clientTimeoutMs !== undefined && { timeoutMs: clientTimeoutMs }),
+  };
+  const steps = plan.steps.map((step) => {
+    const isScrubbed =
+      "fault" in step && step.fault === "rot-disk" && "restart" in step && step.restart === false;
+    return isScrubbed ? { ...step, repairWithinMs: NATIVE_SCRUB_MS } : step;
+  });
+  return { ...plan, steps, workload: { ...workload, spec, probePeriodMs } };
 }
 
 function withWorkload(plan: Plan, name: string | undefined): Plan {
@@ -107,11 +133,7 @@ export function onSystem(scenario: Scenario, choice: SystemChoice, isBuiltIn: bo
 /**
  * @throws HarnessError BAD_SCENARIO if the scenario names another guest, or this one cannot run it
  */
-export function onGuest(
-  scenario: Scenario,
-  guest: string | undefined,
-  isBuiltIn: boolean,
-): Scenario {
+export function onGuest(scenario: Scenario, guest: string | undefined): Scenario {
   if (guest === undefined) return scenario;
   const hint = "See docs/guides/guests.md.";
   if (scenario.guest !== undefined && guestOf(scenario) !== guestOf({ guest })) {
@@ -119,29 +141,21 @@ export function onGuest(
       hint,
     });
   }
-  const isAdapted = isBuiltIn && guestOf({ guest }).program !== undefined;
-  const moved = { ...scenario, guest, expect: isAdapted ? ofNative(scenario) : scenario.expect };
+  const moved = { ...scenario, guest };
+  requireFeatures(guestOf(moved), { ...scenario, ...scenario.topology });
   const refusals = new Set(refusalsOf(moved).map(({ why }) => why));
   if (refusals.size === 0) return moved;
   throw new HarnessError("BAD_SCENARIO", [...refusals].join("; "), { hint });
 }
 
 /**
- * Adapts a built-in scenario's expectations to a native guest: an ordinary program, such as
- * PostgreSQL, in place of a WebAssembly module. The downtime limit is dropped, because it leaves no
- * time for the program's own recovery. If the active host loses its disk or LAN, such a program is
- * rebooted on the peer, not moved live.
+ * A built-in scenario's downtime limit allows neither for a native guest's own recovery nor for its
+ * longer failure timeout. The plan records the limit that is left out, and the result names it.
+ * Every other expectation applies as written.
  */
-function ofNative({ expect, steps }: Scenario): Scenario["expect"] {
-  const { interruptionMaxMs: _limit, ...untimed } = expect;
-  const isMoved = steps.some(
-    (step) =>
-      "fault" in step &&
-      "on" in step &&
-      step.on === "active" &&
-      (step.fault === "break-disk" || ("channels" in step && String(step.channels) === "lan")),
-  );
-  if (!isMoved) return untimed;
-  const { resets: _resets, unserved: _unserved, ...rest } = untimed;
-  return { ...rest, boots: 1 };
+export function withoutNativeLimit(plan: Plan): Plan {
+  const { interruptionMaxMs, ...expect } = plan.expect;
+  const omittedLimitMs = limitFor(interruptionMaxMs, plan.bed);
+  if (omittedLimitMs === undefined || guestOf(plan.topology).program === undefined) return plan;
+  return { ...plan, expect, omittedLimitMs };
 }

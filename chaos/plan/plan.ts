@@ -110,6 +110,8 @@ const planSchema = v.strictObject({
   isDeadlineOpen: v.exactOptional(v.boolean()),
   checks: v.pipe(v.array(wordSchema), v.minLength(1)),
   expect: v.optional(expectationsSchema, {}),
+  /** A built-in scenario's downtime limit that does not apply to this guest. */
+  omittedLimitMs: v.exactOptional(v.pipe(v.number(), v.minValue(0))),
   /** Limits from the command line. */
   gates: v.exactOptional(gatesSchema),
   /**

@@ -12,6 +12,7 @@ import { HarnessError } from "../../harness/support/errors.ts";
 import { duration, wholeNumber } from "../../harness/support/input/quantities.ts";
 import { hasCapability, systemOf } from "../../harness/systems/registry.ts";
 import { type GuestChoice, guestOf } from "../../harness/systems/vm/guests/registry.ts";
+import { requireFeatures } from "../../harness/systems/vm/guests/support.ts";
 import { forkRandom } from "../../harness/workload/forked-random.ts";
 import { DEFAULT_POLICY } from "../../node/core/pair/contract/policy.ts";
 import { SMALL_BLOCKS_MAX, VOLUME_BLOCKS_MAX } from "../../node/core/units.ts";
@@ -110,6 +111,7 @@ export function clusterSpec(
     level,
     preferred: preferred === "any" ? random : preferred,
   });
+  requireFeatures(guestOf(spec), spec);
   admitDr(spec);
   if (spec.volumeBlocks > SMALL_BLOCKS_MAX && guestOf(spec).wasm !== undefined) {
     const message = `topology.volumeBlocks must be at most ${SMALL_BLOCKS_MAX} for this guest`;

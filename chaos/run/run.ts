@@ -21,6 +21,7 @@ import type { Injection } from "./timeline/injections.ts";
 import { Search, type SearchLimits } from "./timeline/search.ts";
 import { takeSteps } from "./timeline/timeline.ts";
 import { HANDED_OVER } from "./verdict/evidence.ts";
+import { watchGuestFailures } from "./verdict/guest-failures.ts";
 import { isRandomOnServer } from "./verdict/promises.ts";
 
 /** Starts the plan's bed, which writes `history.ndjson` and logs into the existing run folder. */
@@ -142,12 +143,14 @@ async function perform(plan: Plan, record: RunRecord, options: RunOptions): Prom
       : (timeUp ?? options.signal);
   let session: RunSession | null = null;
   let search: Search | undefined;
+  let stopWatch: (() => void) | undefined;
   try {
     const start = { runDir: record.folder, scenario: plan.scenario, plan, onProgress, signal };
     const faults = faultsOf(plan.topology);
     const rig = await startBed(plan.topology, start);
     session = new RunSession(rig, { plan, record, faults, onProgress, signal });
     await session.untilRedundant();
+    if (rig.real !== undefined) stopWatch = watchGuestFailures(rig, onProgress);
     const workload = await session.startLoad();
     const { injections } = session;
     search =
@@ -162,6 +165,8 @@ async function perform(plan: Plan, record: RunRecord, options: RunOptions): Prom
     if (limits !== undefined && failure instanceof Interrupted)
       session?.unguardedRig.report("cut-short", { by: isTimeUp ? "time-limit" : "interrupt" });
     return { session, failure, isOverdue: isTimeUp && search?.hasStartedInTime === true };
+  } finally {
+    stopWatch?.();
   }
 }
 

@@ -6,7 +6,9 @@ import { CHECKERS } from "../../../harness/check/registry.ts";
 import { protectionLevelOf } from "../../../harness/record/level.ts";
 import { escapeControls } from "../../../harness/support/input/escape.ts";
 import { loadSystem, SYSTEMS, systemOf } from "../../../harness/systems/registry.ts";
-import { GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
+import type { GuestDefinition } from "../../../harness/systems/vm/guests/guest.ts";
+import { GUEST_FILES, GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
+import { FEATURES, levelsOf } from "../../../harness/systems/vm/guests/support.ts";
 import { FILE_WORKLOAD, HTTP_WORKLOAD, WORKLOADS } from "../../../harness/workload/registry.ts";
 import { STORAGE } from "../../../node/core/pool/contract.ts";
 import { wrap } from "../../../reports/support/screen.ts";
@@ -63,13 +65,42 @@ function catalogueOf(choice: Choice) {
   const systems = SYSTEMS.map(({ name, summary, options: own, contenders = {} }) => {
     return { name, summary, options: Object.keys(own), compare: Object.keys(contenders) };
   });
-  const guests = GUESTS.map(({ name, summary, beds }) => ({ name, summary, beds }));
+  const guests = GUESTS.map(describeGuest);
+  const guestFiles = GUEST_FILES.map(describeGuest);
   const workloads = [...WORKLOADS, HTTP_WORKLOAD, FILE_WORKLOAD].map((workload) => {
     const { name, summary = name, needs = [], options: own = {} } = workload;
     return { name, summary, needs, options: Object.keys(own) };
   });
   const ofTable = cells.length === 0 ? undefined : cells;
-  return { cells: ofTable, scenarios, faults, links, checkers, systems, guests, workloads };
+  return {
+    cells: ofTable,
+    scenarios,
+    faults,
+    links,
+    checkers,
+    systems,
+    guests,
+    guestFiles,
+    workloads,
+  };
+}
+
+interface ListedGuest extends Pick<GuestDefinition, "name" | "summary" | "beds" | "refusals"> {
+  readonly levels: readonly number[];
+}
+
+function describeGuest(guest: GuestDefinition): ListedGuest {
+  const { name, summary, beds, refusals } = guest;
+  return { name, summary, beds, levels: levelsOf(guest), refusals };
+}
+
+function guestRow({ name, summary, beds, levels, refusals }: ListedGuest): Row {
+  const features = (["dr", "vms"] as const).filter((feature) => refusals[feature] === undefined);
+  const works = [
+    `Level ${levels.join(", ")}`,
+    ...features.map((feature) => FEATURES[feature].label),
+  ];
+  return { name, text: `${summary}; ${works.join(", ")}; beds: ${beds.join(", ")}` };
 }
 
 type Sections = Readonly<Record<string, readonly Row[]>>;
@@ -85,7 +116,7 @@ function sectionsOf(catalogue: Catalogue) {
       const settings = options.length === 0 ? "" : `; options: ${options.join(", ")}`;
       return { name, text: `${summary}${settings}; in compare: ${compare.join(", ")}` };
     }),
-    Guests: guests.map(({ name, summary }) => ({ name, text: summary })),
+    Guests: [...guests, ...catalogue.guestFiles].map(guestRow),
     Workloads: workloads.map(workloadRow),
   } satisfies Sections;
 }

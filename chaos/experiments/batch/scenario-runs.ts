@@ -30,13 +30,14 @@ import {
   onGuest,
   onSystem,
   withoutBuiltInLimit,
+  withoutNativeLimit,
 } from "../../plan/apply-settings.ts";
 import { loadScenario, scenarioNames } from "../../plan/catalogue.ts";
 import { cellScenario, partsOfCell } from "../../plan/cells.ts";
 import type { BedName } from "../../plan/choices.ts";
 import { UnfitWorkload } from "../../plan/load.ts";
 import { type Plan, planRun } from "../../plan/plan.ts";
-import { rateOf, withOpenRate } from "../../plan/rate.ts";
+import { rateOf, withGuestRate, withOpenRate } from "../../plan/rate.ts";
 import { onSites, requireRunnableOnSites } from "../../plan/real-sites.ts";
 import { type Scenario, scenarioFrom } from "../../plan/scenario.ts";
 import { fieldsOf, givenIn, type RunSettings, wordsOf } from "../../plan/settings.ts";
@@ -116,7 +117,7 @@ export function prepareRuns(asked: RunsAsked, place: Place): ScenarioRuns {
     ...plans,
     planFor(seed) {
       const plan = applyGates(plans.planFor(seed), asked);
-      return isBuiltIn ? withoutBuiltInLimit(plan) : plan;
+      return isBuiltIn ? withoutNativeLimit(withoutBuiltInLimit(plan)) : plan;
     },
     parts: () =>
       new Map(
@@ -160,12 +161,12 @@ export function refuseWithoutDevices(plan: Plan, { env }: Place): void {
 }
 
 /** Turns a refusal of the harness into a reason to skip the scenario. */
-function orNotRunnable<Value>(name: string, act: () => Value, hint?: string): Value {
+function orNotRunnable<Value>(name: string, act: () => Value): Value {
   try {
     return act();
   } catch (error: unknown) {
     if (!(error instanceof HarnessError)) throw error;
-    throw new NotRunnable(name, `${name}: ${error.message}`, hint ?? error.hint, error);
+    throw new NotRunnable(name, `${name}: ${error.message}`, error.hint, error);
   }
 }
 
@@ -227,7 +228,9 @@ function plansOf(asked: RunsAsked, cwd: string): Plans {
 
 /** Random plans for Faultline's own hosts. The seed also picks the cluster's configuration. */
 function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): Plans {
-  const { name, bed = "sim", level, guest, bootMs = 0 } = asked;
+  const { name, level, guest, bootMs = 0 } = asked;
+  const { beds, program } = guestOf({ guest });
+  const bed = asked.bed ?? beds.find(isSimulated) ?? "local";
   const profile = profileNamed(name);
   const system = asked.system === undefined ? (named ?? systemOf({})) : systemOf(asked);
   const isOwn = system.random?.scenario !== undefined;
@@ -235,7 +238,7 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
     const hint = `Use swarm/everything --system ${system.name}.`;
     throw new UsageError(`${system.name} has no profile ${name}`, hint);
   }
-  if (asked.option !== undefined) {
+  if (asked.option !== undefined && program === undefined) {
     throw new UsageError("a profile draws the cluster's options itself", "Leave --option out.");
   }
   if (bootMs !== 0) {
@@ -253,7 +256,10 @@ function builtInProfile(asked: RunsAsked, named: SystemDefinition | undefined): 
     const fields = { system: system.name, level, swarm: true, ...system.random?.scenario?.(seed) };
     return planRun(scenarioFrom(name, fields), { seed, bed });
   };
-  const planFor = (seed: number): Plan => applyToRandomPlan(draw(seed), asked);
+  const planFor = (seed: number): Plan => {
+    const plan = applyToRandomPlan(draw(seed), asked);
+    return asked.rate === undefined ? withGuestRate(plan) : plan;
+  };
   return { name, title: "Random faults", bed, planFor };
 }
 
@@ -267,7 +273,7 @@ function scenarioFor(name: string, choice: SystemChoice, cwd: string): Scenario 
   parseSystem({ system: system ?? scenario.system, options, guest: guest ?? scenario.guest });
   const isBuiltIn = scenarioNames().includes(name);
   return orNotRunnable(scenario.name, () =>
-    onGuest(onSystem(scenario, { system, options }, isBuiltIn), guest, isBuiltIn),
+    onGuest(onSystem(scenario, { system, options }, isBuiltIn), guest),
   );
 }
 
@@ -275,8 +281,7 @@ function bedOf({ name, beds, system, guest }: Scenario, bed: BedName | undefined
   const { beds: guestBeds } = guestOf({ guest });
   const asked = bed ?? beds.find((bed) => guestBeds.includes(bed)) ?? beds[0];
   const chosen = asked && bedFor({ system }, asked);
-  const hint = `Use --bed ${guestBeds.join(" or --bed ")}.`;
-  if (chosen !== undefined) orNotRunnable(name, () => requireGuestBed({ guest }, chosen), hint);
+  if (chosen !== undefined) orNotRunnable(name, () => requireGuestBed({ guest }, chosen));
   // A scenario that is written for child processes runs in containers and at real sites too.
   const isLikeLocal = usesContainers(chosen) || usesRealSites(chosen);
   const isListed = beds.some(

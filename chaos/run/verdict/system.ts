@@ -48,6 +48,14 @@ export function checkSystem(
   const { ran, missed } = describeTally(tallyFaults(events));
   const tally = `Of the random faults, ${ran}.${missed && ` Never ran: ${missed}.`}`;
   const hasTally = isRandomOnServer(plan) && plan.steps.length > 0;
-  const notes = hasTally ? { notes: [tally, ...(facts.notes ?? [])] } : {};
+  const added = [...(hasTally ? [tally] : []), ...omittedLimitNotes(plan)];
+  const notes = added.length > 0 ? { notes: [...added, ...(facts.notes ?? [])] } : {};
   return { checks: [...ofGuest, ...own], system: { name, ...facts, ...notes }, ...outages };
+}
+
+function omittedLimitNotes({ omittedLimitMs, gates }: Plan): readonly string[] {
+  if (omittedLimitMs === undefined || gates?.maxDowntimeMs !== undefined) return [];
+  return [
+    `The scenario's downtime limit of ${omittedLimitMs} ms was not checked: it does not allow for this program's recovery and failure timeout. Set your own with --max-downtime.`,
+  ];
 }

@@ -12,6 +12,7 @@ import { messageOf } from "../../../harness/support/errors.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { evidenceOf } from "./evidence.ts";
 import { type Judged, NOTHING_JUDGED } from "./facts.ts";
+import { lastingGuestFailure } from "./guest-failures.ts";
 import { judge } from "./judge.ts";
 import { checkProcesses } from "./processes.ts";
 
@@ -23,6 +24,12 @@ interface Seen {
 }
 
 const INTERRUPTED = { name: "run", verdict: "unknown", why: "the run was interrupted" } as const;
+
+function interrupted(events: readonly RunEvent[]): CheckResult {
+  const failure = lastingGuestFailure(events);
+  if (failure === null) return INTERRUPTED;
+  return { ...INTERRUPTED, why: `${INTERRUPTED.why} while the guest was down: ${failure}` };
+}
 
 /** The time since the last success tells a hung system from a limit that was merely too short. */
 function outOfTime(lines: readonly HistoryLine[], cutAt: Micros): CheckResult {
@@ -47,7 +54,10 @@ export function judgeUnfinished(plan: Plan, seen: Seen, end: UnfinishedEnd): Jud
   const isOpen = causes.length === 0;
   const checks = [...causes, ...soFar.checks];
   if (isOpen && end !== "interrupted") return { ...soFar, verdict: "broken" };
-  if (isOpen) checks.push(cut?.by === "time-limit" ? outOfTime(seen.lines, cut.at) : INTERRUPTED);
+  if (isOpen)
+    checks.push(
+      cut?.by === "time-limit" ? outOfTime(seen.lines, cut.at) : interrupted(seen.events),
+    );
   return { ...soFar, checks, verdict: composeVerdict(checks) };
 }
 

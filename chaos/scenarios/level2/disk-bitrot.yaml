@@ -8,8 +8,21 @@ topology:
   policy: { scrubKBps: 8000 }
 workload: reference
 steps:
-  - { atMs: 0, fault: rot-disk, on: active, blocks: 4, place: 0, forMs: 3s, restart: false }
-  - { atMs: 3s, fault: rot-disk, on: standby, blocks: 4, place: 0, forMs: 3s, restart: false }
+  - atMs: 0
+    fault: rot-disk
+    on: active
+    blocks: 4
+    restart: false
+    forMs: 3s
+    repairWithinMs: 10m
+  # The same blocks on the other disk, once the first has good copies again.
+  - when: { after: healed }
+    fault: rot-disk
+    on: standby
+    blocks: 4
+    restart: false
+    forMs: 3s
+    repairWithinMs: 10m
 converge: duplex
 budget: inside
 expect:

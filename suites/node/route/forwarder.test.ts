@@ -63,7 +63,7 @@ async function connected(t: Test) {
   const client = dial();
   t.teardown(() => client.destroy());
   const guest = await waitFor(() => guests[0]);
-  return { clock, replies, lease, forwarder, follow, dial, client, guest };
+  return { clock, replies, lease, forwarder, follow, dial, client, guest, guests };
 }
 
 function collect(socket: Socket): () => string {
@@ -141,12 +141,25 @@ await t.test("a new path retransmits once and in order what the old one holds", 
   t.equal(atGuest(), "onetwothree");
 });
 
-await t.test("clients are reset when their boot ends, or no host is reachable", async (t) => {
+await t.test("clients are reset when their boot ends, or no host serves it", async (t) => {
   const { client, forwarder, follow, dial } = await connected(t);
   t.equal(forwarder.resetConnections(), 1);
   t.match(await once(client.resume(), "error"), [{ code: "ECONNRESET" }]);
   follow(null);
+  forwarder.setLease("a", null);
   t.match(await once(dial().resume(), "error"), [{ code: "ECONNRESET" }]);
+});
+
+await t.test("a new client waits for a path to a host that serves", async (t) => {
+  const { forwarder, follow, dial, guests } = await connected(t);
+  follow(null);
+  const client = dial().on("error", () => undefined);
+  t.teardown(() => client.destroy());
+  client.resume().end("early");
+  await waitFor(() => client.destroyed || forwarder.connectionCount === 2);
+  t.equal(forwarder.connectionCount, 2);
+  follow(CLEAR_PATH);
+  t.equal(String(await buffer(await waitFor(() => guests[1]))), "early");
 });
 
 await t.test("a revocation that is read one turn after a reply still stops it", async (t) => {

@@ -6,12 +6,14 @@ import { apiReference } from "./api.ts";
 import { catalogue } from "./catalogue.ts";
 import { cliReference } from "./cli.ts";
 import { faultReference } from "./faults.ts";
+import { guestTable } from "./guests.ts";
 import { code, table, withGenerated } from "./markdown.ts";
 
 /** Each page as it should be, by its path from the root of the repository. */
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const parts = {
     "README.md": readSection("headline").replace(/^## .*\n+/, ""),
+    "docs/guides/guests.md": guestTable(),
     "docs/reference/api.md": apiReference(),
     "docs/reference/catalogue.md": catalogue(),
     "docs/reference/cli.md": await cliReference(),

@@ -19,7 +19,10 @@ const URL_PATTERN = new RegExp(
 );
 
 /** A returned `problem` must not repeat the text, which may hold a password. */
-export function parseClientUrl(text: string): ClientUrl | { readonly problem: string } {
+export function parseClientUrl(
+  text: string,
+  defaultPort?: number,
+): ClientUrl | { readonly problem: string } {
   if (/^[^/]*\/\/[^@]*:.*@/s.test(text))
     return {
       problem:
@@ -33,7 +36,7 @@ export function parseClientUrl(text: string): ClientUrl | { readonly problem: st
     return { problem: `must look like etcd://service:2379, with one of ${schemes}` };
   }
   const pairs = list.split(",").map((host) => host.split(":"));
-  const last = pairs.at(-1)?.[1] ?? protocol?.port ?? PLAIN_SCHEMES[scheme];
+  const last = pairs.at(-1)?.[1] ?? defaultPort ?? protocol?.port ?? PLAIN_SCHEMES[scheme];
   const hosts = pairs.map(([host = "", port = last]) => ({ host, port: Number(port) }));
   if (hosts.some(({ port }) => port < 1 || port > 65_535))
     return { problem: "needs a port from 1 to 65535" };

@@ -6,22 +6,18 @@
 
 import type { MachineTraits } from "../../../../node/core/machine/traits.ts";
 import type { Endpoint } from "../../../../node/ports/process-file.ts";
-import type { BedName } from "../../../record/beds.ts";
 import type { CheckResult } from "../../../record/types.ts";
 import type { SystemRecord } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import type { GuestClient } from "../../../workload/contract.ts";
 import type { HostedProgram } from "./native/contract.ts";
+import type { Support } from "./support.ts";
 
-export interface GuestDefinition {
+export interface GuestDefinition extends Support {
   /** Also identifies the data on its volume: hosts and data folders refuse another name. */
   readonly name: string;
   /** One line for `faultline list`. */
   readonly summary: string;
-  /** The test beds that it runs in: the simulator, local processes or containers. */
-  readonly beds: readonly BedName[];
-  /** Why it runs in no other bed. */
-  readonly whyNotElsewhere?: string;
   /** Path of its WebAssembly module. A native guest has none. */
   wasm?(): string;
   /** Set for a stand-in, which the simulator runs in place of a machine with these traits. */

@@ -4,10 +4,11 @@
  */
 import { builtFile } from "../../../support/package-paths.ts";
 import type { GuestDefinition } from "./guest.ts";
+import { supportExcept } from "./support.ts";
 
 export const kv: GuestDefinition = {
   name: "kv",
   summary: "a key-value store that speaks the Redis protocol (the default)",
-  beds: ["local", "sim", "compose", "ssh"],
+  ...supportExcept({}),
   wasm: () => builtFile("node/guests/kv.wasm"),
 };

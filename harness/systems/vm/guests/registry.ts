@@ -25,6 +25,13 @@ export const GUESTS: readonly GuestDefinition[] = [kv, sqlite, postgres, redis];
 /** These test Faultline's own hosts in the simulator, and are not listed. */
 const STAND_INS: readonly GuestDefinition[] = [uncached];
 
+/** One example of each kind of file that `--guest` takes. */
+export const GUEST_FILES: readonly GuestDefinition[] = [
+  { ...recordedNative("./app.mjs"), summary: "your own program" },
+  { ...recordedImage("vm.qcow2"), name: "./vm.qcow2", summary: "your own VM image" },
+  { ...recordedGuest("app.wasm"), name: "./app.wasm", summary: "your own WebAssembly module" },
+];
+
 export type GuestChoice = Pick<ClusterSpec, "guest">;
 
 /** Users' guests by the absolute path of their file. */
@@ -93,11 +100,12 @@ export function bootMsOf(spec: Pick<ClusterSpec, "guest" | "bootDelayMs" | "opti
 
 /** @throws HarnessError BAD_SCENARIO if the guest does not run in this bed */
 export function requireGuestBed(choice: GuestChoice, bed: BedName): void {
-  const { name, beds, whyNotElsewhere } = guestOf(choice);
+  const { name, beds, refusals } = guestOf(choice);
   // The test bed of a user's compose file runs no VM, whatever the guest.
   if (beds.includes(bed) || usesServices(bed)) return;
-  const why = whyNotElsewhere === undefined ? "" : `: ${whyNotElsewhere}`;
+  const refusal = refusals[bed];
+  const why = refusal === undefined ? "" : `: ${refusal.why}`;
   throw new HarnessError("BAD_SCENARIO", `the guest ${name} does not run in bed ${bed}${why}`, {
-    hint: `Use bed ${beds.join(" or ")}.`,
+    hint: refusal?.instead ?? `Use bed ${beds.join(" or ")}.`,
   });
 }

@@ -6,6 +6,7 @@ import { checkIntegrity } from "../../../check/integrity.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { builtFile } from "../../../support/package-paths.ts";
 import type { GuestDefinition } from "./guest.ts";
+import { supportExcept } from "./support.ts";
 
 const MINIMUM = { memoryPages: 32, volumeBlocks: 64 } as const;
 
@@ -13,7 +14,7 @@ const MINIMUM = { memoryPages: 32, volumeBlocks: 64 } as const;
 export const sqlite: GuestDefinition = {
   name: "sqlite",
   summary: 'SQLite 3.50 in WebAssembly; reach it with redis-cli SQL "..."',
-  beds: ["local", "sim", "compose", "ssh"],
+  ...supportExcept({}),
   wasm: () => builtFile("node/guests/sqlite.wasm"),
   client: { dialect: "sqlite" },
   probePeriodMs: 10,

@@ -2,21 +2,34 @@
 import { PROGRAM_TRAITS } from "../../../../node/core/machine/traits.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import type { GuestDefinition } from "./guest.ts";
+import { supportExcept } from "./support.ts";
 
 const NO_MEMORY = "the host has no access to a native program's memory";
 const VOLUME_BLOCKS_MIN = 512;
+const PAIR_ONLY = {
+  why: "it runs only as the one VM of a Level 2 pair",
+  instead: "Use --level 2, or another guest.",
+};
+const SIM_ONLY = { why: "it is a simulated program", instead: "Use --bed sim, or --guest redis." };
 
 export const uncached: GuestDefinition = {
   name: "uncached",
   summary: "a simulated native program that reads its disk for every request",
-  beds: ["sim"],
+  ...supportExcept({
+    level1: PAIR_ONLY,
+    level3: PAIR_ONLY,
+    dr: PAIR_ONLY,
+    vms: PAIR_ONLY,
+    local: SIM_ONLY,
+    compose: SIM_ONLY,
+    ssh: SIM_ONLY,
+  }),
   simulatedAs: PROGRAM_TRAITS,
   client: { dialect: "uncached" },
   unsupported: { "memory-bitflip": NO_MEMORY },
-  validate({ level, system = "pair", dr, vms = [], volumeBlocks }) {
-    const isPlainPair = level === 2 && system === "pair" && dr === undefined && vms.length <= 1;
-    if (isPlainPair && volumeBlocks >= VOLUME_BLOCKS_MIN) return;
-    const message = `the guest uncached runs only as the one VM of a Level 2 pair, on ${VOLUME_BLOCKS_MIN} blocks or more`;
-    throw new HarnessError("BAD_SCENARIO", message, { hint: "Use --level 2, or another guest." });
+  validate({ volumeBlocks }) {
+    if (volumeBlocks >= VOLUME_BLOCKS_MIN) return;
+    const message = `the guest uncached needs ${VOLUME_BLOCKS_MIN} blocks or more`;
+    throw new HarnessError("BAD_SCENARIO", message, { hint: "Raise topology.volumeBlocks." });
   },
 };

@@ -6,6 +6,7 @@ import { GuestRefused } from "../../../../node/machine/guest-refused.ts";
 import { createMachineFactory } from "../../../../node/machine/machine.ts";
 import { HarnessError, messageOf } from "../../../support/errors.ts";
 import type { GuestDefinition } from "./guest.ts";
+import { supportExcept } from "./support.ts";
 
 const MODULE_BYTES_MAX = 256 * 1024 * 1024;
 
@@ -14,8 +15,9 @@ export function recordedGuest(path: string): GuestDefinition {
   return {
     name: basename(path),
     summary: path,
-    // Containers cannot read the file.
-    beds: ["local", "sim", "ssh"],
+    ...supportExcept({
+      compose: { why: "containers cannot read its file", instead: "Use --bed local." },
+    }),
     wasm: () => path,
   };
 }

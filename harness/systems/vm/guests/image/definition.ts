@@ -7,17 +7,15 @@
  * active host runs on that volume. Here the program is QEMU.
  */
 import { basename } from "node:path";
-import { fileURLToPath } from "node:url";
 import { BLOCK_SIZE } from "../../../../../node/core/units.ts";
 import type { ClusterSpec } from "../../../../rig/rig.ts";
 import { HarnessError } from "../../../../support/errors.ts";
 import { MIB } from "../../../../support/input/text-file.ts";
-import { PROTOCOLS } from "../../../external/protocols/registry.ts";
-import { type ClientUrl, parseClientUrl } from "../../../stack/setup/client-url.ts";
+import type { ClientUrl } from "../../../stack/setup/client-url.ts";
 import type { GuestDefinition } from "../guest.ts";
 import type { NativeProgram } from "../native/contract.ts";
 import { recordedNative } from "../native/definition.ts";
-import { startupMessage } from "../native/postgres.ts";
+import { clientOfUrl, parseGuestUrl, readinessOf } from "../native/url-client.ts";
 import { type Image, readImage } from "./header.ts";
 import { bootCommand, copyCommand, QEMU } from "./qemu.ts";
 
@@ -26,17 +24,6 @@ const RANGES = { memoryMB: [64, 1_048_576], cpus: [1, 64] } as const;
 /** The port on each host that QEMU forwards to the application in the VM. */
 const HOST_PORT = 7_483;
 const EXAMPLE = "Example: --guest ./server.qcow2 --option client=redis://vm:6379";
-
-type Readiness = Pick<NativeProgram, "ping" | "ready">;
-
-/** QEMU accepts every connection itself, so only a reply shows that the application serves. */
-function readinessOf({ scheme, user = "postgres" }: ClientUrl): Readiness {
-  // Redis and PostgreSQL refuse clients while they recover. A refused login counts as ready, so
-  // that the client reports it.
-  if (scheme === "redis") return { ping: "EXISTS ready\r\n", ready: /^(?!-LOADING)./ };
-  if (scheme === "postgres") return { ping: startupMessage(user), ready: /^R|\0C(?!57P03)\w{5}\0/ };
-  return { ping: "GET / HTTP/1.0\r\n\r\n", ready: /^(?!HTTP\S+ 50[234])./s };
-}
 
 export function isImageFile(path: string): boolean {
   return /\.(qcow2|raw|img)$/i.test(path);
@@ -75,33 +62,16 @@ export function loadImageGuest(path: string): GuestDefinition {
     },
     withOptions(options) {
       const url = clientUrlOf(options);
-      const { scheme, user, path: database, hosts } = url;
-      const protocol = PROTOCOLS.get(scheme);
       const program: NativeProgram = {
         ...base,
         ...readinessOf(url),
         startTimeoutMs: Number(options["startMs"] ?? OPTIONS.startMs),
         install: () => copyCommand(image),
-        command: (node) => bootCommand(node, hosts[0]?.port ?? 0),
+        command: (node) => bootCommand(node, url.hosts[0]?.port ?? 0),
       };
-      const client = {
-        module: fileURLToPath(new URL("./client.js", import.meta.url)),
-        export: "driver",
-        operations: protocol === undefined ? null : (protocol.operations ?? []),
-        settings: { scheme, ...(user && { user }), ...(database && { path: database }) },
-      };
-      return { program, client, clientCommand: (vm) => commandFor(url, vm) };
+      return { program, ...clientOfUrl(url) };
     },
   };
-}
-
-function commandFor(
-  { scheme, user = "postgres" }: ClientUrl,
-  vm: { address: string; port: number },
-): string | null {
-  if (scheme === "redis") return `redis-cli -h ${vm.address} -p ${vm.port}`;
-  if (scheme === "postgres") return `psql -h ${vm.address} -p ${vm.port} -U ${user}`;
-  return scheme === "http" ? `curl http://${vm.address}:${vm.port}/` : null;
 }
 
 function clientUrlOf({ client = "" }: Readonly<Record<string, unknown>>): ClientUrl {
@@ -109,10 +79,8 @@ function clientUrlOf({ client = "" }: Readonly<Record<string, unknown>>): Client
     throw new HarnessError("BAD_SCENARIO", `the option client ${why}`, { hint: EXAMPLE });
   };
   if (client === "") refuse("must give the protocol and port of the application in the image");
-  const url = parseClientUrl(String(client));
-  if ("problem" in url) return refuse(url.problem);
-  const isCluster = url.hosts.length > 1 || PROTOCOLS.get(url.scheme)?.monitor !== undefined;
-  return isCluster ? refuse("must name one server: an image is one VM") : url;
+  const url = parseGuestUrl(String(client));
+  return "problem" in url ? refuse(url.problem) : url;
 }
 
 function refuseUnfit({ path, bytes }: Image, { options = {}, volumeBlocks }: ClusterSpec): void {

@@ -69,11 +69,13 @@ export interface NativeGuest extends NativeProgram {
 }
 
 /**
- * The default export of a guest's file. `name` defaults to the file's name. Without `connect`, the
- * workload must be a request file or bring its own client.
+ * The default export of a guest's file. `name` defaults to the file's name. Without `client` or
+ * `connect`, the workload must be a request file or bring its own client.
  */
 export interface GuestFile extends Partial<Omit<NativeGuest, "command" | "install">> {
   readonly port: number;
+  /** A built-in client in place of `connect`, such as `mysql://root@vm/app`. */
+  readonly client?: string;
   /** An array needs `data`. The program then runs in the folder of the guest's file. */
   readonly command: readonly string[] | NativeGuest["command"];
   readonly install?: readonly string[] | NativeGuest["command"];

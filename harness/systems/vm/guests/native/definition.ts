@@ -7,20 +7,38 @@ import { checkFileSystem } from "../../../../check/native/file-system.ts";
 import type { ClusterSpec } from "../../../../rig/rig.ts";
 import { HarnessError } from "../../../../support/errors.ts";
 import type { GuestDefinition } from "../guest.ts";
+import { type Refusals, supportExcept } from "../support.ts";
 import type { HostedProgram } from "./contract.ts";
 
 const NOT_DETERMINISTIC = "a native program is not deterministic, so it cannot run in lockstep";
 /** 16 MiB, which leaves ext4 room for its journal. */
 const VOLUME_BLOCKS_MIN = 4_096;
 
+const REFUSALS: Refusals = {
+  level1: { why: "only a pair's hosts mount volumes", instead: "Use Level 2, or --guest sqlite." },
+  level3: { why: NOT_DETERMINISTIC, instead: "Use Level 2, or --guest sqlite." },
+  dr: {
+    why: "only a WebAssembly machine ships its writes there",
+    instead: "Use a pair at two sites, or --guest sqlite.",
+  },
+  vms: {
+    why: "a switch forwards clients to one native program",
+    instead: "Use one VM, or --guest sqlite.",
+  },
+  sim: { why: "a native program needs a real kernel", instead: "Use --bed local." },
+  compose: { why: "it needs mounts that containers do not allow", instead: "Use --bed local." },
+  ssh: {
+    why: "its hosts and switches must share one clock",
+    instead: "Use --bed local with the round trip of your sites.",
+  },
+};
+
 /** Enough to check the record of a native guest's run without executing its file. */
 export function recordedNative(name: string): GuestDefinition {
   return {
     name,
     summary: name,
-    beds: ["local"],
-    whyNotElsewhere:
-      "a native program needs a real kernel, and mounts that containers do not allow, and --ssh has no root",
+    ...supportExcept(REFUSALS),
     defaults: {
       // The largest volume. It is thin, so only written blocks take space.
       volumeBlocks: VOLUME_BLOCKS_MAX,
@@ -34,7 +52,7 @@ export function recordedNative(name: string): GuestDefinition {
     // because many client libraries need one connection for each write in flight.
     probePeriodMs: 10,
     unsupported: {
-      migrate: NOT_DETERMINISTIC,
+      migrate: "a host cannot copy a native program's memory; switch-over reboots it on the peer",
       level: NOT_DETERMINISTIC,
       "memory-bitflip": "the host has no access to a native program's memory",
     },
@@ -48,22 +66,9 @@ export function defineNative(program: HostedProgram): GuestDefinition {
   return { ...recordedNative(name), summary, program };
 }
 
-function refuseUnfit(name: string, spec: ClusterSpec): void {
-  const { system, level, dr, vms = [] } = spec;
-  const refuse = (what: string, why: string, hint: string): never => {
-    throw new HarnessError("BAD_SCENARIO", `the guest ${name} cannot run ${what}: ${why}`, {
-      hint,
-    });
-  };
-  if (level === 3 || vms.some((vm) => vm.level === 3))
-    refuse("at Level 3", NOT_DETERMINISTIC, "Use --level 2, or --guest sqlite.");
-  if (spec.volumeBlocks < VOLUME_BLOCKS_MIN) {
-    const hint = `Give topology.volumeBlocks at least ${VOLUME_BLOCKS_MIN}.`;
-    refuse(`on ${spec.volumeBlocks} blocks`, "ext4 needs room for its journal", hint);
-  }
-  const hint = "Use a WebAssembly guest, such as sqlite.";
-  if (system !== undefined && system !== "pair")
-    refuse("at Level 1", "only a pair's hosts mount volumes", hint);
-  if (dr !== undefined) refuse("with a recovery site", "that needs a WebAssembly machine", hint);
-  if (vms.length > 1) refuse("in several VMs", "a host runs one native program", hint);
+function refuseUnfit(name: string, { volumeBlocks }: ClusterSpec): void {
+  if (volumeBlocks >= VOLUME_BLOCKS_MIN) return;
+  const message = `the guest ${name} cannot run on ${volumeBlocks} blocks: ext4 needs room for its journal`;
+  const hint = `Give topology.volumeBlocks at least ${VOLUME_BLOCKS_MIN}.`;
+  throw new HarnessError("BAD_SCENARIO", message, { hint });
 }

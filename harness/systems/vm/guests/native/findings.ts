@@ -3,12 +3,16 @@
  * image on the mirrored disk.
  */
 
-import { checkWrites } from "../../../../check/durability/read-back.ts";
+import { isChecked } from "../../../../check/durability/durability.ts";
+import { type AcknowledgedWrite, checkWrites } from "../../../../check/durability/read-back.ts";
+import { describeBridges } from "../../../../check/native/bridges.ts";
 import { commitCost } from "../../../../check/native/commit-cost.ts";
 import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
 import { checkGuestStart } from "../../../../check/native/guest-start.ts";
 import { checkMirror } from "../../../../check/native/mirror.ts";
 import { allOperationsOf } from "../../../../check/operations.ts";
+import { baselineOf } from "../../../../check/recovery/site-probes.ts";
+import { grouped } from "../../../../check/wording.ts";
 import { eventsNamed, type StoredEvent } from "../../../../record/events.ts";
 import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts";
 
@@ -29,17 +33,33 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   const start = checkGuestStart(events);
   // A failed start already quotes the exit.
   const exits = start.some(({ verdict }) => verdict === "fail") ? [] : warnings;
-  const mirror = checkMirror(events, checkWrites(record.operations));
+  const writes = checkWrites(record.operations);
+  const mirror = checkMirror(events, writes);
   return {
     checks: [...checks, ...start, ...mirror.checks],
     warnings: [...exits, ...mirror.warnings, ...(guest.mount === "tcg" ? [EMULATED] : [])],
     version: [guest.name, guest.version].filter((part) => typeof part === "string").join(" "),
     figures: { ...commitCost(events, operations) },
     notes: [
+      ...describeBridges(events, operations, baselineOf(lines).from),
+      ...describeWritesAtRisk(writes, events),
       ...(guest.mount === "fuse2fs" ? [FUSE2FS_NOTE] : []),
       ...eventsNamed(events, "guest-files").map(describeFiles),
     ],
   };
+}
+
+/** Writes that the last boot acknowledged have survived no crash, so they prove less. */
+function describeWritesAtRisk(
+  writes: readonly AcknowledgedWrite[],
+  events: SystemRecord["events"],
+): readonly string[] {
+  const [, ...reboots] = eventsNamed(events, "vm").filter(({ state }) => state === "booting");
+  const bootedAt = reboots.at(-1)?.at;
+  const checked = writes.filter(isChecked);
+  if (bootedAt === undefined || checked.length === 0) return [];
+  const before = checked.filter(({ ackedAt }) => ackedAt < bootedAt).length;
+  return [`Of the writes that were read back, ${grouped(before)} had to survive a reboot.`];
 }
 
 function describeFiles({ host, count = 0, latest = [] }: StoredEvent<"guest-files">): string {

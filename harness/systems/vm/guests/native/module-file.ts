@@ -5,10 +5,12 @@
 import { parse } from "node:path";
 import * as v from "valibot";
 import { brokenModule, importUserModule, wordSchema } from "../../../../support/user-module.ts";
+import { PROTOCOLS } from "../../../external/protocols/registry.ts";
 import type { GuestDefinition } from "../guest.ts";
 import type { GuestFile, HostedProgram } from "./contract.ts";
 import { foldersOf } from "./data-folder.ts";
 import { defineNative } from "./definition.ts";
+import { clientOfUrl, parseGuestUrl, readinessOf } from "./url-client.ts";
 
 const words = v.pipe(v.array(v.string()), v.nonEmpty());
 const whole = (min: number, max: number): v.GenericSchema<number> =>
@@ -37,6 +39,7 @@ const schema = v.strictObject({
   ping: v.optional(v.union([v.string(), v.instance(Uint8Array)])),
   ready: v.optional(v.instance(RegExp)),
   startTimeoutMs: v.optional(whole(1, 3_600_000)),
+  client: v.optional(v.string()),
   connect: v.optional(v.function()),
   operations: v.optional(v.array(v.string())),
   isRefusal: v.optional(v.function()),
@@ -56,26 +59,44 @@ export async function loadNativeGuest(
 ): Promise<GuestDefinition> {
   const kind = { noun: "guest", schema, guide: "docs/guides/protect-a-program.md" };
   const guest = await importUserModule<GuestFile>(path, kind);
-  const { name = nameOf(path, taken), data, command, install, ...members } = guest;
+  const { name = nameOf(path, taken), data, command, install, client: _url, ...members } = guest;
   if (taken.includes(name))
     throw brokenModule(path, kind, `the name ${name} belongs to a built-in guest`);
   if (data === undefined && typeof command !== "function")
     throw brokenModule(path, kind, "data is missing: name the folder with the program's data");
   if (data === undefined && guest.port < SHARED_PORT_MIN)
     throw brokenModule(path, kind, `a port below ${SHARED_PORT_MIN} needs the field data`);
+  const url = urlOf(guest);
+  if (url !== undefined && "problem" in url)
+    throw brokenModule(path, kind, `client ${url.problem}`);
+  const isReadinessKnown =
+    url !== undefined && PROTOCOLS.has(url.scheme) && (guest.ping ?? guest.ready) === undefined;
   const asMethod = (given: GuestFile["command"]): HostedProgram["command"] =>
     typeof given === "function" ? given.bind(guest) : () => given;
   const program = {
     ...members,
+    ...(isReadinessKnown && readinessOf(url)),
     name,
     port: guest.port,
     command: asMethod(command),
     ...(install !== undefined && { install: asMethod(install) }),
     folders: data === undefined ? undefined : foldersOf(path, data),
   };
+  if (url !== undefined) return { ...defineNative(program), ...clientOfUrl(url) };
   const operations = guest.connect === undefined ? null : (guest.operations ?? []);
   const client = { module: path, operations };
   return { ...defineNative(program), client, clientCommand: () => null };
+}
+
+function urlOf(guest: GuestFile): ReturnType<typeof parseGuestUrl> | undefined {
+  if (guest.client === undefined) return undefined;
+  const own = (["connect", "operations", "isRefusal"] as const).find(
+    (name) => guest[name] !== undefined,
+  );
+  if (own !== undefined) return { problem: `names a built-in client, so leave ${own} out` };
+  const url = parseGuestUrl(guest.client, guest.port);
+  if ("problem" in url || url.hosts[0]?.port === guest.port) return url;
+  return { problem: `must have no port, or the guest's port ${guest.port}` };
 }
 
 /** The file's name as a word that no built-in guest has. */

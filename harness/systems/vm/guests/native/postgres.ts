@@ -27,7 +27,7 @@ export function startupMessage(user = USER): Uint8Array {
 export const postgres: GuestDefinition = {
   ...defineNative({
     name: "postgres",
-    summary: "an unmodified PostgreSQL server, at Level 2",
+    summary: "an unmodified PostgreSQL server",
     port: 7_482,
     requires: {
       ...replicated.requires,

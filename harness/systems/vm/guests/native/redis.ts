@@ -10,7 +10,7 @@ import { defineNative } from "./definition.ts";
 export const redis: GuestDefinition = {
   ...defineNative({
     name: "redis",
-    summary: "an unmodified Redis server, at Level 2",
+    summary: "an unmodified Redis server",
     port: 7_481,
     options: { appendfsync: ["always", "everysec", "no"] },
     requires: {

@@ -1,5 +1,5 @@
 /**
- * The client driver for an application in a VM image. The workload's process imports it, and it
+ * The client driver of a guest that names its client by a URL. The workload's process imports it, and it
  * reads the login from that process's environment, so that no password is stored in the plan.
  */
 import type { ClientDriver } from "../../../../workload/contract.ts";

@@ -1,0 +1,52 @@
+/**
+ * Measures what a bridge costs the clients of each site. On a bridge, the standby carries the
+ * clients of an active host that has lost its network, so requests also cross the A-links.
+ */
+import { eventsNamed } from "../../record/events.ts";
+import type { Micros, RunEvent } from "../../record/types.ts";
+import type { AnyOperation } from "../operations.ts";
+import { summarize } from "../stats.ts";
+
+type Span = readonly [from: Micros, to: Micros];
+
+const SWITCH_OF_SITE = { a: "switch s1", b: "switch s2" } as const;
+
+/** One sentence for each site whose probe was served over a bridge. */
+export function describeBridges(
+  events: readonly RunEvent[],
+  operations: readonly AnyOperation[],
+  baselineAt: Micros,
+): readonly string[] {
+  const faultAt = eventsNamed(events, "fault").at(0)?.at ?? baselineAt;
+  return Object.entries(SWITCH_OF_SITE).flatMap(([site, source]) => {
+    const probes = operations.filter((one) => one.role === "probe" && (one.site ?? "a") === site);
+    const bridgedMs = medianMs(
+      probes,
+      bridgedSpans(events.filter((event) => event.source === source)),
+    );
+    const directMs = medianMs(probes, [[baselineAt, faultAt]]);
+    if (bridgedMs === null || directMs === null) return [];
+    return `While the other host carried the clients of site ${site} over the A-links, their median latency was ${bridgedMs.toFixed(1)} ms, against ${directMs.toFixed(1)} ms before the fault.`;
+  });
+}
+
+/** @param events those of one switch */
+function bridgedSpans(events: readonly RunEvent[]): readonly Span[] {
+  const changes = events.filter(({ what }) =>
+    ["way", "unfollowed", "sessions-reset"].includes(what),
+  );
+  return changes.flatMap((event, index): readonly Span[] =>
+    event["via"] === "bridge"
+      ? [[event.at, changes[index + 1]?.at ?? Number.POSITIVE_INFINITY]]
+      : [],
+  );
+}
+
+function medianMs(probes: readonly AnyOperation[], spans: readonly Span[]): number | null {
+  const latencies = probes.flatMap(({ invokedAt, end }) => {
+    const isInside =
+      end.kind === "ok" && spans.some(([from, to]) => invokedAt >= from && end.at <= to);
+    return isInside ? (end.at - invokedAt) / 1_000 : [];
+  });
+  return summarize(latencies).p50;
+}

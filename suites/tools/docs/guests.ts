@@ -1,0 +1,22 @@
+/** The manual's table of what each guest works with, from the guests' own declarations. */
+import { GUEST_FILES, GUESTS } from "../../../harness/systems/vm/guests/registry.ts";
+import { levelsOf, type Refusal } from "../../../harness/systems/vm/guests/support.ts";
+import { code, table } from "./markdown.ts";
+
+const yesUnless = (refusal: Refusal | undefined): string => (refusal === undefined ? "yes" : "no");
+
+export function guestTable(): string {
+  return table(
+    ["Guest", "Levels", "Recovery site", "Several VMs", "Beds", "Refused steps"],
+    [...GUESTS, ...GUEST_FILES].map((guest) => [
+      code(guest.name),
+      levelsOf(guest).join(", "),
+      yesUnless(guest.refusals.dr),
+      yesUnless(guest.refusals.vms),
+      guest.beds.map(code).join(", "),
+      Object.keys(guest.unsupported ?? {})
+        .map(code)
+        .join(", "),
+    ]),
+  );
+}
