@@ -44,6 +44,7 @@ const ADVICE: Readonly<Record<string, string>> = {
   "dr-save-failed": SAVE_HINT,
   "blocks-repaired": DAMAGE_HINT,
   "bad-metadata": DAMAGE_HINT,
+  "no-good-copy": "Repair the disk that has the current copy, or restore a backup.",
   "volume-full": "Delete data in the guest, or start a new cluster with a larger volume.",
   "machines-differ": "Compare the disks with `faultline audit`.",
   "sums-differ": "Compare the disks with `faultline audit`.",

@@ -4,6 +4,7 @@
  */
 import { DISK_MUTATIONS } from "./mutations/disk.ts";
 import { DR_MUTATIONS } from "./mutations/dr.ts";
+import { GUEST_DISK_MUTATIONS } from "./mutations/guest-disk.ts";
 import { HARNESS_MUTATIONS } from "./mutations/harness.ts";
 import { IO_MUTATIONS } from "./mutations/io.ts";
 import { LOCKSTEP_MUTATIONS } from "./mutations/lockstep.ts";
@@ -21,6 +22,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...RIGHTS_MUTATIONS,
   ...QUORUM_MUTATIONS,
   ...DISK_MUTATIONS,
+  ...GUEST_DISK_MUTATIONS,
   ...IO_MUTATIONS,
   ...LOCKSTEP_MUTATIONS,
   ...POOL_MUTATIONS,

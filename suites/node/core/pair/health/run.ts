@@ -7,6 +7,7 @@ import { planRun } from "../../../../../chaos/plan/plan.ts";
 import { parseScenario } from "../../../../../chaos/plan/scenario.ts";
 import { runScenario } from "../../../../../chaos/run/run.ts";
 import type { RunEvent } from "../../../../../harness/record/types.ts";
+import { type MakeCore, makeCore } from "../../../../../harness/systems/pair/sim/core.ts";
 import { startSim } from "../../../../../harness/systems/pair/sim/start-sim.ts";
 
 /** Simulates a scenario in which host a is active. */
@@ -22,6 +23,7 @@ export async function run(
     expect?: object;
     converge?: string;
     workload?: string;
+    guest?: string;
   } = {},
 ) {
   const body = {
@@ -34,16 +36,30 @@ export async function run(
     topology: { preferred: "a", memoryPages: 16, volumeBlocks: 4_096, ...topology },
   };
   let events = (): readonly RunEvent[] => [];
+  let now = (): number => 0;
+  const frames: { kind: string; at: number }[] = [];
+  const recordingCore: MakeCore = (config) => {
+    const core = makeCore(config);
+    const step: typeof core.step = (event) => {
+      const effects = core.step(event);
+      for (const effect of effects)
+        if (effect.kind === "send-peer") frames.push({ kind: effect.frame.body.kind, at: now() });
+      return effects;
+    };
+    return { step, peek: () => core.peek() };
+  };
   const { verdict } = await runScenario(
     planRun(parseScenario(JSON.stringify(body), body.name), { seed: 1, bed: "sim" }),
     {
       async startBed(spec, { scenario, plan }) {
         const rig = await startSim(spec, {
           runDir: null,
+          makeCore: recordingCore,
           scenario,
           probePeriodMs: plan.workload.probePeriodMs,
         });
         events = () => rig.events();
+        now = () => rig.now();
         return rig;
       },
       isRecorded: false,
@@ -60,6 +76,7 @@ export async function run(
     .map((check) => `${check.name}: ${check.why}`);
   return {
     problems,
+    frames,
     eventsNamed: (name: RunEvent["what"]) => events().filter(({ what }) => what === name),
   };
 }
