@@ -13,7 +13,9 @@ import { optionSchemasOf } from "../../harness/systems/adapter/definition.ts";
 import { hostedGuestOf, requireLoaded, systemOf } from "../../harness/systems/registry.ts";
 import {
   type GuestChoice,
+  guestAtLevel,
   guestOf,
+  type LevelChoice,
   requireGuestLoaded,
 } from "../../harness/systems/vm/guests/registry.ts";
 import { faultOf } from "../faults/registry.ts";
@@ -86,8 +88,8 @@ export function parseGuest({ system, guest }: SystemChoice): GuestChoice {
 }
 
 /** Why the guest cannot take a fault or an operator command, or null. */
-export function refusalByGuest(choice: GuestChoice, step: string): string | null {
-  const { name, unsupported = {} } = guestOf(choice);
+export function refusalByGuest(choice: LevelChoice, step: string): string | null {
+  const { name, unsupported = {} } = guestAtLevel(choice);
   const why = unsupported[step];
   return why === undefined ? null : `the guest ${name} does not support ${step}: ${why}`;
 }

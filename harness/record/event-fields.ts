@@ -129,6 +129,7 @@ interface HarnessEvents {
     name: string;
     version: string | null;
     mount: "loop" | "fuse2fs" | "kvm" | "tcg";
+    isCheckpointed?: boolean;
     data?: string;
   };
   /** The files that an isolated program wrote outside the volume. */
@@ -231,6 +232,14 @@ interface HostEvents {
   /** A native guest ended by itself. The trap that follows has the same `why`. */
   "guest-exited": { why: string };
   "guest-not-started": { cause: "exit" | "timeout" | "port-taken"; why: string };
+  checkpoints: {
+    spanUs: number;
+    count: number;
+    pauseUs: number;
+    longestPauseUs: number;
+    bytes: number;
+    clockBehindMs: number;
+  };
   "guest-io": { spanUs: number; flushes: number; bytes: number };
   state: { derived: string; level?: number; why?: string };
   resync: {

@@ -9,6 +9,7 @@ import type { MachineBuild, MachineSpec } from "../core/machine/entry.ts";
 import type { HostVolumes } from "../native/host-volumes.ts";
 import type { NativeHost } from "../native/native-machine.ts";
 import type { Endpoint, NativeFile } from "../ports/process-file.ts";
+import { CheckpointClient } from "./checkpoint-client.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 import type { HostInput } from "./host-links.ts";
 import {
@@ -67,6 +68,15 @@ export function createMachine({
     return { machine: createMachineClient({ ...callbacks, wasm }), build };
   }
   invariant(devices !== undefined, "the host of a program offers it a volume and a route");
+  const { checkpoints, imageBytes } = native;
+  if (checkpoints !== undefined && imageBytes !== undefined) {
+    const machine = new CheckpointClient(
+      { ...native, checkpoints, imageBytes },
+      { ...callbacks, ...devices, inject: (payloads) => dispatch({ kind: "inject", payloads }) },
+    );
+    const engine = `checkpoints of ${checkpoints.memoryBytes} bytes`;
+    return { machine, build: { guest: hashOf(native.name), engine } };
+  }
   const route = devices.openRoute(native.listen);
   const machine = new NativeClient(native, {
     ...callbacks,

@@ -333,6 +333,8 @@ function perform(entry: Entry, parts: Parts): void {
     case "dr":
       parts.site.serve(entry.request);
       return;
+    case "checkpoint":
+      throw new GuestFault("a WebAssembly machine takes no checkpoints");
     case "digest":
       // `run` checksums the pages after the entry completes.
       return;

@@ -13,8 +13,8 @@ import type { Entry, MachineResult, VolumeShape } from "../core/machine/entry.ts
 import { BLOCK_SIZE } from "../core/units.ts";
 import type { NativeFile } from "../ports/process-file.ts";
 import { ProgramLog } from "./program-log.ts";
-import { claimPort, untilReachable, untilReady } from "./readiness.ts";
-import { type Claim, MirroredVolume, type StoredVolume } from "./volume.ts";
+import { claimPort, untilReachable, untilReady, whyImageIsLate } from "./readiness.ts";
+import { type Claim, MirroredVolume, ownerOf, type StoredVolume } from "./volume.ts";
 
 export interface NativeHost {
   /** Asks the host to call `run`. */
@@ -62,7 +62,9 @@ export class NativeMachine {
   async start(): Promise<void> {
     const { name, listen } = this.#file;
     // These never resolve if the VM stops meanwhile, so they precede taking the port.
-    const claimed = await new Promise<Claim>((resolve) => this.volume.claim(this.#owner, resolve));
+    const claimed = await new Promise<Claim>((resolve) =>
+      this.volume.claim(ownerOf(this.#file), resolve),
+    );
     const isBlank = await checkBlank(this.volume);
     const listener = await claimPort(listen);
     if (listener === null) {
@@ -74,12 +76,6 @@ export class NativeMachine {
     if (!this.#ending.signal.aborted && this.#failure === null)
       this.#launch(listener, claimed, isBlank);
     if (listener.listening) listener.close();
-  }
-
-  /** The name in the volume's label. An image of another size would see a disk that is cut short. */
-  get #owner(): string {
-    const { name, imageBytes } = this.#file;
-    return imageBytes === undefined ? name : `${name} ${imageBytes}`;
   }
 
   #launch(listener: Server, claimed: Claim, isBlank: boolean): void {
@@ -106,7 +102,7 @@ export class NativeMachine {
       ? startEmulator({
           ...shared,
           install: claimed === "installed" ? undefined : file.install,
-          onInstalled: (done) => this.volume.markInstalled(this.#owner, done),
+          onInstalled: (done) => this.volume.markInstalled(ownerOf(file), done),
           onStarted: () => void this.#awaitStart("guest-booted"),
         })
       : startSandbox({
@@ -161,12 +157,8 @@ export class NativeMachine {
 
   #late(): string {
     const { name, startMs, imageBytes } = this.#file;
-    const time = `${startMs / 1_000} s`;
-    if (imageBytes === undefined)
-      return `${name} was not ready after ${time}, ${this.#whyNotReady()}`;
-    if (this.#hasBooted)
-      return `${name} booted, but the client's port did not answer within ${time}`;
-    return `${name} did not boot within ${time}, or has no network: it must use DHCP and let the port through`;
+    if (imageBytes !== undefined) return whyImageIsLate(this.#file, this.#hasBooted);
+    return `${name} was not ready after ${startMs / 1_000} s, ${this.#whyNotReady()}`;
   }
 
   #whyNotReady(): string {

@@ -78,6 +78,13 @@ export async function untilReachable(
   for (const socket of open) socket.destroy();
 }
 
+/** Explains a VM image that missed the deadline for its start. */
+export function whyImageIsLate({ name, startMs }: NativeFile, hasBooted: boolean): string {
+  const time = `${startMs / 1_000} s`;
+  if (hasBooted) return `${name} booted, but the client's port did not answer within ${time}`;
+  return `${name} did not boot within ${time}, or has no network: it must use DHCP and let the port through`;
+}
+
 function isReady(
   { listen, ping, ready, imageBytes }: ReadinessProbe,
   onConnect?: () => void,

@@ -11,6 +11,7 @@ import type { NbdDevice } from "../block/nbd-server.ts";
 import { sumOfBlock } from "../core/block-sum.ts";
 import type { GuestWrite, VolumeShape } from "../core/machine/entry.ts";
 import { BLOCK_SIZE, type Lba } from "../core/units.ts";
+import type { NativeFile } from "../ports/process-file.ts";
 
 /** With this many cached blocks, a write waits for the host to take them. One mirrored batch. */
 const CACHE_BLOCKS = 256;
@@ -178,6 +179,11 @@ export class MirroredVolume implements NbdDevice {
   #isHole(lba: Lba): boolean {
     return !this.#cached.has(lba) && !this.#taken.has(lba) && !this.#stored.isWritten(lba);
   }
+}
+
+/** The name in the volume's label. An image of another size would see a disk that is cut short. */
+export function ownerOf({ name, imageBytes }: NativeFile): string {
+  return imageBytes === undefined ? name : `${name} ${imageBytes}`;
 }
 
 function labelOf(guest: string, state = ""): Buffer {

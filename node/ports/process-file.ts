@@ -84,12 +84,19 @@ const isolation = v.object({
   relay: words,
 });
 
+const checkpoints = v.object({ memoryBytes: positive, guestPort: endpoint.entries.port });
+
 /** An unmodified program that a host runs on the mirrored volume, in place of a `.wasm`. */
 const native = v.object({
   /** Labels the volume. */
   name: v.pipe(v.string(), v.nonEmpty(), v.maxLength(255)),
   /** Set for a VM's image: nothing is mounted, and both commands get the disk as NBD on fd 3. */
   imageBytes: v.optional(positive),
+  /**
+   * Set for an image that is replicated by checkpoints (node/qemu). `command` then leaves out its
+   * network backend, and nothing listens on `listen`.
+   */
+  checkpoints: v.optional(checkpoints),
   /** Runs once on a new volume. */
   install: v.optional(words),
   command: words,
@@ -297,6 +304,10 @@ type Output<Schema extends v.GenericSchema> = Frozen<v.InferOutput<Schema>>;
 
 export type Endpoint = Output<typeof endpoint>;
 export type NativeFile = Output<typeof native>;
+export type CheckpointedFile = NativeFile & {
+  readonly imageBytes: number;
+  readonly checkpoints: Output<typeof checkpoints>;
+};
 export type GuestRouteFile = Output<typeof guestRoute>;
 export type VmFile = Output<typeof vm>;
 export type TrunkFile = Output<typeof trunk>;

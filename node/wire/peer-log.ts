@@ -37,6 +37,7 @@ const KINDS = [
   "digest",
   "wall",
   "dr",
+  "checkpoint",
 ] as const;
 const SESSION_WORDS = ["open", "fin", "reset"] as const;
 /** Kind and time, which every entry begins with. */
@@ -84,6 +85,8 @@ function sizeOf(entry: EntryPayload): number {
       return ENTRY_BYTES + 8;
     case "dr":
       return ENTRY_BYTES + 4 + encodeDr(entry.request).length;
+    case "checkpoint":
+      return ENTRY_BYTES + 4 + entry.bytes.length;
     case "wall":
       return ENTRY_BYTES + COUNT_BYTES;
   }
@@ -121,6 +124,9 @@ function putPayload(frame: Buffer, at: number, entry: EntryPayload): void {
       frame.set(request, frame.writeUInt32LE(request.length, at));
       return;
     }
+    case "checkpoint":
+      frame.set(entry.bytes, frame.writeUInt32LE(entry.bytes.length, at));
+      return;
     case "wall":
       putCount(frame, at, entry.offset);
       return;
@@ -205,6 +211,8 @@ class EntryReader {
         if (!parsed.ok) throw new WrongEntry();
         return { kind, request: parsed.value };
       }
+      case "checkpoint":
+        return { kind, bytes: this.#bytes() };
       case "wall":
         return { kind, offset: this.#count() };
     }

@@ -42,6 +42,7 @@ const NOISE: ReadonlySet<string> = new Set([
   "guest-not-started",
   "guest-files",
   "guest-io",
+  "checkpoints",
 ]);
 
 /** The kind of a frequent, low-information event; null for any other event. */

@@ -4,10 +4,14 @@ import type { Micros } from "../../../harness/record/types.ts";
 import type { Geography } from "../../../harness/rig/rig.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
-import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
+import {
+  bootMsOf,
+  guestAtLevel,
+  type LevelChoice,
+} from "../../../harness/systems/vm/guests/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
 
-type Topology = Geography & Pick<Plan["topology"], "bootDelayMs">;
+type Topology = Geography & LevelChoice & Pick<Plan["topology"], "bootDelayMs">;
 
 /** Base time from the cluster's start to a redundant pair, without the guest's boot delay. */
 const REDUNDANT_WITHIN_MS = 10_000;
@@ -23,8 +27,12 @@ export function redundantWithinMs(topology: Topology): number {
   const { bootDelayMs, linkDelayMs, quorumRtt = 0 } = topology;
   const roundTripMs = Math.ceil(Math.max(2 * linkDelayMs, quorumRtt));
   const { claimWait } = timingOf(topology);
+  const { joinMs = 0 } = guestAtLevel(topology);
   return (
-    Math.max(REDUNDANT_WITHIN_MS, 3 * claimWait) + bootDelayMs + START_ROUND_TRIPS * roundTripMs
+    Math.max(REDUNDANT_WITHIN_MS, 3 * claimWait) +
+    bootDelayMs +
+    joinMs +
+    START_ROUND_TRIPS * roundTripMs
   );
 }
 

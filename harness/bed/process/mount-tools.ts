@@ -26,6 +26,7 @@ const TOOLS = {
   },
   loop: { losetup: "mount", findmnt: "util-linux" },
   fuse2fs: { fuse2fs: "fuse2fs", debugfs: "e2fsprogs", perl: "perl-base" },
+  memoryFile: { nbdfuse: "libnbd-bin", unshare: "util-linux", mount: "mount", perl: "perl-base" },
 } as const;
 
 export function mounterHere(): Mounter {
@@ -39,6 +40,15 @@ export function withSystemFolders(path: string | undefined): string {
 
 /** @throws HarnessError SERVER_NOT_FOUND, which names what is missing and how to get it */
 export function requireMountTools(env: Env, purpose = "a native guest"): void {
+  requireTools(env, purpose, true);
+}
+
+/** As `requireMountTools`, for a file that is served over FUSE and holds no file system. */
+export function requireMemoryFileTools(env: Env, purpose: string): void {
+  requireTools(env, purpose, false);
+}
+
+function requireTools(env: Env, purpose: string, hasFileSystem: boolean): void {
   const missing = (what: string, hint: string): HarnessError =>
     new HarnessError("SERVER_NOT_FOUND", `missing for ${purpose}: ${what}`, { hint });
   const requireDevice = (device: string, hint: string): void => {
@@ -50,10 +60,12 @@ export function requireMountTools(env: Env, purpose = "a native guest"): void {
   };
   if (process.platform !== "linux") throw missing("Linux", "Use --guest sqlite, or a Linux VM.");
   const mounter = mounterHere();
-  if (mounter === "fuse2fs" && !HAS_SYNC_RELAY) throw missing("x64 or arm64", "Run as root.");
+  if (hasFileSystem && mounter === "fuse2fs" && !HAS_SYNC_RELAY)
+    throw missing("x64 or arm64", "Run as root.");
   const sudo = mounter === "loop" ? "" : "sudo ";
   const path = withSystemFolders(env["PATH"]);
-  const absent = Object.entries({ ...TOOLS.both, ...TOOLS[mounter] }).filter(
+  const needed = hasFileSystem ? { ...TOOLS.both, ...TOOLS[mounter] } : TOOLS.memoryFile;
+  const absent = Object.entries(needed).filter(
     ([tool]) => !path.split(delimiter).some((folder) => existsSync(join(folder, tool))),
   );
   if (absent.length > 0) {
@@ -63,7 +75,7 @@ export function requireMountTools(env: Env, purpose = "a native guest"): void {
   }
   const openFuse = existsSync("/dev/fuse") ? "chmod 666 /dev/fuse" : "modprobe fuse";
   requireDevice("/dev/fuse", `Run ${sudo}${openFuse}.`);
-  if (mounter === "loop") requireDevice("/dev/loop-control", "Run modprobe loop.");
+  if (hasFileSystem && mounter === "loop") requireDevice("/dev/loop-control", "Run modprobe loop.");
   const user = mounter === "loop" ? [] : ["--map-user=0", "--map-group=0", "--keep-caps"];
   const args = [...user, "--mount", "--ipc", "--pid", "--mount-proc", "--fork", "mount"];
   const { status, stderr } = spawnSync("unshare", [...args, "-t", "tmpfs", "tmpfs", "/dev/shm"], {

@@ -53,6 +53,8 @@ export type EntryPayload =
   /** The client side accepted everything below `position`, so the machine may free those bytes. */
   | { readonly kind: "sent-through"; readonly session: SessionId; readonly position: Position }
   | { readonly kind: "tick" }
+  /** One piece of a checkpoint (node/checkpoint/pieces.ts). Only a checkpointed machine gets it. */
+  | { readonly kind: "checkpoint"; readonly bytes: Uint8Array }
   /** Reads or changes the volumes for disaster recovery. The guest does not see it. */
   | { readonly kind: "dr"; readonly request: CopyRequest }
   /**
@@ -143,6 +145,14 @@ export interface MachineResult {
    * switches for the VM's clients.
    */
   readonly isStarting?: boolean;
+  /** Present if the machine's snapshots leave out its memory, which then follows in the log. */
+  readonly loggedCopy?: LoggedCopy;
+}
+
+/** The progress of the memory copy that belongs to the snapshot taken after entry `after`. */
+export interface LoggedCopy {
+  readonly after: number;
+  readonly pagesLeft: number;
 }
 
 /**

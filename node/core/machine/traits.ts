@@ -25,3 +25,10 @@ export const PROGRAM_TRAITS: MachineTraits = {
   readsDisk: true,
   hasOwnNetwork: true,
 };
+
+/** A VM image that is replicated by checkpoints. */
+export const CHECKPOINT_TRAITS: MachineTraits = {
+  canSnapshot: true,
+  readsDisk: true,
+  hasOwnNetwork: false,
+};

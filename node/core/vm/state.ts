@@ -7,7 +7,14 @@
  * refer to docs/internals/protocol.
  */
 import type { Generation, SwitchId, VmBoot } from "../identity.ts";
-import type { Entry, EntryPayload, MachineOutput, Position, SessionId } from "../machine/entry.ts";
+import type {
+  Entry,
+  EntryPayload,
+  LoggedCopy,
+  MachineOutput,
+  Position,
+  SessionId,
+} from "../machine/entry.ts";
 import type { FromSwitch } from "../switch/frames.ts";
 import type { SiteNumber } from "../switch/home.ts";
 import type { Instant } from "../units.ts";
@@ -30,6 +37,8 @@ export class Vm {
   isBusy = false;
   /** As the last `MachineResult` reported it. */
   isStarting = false;
+  /** As the last `MachineResult` reported it. */
+  loggedCopy: LoggedCopy | undefined = undefined;
   isAnnounced = false;
   /** The host may not accept input, for example because its lease has expired. */
   isSuspended = false;

@@ -37,7 +37,7 @@ await t.test("each mistake has its message", async (t) => {
     ["./good.qcow2 --option client=redis://a,b", /must name one server/],
     ["./good.qcow2 --option client=http://vm:8080", /needs a client/],
     [`./good.qcow2 ${client} --option cpus=0`, /cpus must be a whole number from 1/],
-    [`./good.qcow2 ${client} --level 3`, /cannot run at Level 3: .*not deterministic/],
+    [`./good.qcow2 ${client} --level 3 --option memoryMB=8192`, /tested up to 2048 MB/],
     [`./good.qcow2 ${client} --bed sim`, /does not run in bed sim/],
   ] as const) {
     const result = await commandHere(
@@ -48,6 +48,10 @@ await t.test("each mistake has its message", async (t) => {
       ...words.split(" "),
     );
     t.match(result, { status: 4, err }, words);
+  }
+  for (const name of ["bitflip-active", "compared-kill-active", "stop-keep-active"]) {
+    const words = `run level3/${name} --guest ./good.qcow2 ${client}`.split(" ");
+    t.match(await commandHere(dir, ...words), { status: 4, err: /only one host executes/ }, name);
   }
   const migration = ["run", "move.yaml", "--guest", "./good.qcow2", ...client.split(" ")];
   t.match(await commandHere(dir, ...migration), { status: 4, err: /does not support migrate/ });

@@ -98,6 +98,7 @@ export function look(name: string, forged: Forged = {}): HostView {
     barred: null,
     isClaiming: false,
     isDetached: false,
+    follower: null,
     commitsUnderWay: 0,
     lockstep: null,
     mayAcceptInput: () => false,

@@ -20,6 +20,7 @@ import { availableResources } from "../../../../harness/support/resources.ts";
 import { noiseIn } from "../../../../harness/support/starvation.ts";
 import { installedVersion } from "../../../../harness/systems/adapter/programs.ts";
 import { SYSTEMS } from "../../../../harness/systems/registry.ts";
+import { requireCheckpointTools } from "../../../../harness/systems/vm/guests/image/checkpoints.ts";
 import { accelerator, QEMU } from "../../../../harness/systems/vm/guests/image/qemu.ts";
 import { requireIsolationTools } from "../../../../harness/systems/vm/guests/native/isolation-tools.ts";
 import { painter, wrap } from "../../../../reports/support/screen.ts";
@@ -231,6 +232,11 @@ export function findServers(env: StartContext["env"]): Promise<readonly Server[]
     find("VM images", "--guest with a raw or qcow2 file", async () => {
       const version = await installedVersion({ requires: QEMU }, env);
       return `QEMU ${version}, ${accelerator() === "kvm" ? "with KVM" : "emulated: no access to /dev/kvm"}`;
+    }),
+    find("checkpoints", "a VM image at Level 3", async () => {
+      await installedVersion({ requires: QEMU }, env);
+      requireCheckpointTools(env);
+      return "VM images can run at Level 3, emulated";
     }),
   ]);
 }

@@ -85,14 +85,18 @@ function nativeOf(
   base: FileBase,
   { spec, env }: FileContext,
 ): NativeFile | undefined {
-  const { program, imageBytes } = configuredGuestOf(spec);
+  const { program, imageBytes, checkpoints } = configuredGuestOf(spec);
   if (program === undefined) return undefined;
   const runDir = dirname(base.logFile);
   const layerDir = layerDirOf(dirname(base.secretFile), name);
   const isolation = isolate(program, { layerDir, runDir, env });
   const logFile = join(runDir, `${name}.guest.log`);
   const host = { address: base.control.address, logFile, env, isolation };
-  return { ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions), imageBytes };
+  return {
+    ...nativeFileOf(program, host, (spec.options ?? {}) as AdapterOptions),
+    imageBytes,
+    checkpoints,
+  };
 }
 
 function wanOf(name: string, spec: ClusterSpec, links: readonly LinkPlan[]): HostFile["dr"] {

@@ -15,12 +15,13 @@ import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { escapeControls } from "../../../support/input/escape.ts";
 import { installedVersion } from "../../adapter/programs.ts";
+import { requireCheckpointTools } from "../../vm/guests/image/checkpoints.ts";
 import { accelerator, EMULATED_PROCESSOR } from "../../vm/guests/image/qemu.ts";
 import type { HostedProgram } from "../../vm/guests/native/contract.ts";
 import { requireDataFits } from "../../vm/guests/native/data-folder.ts";
 import { requireInstalled, START_TIMEOUT_MS } from "../../vm/guests/native/host-file.ts";
 import { changedFiles, layerDirOf, unlockLayer } from "../../vm/guests/native/host-layer.ts";
-import { configuredGuestOf, wasmOf } from "../../vm/guests/registry.ts";
+import { configuredGuestOf, isCheckpointed, wasmOf } from "../../vm/guests/registry.ts";
 import { withLinkLoops } from "../../vm/real/guest-route.ts";
 import type { Nodes } from "../../vm/real/nodes.ts";
 import { type RealOptions, startNodes } from "../../vm/real/start-nodes.ts";
@@ -37,12 +38,11 @@ export async function startLocal(spec: ClusterSpec, given: LocalOptions): Promis
     host === undefined ? given : { guest: wasmOf(spec), ...given, commands: { host } };
   const start = async (): Promise<RealPairRig> =>
     realRigOf(await startPairNodes("local", spec, options), spec, options);
-  const { program, imageBytes } = configuredGuestOf(spec);
+  const { program } = configuredGuestOf(spec);
   if (program === undefined) return start();
-  if (program.folders === undefined)
-    return withNativeGuest(program, imageBytes !== undefined, options, start);
+  if (program.folders === undefined) return withNativeGuest(program, spec, options, start);
   await requireDataFits(program.folders, spec.volumeBlocks, options);
-  return withNativeGuest(program, false, options, async () => {
+  return withNativeGuest(program, spec, options, async () => {
     const nodes = await startPairNodes("local", spec, options);
     const rig = withLayers(realRigOf(nodes, spec, options));
     return options.isKept === true ? withCleanStop(rig, nodes, options) : rig;
@@ -126,8 +126,8 @@ export async function startOnSites(
 }
 
 function startPairNodes(bed: RealBedName, spec: ClusterSpec, options: RealOptions): Promise<Nodes> {
-  const isNative = configuredGuestOf(spec).program !== undefined;
-  const members = isNative ? withLinkLoops(pairMembersOf(spec)) : pairMembersOf(spec);
+  const hasRoute = configuredGuestOf(spec).program !== undefined && !isCheckpointed(spec);
+  const members = hasRoute ? withLinkLoops(pairMembersOf(spec)) : pairMembersOf(spec);
   const diskOwners = [...members.hosts, ...(members.others ?? [])];
   const deployment = { members, diskOwners, fileOf: pairFileOf, periodic: "dr-lag" } as const;
   return startNodes(bed, spec, deployment, options);
@@ -146,17 +146,27 @@ const MARGIN_MS = 30_000;
  */
 async function withNativeGuest(
   program: HostedProgram,
-  isImage: boolean,
+  spec: ClusterSpec,
   { env, signal, onProgress }: Pick<StartContext, "env" | "signal" | "onProgress">,
   start: () => Promise<RealPairRig>,
 ): Promise<RealPairRig> {
+  const isImage = configuredGuestOf(spec).imageBytes !== undefined;
   const version = await (isImage ? installedVersion : requireInstalled)(program, env);
+  if (isCheckpointed(spec)) requireCheckpointTools(env);
   const rig = await start();
-  const mount = isImage ? accelerator() : mounterHere();
-  const shown = isImage ? `on QEMU ${version} (${mount === "kvm" ? "KVM" : "emulated"})` : version;
+  const processor = isCheckpointed(spec) ? "tcg" : accelerator();
+  const mount = isImage ? processor : mounterHere();
+  const how = `${mount === "kvm" ? "KVM" : "emulated"}${isCheckpointed(spec) ? ", checkpointed" : ""}`;
+  const shown = isImage ? `on QEMU ${version} (${how})` : version;
   const data = program.folders && { data: program.folders.dataDir };
   try {
-    rig.report("guest", { name: program.name, version: shown ?? null, mount, ...data });
+    rig.report("guest", {
+      name: program.name,
+      version: shown ?? null,
+      mount,
+      ...data,
+      ...(isCheckpointed(spec) && { isCheckpointed: true }),
+    });
     onProgress?.(`starting ${program.name} ${shown ?? ""}`.trim());
     if (isImage) onProgress?.(`its console goes to ${join(rig.real.runDir, "*.guest.log")}`);
     await untilServing(rig, program, signal);

@@ -5,7 +5,7 @@
  */
 
 import type { MachineTraits } from "../../../../node/core/machine/traits.ts";
-import type { Endpoint } from "../../../../node/ports/process-file.ts";
+import type { Endpoint, NativeFile } from "../../../../node/ports/process-file.ts";
 import type { CheckResult } from "../../../record/types.ts";
 import type { SystemRecord } from "../../../rig/definition.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
@@ -30,7 +30,19 @@ export interface GuestDefinition extends Support {
   /** Set for a disk image, which `program` boots. The size of its disk. */
   readonly imageBytes?: number;
   /** The members that depend on the options. `configuredGuestOf` applies it. */
-  withOptions?(options: Readonly<Record<string, unknown>>): Partial<GuestDefinition>;
+  withOptions?(
+    options: Readonly<Record<string, unknown>>,
+    isCheckpointed: boolean,
+  ): Partial<GuestDefinition>;
+  /**
+   * Set if a cluster that starts at Level 3 replicates it by checkpoints. These members then replace
+   * its own. `guestAtLevel` applies them.
+   */
+  readonly checkpointed?: Pick<GuestDefinition, "unsupported" | "joinMs">;
+  /** What its hosts need to take checkpoints. It depends on the options. */
+  readonly checkpoints?: NativeFile["checkpoints"];
+  /** How long copying its memory to the standby may take. The start's deadline allows for it. */
+  readonly joinMs?: number;
   /** A command with which a user can connect to it. Default: `redis-cli`. Null: there is none. */
   readonly clientCommand?: (vm: Endpoint) => string | null;
   /** For the topology fields that the user leaves out. `failureTimeout` is a minimum. */

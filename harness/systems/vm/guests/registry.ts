@@ -79,10 +79,26 @@ export function guestOf({ guest = kv.name }: GuestChoice): GuestDefinition {
   });
 }
 
+export type LevelChoice = GuestChoice & Partial<Pick<ClusterSpec, "level" | "vms">>;
+
+/** The level at which a cluster starts decides this for as long as it runs. */
+export function isCheckpointed(choice: LevelChoice): boolean {
+  const level = choice.vms?.[0]?.level ?? choice.level;
+  return level === 3 && guestOf(choice).checkpointed !== undefined;
+}
+
+/** The guest as a cluster that starts at this level runs it. */
+export function guestAtLevel(choice: LevelChoice): GuestDefinition {
+  const guest = guestOf(choice);
+  return isCheckpointed(choice) ? { ...guest, ...guest.checkpointed } : guest;
+}
+
 /** The guest with the program and client that its options select. */
-export function configuredGuestOf(spec: Pick<ClusterSpec, "guest" | "options">): GuestDefinition {
-  const guest = guestOf(spec);
-  return { ...guest, ...guest.withOptions?.(spec.options ?? {}) };
+export function configuredGuestOf(
+  spec: LevelChoice & Pick<ClusterSpec, "options">,
+): GuestDefinition {
+  const guest = guestAtLevel(spec);
+  return { ...guest, ...guest.withOptions?.(spec.options ?? {}, isCheckpointed(spec)) };
 }
 
 /** The guest's `.wasm`. Hosts do not read a native guest's, which is just its name. */

@@ -10,6 +10,7 @@ import type { CopyState, Page, Right } from "../../disk/page.ts";
 import type { Generation, RandomId, VmBoot, VolumeId } from "../../identity.ts";
 import type { Instant } from "../../units.ts";
 import type { DerivedState } from "../contract/contract.ts";
+import { copyRateKBps } from "../lockstep/join.ts";
 import { mayAcceptInput } from "../session/heartbeats.ts";
 import { isLockstepOn } from "../state/active-lockstep.ts";
 import { copyStateOf, failoverRightOf, isDetached } from "../state/context.ts";
@@ -34,6 +35,15 @@ export interface LockstepPeek {
   readonly boot: VmBoot;
   /** Highest entry in the log. */
   readonly last: number;
+}
+
+/** What the active host knows of a standby that gets its log. */
+export interface FollowerPeek {
+  /** The highest entry that it has acknowledged. */
+  readonly received: number;
+  /** It has restored the snapshot, and executes the log. */
+  readonly hasMachine: boolean;
+  readonly copyRateKBps: number;
 }
 
 /** In lockstep, the active host runs `vm` and the standby runs a copy of it, `shadow`. */
@@ -153,6 +163,14 @@ export class Peek {
   /** Null without lockstep. */
   get lockstep(): LockstepPeek | null {
     return lockstepOf(this.#host);
+  }
+
+  /** Null unless the VM runs here, and a standby is in lockstep or joining. */
+  get follower(): FollowerPeek | null {
+    const { vm } = this.#host;
+    if (vm.kind !== "running" || vm.lockstep === null) return null;
+    const { log, exec } = vm.lockstep;
+    return { received: log.received, hasMachine: exec > 0, copyRateKBps: copyRateKBps(this.#host) };
   }
 
   /** The running VM reads its disk, and this host's copy lacks some of its writes. */

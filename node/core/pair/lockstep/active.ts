@@ -106,6 +106,8 @@ export function onLogged(host: HostState, body: BodyOf<"logged">): void {
 /** Compares this machine's checksums. Acknowledgements wait for the standby, as output does. */
 export function noteResult(host: HostState, vm: RunningVm, result: MachineResult): void {
   const { lockstep } = vm;
+  if (result.loggedCopy?.pagesLeft !== vm.loggedCopy?.pagesLeft) lockstep?.pagesLogged(host.now);
+  vm.loggedCopy = result.loggedCopy;
   if (lockstep !== null) {
     const where = lockstep.comparison.add("own", result);
     if (where !== null) machinesDiffer(host, vm, where);

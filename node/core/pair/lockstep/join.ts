@@ -128,6 +128,7 @@ function continueJoin(host: HostState, joining: Joining): void {
 /** Pauses input until both hosts have finished everything, then starts lockstep. */
 function barrierIfDue(host: HostState, { session, vm, lockstep }: Joining): void {
   if (lockstep.phase === "following") {
+    if (!lockstep.isCopyWhole(vm.loggedCopy)) return;
     if (
       lockstep.exec === 0 ||
       vm.last - lockstep.exec > CAUGHT_UP_ENTRIES ||
@@ -228,11 +229,16 @@ function joiningOf(host: HostState, vmBoot: VmBoot): Joining | null {
   return session === null ? null : { session, vm, lockstep: vm.lockstep };
 }
 
-/** Sends as much of the copy as the pacer allows, and reads more when all is sent. */
-function sendParts(host: HostState, { session, vm, lockstep }: Joining): void {
+/** The limit on a join's copy in kB/s; 0 for none. */
+export function copyRateKBps(host: HostState): number {
   // A migration ignores the resync rate: clients may be waiting, and a redirected VM would reboot.
   const isMigration = host.move.handover !== null || isRedirected(host);
-  const rateKBps = isMigration ? 0 : host.policy.resyncKBps;
+  return isMigration ? 0 : host.policy.resyncKBps;
+}
+
+/** Sends as much of the copy as the pacer allows, and reads more when all is sent. */
+function sendParts(host: HostState, { session, vm, lockstep }: Joining): void {
+  const rateKBps = copyRateKBps(host);
   for (;;) {
     const part = lockstep.copy.take(rateKBps, host.now);
     if (part === null) break;

@@ -115,6 +115,7 @@ function becomeStandby(host: HostState, vm: RunningVm): void {
   host.move.passed(vm.vmBoot, host.now);
   vm.inbox = [];
   vm.injected = [];
+  vm.reads.clear();
   vm.routes.clear();
   vm.contiguousTo.clear();
   vm.switchOf.clear();

@@ -13,7 +13,7 @@
  * docs/internals/protocol.
  */
 
-import type { EntryPayload, ReceiveMark } from "../../machine/entry.ts";
+import type { EntryPayload, LoggedCopy, ReceiveMark } from "../../machine/entry.ts";
 import type { Instant, Milliseconds } from "../../units.ts";
 import { Comparison } from "./comparison.ts";
 import { InputLog } from "./input-log.ts";
@@ -108,6 +108,16 @@ export class ActiveLockstep {
 
   partAcknowledged(now: Instant): void {
     if (this.copy.acknowledged(now)) this.since = now;
+  }
+
+  /** More of the memory has entered the log, so the join is making progress. */
+  pagesLogged(now: Instant): void {
+    if (this.phase === "following") this.since = now;
+  }
+
+  /** Whether the snapshot and the log since then hold all of the machine's memory (rule CP5). */
+  isCopyWhole(copy: LoggedCopy | undefined): boolean {
+    return copy === undefined || (copy.after === this.copiedAfterEntry && copy.pagesLeft === 0);
   }
 
   beginBarrier(roundTrip: Milliseconds, now: Instant): void {

@@ -53,6 +53,7 @@ export class InputLog {
 export function bytesOf(entry: Entry): number {
   if (entry.kind === "dr" && entry.request.kind === "stage")
     return entry.request.blocks.length * BLOCK_SIZE;
+  if (entry.kind === "checkpoint") return entry.bytes.length;
   if (entry.kind !== "input") return 0;
   return entry.segments.reduce((sum, { bytes }) => sum + bytes.length + SEGMENT_HEADER, 0);
 }

@@ -131,6 +131,8 @@ export class Shadow {
     this.vm.isBusy = false;
     this.vm.timerAt = result.timerAt;
     this.vm.exec = result.exec;
+    this.vm.isStarting = result.isStarting === true;
+    this.vm.loggedCopy = result.loggedCopy;
     if (result.trap !== null) this.trappedAt = result.trap.at;
     this.sum = result.chains.at(-1) ?? this.sum;
     return entries;

@@ -16,6 +16,8 @@ import type { GuestDefinition } from "../guest.ts";
 import type { NativeProgram } from "../native/contract.ts";
 import { recordedNative } from "../native/definition.ts";
 import { clientOfUrl, parseGuestUrl, readinessOf } from "../native/url-client.ts";
+import { supportExcept } from "../support.ts";
+import { CHECKPOINTED, refuseUnfitForCheckpoints, UNSUPPORTED_AT_LEVEL_2 } from "./checkpoints.ts";
 import { type Image, readImage } from "./header.ts";
 import { bootCommand, copyCommand, QEMU } from "./qemu.ts";
 
@@ -37,6 +39,7 @@ export function recordedImage(path: string): GuestDefinition {
   const native = recordedNative(basename(path));
   return {
     ...native,
+    ...supportExcept({ ...native.refusals, level3: undefined }),
     // An emulated VM competes with its host for a whole processor, and serves few requests.
     defaults: { volumeBlocks: native.defaults?.volumeBlocks ?? 0, failureTimeout: 1_000 },
     bootMs: OPTIONS.startMs,
@@ -44,6 +47,12 @@ export function recordedImage(path: string): GuestDefinition {
     // A login on a cold, emulated processor takes seconds.
     clientTimeoutMs: 20_000,
     clientCommand: () => null,
+    unsupported: { ...native.unsupported, ...UNSUPPORTED_AT_LEVEL_2 },
+    checkpointed: CHECKPOINTED,
+    validate(spec) {
+      native.validate?.(spec);
+      refuseUnfitForCheckpoints(native.name, spec);
+    },
   };
 }
 
@@ -60,16 +69,19 @@ export function loadImageGuest(path: string): GuestDefinition {
       recorded.validate?.(spec);
       refuseUnfit(image, spec);
     },
-    withOptions(options) {
+    withOptions(options, isCheckpointed) {
       const url = clientUrlOf(options);
+      const guestPort = url.hosts[0]?.port ?? 0;
+      const memoryBytes = Number(options["memoryMB"] ?? OPTIONS.memoryMB) * MIB;
+      const checkpoints = isCheckpointed ? { memoryBytes, guestPort } : undefined;
       const program: NativeProgram = {
         ...base,
         ...readinessOf(url),
         startTimeoutMs: Number(options["startMs"] ?? OPTIONS.startMs),
         install: () => copyCommand(image),
-        command: (node) => bootCommand(node, url.hosts[0]?.port ?? 0),
+        command: (node) => bootCommand(node, guestPort, isCheckpointed),
       };
-      return { program, ...clientOfUrl(url) };
+      return { program, checkpoints, ...clientOfUrl(url) };
     },
   };
 }

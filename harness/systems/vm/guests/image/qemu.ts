@@ -40,12 +40,16 @@ export function copyCommand({ path, format }: Image): readonly string[] {
   ];
 }
 
-/** The only way in or out of the VM is `guestPort`, forwarded from the node's address. */
+/**
+ * The only way in or out of the VM is `guestPort`, forwarded from the node's address. A checkpointed
+ * VM gets its network from its host instead, and is always emulated.
+ */
 export function bootCommand(
   { address, port, options }: GuestNode,
   guestPort: number,
+  isCheckpointed: boolean,
 ): readonly string[] {
-  const isKvm = accelerator() === "kvm";
+  const isKvm = !isCheckpointed && accelerator() === "kvm";
   const group = isKvm ? statSync(KVM).gid || NOBODY : NOBODY;
   const user =
     process.getuid?.() === 0 ? [`--reuid=${NOBODY}`, `--regid=${group}`, "--clear-groups"] : [];
@@ -63,7 +67,8 @@ export function bootCommand(
     ...["-m", String(options["memoryMB"]), "-smp", String(options["cpus"])],
     ...["-blockdev", `${VOLUME},node-name=disk`],
     ...["-device", "virtio-blk-pci,drive=disk,bootindex=0"],
-    ...["-netdev", network, "-device", "virtio-net-pci,netdev=net,romfile="],
+    ...(isCheckpointed ? [] : ["-netdev", network]),
+    ...["-device", "virtio-net-pci,netdev=net,romfile="],
     // Some boot loaders hang without a screen.
     ...["-device", "VGA", "-device", "virtio-rng-pci"],
   ];

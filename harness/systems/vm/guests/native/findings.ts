@@ -6,6 +6,7 @@
 import { isChecked } from "../../../../check/durability/durability.ts";
 import { type AcknowledgedWrite, checkWrites } from "../../../../check/durability/read-back.ts";
 import { describeBridges } from "../../../../check/native/bridges.ts";
+import { checkpointCost } from "../../../../check/native/checkpoint-cost.ts";
 import { commitCost } from "../../../../check/native/commit-cost.ts";
 import { checkGuestExits } from "../../../../check/native/guest-exits.ts";
 import { checkGuestStart } from "../../../../check/native/guest-start.ts";
@@ -18,6 +19,8 @@ import type { SystemFindings, SystemRecord } from "../../../../rig/definition.ts
 
 const EMULATED =
   "The VM ran under software emulation, without KVM. Its boot time and latencies are not those of a real server.";
+const CHECKPOINTED =
+  "Level 3 was checkpointing, not lockstep: one host executed the VM, and each reply waited for a checkpoint. The guest's clock stops during each one.";
 const FUSE2FS_NOTE =
   "The volume was mounted with fuse2fs, which is slower and writes no journal. Run as root for the kernel's ext4.";
 
@@ -35,11 +38,21 @@ export function nativeFindings(record: SystemRecord): SystemFindings | undefined
   const exits = start.some(({ verdict }) => verdict === "fail") ? [] : warnings;
   const writes = checkWrites(record.operations);
   const mirror = checkMirror(events, writes);
+  // Checkpoints protect memory too, so a write survives without reaching the mirror.
+  const mirrored = guest.isCheckpointed === true ? [] : mirror.checks;
   return {
-    checks: [...checks, ...start, ...mirror.checks],
-    warnings: [...exits, ...mirror.warnings, ...(guest.mount === "tcg" ? [EMULATED] : [])],
+    checks: [...checks, ...start, ...mirrored],
+    warnings: [
+      ...exits,
+      ...mirror.warnings,
+      ...(guest.mount === "tcg" ? [EMULATED] : []),
+      ...(guest.isCheckpointed === true ? [CHECKPOINTED] : []),
+    ],
     version: [guest.name, guest.version].filter((part) => typeof part === "string").join(" "),
-    figures: { ...commitCost(events, operations) },
+    figures: {
+      ...commitCost(events, operations),
+      ...(guest.isCheckpointed === true && checkpointCost(events)),
+    },
     notes: [
       ...describeBridges(events, operations, baselineOf(lines).from),
       ...describeWritesAtRisk(writes, events),

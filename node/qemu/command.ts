@@ -1,0 +1,78 @@
+/**
+ * The command that runs stock QEMU with its memory in a file that the host serves.
+ *
+ *     host ── NBD ── nbdfuse ── memory file ── shared mapping ── QEMU
+ *
+ * The kernel tracks which pages of the mapping are written, and an `fsync` hands just those to the
+ * host. So the pause for a checkpoint does not grow with the size of the memory.
+ *
+ * As in ../block/sandbox-script.ts, the script is process 1 of a PID namespace with private mounts,
+ * and ends when its stdin closes. The kernel then removes everything, also after SIGKILL.
+ */
+import { line, quote } from "../block/shell.ts";
+
+/** The sockets that the command inherits. */
+export const FD = {
+  disk: 3,
+  network: 4,
+  monitor: 5,
+  devices: 6,
+  memory: 7,
+  sync: 8,
+  exit: 9,
+} as const;
+
+const ROOT = "/dev/shm";
+const MEMORY_FILE = `${ROOT}/mount/memory`;
+/** Where QEMU saves the state of its processors and devices. */
+export const DEVICES_FILE = `${ROOT}/devices`;
+
+/**
+ * For each byte on stdin, syncs the memory and prints the device state after its length. The host
+ * must not open the memory file itself: closing it would wait for the host's own reply.
+ */
+const SYNC = `use IO::Handle; $| = 1; undef $/;
+  open my $memory, "+<", "${MEMORY_FILE}" or die "memory: $!";
+  while (sysread STDIN, $_, 1) {
+    $memory->sync or die "fsync: $!";
+    open my $devices, "<:raw", "${DEVICES_FILE}" or die "devices: $!";
+    print pack "N/a*", <$devices>;
+  }`;
+
+/**
+ * @param qemu boots the image from fd 3, and has a network card on the undefined backend `net`
+ * @param isResumed QEMU waits for a device state instead of booting
+ */
+export function checkpointCommand(
+  qemu: readonly string[],
+  memoryBytes: number,
+  isResumed: boolean,
+): readonly [string, ...string[]] {
+  const isRoot = process.getuid?.() === 0;
+  const flags = [
+    ...[
+      "-object",
+      `memory-backend-file,id=ram,size=${memoryBytes},mem-path=${MEMORY_FILE},share=on`,
+    ],
+    // A saved device state has neither the description nor the configuration of a migration.
+    ...["-machine", "memory-backend=ram,suppress-vmdesc=on"],
+    ...["-global", "migration.send-configuration=off"],
+    ...["-netdev", `socket,id=net,fd=${FD.network}`],
+    ...["-chardev", `socket,id=qmp,fd=${FD.monitor}`, "-mon", "qmp,mode=control", "-S"],
+    ...(isResumed ? ["-incoming", "defer"] : []),
+  ];
+  // Under root, QEMU runs as another user.
+  const access = isRoot ? "-o allow_other" : "";
+  const script = `{ (set -e
+    ulimit -c 0
+    mount -t tmpfs tmpfs ${ROOT}
+    mkdir -m 755 ${ROOT}/mount
+    nbdfuse -s ${access} -P ${ROOT}/nbdfuse.pid ${MEMORY_FILE} --fd ${FD.memory} &
+    until [ -s ${ROOT}/nbdfuse.pid ]; do kill -0 $!; sleep 0.005; done
+    perl -e ${quote(SYNC)} <&${FD.sync} >&${FD.sync} &
+    exec ${line([...qemu, ...flags])} ${FD.memory}<&- ${FD.sync}<&- ${FD.exit}>&-)
+    echo $? >&${FD.exit}; } &
+    read -r _`;
+  const spaces = ["--mount", "--pid", "--mount-proc", "--fork", "--kill-child"];
+  return ["unshare", ...(isRoot ? [] : ["--map-root-user"]), ...spaces, "sh", "-c", script];
+}

@@ -1,0 +1,52 @@
+/** A client of QEMU's machine protocol, QMP: one JSON object a line, with replies in order. */
+import { createInterface } from "node:readline";
+import type { Duplex } from "node:stream";
+
+interface Message {
+  readonly return?: Readonly<Record<string, unknown>>;
+  readonly error?: { readonly desc: string };
+  readonly event?: string;
+  readonly timestamp?: { readonly seconds: number; readonly microseconds: number };
+}
+
+export class Monitor {
+  /** When the guest's clock last stopped and resumed, in milliseconds since 1970. */
+  stoppedAt = 0;
+  resumedAt = 0;
+  readonly #socket: Duplex;
+  readonly #waiting: ((reply: Message) => void)[] = [];
+
+  constructor(socket: Duplex) {
+    this.#socket = socket;
+    createInterface({ input: socket })
+      .on("line", (line) => this.#take(line))
+      .on("error", () => undefined);
+  }
+
+  /** Never settles if QEMU has ended or hangs. */
+  call(execute: string, given: object = {}): Promise<Readonly<Record<string, unknown>>> {
+    this.#socket.write(`${JSON.stringify({ execute, arguments: given })}\n`);
+    return new Promise((resolve, reject) => {
+      this.#waiting.push((reply) => {
+        if (reply.return !== undefined) resolve(reply.return);
+        else reject(new Error(`QEMU refused ${execute}: ${reply.error?.desc}`));
+      });
+    });
+  }
+
+  #take(line: string): void {
+    let message: Message;
+    try {
+      message = JSON.parse(line) as Message;
+    } catch {
+      // A killed QEMU may leave half a line.
+      return;
+    }
+    const { event, timestamp } = message;
+    const at =
+      timestamp === undefined ? 0 : timestamp.seconds * 1_000 + timestamp.microseconds / 1_000;
+    if (event === "STOP") this.stoppedAt = at;
+    if (event === "RESUME") this.resumedAt = at;
+    if ("return" in message || "error" in message) this.#waiting.shift()?.(message);
+  }
+}

@@ -1,0 +1,153 @@
+/**
+ * One QEMU process of a checkpointed VM, with its sockets (command.ts). A standby starts one in
+ * advance, which waits without a `QemuOwner` until a takeover.
+ */
+import { type ChildProcess, spawn } from "node:child_process";
+import { createInterface } from "node:readline";
+import type { Duplex } from "node:stream";
+import { setTimeout as sleep } from "node:timers/promises";
+import { stripVTControlCharacters } from "node:util";
+import { type NbdDevice, serveNbd } from "../block/nbd-server.ts";
+import type { WorkingMemory } from "../checkpoint/working-memory.ts";
+import type { CheckpointedFile } from "../ports/process-file.ts";
+import { checkpointCommand, DEVICES_FILE, FD } from "./command.ts";
+import { Monitor } from "./monitor.ts";
+
+export interface QemuOwner {
+  readonly memory: WorkingMemory;
+  readonly disk: NbdDevice;
+  readonly onFrames: (frames: readonly Buffer[]) => void;
+  readonly onOutput: (line: string) => void;
+  /** Called after the last output. A status above 128 stands for a signal. */
+  readonly onExit: (status: number) => void;
+}
+
+export class QemuProcess {
+  readonly monitor: Monitor;
+  owner: QemuOwner | null = null;
+  /** It has not ended, and has cached no memory, which would be stale at a takeover. */
+  isUnused = true;
+  /** Counts its requests for memory, which show that it works. */
+  requests = 0;
+  readonly #child: ChildProcess;
+  #onDevices: ((state: Buffer) => void) | undefined;
+
+  constructor(file: CheckpointedFile, isResumed: boolean) {
+    const [program, ...words] = checkpointCommand(
+      file.command,
+      file.checkpoints.memoryBytes,
+      isResumed,
+    );
+    const env = { PATH: file.path, LC_ALL: "C.UTF-8" };
+    const stdio = Array.from({ length: FD.exit + 1 }, () => "pipe" as const);
+    this.#child = spawn(program, words, { cwd: "/", env, stdio });
+    for (const socket of this.#child.stdio) socket?.on("error", () => undefined);
+    this.monitor = new Monitor(this.#socket(FD.monitor));
+    serveNbd(this.#socket(FD.memory), this.#memoryDevice(file.checkpoints.memoryBytes));
+    serveNbd(this.#socket(FD.disk), this.#diskDevice(file.imageBytes));
+    readRecords(this.#socket(FD.network), (frames) => this.owner?.onFrames(frames));
+    readRecords(this.#socket(FD.sync), ([state]) => state && this.#onDevices?.(state));
+    this.#watchExit();
+  }
+
+  /** Leaves the guest stopped, either before its boot or in the state that `devices` holds. */
+  async prepare(devices: Uint8Array | null): Promise<void> {
+    await this.monitor.call("qmp_capabilities");
+    if (devices === null) return;
+    this.#socket(FD.devices).write(devices);
+    await this.monitor.call("migrate-incoming", { uri: `fd:${FD.devices}` });
+    while ((await this.monitor.call("query-status"))["status"] === "inmigrate") await sleep(1);
+  }
+
+  /** Brings the owner's memory up to date with the stopped guest, and returns its device state. */
+  async save(): Promise<Buffer> {
+    // Despite its name, this needs no Xen. It is QEMU's only command that saves no memory.
+    await this.monitor.call("xen-save-devices-state", { filename: DEVICES_FILE, live: false });
+    return new Promise((resolve) => {
+      this.#onDevices = resolve;
+      this.#socket(FD.sync).write(".");
+    });
+  }
+
+  transmit(frames: readonly Buffer[]): void {
+    const records = frames.flatMap((frame) => {
+      const head = Buffer.allocUnsafe(4);
+      head.writeUInt32BE(frame.length);
+      return [head, frame];
+    });
+    if (records.length > 0) this.#socket(FD.network).write(Buffer.concat(records));
+  }
+
+  kill(): void {
+    this.owner = null;
+    for (const socket of this.#child.stdio) socket?.destroy();
+  }
+
+  /** Node's pipes are socket pairs, so each carries both directions. */
+  #socket(fd: number): Duplex {
+    return this.#child.stdio[fd] as Duplex;
+  }
+
+  #watchExit(): void {
+    let reported: number | null = null;
+    for (const input of [this.#socket(1), this.#socket(2)])
+      createInterface({ input }).on("line", (line) =>
+        this.owner?.onOutput(stripVTControlCharacters(line)),
+      );
+    this.#socket(FD.exit).once("data", (status: Buffer) => {
+      reported = Number(status.toString());
+      this.isUnused = false;
+      this.#child.stdin?.destroy();
+    });
+    this.#child.on("error", (error) => this.owner?.onOutput(error.message));
+    this.#child.once("close", (status) => {
+      this.isUnused = false;
+      this.owner?.onExit(reported ?? status ?? 255);
+    });
+  }
+
+  #memoryDevice(size: number): NbdDevice {
+    const use = (): WorkingMemory | undefined => {
+      this.isUnused = false;
+      this.requests += 1;
+      return this.owner?.memory;
+    };
+    return {
+      size,
+      read: (offset, length, done) => done(use()?.read(offset, length) ?? new Uint8Array(length)),
+      write(offset, bytes, done) {
+        use()?.write(offset, bytes);
+        done();
+      },
+      flush: (done) => done(),
+    };
+  }
+
+  /** A waiting QEMU reads only the partition table, to guess a geometry for the firmware. */
+  #diskDevice(size: number): NbdDevice {
+    return {
+      size,
+      read: (offset, length, done) =>
+        this.owner === null
+          ? done(new Uint8Array(length))
+          : this.owner.disk.read(offset, length, done),
+      write: (offset, bytes, done) => this.owner?.disk.write(offset, bytes, done),
+      flush: (done) => (this.owner === null ? done() : this.owner.disk.flush(done)),
+    };
+  }
+}
+
+/** Splits a stream into records, each of which follows its length in 4 bytes. */
+function readRecords(socket: Duplex, take: (records: readonly Buffer[]) => void): void {
+  let rest: Buffer = Buffer.alloc(0);
+  socket.on("data", (chunk: Buffer) => {
+    const records: Buffer[] = [];
+    rest = rest.length === 0 ? chunk : Buffer.concat([rest, chunk]);
+    while (rest.length >= 4 && rest.length >= 4 + rest.readUInt32BE()) {
+      const end = 4 + rest.readUInt32BE();
+      records.push(rest.subarray(4, end));
+      rest = rest.subarray(end);
+    }
+    take(records);
+  });
+}
