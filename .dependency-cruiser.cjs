@@ -22,7 +22,7 @@ module.exports = {
     only(
       "beds-drive-hosts",
       "^harness/",
-      "^(harness/|node/(core|ports|machine|wire|block|native|route)/)",
+      "^(harness/|node/(core|ports|machine|wire|block|checkpoint|native|route)/)",
     ),
     only("block-stands-alone", "^node/block/", "^node/block/"),
     only(

@@ -5,8 +5,8 @@
  */
 import type { RandomRequest } from "../../../rig/definition.ts";
 import type { WorkloadSpec } from "../../../rig/rig.ts";
-import { HarnessError } from "../../../support/errors.ts";
 import { type PlanDraws, planDraws } from "../../../workload/plan-draws.ts";
+import { checkpointed } from "../../vm/guests/checkpointed.ts";
 import { uncached } from "../../vm/guests/uncached.ts";
 import type { DrawnStep } from "./episode.ts";
 
@@ -17,23 +17,24 @@ export interface DrawnPlan {
 }
 
 const ALL_FAMILIES = 350;
+/** There the guest is checkpointed, and takeovers and joins matter most. */
+const ALL_FAMILIES_AT_LEVEL_3 = 800;
 const VOLUME_BLOCKS = 768;
 /** The guest keeps several values in one sector. */
 const VALUE_BYTES = 24;
 
 /** @param everything the plan of the same seed in that profile */
 export function planNative({ seed, level, loadFor }: RandomRequest, everything: DrawnPlan): object {
-  if (level !== 2) {
-    const message = "swarm/native runs at Level 2: a native program's memory cannot be copied";
-    throw new HarnessError("BAD_SCENARIO", message, { hint: "Use --level 2." });
-  }
+  const guest = level === 3 ? checkpointed : uncached;
   const draws = planDraws(seed, "native");
-  const plan = draws.chance(ALL_FAMILIES) ? everything : withRepairs(everything, draws);
+  const plan = draws.chance(level === 3 ? ALL_FAMILIES_AT_LEVEL_3 : ALL_FAMILIES)
+    ? everything
+    : withRepairs(everything, draws);
   const { sites = ["a"], keys = "shared" } = everything.workload.spec;
   const load = loadFor("short", { sites, keys });
   return {
     ...plan,
-    topology: { ...plan.topology, guest: uncached.name, volumeBlocks: VOLUME_BLOCKS },
+    topology: { ...plan.topology, guest: guest.name, volumeBlocks: VOLUME_BLOCKS },
     workload: { name: "short", ...load, spec: { ...load.spec, valueBytes: VALUE_BYTES } },
   };
 }

@@ -60,10 +60,14 @@ const FAULTS_MAX = 30_000;
 export function randomPlan(request: RandomRequest): object {
   if (request.profile === "dr") return planDr(request);
   if (request.profile !== "native") return planFamilies(request);
-  return planNative(request, planFamilies({ ...request, profile: "everything" }));
+  return planNative(request, planFamilies({ ...request, profile: "everything" }, false));
 }
 
-function planFamilies({ profile, seed, level, volumeBlocks, loadFor }: RandomRequest): DrawnPlan {
+/** @param canFlip both hosts execute the guest, so they notice a flipped bit */
+function planFamilies(
+  { profile, seed, level, volumeBlocks, loadFor }: RandomRequest,
+  canFlip = true,
+): DrawnPlan {
   const shape = drawShape(profile, seed);
   const { quorum, peerLoss, switches } = shape;
   const maySplit = peerLoss === "continue";
@@ -75,7 +79,7 @@ function planFamilies({ profile, seed, level, volumeBlocks, loadFor }: RandomReq
   // The steps of `calm` and `grey` last too long for a burst.
   const isBurst = profile !== "calm" && profile !== "grey" && drawBurst(seed);
   const isBulky = !isBurst && planDraws(seed, "bulky").chance(BULKY);
-  const hasSpareMemory = memoryPages === 64 && !isBulky && !isBurst;
+  const hasSpareMemory = canFlip && memoryPages === 64 && !isBulky && !isBurst;
   const isStopping =
     level === 3 && hasSpareMemory && !maySplit && !isQuorumLost && drawStopping(seed);
   const flips = !hasSpareMemory ? "never" : isStopping ? "often" : "rarely";

@@ -42,6 +42,7 @@ import type { ClusterSpec, DiskSource } from "../../../rig/rig.ts";
 import type { Outlet } from "../../vm/sim/links.ts";
 import { SimMachine } from "../../vm/sim/sim-machine.ts";
 import type { Watch } from "../invariants/watch.ts";
+import { CheckpointHost } from "./checkpoint-host.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
 import { type LinkOwner, pathEnd, SimWan, serviceEnd, switchEnd } from "./host-ends.ts";
@@ -82,7 +83,7 @@ export class SimHost implements SimProcess {
   #driver: HostDisk | null = null;
   readonly #standstill: Standstill;
   #machine: SimMachine;
-  readonly #program: ProgramHost | null;
+  readonly #program: ProgramHost | CheckpointHost | null;
   #isAlive = true;
   /** The incarnation, from 0. Timers of older ones are ignored. */
   #incarnation = 0;
@@ -107,8 +108,9 @@ export class SimHost implements SimProcess {
       replaced: (ranges) => watch.replaced(this.name, ranges),
       damaged: (damage) => watch.damaged(this.name, damage),
     });
-    const factory = options.factory ?? this.#createProgramHost();
-    this.#program = factory instanceof ProgramHost ? factory : null;
+    this.#program = options.config.traits?.readsDisk === true ? this.#createProgramHost() : null;
+    const factory = this.#program ?? options.factory;
+    invariant(factory !== null, "a guest is a module or a program");
     this.#machine = this.#createMachine(factory);
   }
 
@@ -397,13 +399,15 @@ export class SimHost implements SimProcess {
     });
   }
 
-  #createProgramHost(): ProgramHost {
+  #createProgramHost(): ProgramHost | CheckpointHost {
     const sumsOf: HostDisk["sumsOf"] = (volume) => {
       invariant(this.#driver !== null, "a program runs on a host that has started");
       return this.#driver.sumsOf(volume);
     };
     const { deliver: dispatch } = this.#owner;
-    return new ProgramHost(this.#world, { ...this.#options, clock: this.clock, sumsOf, dispatch });
+    const options = { ...this.#options, clock: this.clock, sumsOf, dispatch };
+    if (options.factory === null) return new ProgramHost(this.#world, options);
+    return new CheckpointHost(this.#world, options, options.factory);
   }
 
   #drawIds(): readonly string[] {

@@ -9,6 +9,7 @@ import { type BedName, usesServices } from "../../../record/beds.ts";
 import type { ClusterSpec } from "../../../rig/rig.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { isModulePath } from "../../../support/user-module.ts";
+import { checkpointed } from "./checkpointed.ts";
 import type { GuestDefinition } from "./guest.ts";
 import { isImageFile, loadImageGuest, recordedImage } from "./image/definition.ts";
 import { kv } from "./kv.ts";
@@ -23,7 +24,7 @@ import { loadWasmGuest, recordedGuest } from "./wasm.ts";
 export const GUESTS: readonly GuestDefinition[] = [kv, sqlite, postgres, redis];
 
 /** These test Faultline's own hosts in the simulator, and are not listed. */
-const STAND_INS: readonly GuestDefinition[] = [uncached];
+const STAND_INS: readonly GuestDefinition[] = [uncached, checkpointed];
 
 /** One example of each kind of file that `--guest` takes. */
 export const GUEST_FILES: readonly GuestDefinition[] = [

@@ -16,7 +16,7 @@ const VOLUME_BLOCKS_MIN = 4_096;
 
 const REFUSALS: Refusals = {
   level1: { why: "only a pair's hosts mount volumes", instead: "Use Level 2, or --guest sqlite." },
-  level3: { why: NOT_DETERMINISTIC, instead: "Use Level 2, or --guest sqlite." },
+  level3: { why: NOT_DETERMINISTIC, instead: "Use Level 2, a VM image or --guest sqlite." },
   dr: {
     why: "only a WebAssembly machine ships its writes there",
     instead: "Use a pair at two sites, or --guest sqlite.",
