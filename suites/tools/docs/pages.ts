@@ -12,7 +12,7 @@ import { code, table, withGenerated } from "./markdown.ts";
 /** Each page as it should be, by its path from the root of the repository. */
 export async function generatedPages(): Promise<ReadonlyMap<string, string>> {
   const parts = {
-    "README.md": readSection("headline").replace(/^## .*\n+/, ""),
+    "README.md": readmeFigures(),
     "docs/guides/guests.md": guestTable(),
     "docs/reference/api.md": apiReference(),
     "docs/reference/catalogue.md": catalogue(),
@@ -33,4 +33,13 @@ function errorTable(): string {
     ["Code", "Meaning", "What to do"],
     Object.entries(HARNESS_ERRORS).map(([name, { meaning, todo }]) => [code(name), meaning, todo]),
   );
+}
+
+/** The downtime, and what the protection costs in throughput. */
+function readmeFigures(): string {
+  const tableOf = (name: string): string => readSection(name).replace(/^## .*\n+/, "");
+  const cost = tableOf("native")
+    .replace("| Measurement |", "| The price: PostgreSQL's throughput on the mirror |")
+    .replaceAll(/^\|.*(slope|against unprotected).*\n/gm, "");
+  return `${tableOf("headline")}\n\n${cost}`;
 }
