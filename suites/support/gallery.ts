@@ -7,7 +7,6 @@ import type { VerdictDocument } from "../../harness/record/types.ts";
 import { packageRoot } from "../../harness/support/package-paths.ts";
 import { needsMount } from "./native.ts";
 import { BIN, needs, problemsOf, userProject } from "./servers.ts";
-import { sized } from "./size.ts";
 
 interface Expected {
   /** The check that shows the weakness. */
@@ -86,14 +85,16 @@ async function setting(words: string, program?: string, version = "") {
   return { options, path: path ?? "" };
 }
 
-export async function testGallery(t: Test, chosen: "slow" | "long"): Promise<void> {
+export async function testGallery(
+  t: Test,
+  chosen: "slow" | "long",
+  scenarios = /./,
+): Promise<void> {
   t.equal(rows.length, EXPECTED.length, "every row has a finding");
   const tests: Promise<unknown>[] = [];
-  const ofTier = [...EXPECTED.entries()].filter(([, { tier = "slow" }]) => tier === chosen);
-  // The small size keeps the only runs of NATS and Galera.
-  const few = ofTier.filter(([index]) => /^(nats|galera)/.test(rows[index]?.found ?? ""));
-  for (const [index, { finding, versions }] of sized({ small: few, full: ofTier })) {
+  for (const [index, { finding, versions, tier = "slow" }] of EXPECTED.entries()) {
     const { title = "", found = "", control = "" } = rows[index] ?? {};
+    if (tier !== chosen || !scenarios.test(found)) continue;
     const weak = await setting(found, versions?.[0], versions?.[1]);
     const sound = await setting(control, versions?.[0], versions?.[2]);
     const checkIn = ({ checks, broken }: VerdictDocument): unknown =>

@@ -4,9 +4,11 @@
  */
 import t from "tap";
 import { testGallery } from "../../support/gallery.ts";
+import { sized } from "../../support/size.ts";
 
 t.setTimeout(900_000);
 // These runs mostly wait, and none of their times is asserted.
 t.jobs = 3;
 
-await testGallery(t, "slow");
+// The other servers have tests of their own.
+await testGallery(t, "slow", sized({ small: /^(nats|galera)/, full: /./ }));
