@@ -15,9 +15,9 @@ const NOBODY = 65_534;
 /** Outside the clusters' ranges. */
 const ADDRESS = "127.251.0.1";
 
-function serverFile(): NativeFile {
+export function serverFile(address = ADDRESS): NativeFile {
   if (postgres.program === undefined) throw new Error("postgres is a native guest");
-  return nativeFileOf(postgres.program, { address: ADDRESS, env: process.env, logFile: "" }, {});
+  return nativeFileOf(postgres.program, { address, env: process.env, logFile: "" }, {});
 }
 
 export async function clientTool(
