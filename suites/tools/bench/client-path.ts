@@ -62,7 +62,7 @@ async function compare(bench: Bench, current: Endpoint, released: Endpoint): Pro
   ];
 }
 
-async function transactionsPerSecond(server: Endpoint, seconds: number): Promise<number> {
+export async function transactionsPerSecond(server: Endpoint, seconds: number): Promise<number> {
   const report = await clientTool("pgbench", server, `-n -c 8 -j 2 -T ${seconds}`.split(" "));
   return Number(/^tps = ([\d.]+)/m.exec(report)?.[1]);
 }

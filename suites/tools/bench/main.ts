@@ -23,6 +23,8 @@ import { isolation } from "./isolation.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
 import { migrations } from "./lockstep.ts";
+import { mirrorPrice } from "./mirror/pgbench.ts";
+import { mirrorVolume } from "./mirror/volume.ts";
 import { native, nativeKills, nativeSizes } from "./native.ts";
 import { answerTime, planning } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
@@ -58,6 +60,11 @@ const GROUPS: Readonly<Record<string, Group>> = {
     measure: publishedBugs,
   },
   native: { title: "PostgreSQL and Redis on the mirrored disk, `local`", measure: native },
+  "mirror-price": { title: "The price of the mirror, `local`", measure: mirrorPrice },
+  "mirror-volume": {
+    title: "Reads, writes and commits on the mirror, `local`",
+    measure: mirrorVolume,
+  },
   "client-path": { title: "pgbench through the switch, `local`", measure: clientPath },
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
   isolation: { title: "A program with its own files and network, `local`", measure: isolation },

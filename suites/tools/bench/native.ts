@@ -149,6 +149,33 @@ async function operate(
   if (!hasBitten) throw new Error(`${command.operator}: ${why}`);
 }
 
+/** Breaks and repairs the active host's disk, which that host then reloads under the guest. */
+async function repairDisk(cluster: Cluster, residentMb: () => number): Promise<Row> {
+  const from = cluster.events().length;
+  let peak = 0;
+  const sampler = setInterval(() => {
+    peak = Math.max(peak, residentMb());
+  }, 100).unref();
+  const fault = await cluster.inject({ fault: "break-disk", on: "a" });
+  await cluster.run(2_000);
+  await fault.heal();
+  await cluster.waitFor("redundant", RECOVERED_WITHIN);
+  clearInterval(sampler);
+  const boots = cluster
+    .events()
+    .slice(from)
+    .filter(({ state }) => state === "booting").length;
+  const goal = {
+    target: `≤ ${HOST_MB_MAX} MB, 0 boots`,
+    isMet: peak <= HOST_MB_MAX && boots === 0,
+  };
+  return fact(
+    "… peak while its disk fails and is repaired",
+    `${peak.toFixed(0)} MB; ${boots} boots`,
+    goal,
+  );
+}
+
 /** Fills the volume until `megabytes` of it are written, then kills the active host. */
 function atSize(bench: Bench, megabytes: number): Promise<{ rows: readonly Row[]; ownMs: number }> {
   return withPostgres({}, async (cluster, vm) => {
@@ -167,13 +194,14 @@ function atSize(bench: Bench, megabytes: number): Promise<{ rows: readonly Row[]
     }
     await cluster.load("probe");
     const [data, before] = [written(), resident("a")];
+    const repair = await repairDisk(cluster, () => Math.max(resident("a"), resident("b")));
     await cluster.inject({ fault: "kill-host", on: "a" });
     await cluster.waitFor("served", RECOVERED_WITHIN);
     await cluster.run(2_000);
     const after = resident("b");
     const { recovery, lost } = await cluster.finish("served");
     const size = `${data.toFixed(0)} MB written`;
-    const { measuredMs = null, stages } = recovery[0] ?? {};
+    const { measuredMs = null, stages } = recovery.at(-1) ?? {};
     const rows = [
       fact(
         `Host memory, ${size}`,
@@ -183,11 +211,12 @@ function atSize(bench: Bench, megabytes: number): Promise<{ rows: readonly Row[]
           isMet: Math.max(before, after) <= HOST_MB_MAX,
         },
       ),
+      repair,
       fact("… lost writes", `${lost.acknowledged}`, {
         target: "0",
         isMet: lost.acknowledged === 0,
       }),
-      ...interruptionRows(size, recovery, []),
+      ...interruptionRows(size, recovery.slice(-1), []),
     ];
     return { rows, ownMs: (measuredMs ?? Number.NaN) - (stages?.recoverMs ?? Number.NaN) };
   });

@@ -32,6 +32,8 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   capacity: { rows: /^\d+ ms, /, columns: CAPACITY_COLUMNS },
   "resync-rate": { rows: /^[`…]/ },
   native: { rows: /slope|pgbench|against/ },
-  "native-size": { rows: /^(Host memory|Downtime without)|lost writes/ },
+  "native-size": { rows: /^(Host memory|Downtime without)|lost writes|peak/ },
+  "mirror-price": { rows: /pgbench|standby|nbdkit/ },
+  "mirror-volume": { rows: /^(?!.* against )/ },
   "real-sites": { rows: /^(Level|Relay|`limits)/ },
 };
