@@ -90,3 +90,10 @@ export function joinWan(
   link.attach(endAt("dialler"), endAt("listener"));
   return link;
 }
+
+export function isClientInput(event: HostInput): boolean {
+  if (event.kind === "switch-frame") return event.frame.kind === "client";
+  if (event.kind !== "peer-frame") return false;
+  const { body } = event.frame;
+  return body.kind === "from-switch" && body.frame.kind === "client";
+}

@@ -8,7 +8,6 @@ import { crc32 } from "node:zlib";
 import type { DiskContents } from "../../../../node/core/disk/ops.ts";
 import { createStore } from "../../../../node/core/disk/store.ts";
 import { invariant, unreachable } from "../../../../node/core/invariant.ts";
-import { bridgeFramesOf } from "../../../../node/core/pair/contract/bridged.ts";
 import type {
   HostConfig,
   HostEffect,
@@ -26,7 +25,7 @@ import { EXIT } from "../../../../node/wire/control.ts";
 import { SimDisk } from "../../../bed/sim/disk.ts";
 import type { Draws } from "../../../bed/sim/draws.ts";
 import { createStandstill, type Standing, type Standstill } from "../../../bed/sim/gate.ts";
-import { drawHostClock, type FaultyHostClock, onRunClock } from "../../../bed/sim/host-clock.ts";
+import { drawHostClock, type FaultyHostClock } from "../../../bed/sim/host-clock.ts";
 import type { LinkEnd } from "../../../bed/sim/link.ts";
 import { logNote } from "../../../bed/sim/run-log.ts";
 import type { SparseBytes } from "../../../bed/sim/sparse-bytes.ts";
@@ -45,7 +44,15 @@ import type { Watch } from "../invariants/watch.ts";
 import { CheckpointHost } from "./checkpoint-host.ts";
 import { type Core, type HostInput, type MakeCore, stepAt } from "./core.ts";
 import { createHostDisk, type HostDisk } from "./host-disk.ts";
-import { type LinkOwner, pathEnd, SimWan, serviceEnd, switchEnd } from "./host-ends.ts";
+import {
+  isClientInput,
+  type LinkOwner,
+  pathEnd,
+  SimWan,
+  serviceEnd,
+  switchEnd,
+} from "./host-ends.ts";
+import { HostOutlets } from "./host-outlets.ts";
 import { ProgramHost } from "./program-host.ts";
 import { usedDisk } from "./used-disk.ts";
 
@@ -64,7 +71,6 @@ export interface SimHostOptions {
 
 const START_MAX_US = 30_000;
 const IDS_AT_ONCE = 32;
-
 const TICK_JITTER_US = 800;
 
 export class SimHost implements SimProcess {
@@ -76,9 +82,7 @@ export class SimHost implements SimProcess {
   readonly #draws: Draws;
   readonly #ids: Draws;
   readonly #disk: SimDisk;
-  readonly #paths = new Map<string, Outlet<PeerFrame>>();
-  readonly #services = new Map<string, Outlet<QuorumFrame<QuorumRequest>>>();
-  readonly #switches = new Map<string, Outlet<ToSwitch>>();
+  readonly #outlets: HostOutlets;
   #core: Core | null = null;
   #driver: HostDisk | null = null;
   readonly #standstill: Standstill;
@@ -100,6 +104,7 @@ export class SimHost implements SimProcess {
     this.#ids = drawsOf(world, `${this.source}/ids`);
     this.#standstill = createStandstill(drawsOf(world, `${this.source}/still`));
     this.clock = drawHostClock((of) => drawsOf(world, `${this.source}/${of}`), config.timing);
+    this.#outlets = new HostOutlets(config.vm, this.clock);
     this.#disk = new SimDisk({
       clock: world.clock,
       draws: drawsOf(world, `${this.source}/disk`),
@@ -205,7 +210,7 @@ export class SimHost implements SimProcess {
   }
 
   attachPath(id: string, outlet: Outlet<PeerFrame>): LinkEnd<PeerFrame> {
-    this.#paths.set(id, outlet);
+    this.#outlets.paths.set(id, outlet);
     return pathEnd(this.#owner, id);
   }
 
@@ -213,12 +218,12 @@ export class SimHost implements SimProcess {
     id: string,
     outlet: Outlet<QuorumFrame<QuorumRequest>>,
   ): LinkEnd<QuorumFrame<QuorumAnswer>> {
-    this.#services.set(id, outlet);
+    this.#outlets.services.set(id, outlet);
     return serviceEnd(this.#owner, id);
   }
 
   attachSwitch(id: string, outlet: Outlet<ToSwitch>): LinkEnd<FromSwitch> {
-    this.#switches.set(id, outlet);
+    this.#outlets.switches.set(id, outlet);
     return switchEnd(this.#owner, id);
   }
 
@@ -324,33 +329,16 @@ export class SimHost implements SimProcess {
     if (isCut) this.kill();
   }
 
-  #sendToSwitch(effect: Extract<HostEffect, { readonly kind: "send-switch" }>): void {
-    const { bridge, conn } = effect;
-    const frame = onRunClock(this.clock, effect.frame);
-    if (bridge === undefined) {
-      this.#switches.get(effect.switch)?.send(conn, frame);
-      return;
-    }
-    for (const piece of bridgeFramesOf(this.#options.config.vm, effect.switch, frame))
-      this.#paths.get(bridge)?.send(conn, piece);
-  }
-
   #start(effect: HostEffect): void {
     switch (effect.kind) {
       case "send-wan":
         this.wan.send(effect);
         return;
       case "send-peer":
-        this.#paths.get(effect.path)?.send(effect.conn, effect.frame);
-        return;
       case "close-path":
-        this.#paths.get(effect.path)?.close(effect.conn);
-        return;
       case "send-service":
-        this.#services.get(effect.service)?.send(effect.conn, effect.frame);
-        return;
       case "send-switch":
-        this.#sendToSwitch(effect);
+        this.#outlets.perform(effect);
         return;
       case "commit":
       case "read-volumes":
@@ -413,11 +401,4 @@ export class SimHost implements SimProcess {
   #drawIds(): readonly string[] {
     return Array.from({ length: IDS_AT_ONCE }, () => this.#ids.id());
   }
-}
-
-function isClientInput(event: HostInput): boolean {
-  if (event.kind === "switch-frame") return event.frame.kind === "client";
-  if (event.kind !== "peer-frame") return false;
-  const { body } = event.frame;
-  return body.kind === "from-switch" && body.frame.kind === "client";
 }

@@ -96,6 +96,8 @@ export function onReady(host: HostState, session: OpenSession, body: BodyOf<"rea
     return;
   }
   resync.targetReady(body.intents);
+  // A target that runs the VM replies to no heartbeat, which would report its new right.
+  if (resync.pace !== null && session.peerRight !== "none") session.peerRight = "ceded";
 }
 
 /** The links flapped, and nothing is copied until they have been stable for a while. */

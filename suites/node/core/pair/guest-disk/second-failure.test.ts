@@ -57,3 +57,9 @@ await t.test("a resync ends although the guest writes faster than its rate limit
   const expect = { ...UNNOTICED, maxDowntimeMs: 300 };
   t.same((await run([SWAP], { ...SETTINGS, topology, expect })).problems, []);
 });
+
+await t.test("the source of a long resync knows that its target has stepped down", async (t) => {
+  const topology = { ...SETTINGS.topology, policy: { resyncKBps: 300 } };
+  const steps = [{ ...SWAP, replace: false }];
+  t.same((await run(steps, { ...SETTINGS, topology, expect: UNNOTICED })).problems, []);
+});
