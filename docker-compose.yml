@@ -12,13 +12,15 @@ x-faultline: &faultline
   tmpfs: [/tmp]
   cap_drop: [ALL]
   security_opt: [no-new-privileges]
-  logging: { driver: json-file, options: { max-size: 1m, max-file: "2" } }
+  logging: &logging { driver: json-file, options: { max-size: 1m, max-file: "2" } }
 
+# Each service has its name as hostname, which `docker network connect` keeps. It drops aliases.
 services:
-  # Configures the others and serves the web console, `faultline status`, `fault` and `heal`.
+  # Configures the others and serves the web console, /metrics, `faultline status`, `fault` and `heal`.
   controller:
     <<: *faultline
-    build:
+    hostname: controller
+    build: &build
       context: .
       args: { NPM_CONFIG_REGISTRY: "${FAULTLINE_NPM_REGISTRY:-}" }
     command:
@@ -26,6 +28,7 @@ services:
       - up
       - --controller
       - --level=${FAULTLINE_LEVEL:-2}
+      - --guest=${FAULTLINE_GUEST:-kv}
       - --hosts=${FAULTLINE_HOSTS:-4}
       - --distance=${FAULTLINE_DISTANCE:-0mi}
       - --quorum=${FAULTLINE_QUORUM:-one}
@@ -33,6 +36,7 @@ services:
       - --console=${FAULTLINE_CONSOLE_PORT:-6390}
     environment:
       FAULTLINE_IN_COMPOSE: "1"
+      FAULTLINE_PROJECT: ${COMPOSE_PROJECT_NAME:-}
       FAULTLINE_START_TIMEOUT: ${FAULTLINE_START_TIMEOUT:-}
     ports: ["127.0.0.1:${FAULTLINE_CONSOLE_PORT:-6390}:6390"]
     networks: [site-a, site-b, site-q, clients]
@@ -40,6 +44,8 @@ services:
 
   toxiproxy:
     image: ghcr.io/shopify/toxiproxy:2.12.0
+    hostname: toxiproxy
+    logging: *logging
     user: "65534"
     read_only: true
     cap_drop: [ALL]
@@ -48,18 +54,21 @@ services:
 
   host-a:
     <<: *faultline
+    hostname: host-a
     command: faultline-agent a
     networks: [site-a]
     volumes: [state:/state, disk-a:/data/a]
 
   host-b:
     <<: *faultline
+    hostname: host-b
     command: faultline-agent b
     networks: [site-b]
     volumes: [state:/state, disk-b:/data/b]
 
   quorum:
     <<: *faultline
+    hostname: quorum
     command: faultline-agent q1
     # Level 1 leaves this container idle.
     healthcheck: { test: "test -f /tmp/healthy || test ${FAULTLINE_LEVEL:-2} = 1" }
@@ -68,6 +77,7 @@ services:
 
   quorum-2:
     <<: *faultline
+    hostname: quorum-2
     profiles: [second-quorum]
     command: faultline-agent q2
     networks: [site-q]
@@ -76,6 +86,7 @@ services:
   # A recovery site: FAULTLINE_DR=80ms docker compose --profile dr up -d --wait
   host-dr:
     <<: *faultline
+    hostname: host-dr
     profiles: [dr]
     command: faultline-agent dr
     networks: [site-q]
@@ -84,6 +95,7 @@ services:
   # Level 1: FAULTLINE_LEVEL=1 docker compose --profile pool up -d --wait
   host-c: &pool
     <<: *faultline
+    hostname: host-c
     profiles: [pool]
     command: faultline-agent c
     healthcheck: { disable: true }
@@ -92,11 +104,13 @@ services:
 
   host-d:
     <<: *pool
+    hostname: host-d
     command: faultline-agent d
     networks: [site-b]
 
   storage:
     <<: *pool
+    hostname: storage
     command: faultline-agent storage
     networks: [site-q]
     volumes: [state:/state, storage:/data/storage]
@@ -104,6 +118,7 @@ services:
   # Clients connect to a site's switch, which follows the VM from host to host.
   switch-a:
     <<: *faultline
+    hostname: switch-a
     command: faultline-agent s1
     networks: [clients]
     volumes: [state:/state]
@@ -111,6 +126,7 @@ services:
 
   switch-b:
     <<: *faultline
+    hostname: switch-b
     command: faultline-agent s2
     networks: [clients]
     volumes: [state:/state]
@@ -130,7 +146,7 @@ services:
   worker:
     <<: *faultline
     image: ${FAULTLINE_IMAGE:-localhost/faultline}-worker
-    build: .
+    build: *build
     profiles: [campaign]
     command: faultline worker --jobs 1
     environment: { FAULTLINE_QUEUE: "redis://queue:6379" }

@@ -152,6 +152,8 @@ export interface ActiveFault {
    * itself, or does so immediately.
    */
   isSettled?(): boolean;
+  /** Once it has settled, nothing is left to heal. */
+  readonly isOneShot?: boolean;
   /** Undoes what can be undone. Idempotent, and safe after partial heals. */
   heal(): Promise<void>;
   /** Called before `heal`, once the fault has had time to take effect. */

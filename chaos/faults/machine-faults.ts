@@ -3,7 +3,9 @@
  * (Level 3) each host has one. The guest is the program inside it. The faults act through the rig,
  * the harness's handle on the running cluster, and `hasBitten` means that one took effect.
  */
+
 import * as v from "valibot";
+import { eventsAfter } from "../../harness/record/event-fold.ts";
 import { eventsNamed, type StoredEvent } from "../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
@@ -31,7 +33,7 @@ export const crashGuest = defineFault({
   async inject({ on }, rig) {
     const target = resolveHost(on, rig);
     const isActive = rig.hosts().some(({ host, runs }) => host === target && runs);
-    let scanned = rig.events().length;
+    let scanned = rig.events().at(-1);
     const at = isActive ? await rig.machines.crash(target) : null;
     if (at === null) {
       throw new HarnessError("BAD_SCENARIO", `${target} is not running the VM`, {
@@ -42,14 +44,15 @@ export const crashGuest = defineFault({
       event.source === `host ${target}` && event.what === "vm" && event.state === "trapped";
     let hasTrapped = false;
     const isSettled = (): boolean => {
-      hasTrapped ||= rig.events().slice(scanned).some(isTrap);
-      scanned = rig.events().length;
+      hasTrapped ||= eventsAfter(rig.events(), scanned).some(isTrap);
+      scanned = rig.events().at(-1);
       return hasTrapped;
     };
     return {
       target,
       at,
       isSettled,
+      isOneShot: true,
       heal: () => Promise.resolve(),
       proof: () =>
         isSettled()
@@ -159,6 +162,7 @@ export const memoryBitflip = defineFault({
       target,
       at,
       isSettled: () => alert() !== undefined,
+      isOneShot: true,
       heal: () => Promise.resolve(),
       proof: () => proofOf(alert(), at),
     };

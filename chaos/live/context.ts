@@ -29,6 +29,8 @@ export interface LiveContext {
   readonly guest: GuestDefinition;
   /** The folder with the hosts' disks. Undefined if they are elsewhere, as in Docker volumes. */
   readonly dataDir?: string | undefined;
+  /** The name of the Compose project, if this is its controller. */
+  readonly project?: string | undefined;
   /** With its token. Null without a web console. */
   readonly consoleUrl: string | null;
   /** Runs `act` after all earlier ones. Calls that change the rig must not overlap. */

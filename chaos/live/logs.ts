@@ -1,30 +1,44 @@
 /** Writes and rotates the logs of a cluster from `faultline up`, which may run for weeks. */
+
 import { appendFileSync, copyFileSync, readdirSync, statSync, truncateSync } from "node:fs";
 import { join } from "node:path";
+import { eventsAfter } from "../../harness/record/event-fold.ts";
 import { encodeEvent } from "../../harness/record/json.ts";
 import { RUN_FILES } from "../../harness/record/run-folder.ts";
+import type { RunEvent } from "../../harness/record/types.ts";
 import type { Rig } from "../../harness/rig/rig.ts";
 
 const LOG_BYTES_MAX = 1_024 * 1_024;
 const WRITE_EVERY_MS = 100;
-const ROTATE_EVERY_MS = 5_000;
+const ROTATE_EVERY_MS = 1_000;
+const COMPACT_EVERY_MS = 2_000;
+const RECENT_EVENTS = 1_000;
 const LOG_NAME = /\.(log|stderr|ndjson)$/;
 
 /**
- * Writes the cluster's events to the run folder and rotates its logs, until the returned function
- * is called. A full disk must not stop the cluster, so events wait until there is space again.
+ * Writes the cluster's events to the run folder, compacts those in memory and rotates the logs,
+ * until the returned function is called. A full disk must not stop the cluster, so the events in
+ * memory wait until there is space again.
  */
-export function keepLogs(rig: Pick<Rig, "events">, runDir: string): () => void {
+export function keepLogs(rig: Pick<Rig, "events" | "compactEvents">, runDir: string): () => void {
   const path = join(runDir, RUN_FILES.events);
-  let written = 0;
+  let lastWritten: RunEvent | undefined;
+  let keptCount = 0;
   const write = (): void => {
-    const fresh = rig.events().slice(written);
+    const fresh = eventsAfter(rig.events(), lastWritten);
     if (fresh.length === 0) return;
     if (append(path, fresh.map((event) => `${encodeEvent(event)}\n`).join("")))
-      written += fresh.length;
+      lastWritten = fresh.at(-1);
+  };
+  const compact = (): void => {
+    // New events stay for a round, however many they are, so that the status reads each of them.
+    const added = rig.events().length - keptCount;
+    if (added > 0) rig.compactEvents?.(RECENT_EVENTS + added);
+    keptCount = rig.events().length;
   };
   const timers = [
     setInterval(write, WRITE_EVERY_MS).unref(),
+    setInterval(compact, COMPACT_EVERY_MS).unref(),
     setInterval(rotateLogs, ROTATE_EVERY_MS, runDir).unref(),
   ];
   return () => {

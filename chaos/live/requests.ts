@@ -74,15 +74,22 @@ export const REQUESTS = {
   "restart-at-level": restartAtLevel,
   distance,
   console: defineRequest(NO_ARGS, ({ consoleUrl }) => consoleUrl),
-  audit: defineRequest(NO_ARGS, (context) =>
-    context.exclusive(() => context.incidents.duringAudit(() => checkDisks(context.rig))),
-  ),
+  audit: defineRequest(NO_ARGS, (context) => context.exclusive(() => audit(context))),
   down: defineRequest(NO_ARGS, down),
 };
 
 export type Op = keyof typeof REQUESTS;
 export type ArgsOf<Name extends Op> = v.InferInput<(typeof REQUESTS)[Name]["args"]>;
 export type AnswerOf<Name extends Op> = Awaited<ReturnType<(typeof REQUESTS)[Name]["handle"]>>;
+
+async function audit({ rig, incidents }: LiveContext): ReturnType<typeof checkDisks> {
+  const [silent] = rig.unreachable?.() ?? [];
+  if (silent !== undefined) {
+    const hint = "An audit must pause every process. `faultline status` shows what to do.";
+    throw new HarnessError("BAD_SCENARIO", `${silent.name} is unreachable`, { hint });
+  }
+  return incidents.duringAudit(() => checkDisks(rig));
+}
 
 function down(context: LiveContext): null {
   if (usesContainers(context.rig.bed)) {

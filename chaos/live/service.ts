@@ -3,6 +3,7 @@
  * wraps the rig, the harness's handle on the cluster, opens a control port, and writes the file
  * through which other commands find it.
  */
+
 import { randomBytes } from "node:crypto";
 import { ROUTE_FACTOR } from "../../harness/record/fibre.ts";
 import {
@@ -14,6 +15,7 @@ import {
 } from "../../harness/rig/rig.ts";
 import { messageOf } from "../../harness/support/errors.ts";
 import { kv } from "../../harness/systems/vm/guests/kv.ts";
+import { redis } from "../../harness/systems/vm/guests/native/redis.ts";
 import { guestOf } from "../../harness/systems/vm/guests/registry.ts";
 import { sqlite } from "../../harness/systems/vm/guests/sqlite.ts";
 import type { AnyFault } from "../faults/registry.ts";
@@ -40,6 +42,8 @@ export interface ServiceOptions {
   readonly routeFactor?: number;
   readonly unit?: LiveContext["unit"];
   readonly guest?: LiveContext["guest"];
+  readonly failureTimeoutMs?: number | undefined;
+  readonly project?: LiveContext["project"];
   readonly dataDir?: LiveContext["dataDir"];
   /** Faults that a run left active. `heal` ends them too. */
   readonly open?: readonly Injection[];
@@ -65,6 +69,7 @@ export class ClusterService implements LiveContext {
   readonly guest: LiveContext["guest"];
   readonly planRestart: LiveContext["planRestart"];
   readonly dataDir: LiveContext["dataDir"];
+  readonly project: LiveContext["project"];
   consoleUrl: string | null = null;
   readonly #folder: string;
   #server: ControlServer | null = null;
@@ -96,6 +101,7 @@ export class ClusterService implements LiveContext {
     this.guest = options.guest ?? guestOf({});
     this.planRestart = options.planRestart;
     this.dataDir = options.dataDir;
+    this.project = options.project;
     this.#folder = options.folder;
     this.faults = new HandFaults(
       rig,
@@ -110,9 +116,11 @@ export class ClusterService implements LiveContext {
     this.incidents = new IncidentWatch({
       rig,
       status: () => stateOf(this),
-      // A user's guest may take any request for a write, and a native guest's client creates a table.
+      // A user's guest may take any request for a write, and PostgreSQL's client creates a table.
       isPingSafe:
-        options.guest !== undefined && [kv.name, sqlite.name].includes(options.guest.name),
+        options.guest !== undefined &&
+        [kv.name, sqlite.name, redis.name].includes(options.guest.name),
+      failureTimeoutMs: options.failureTimeoutMs ?? 0,
       isChanging: () => this.#pendingActs > 0,
       onError: options.onError,
     });
@@ -132,15 +140,19 @@ export class ClusterService implements LiveContext {
     while (!signal.aborted && !this.#isStopped) {
       onStatus(this.status());
       await retryExited(this);
+      for (const id of this.faults.spent()) await this.exclusive(() => this.faults.heal(id));
       await this.rig.until(this.rig.now() + STATUS_EVERY_US);
     }
   }
 
   exclusive<Value>(act: () => Promise<Value>): Promise<Value> {
     this.#pendingActs += 1;
-    const turn = this.#last.then(act).finally(() => {
-      this.#pendingActs -= 1;
-    });
+    const turn = this.#last
+      .then(() => this.incidents.quicken())
+      .then(act)
+      .finally(() => {
+        this.#pendingActs -= 1;
+      });
     this.#last = turn.catch(() => undefined);
     return turn;
   }

@@ -16,10 +16,9 @@ import type { ClusterStatus, HostHealth, VmStatus } from "./control/control.ts";
 
 /** Called many times a second for as long as a cluster runs, so it must not scan the event log. */
 export function statusOf(context: LiveContext): ClusterStatus {
-  const { rig, incidents, machine } = context;
   const status = stateOf(context);
-  const alerts = alertsOf(status, rig, (vm) => incidents.silentSites(vm), machine);
-  return { ...status, alerts, incidents: incidents.list() };
+  const alerts = alertsOf(status, context);
+  return { ...status, alerts, incidents: context.incidents.list() };
 }
 
 /** The status without its alerts and incidents. */
@@ -27,11 +26,24 @@ export function stateOf(context: LiveContext): ClusterStatus {
   return withRecoverySite(clusterStatusOf(context), context);
 }
 
-/** The state of a process that does not run; null if it does. */
+/** The state of a process that does not run or reply; otherwise null. */
 export function outageOf(name: string, alive: boolean, status: ClusterStatus): string | null {
   if (status.unpowered?.includes(name) === true) return "powered off";
   if (!alive) return stateName("dead");
-  return status.paused?.includes(name) === true ? stateName("paused") : null;
+  if (status.paused?.includes(name) === true) return stateName("paused");
+  return status.unreachable?.some((process) => process.name === name) ? "unreachable" : null;
+}
+
+function isSilent(rig: Rig, process: string): boolean {
+  return (
+    rig.isPaused(process) || (rig.unreachable?.().some(({ name }) => name === process) ?? false)
+  );
+}
+
+/** A silent host cannot report that it has lost the VM, so its state is unknown. */
+function currentHosts(rig: Rig): readonly HostView[] {
+  const unknown = { derived: null, right: null, runs: false, suspended: false };
+  return rig.hosts().map((view) => (isSilent(rig, view.host) ? { ...view, ...unknown } : view));
 }
 
 function withRecoverySite(status: ClusterStatus, context: LiveContext): ClusterStatus {
@@ -40,7 +52,9 @@ function withRecoverySite(status: ClusterStatus, context: LiveContext): ClusterS
   if (dr.active?.site === "primary") return { ...status, dr };
   // The VM at the primary site still runs, but with its guest powered off.
   const hosts = status.hosts.map((host) => ({ ...host, runs: false }));
-  const away = { hosts, active: dr.active?.host ?? null, redundant: false };
+  const active =
+    dr.active === null || isSilent(context.rig, dr.active.host) ? null : dr.active.host;
+  const away = { hosts, active, redundant: false };
   return { ...status, dr, hosts, vms: (status.vms ?? []).map((vm) => ({ ...vm, ...away })) };
 }
 
@@ -68,7 +82,8 @@ function clusterStatusOf(context: LiveContext): ClusterStatus {
     ),
     proxy: rig.proxy,
     now: rig.now(),
-    hosts: rig.hosts(),
+    hosts: currentHosts(rig),
+    unreachable: rig.unreachable?.() ?? [],
     paused,
     unpowered: paused.filter((process) => darkSites.includes(siteOf(process, topology))),
     others: others.map((process) => ({ name: process, alive: rig.alive(process) })),
@@ -96,7 +111,7 @@ const levelsOf = eventFold(
 
 /** The level at the host that runs the VM. */
 export function runningLevelOf(rig: Rig): number | undefined {
-  const active = rig.hosts().find(({ host, runs }) => runs && !rig.isPaused(host));
+  const active = rig.hosts().find(({ host, runs }) => runs && !isSilent(rig, host));
   return active && levelsOf(rig).get(`host ${active.host}`);
 }
 
@@ -108,18 +123,16 @@ interface VmContext extends Pick<LiveContext, "dataDir"> {
 
 /** The status of one VM on a mirrored pair of hosts, or in a pool of hosts with shared storage. */
 function vmStatusOf(rig: RealRig, { vm, level, pool, dataDir }: VmContext): VmStatus {
-  const hosts = rig.hosts();
-  // A paused host cannot report that it has lost the VM.
-  const awake = hosts.filter(({ host, alive }) => alive && !rig.isPaused(host));
-  const active = awake.find(({ runs, suspended }) => runs && !suspended)?.host ?? null;
-  const isCopying = awake.some(({ derived }) => derived === "resync-source");
+  const hosts = currentHosts(rig);
+  const active = hosts.find(({ runs, suspended }) => runs && !suspended)?.host ?? null;
+  const isCopying = hosts.some(({ derived }) => derived === "resync-source");
   return {
     vm,
-    level: hosts.some(({ derived }) => derived === "unprotected") ? null : level,
+    level: rig.hosts().some(({ derived }) => derived === "unprotected") ? null : level,
     active,
     redundant:
       active !== null &&
-      (pool === undefined ? awake.filter(isInSync).length >= 2 : pool.tolerates > 0),
+      (pool === undefined ? hosts.filter(isInSync).length >= 2 : pool.tolerates > 0),
     resyncPercent: isCopying ? resyncPercentOf(rig) : null,
     health: healthOf(rig, dataDir),
     clients: rig.clients(),
@@ -140,12 +153,12 @@ const reportsOf = eventFold(
       : reports,
 );
 
-/** A dead or paused host is left out, because its last report is stale. */
+/** A dead or silent host is left out, because its last report is stale. */
 export function healthOf(rig: Rig, dataDir?: string): readonly HostHealth[] {
   const reports = reportsOf(rig);
   return rig.topology.hosts.flatMap((host) => {
     const components = reports.get(`host ${host}`);
-    return components === undefined || !rig.alive(host) || rig.isPaused(host)
+    return components === undefined || !rig.alive(host) || isSilent(rig, host)
       ? []
       : { host, components: components.map((component) => withHint(component, dataDir)) };
   });

@@ -192,10 +192,12 @@ async function runCluster(
       level: levelOf(spec),
       planRestart: controller || systemOf(spec).vms === undefined ? undefined : planRestart,
       dataDir: controller ? undefined : dataDir,
+      project: env["FAULTLINE_PROJECT"] || undefined,
       known: faultsOf(spec),
       routeFactor: Number(options.routeFactor ?? ROUTE_FACTOR.default),
       unit: /k/i.test(String(options.distance)) ? "km" : "mi",
       guest: configuredGuestOf(spec),
+      failureTimeoutMs: systemOf(spec).vms?.failureTimeoutMs(spec),
       onError,
     });
     if (controller) reportHealthOnceServed(rig);
@@ -208,9 +210,10 @@ async function runCluster(
   }
 }
 
-/** The cluster serves but a host is down, so waiting for redundancy is pointless. */
+/** The cluster serves but a host is down or unreachable, so waiting for redundancy is pointless. */
 function isDegraded(rig: Rig): boolean {
-  return isServed(rig) && rig.hosts().some(({ alive }) => !alive);
+  const hasLostContainer = rig.unreachable?.().some(({ silentMs }) => silentMs === null) ?? false;
+  return isServed(rig) && (hasLostContainer || rig.hosts().some(({ alive }) => !alive));
 }
 
 function reportHealthOnceServed(rig: Rig): void {

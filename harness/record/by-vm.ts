@@ -20,10 +20,17 @@ export function* linesOfVm(lines: Iterable<HistoryLine>, vm: string): Generator<
 
 /** Follows a growing event log and returns one VM's part. Each event is examined once. */
 export function followVm(all: () => readonly RunEvent[], vm: string): () => readonly RunEvent[] {
-  const own: RunEvent[] = [];
+  let own: RunEvent[] = [];
+  let last: RunEvent | undefined;
   let seen = 0;
   return () => {
     const events = all();
+    // A live cluster has compacted its log.
+    if (seen > 0 && events[seen - 1] !== last) {
+      own = [];
+      seen = 0;
+    }
+    last = events.at(-1);
     for (; seen < events.length; seen += 1) {
       const event = events[seen];
       if (event !== undefined && concerns(event, vm)) own.push(event);

@@ -111,6 +111,9 @@ interface HarnessEvents {
   /** In a live cluster, a process was paused or resumed from outside, as by Docker or `kill`. */
   frozen: { process: string };
   thawed: { process: string };
+  /** In a live cluster, a running process has stopped replying to the harness, or replies again. */
+  unreachable: { process: string; silentMs: number | null };
+  reachable: { process: string };
   "stray-output": { process: string; text: string };
   threw: { process: string; why: string; stack: readonly string[] };
   violation: { name: string; detail: string };

@@ -28,7 +28,13 @@ export interface Incident {
   readonly downtimeMs: number | null;
   /** Empty without a probe. The downtime is then the time in which no host reported serving. */
   readonly downtimeBySiteMs: Readonly<Record<string, number>>;
+  /** How far a downtime may be from the true one. */
   readonly resolutionMs: number;
+  /** The number and the sum of the outages at the site of `downtimeMs`. Absent if not measured. */
+  readonly outages?: number;
+  readonly outagesMs?: number;
+  /** The VM has one copy by the operator's choice. */
+  readonly isUnprotected?: boolean;
   /** Null where there are no mirrored disks. */
   readonly peakBlocks: number | null;
   /** Time to redundancy. 0: it was never lost. Null: it was not restored. */
@@ -66,6 +72,9 @@ const incident = v.object({
   downtimeMs: figure,
   downtimeBySiteMs: byName,
   resolutionMs: v.number(),
+  outages: v.exactOptional(v.number()),
+  outagesMs: v.exactOptional(v.number()),
+  isUnprotected: v.exactOptional(v.boolean()),
   peakBlocks: figure,
   redundantMs: figure,
   curve: v.array(point),

@@ -24,6 +24,8 @@ export interface Bed extends Clock, Processes, Network {
   readonly marks?: ReadonlyMap<string, number> | undefined;
   /** Everything reported so far, ordered by `at` within a source. */
   events(): readonly RunEvent[];
+  /** For a live cluster: drops the superseded events before the `recent` last ones. */
+  compactEvents?(recent: number): void;
   /** Adds an event of source `harness`, stamped now. */
   report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void;
   /** Stops everything and names what it could not stop. Idempotent. */

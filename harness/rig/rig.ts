@@ -54,6 +54,7 @@ export function createRig<Own extends System & Client & Partial<Bed>>(
     real: bed.real,
     marks: bed.marks,
     events: () => bed.events(),
+    compactEvents: (recent) => bed.compactEvents?.(recent),
     report: (what, fields) => bed.report(what, fields),
     teardown: () => bed.teardown(),
     now: () => bed.now(),

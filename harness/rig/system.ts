@@ -36,6 +36,8 @@ export interface System {
   inspect?(host: string): HostDetails;
   /** Present in a system that places VMs on hosts with spare memory. */
   capacity?(): Capacity;
+  /** In a live cluster: the processes that run but do not reply to the harness. */
+  unreachable?(): readonly Unreachable[];
   /** Present with a recovery site. */
   readonly drStatus?: (() => DrStatus) | undefined;
   /** For a pair of real processes: reports how far the copies are apart, now and at each change. */
@@ -244,4 +246,10 @@ export interface MachineFaults {
   resume(host: string): Promise<void>;
   /** The thread confirmed the pause and has not been resumed. */
   isPaused(host: string): boolean;
+}
+
+export interface Unreachable {
+  readonly name: string;
+  /** The age of its last report; null if it has sent none. */
+  readonly silentMs: number | null;
 }

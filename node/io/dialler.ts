@@ -4,7 +4,7 @@
  *
  * In the handshake, each side sends one `Hello` message that identifies it (node/wire/hello.ts).
  */
-import { connect, type Socket } from "node:net";
+import { connect, isIP, type Socket } from "node:net";
 import { WebSocket } from "ws";
 import type { Endpoint } from "../ports/process-file.ts";
 import {
@@ -48,6 +48,9 @@ export interface Dialler {
  * that building an HTTP request does not delay noticing that.
  */
 const UPGRADE_AFTER_MS = 2;
+
+/** A silent connection to a name is pinged this often, and closed after that many pings without input. */
+const LIVENESS = { everyMs: 2_000, unansweredMax: 4 };
 
 export function startDialler(options: DiallerOptions): Dialler {
   const { endpoint, from = null, redialMs } = options;
@@ -131,10 +134,27 @@ function handshake(
       const hello = isBinary ? refuse("no hello") : checkHello(data, options);
       end(hello.ok ? "connected" : "unanswered");
       if (!hello.ok) return options.wrongPeer(hello.why);
+      if (isIP(options.endpoint.address) === 0) closeWhenDead(socket, carrier);
       const { series } = hello.value;
       options.connected((handlers) => createLink({ socket, carrier, series }, "binary", handlers));
     });
   }
+}
+
+/**
+ * Containers are dialled by name, and may be reconnected with another address. TCP would then
+ * retransmit for a quarter of an hour, since its keepalive covers only idle connections.
+ */
+function closeWhenDead(socket: WebSocket, carrier: Socket): void {
+  let bytesRead = 0;
+  let unanswered = 0;
+  const timer = setInterval(() => {
+    unanswered = socket.isPaused || carrier.bytesRead > bytesRead ? 0 : unanswered + 1;
+    bytesRead = carrier.bytesRead;
+    if (unanswered > LIVENESS.unansweredMax) socket.terminate();
+    else if (unanswered > 0) socket.ping();
+  }, LIVENESS.everyMs).unref();
+  carrier.once("close", () => clearInterval(timer));
 }
 
 function openSocket(carrier: Socket, { endpoint, frameBytesMax }: DiallerOptions): WebSocket {

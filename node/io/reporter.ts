@@ -3,16 +3,18 @@
  * which attach through the control channel. `mark` counts a coverage point: a named rare branch,
  * such as a refused handshake.
  */
+
 import { destination, type Logger, pino } from "pino";
+import { compactEvents } from "../wire/compact-events.ts";
 import type { ControlEvent } from "../wire/control.ts";
 import { monotonicUs } from "./clock.ts";
 import { codeOf, EndProcess } from "./end-process.ts";
 
 /**
- * Events kept for an observer that attaches late. The oldest are dropped first, which shows as a
- * gap in `seq`.
+ * An observer that attaches late gets at least this many of the last events. Older ones are
+ * compacted, which shows as gaps in `seq`.
  */
-const EVENTS_MAX = 100_000;
+const RECENT_EVENTS = 2_000;
 
 export type Fields = Readonly<Record<string, unknown>>;
 /** Limit on distinct coverage points, since a name may include text that a peer sent. */
@@ -33,7 +35,8 @@ export type Reporter = Readonly<ReturnType<typeof createReporter>>;
 /** @throws EndProcess badFile when the log file cannot be written */
 export function createReporter(logFile: string) {
   const log = openLog(logFile);
-  const events: ControlEvent[] = [];
+  let events: ControlEvent[] = [];
+  let compactAt = 2 * RECENT_EVENTS;
   /** The last `seq` delivered to each listener. A lagging listener catches up in later turns. */
   const listeners = new Map<Listener, number>();
   const marks = new Map<string, number>();
@@ -47,7 +50,13 @@ export function createReporter(logFile: string) {
     const isSuperseded = what === "outputs" && listeners.size > 0;
     if (!isSuperseded || [...listeners.values()].some((deliveredSeq) => deliveredSeq !== seq - 1))
       events.push(reported);
-    if (events.length > EVENTS_MAX) events.splice(0, EVENTS_MAX / 10);
+    if (events.length > compactAt) {
+      events = compactEvents(events, RECENT_EVENTS, (kept) => ({
+        ...kept.fields,
+        what: kept.what,
+      }));
+      compactAt = events.length + RECENT_EVENTS;
+    }
     // Nor is it logged, or a live cluster's probe would rotate everything else out of the log.
     if (!isSuperseded) log.info({ seq, ...fields }, what);
     for (const [listener, deliveredSeq] of listeners) {

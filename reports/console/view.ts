@@ -88,6 +88,8 @@ export interface LogLine {
 }
 
 export interface ClusterView {
+  /** The Unix time from which the log's seconds count. */
+  readonly startedAtMs: number;
   readonly name: string;
   readonly state: State;
   readonly facts: readonly Fact[];

@@ -13,14 +13,21 @@ export function incidentTitle({ startedAt, vm, causes, state }: Incident): strin
 }
 
 export function incidentFacts(incident: Incident): readonly Fact[] {
-  const { peakBlocks, redundantMs, isPartial, state } = incident;
+  const { peakBlocks, redundantMs, isPartial, state, outages, outagesMs = 0 } = incident;
   const bound = isPartial ? "at least " : "";
   const facts: Fact[] = [downtimeOf(incident, bound)];
+  if (outages !== undefined) {
+    const detail =
+      outages === 0 ? "short gaps do not count" : `${bound}${whole(outagesMs)} ms in total`;
+    facts.push({ label: "outages", value: whole(outages), detail });
+  }
   if (peakBlocks !== null) {
     const value = bound + counted(peakBlocks, "block");
     facts.push({ label: "peak divergence", value, detail: sizeOfBlocks(peakBlocks) });
   }
   const label = "redundancy";
+  if (incident.isUnprotected === true)
+    return [...facts, { label, value: "none", detail: "the VM is unprotected" }];
   if (redundantMs === 0) return [...facts, { label, value: "not lost" }];
   if (redundantMs !== null)
     return [...facts, { label, value: `after ${bound}${whole(redundantMs)} ms` }];
@@ -38,6 +45,6 @@ function downtimeOf({ downtimeMs, downtimeBySiteMs, resolutionMs }: Incident, bo
     .filter(([, ms]) => ms > downtimeMs + 2 * resolutionMs)
     .map(([site, ms]) => `${whole(ms)} ms at site ${site}`);
   if (sites.length === 0) remarks.push("by the hosts' reports, so clients may have waited longer");
-  const detail = [`± ${resolutionMs} ms`, ...remarks].join("; ");
+  const detail = [`± ${whole(resolutionMs)} ms`, ...remarks].join("; ");
   return { label, value: `${bound}${whole(downtimeMs)} ms`, detail };
 }

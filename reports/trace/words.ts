@@ -364,6 +364,14 @@ const HARNESS: Describers = new Map<string, Describer>([
     (event) => ({ text: `${textIn(event, "process")} is frozen from outside`, mark: "fault" }),
   ],
   [
+    "unreachable",
+    (event) => ({ text: `${textIn(event, "process")} is unreachable`, mark: "fault" }),
+  ],
+  [
+    "reachable",
+    (event) => ({ text: `${textIn(event, "process")} is no longer unreachable`, mark: "heal" }),
+  ],
+  [
     "thawed",
     (event) => ({ text: `${textIn(event, "process")} is no longer frozen`, mark: "heal" }),
   ],

@@ -2,7 +2,9 @@
  * Declares the options and help of `up`, which starts a cluster and keeps it running, and of the
  * commands that address that live cluster. Each action imports its implementation on demand.
  */
+
 import { type Command, InvalidArgumentError, Option } from "@commander-js/extra-typings";
+import { UsageError } from "../../../harness/support/usage-error.ts";
 import { MISMATCHES, QUORUMS, RELEASES, SWITCHES } from "../../plan/choices.ts";
 import { addOption, GUEST, OPTION, SITE, SITE_FLAGS, SYSTEM } from "../shared/setting-options.ts";
 import type { End, Shell } from "../shared/shell.ts";
@@ -115,7 +117,13 @@ function addFaultCommands(program: Command, shell: Shell, end: End): void {
     .option("--vm <vm>", "with several VMs: the one to hit, or whose active host")
     .option("--for <time>", "heal after this time (500ms, 3s)", parseDuration)
     .addHelpText("after", FAULT_HELP)
-    .action(async (name, options) => {
+    .allowExcessArguments()
+    .action(async (name, options, { args }) => {
+      if (args.length > 1)
+        throw new UsageError(
+          "fault takes one name, and its target after --on",
+          "Example: `faultline fault kill-host --on a`. `faultline fault list` has the names.",
+        );
       const { faultCommand } = await import("./fault-command.ts");
       end(await faultCommand(name, options as FaultOptions, shell));
     });
@@ -177,7 +185,7 @@ function addUp(program: Command, shell: Shell, end: End): void {
     .option(...GUEST)
     .option("--data <dir>", "keep the disks here and reuse them at the next start")
     .option("--port <n>", "serve clients on this port of 127.0.0.1", parsePort)
-    .option("--console [port]", "serve the web console (default: on a free port)", (text) =>
+    .option("--console [port]", "web console and /metrics (default: a free port)", (text) =>
       text === "0" ? 0 : parsePort(text),
     )
     .option("--controller", "run as the controller service of docker-compose.yml", false)

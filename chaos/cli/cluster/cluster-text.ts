@@ -2,6 +2,7 @@
  * Renders a live cluster for the terminal: the banner of `up`, and the output of `status`.
  * `status.pool` is set if the hosts restart VMs from shared storage instead of mirroring them.
  */
+
 import type { DrStatus } from "../../../harness/record/dr.ts";
 import { protectionLevelOf } from "../../../harness/record/level.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
@@ -10,6 +11,7 @@ import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { clipped } from "../../../reports/model/format.ts";
 import { painter, type Screen, wrap } from "../../../reports/support/screen.ts";
 import { stateName } from "../../../reports/trace/columns.ts";
+import { lastReportOf } from "../../live/alerts/unreachable.ts";
 import { type CommandPlace, commandAt } from "../../live/commands.ts";
 import type { ClusterStatus } from "../../live/control/control.ts";
 import { outageOf } from "../../live/status.ts";
@@ -19,6 +21,8 @@ import { incidentLines } from "./incident-text.ts";
 import { healthLines, poolLines, poolSummary, vmSummary, vmTable } from "./vm-text.ts";
 
 const LABEL_WIDTH = 12;
+/** In the order of their switches. */
+const SITES = ["a", "b"];
 
 interface Banner {
   readonly guest?: GuestDefinition;
@@ -39,7 +43,7 @@ export function renderCluster(status: ClusterStatus, about: Banner, screen: Scre
   const [first] = clients;
   const { vms = [status] } = status;
   const addresses = vms.map(({ vm, clients: own }, index) => {
-    const sites = own.map(({ site, address, port }) => `${address}:${port} (site ${site})`);
+    const sites = own.map(({ address, port }, site) => `${address}:${port} (site ${SITES[site]})`);
     const label = vms.length === 1 ? "the VM" : "the VMs";
     return [index === 0 ? label : "", `${vm} at ${sites.join(", ")}`] as const;
   });
@@ -124,7 +128,12 @@ export function renderHosts(status: ClusterStatus): string {
     `${host.host} ${stateOf(host, status)}${runsVm(host, status) ? ", runs the VM" : ""}`;
   const states =
     vms.length > 1
-      ? [...vmSummary(vms), ...hosts.filter(({ alive }) => !alive).map(hostText)]
+      ? [
+          ...vmSummary(vms),
+          ...hosts
+            .filter(({ host, alive }) => outageOf(host, alive, status) !== null)
+            .map(hostText),
+        ]
       : hosts.map(hostText);
   return [
     ...(status.pool === undefined ? states : poolSummary(status, status.pool)),
@@ -155,7 +164,7 @@ export function statusLines(
   const hosts = status.hosts.map((view) => {
     const { host, alive, derived } = view;
     const head = `  host ${host.padEnd(nameWidth)}      `;
-    const outage = outageOf(host, alive, status);
+    const outage = outageWithAge(host, alive, status);
     if (outage !== null) return head + paint("red", outage);
     if (vms.length > 1 && status.pool === undefined) return head + paint("green", "up");
     const isGood = [
@@ -171,8 +180,11 @@ export function statusLines(
     return head + state + (runsVm(view, status) ? ", runs the VM" : "");
   });
   const others = status.others.map(({ name, alive }) => {
-    const outage = outageOf(name, alive, status);
-    return `  ${name.padEnd(12)}${outage === null ? paint("green", "up") : paint("red", outage)}`;
+    const outage = outageWithAge(name, alive, status);
+    const switches = vms[0]?.clients.map(({ site }) => site) ?? [];
+    const site = switches.length > 1 ? SITES[switches.indexOf(name)] : undefined;
+    const role = site === undefined ? "" : paint("dim", ` (the switch of site ${site})`);
+    return `  ${name.padEnd(12)}${outage === null ? paint("green", "up") : paint("red", outage)}${role}`;
   });
   const time = `${(status.now / 1_000_000).toFixed(0)} s`;
   const head = clip(
@@ -198,6 +210,12 @@ export function faultLine({ id, fault, target, state, forMs, proof }: FaultView)
   const until = state === "active" && forMs !== null && forMs > 0 ? `, for ${forMs} ms` : "";
   const bitten = proof === null ? "" : `; ${proof.why}`;
   return `  ${id === 0 ? "" : `#${id}  `}${fault} of ${target}: ${state}${until}${bitten}`;
+}
+
+function outageWithAge(name: string, alive: boolean, status: ClusterStatus): string | null {
+  const outage = outageOf(name, alive, status);
+  const silent = status.unreachable?.find((process) => process.name === name);
+  return silent === undefined ? outage : `${outage}, ${lastReportOf(silent)}`;
 }
 
 function whatRuns({ vm, level, vms = [] }: ClusterStatus): string {

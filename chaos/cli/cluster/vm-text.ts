@@ -7,6 +7,7 @@ import type { Capacity } from "../../../harness/rig/system.ts";
 import { type Paint, painter, type Screen } from "../../../reports/support/screen.ts";
 import { stateName } from "../../../reports/trace/columns.ts";
 import type { ClusterStatus, VmStatus } from "../../live/control/control.ts";
+import { outageOf } from "../../live/status.ts";
 
 export function vmState({ active, level, redundant, resyncPercent, hosts }: VmStatus): string {
   const reports = (state: string): boolean => hosts.some(({ derived }) => derived === state);
@@ -58,13 +59,14 @@ export function poolLines(
 }
 
 /** A pool's part of the one-line status: its VMs, its absent hosts and its spare capacity. */
-export function poolSummary({ vms = [], hosts }: ClusterStatus, pool: Capacity): readonly string[] {
+export function poolSummary(status: ClusterStatus, pool: Capacity): readonly string[] {
+  const { vms = [], hosts } = status;
   const outside = hosts.filter(({ derived }) => derived !== "member");
   return [
     ...vms.map(({ vm, active }) => `${vm} ${active === null ? "down" : `on ${active}`}`),
     ...outside.map(
       ({ host, alive, derived }) =>
-        `${host} ${stateName(alive ? (derived ?? "starting") : "dead")}`,
+        `${host} ${outageOf(host, alive, status) ?? stateName(derived ?? "starting")}`,
     ),
     toleranceOf(pool),
   ];

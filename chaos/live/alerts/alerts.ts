@@ -3,14 +3,16 @@
  * gives a problem, its cause and the next command to run. The most urgent come first. The rig is
  * the harness's handle on the cluster, and `dr` is its disaster-recovery site.
  */
+
 import { serviceOf } from "../../../harness/bed/compose/layout.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
 import { STALE_LAG_MS } from "../../../node/core/dr/site.ts";
+import type { LiveContext } from "../context.ts";
 import type { ClusterAlert, ClusterStatus, HostHealth, VmStatus } from "../control/control.ts";
 import { type Exit, RETRY_EVERY_S, unplannedExits } from "../exits.ts";
-import type { MachineLog } from "./machine-log.ts";
-import { recentAlerts } from "./recent.ts";
+import { HOST_STALLED, MACHINE_BUSY, recentAlerts } from "./recent.ts";
+import { unreachableAlert } from "./unreachable.ts";
 
 const AWAIT_COPY =
   "Wait for hosts that are starting, or restore the WAN. `faultline status --watch` shows when the copy streams again.";
@@ -20,9 +22,7 @@ type SilentSites = (vm: string) => readonly string[];
 
 export function alertsOf(
   status: ClusterStatus,
-  rig: RealRig,
-  silentSites: SilentSites,
-  machine: MachineLog,
+  { rig, incidents, machine, project }: LiveContext,
 ): readonly ClusterAlert[] {
   const exits = unplannedExits(rig);
   const isFaulted = status.faults.some(({ state }) => state === "active");
@@ -35,14 +35,23 @@ export function alertsOf(
     ...starts,
     ...paused.map((name) => `\`docker compose unpause ${serviceOf(name)}\``),
   ];
-  const cure = cures.length === 0 ? null : `Run ${[...new Set(cures)].join(" and ")}.`;
+  const { unreachable = [] } = status;
+  const steps = [
+    ...(cures.length === 0 ? [] : [`Run ${[...new Set(cures)].join(" and ")}.`]),
+    ...unreachable.map(({ name }) => `Make ${name} reachable again.`),
+  ];
+  const cure = steps.length === 0 ? null : steps.join(" ");
   return [
+    ...unreachable.map((node) => unreachableAlert(node, rig.bed, project)),
     ...exits.map((exit) => exitAlert(exit, rig)),
-    ...silenceAlerts(status, silentSites, cure),
+    ...silenceAlerts(status, (vm) => incidents.silentSites(vm), cure),
     ...drAlerts(status, cure),
     ...healthAlerts(status, cure).filter(({ code }) => !(isOnlyFrozen && code === "link-down")),
     ...poolAlerts(status, cure),
-    ...recentAlerts(rig, machine),
+    // The alert about an unreachable process already explains its peer's timeout.
+    ...recentAlerts(rig, machine).filter(
+      ({ code }) => unreachable.length === 0 || (code !== HOST_STALLED && code !== MACHINE_BUSY),
+    ),
   ];
 }
 

@@ -66,10 +66,18 @@ interface Folded {
   readonly paired: Set<string>;
   openFaults: number;
   disturbedAt: Micros;
+  /** When a process last became unreachable or reachable. */
+  unreachableAt: Micros;
 }
 
 const foldOf = eventFold<Folded>(
-  () => ({ raised: new Map(), paired: new Set(), openFaults: 0, disturbedAt: -Infinity }),
+  () => ({
+    raised: new Map(),
+    paired: new Set(),
+    openFaults: 0,
+    disturbedAt: -Infinity,
+    unreachableAt: -Infinity,
+  }),
   (state, event) => {
     const { source, at } = event;
     if (event.what === "state") {
@@ -78,6 +86,7 @@ const foldOf = eventFold<Folded>(
     }
     if (["fault", "exit", "operator", "frozen", "thawed"].includes(event.what))
       disturb(state, event);
+    if (event.what === "unreachable" || event.what === "reachable") forgetSilence(state, at);
     const stall = stallIn(event, state);
     const isExplained = state.openFaults > 0 || at - state.disturbedAt < EXPLAINED_US;
     if (stall !== null) {
@@ -86,7 +95,8 @@ const foldOf = eventFold<Folded>(
       state.raised.set(key, { code: HOST_STALLED, source, detail: stall, at });
     } else if (isEvent(event, "alert") && !LASTING.has(event.code)) {
       const { code, detail } = event;
-      if (code === AFTER_TAKEOVER && isExplained) return state;
+      if (code === AFTER_TAKEOVER && (isExplained || at - state.unreachableAt < SHOWN_US))
+        return state;
       if (code === "blocks-repaired")
         for (const ended of ENDED_BY_REPAIR) state.raised.delete(`${ended} ${source}`);
       state.raised.set(`${code} ${source}`, { code, source, detail, at });
@@ -104,6 +114,14 @@ function disturb(state: Folded, event: RunEvent): void {
   // A host may notice a fault before the harness has reported it.
   for (const [key, { code, at }] of state.raised) {
     if (code === HOST_STALLED && event.at - at < EXPLAINED_US) state.raised.delete(key);
+  }
+}
+
+/** An unreachable host explains its peer's timeout. If it was stalled, it reports that itself. */
+function forgetSilence(state: Folded, at: Micros): void {
+  state.unreachableAt = at;
+  for (const [key, { code }] of state.raised) {
+    if (key.endsWith(" suspect") || code === AFTER_TAKEOVER) state.raised.delete(key);
   }
 }
 

@@ -67,7 +67,17 @@ export function clusterView(
     healAll: { label: "Heal all", title: "Heal all faults", request },
     distance: distanceNow(context),
     log: logOf(context.rig),
+    startedAtMs: startOf(rig),
   };
+}
+
+const starts = new WeakMap<RealRig, number>();
+
+/** A view is sent whenever it changes, so this follows the wall clock only when that is set. */
+function startOf(rig: RealRig): number {
+  const start = Math.round(Date.now() - rig.now() / 1_000);
+  if (Math.abs(start - (starts.get(rig) ?? 0)) > 1_000) starts.set(rig, start);
+  return starts.get(rig) ?? start;
 }
 
 function overallState({ vms = [], alerts = [] }: ClusterStatus, hasProblem: boolean): State {

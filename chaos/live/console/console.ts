@@ -2,11 +2,13 @@
  * Starts the web console of `faultline up --console` and builds its URL, which carries the access
  * token. server.ts accepts the connections, and pages.ts serves each open browser tab.
  */
+
 import { randomBytes } from "node:crypto";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { STATE } from "../../../harness/bed/compose/layout.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
+import { startMonitoring } from "../metrics.ts";
 import type { ClusterService } from "../service.ts";
 import { type PageOptions, Pages } from "./pages.ts";
 import { startConsoleServer } from "./server.ts";
@@ -35,7 +37,10 @@ export async function startConsole(
     ? IN_CONTAINER
     : { address: "127.0.0.1", port: Number(earlier?.port ?? port) };
   const pages = new Pages(service, options);
-  const server = await startConsoleServer({ ...endpoint, token }, (socket) => pages.add(socket));
+  const server = await startConsoleServer(
+    { ...endpoint, token, monitoring: startMonitoring(service) },
+    (socket) => pages.add(socket),
+  );
   service.consoleUrl = `http://127.0.0.1:${port || server.port}/#token=${token}`;
   return () => {
     server.close();

@@ -1,6 +1,6 @@
 /**
- * The web console's HTTP and WebSocket server. HTTP serves only static files. All state and every
- * change go through a WebSocket, which needs the access token and the console's own origin.
+ * The web console's HTTP and WebSocket server. HTTP serves static files and the metrics. Every
+ * change goes through a WebSocket, which needs the access token and the console's own origin.
  */
 
 import { timingSafeEqual } from "node:crypto";
@@ -12,6 +12,7 @@ import { type WebSocket, WebSocketServer } from "ws";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { builtFile } from "../../../harness/support/package-paths.ts";
 import { PROTOCOL, UNAUTHORIZED } from "../../../reports/console/view.ts";
+import type { Endpoints } from "../metrics.ts";
 
 const FILES = [
   ["/", "index.html", "text/html"],
@@ -36,10 +37,15 @@ const CONNECTIONS_MAX = 128;
 
 /** @throws HarnessError PORT_TAKEN, NOT_BUILT */
 export async function startConsoleServer(
-  { address, port, token }: { address: string; port: number; token: string },
+  {
+    address,
+    port,
+    token,
+    monitoring,
+  }: { address: string; port: number; token: string; monitoring?: Endpoints },
   onPage: (socket: WebSocket) => void,
 ): Promise<{ readonly port: number; close(): void }> {
-  const http = createServer(fileHandler());
+  const http = createServer(requestHandler(monitoring));
   http.maxConnections = CONNECTIONS_MAX;
   await once(http.listen(port, address), "listening").catch((cause: unknown) => {
     const hint = "Choose another port with --console <port>.";
@@ -69,7 +75,7 @@ export async function startConsoleServer(
   };
 }
 
-function fileHandler(): RequestListener {
+function requestHandler(monitoring: Endpoints | undefined): RequestListener {
   const files = FILES.map(([path, name, type]) => {
     return { path, type, body: readFileSync(builtFile(`bin/console/${name}`)) };
   });
@@ -78,9 +84,18 @@ function fileHandler(): RequestListener {
       const headers = { ...HEADERS, allow: "GET, HEAD", "content-type": `${type}; charset=utf-8` };
       response.writeHead(status, headers).end(body);
     };
-    const file = files.find(({ path }) => path === request.url?.split("?")[0]);
-    if (!isOwn(request)) reply(403, "Open the console at 127.0.0.1 or localhost.\n");
+    const [asked = ""] = request.url?.split("?") ?? [];
+    const file = files.find(({ path }) => path === asked);
+    const read = monitoring?.get(asked);
+    // A scraper in another container uses the controller's name as the host.
+    if (read === undefined && !isOwn(request))
+      reply(403, "Open the console at 127.0.0.1 or localhost.\n");
     else if (request.method !== "GET" && request.method !== "HEAD") reply(405, "Use GET.\n");
+    else if (read !== undefined)
+      read().then(
+        ({ status, body, type }) => reply(status, body, type),
+        () => reply(500, "The cluster's status is not available.\n"),
+      );
     else if (file === undefined) reply(404, "Not found.\n");
     else reply(200, file.body, file.type);
   };

@@ -7,7 +7,7 @@ import type { DrStatus } from "../../../harness/record/dr.ts";
 import type { Incident } from "../../../harness/record/incidents.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import type { HostView } from "../../../harness/rig/rig.ts";
-import type { Capacity } from "../../../harness/rig/system.ts";
+import type { Capacity, Unreachable } from "../../../harness/rig/system.ts";
 import type { SentError } from "../../../harness/support/errors.ts";
 import type { FaultView } from "../../run/timeline/by-hand.ts";
 
@@ -73,6 +73,8 @@ export interface ClusterStatus {
   readonly paused?: readonly string[];
   /** Those of `paused` that stand for a machine without power. */
   readonly unpowered?: readonly string[];
+  /** Processes that run, but have not replied for a second. */
+  readonly unreachable?: readonly Unreachable[];
   readonly others: readonly { readonly name: string; readonly alive: boolean }[];
   readonly clients: readonly {
     readonly site: string;

@@ -1,4 +1,4 @@
-/** Lists what may explain an incident: faults, exits, and processes that the user has frozen. */
+/** Lists what may explain an incident: faults, exits, and frozen or unreachable processes. */
 
 import { eventFold } from "../../../harness/record/event-fold.ts";
 import { isEvent } from "../../../harness/record/events.ts";
@@ -7,10 +7,20 @@ import type { RealRig } from "../../../harness/rig/rig.ts";
 import type { ClusterStatus } from "../control/control.ts";
 import type { Cause } from "./tracker.ts";
 
+const MOVES: readonly string[] = [
+  "migrate",
+  "switch-over",
+  "drain",
+  "resolve",
+  "dr-failover",
+  "dr-failback",
+];
+
 const foldOf = eventFold(
   () => ({
     exits: new Map<string, Micros>(),
     frozen: new Map<string, Micros>(),
+    unreachable: new Map<string, Micros>(),
     commands: new Map<string, Cause>(),
   }),
   (state, event) => {
@@ -20,15 +30,23 @@ const foldOf = eventFold(
     if (isEvent(event, "exit") && !event.expected) state.exits.set(event.process, at);
     if (isEvent(event, "frozen")) state.frozen.set(event.process, at);
     if (isEvent(event, "thawed")) state.frozen.delete(event.process);
+    if (isEvent(event, "unreachable"))
+      state.unreachable.set(event.process, at - 1_000 * (event.silentMs ?? 0));
+    if (isEvent(event, "reachable")) state.unreachable.delete(event.process);
     if (isEvent(event, "operator") && event.state === "accepted")
-      state.commands.set(event.vm ?? "", { label: `${event.op} command`, at, isActive: false });
+      state.commands.set(event.vm ?? "", {
+        label: `${event.op} command`,
+        at,
+        isActive: false,
+        isMove: MOVES.includes(event.op),
+      });
     return state;
   },
 );
 
 /** Oldest first. An operator's command counts too, since a planned move also costs downtime. */
 export function causesOf(vm: string, { faults }: ClusterStatus, rig: RealRig): readonly Cause[] {
-  const { exits, frozen, commands } = foldOf(rig);
+  const { exits, frozen, unreachable, commands } = foldOf(rig);
   const command = commands.get(vm);
   return [
     ...faults.map(({ fault, target, at, state }) => ({
@@ -42,6 +60,11 @@ export function causesOf(vm: string, { faults }: ClusterStatus, rig: RealRig): r
       isActive: !rig.alive(name),
     })),
     ...[...frozen].map(([name, at]) => ({ label: `freeze of ${name}`, at, isActive: true })),
+    ...[...unreachable].map(([name, at]) => ({
+      label: `loss of contact with ${name}`,
+      at,
+      isActive: true,
+    })),
     ...(command === undefined ? [] : [command]),
   ].sort((left, right) => left.at - right.at);
 }
@@ -63,4 +86,13 @@ export function reportFreezes(now: readonly string[], rig: RealRig): void {
   const before = [...foldOf(rig).frozen.keys()];
   for (const process of now) if (!before.includes(process)) rig.report("frozen", { process });
   for (const process of before) if (!now.includes(process)) rig.report("thawed", { process });
+}
+
+/** Does the same for the processes that are unreachable. */
+export function reportUnreachable({ unreachable = [] }: ClusterStatus, rig: RealRig): void {
+  const before = [...foldOf(rig).unreachable.keys()];
+  const now = unreachable.map(({ name }) => name);
+  for (const { name, silentMs } of unreachable)
+    if (!before.includes(name)) rig.report("unreachable", { process: name, silentMs });
+  for (const process of before) if (!now.includes(process)) rig.report("reachable", { process });
 }

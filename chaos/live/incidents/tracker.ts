@@ -9,18 +9,23 @@
 import type { CurvePoint } from "../../../harness/record/divergence.ts";
 import type { StoredIncident } from "../../../harness/record/incidents.ts";
 import type { Micros } from "../../../harness/record/types.ts";
+import { type Gap, type GapTally, lengthOf, withGap } from "./gaps.ts";
 
 /** Something that was done to the cluster, or a process that ended. */
 export interface Cause {
   readonly label: string;
   readonly at: Micros;
   readonly isActive: boolean;
+  /** A command that moves the VM to another host. */
+  readonly isMove?: boolean;
 }
 
 export interface Observation {
   readonly now: Micros;
   readonly causes: readonly Cause[];
   readonly isRedundant: boolean;
+  /** The operator wants only one copy, so `isRedundant` only means that the VM runs. */
+  readonly isUnprotected?: boolean;
   /** When the cluster last reported a change. It is more exact than the time of an observation. */
   readonly changedAt: Micros;
 }
@@ -30,7 +35,10 @@ export interface TrackerOptions {
   readonly now: Micros;
   /** Where replies are expected from. */
   readonly sites: readonly string[];
+  /** The period of the replies, unless `replied` gives another. */
   readonly resolutionMs: number;
+  /** How long replies may continue after a failure. It adds to the resolution. */
+  readonly blindMs?: number;
   readonly wallTimeOf: (at: Micros) => string;
 }
 
@@ -44,19 +52,15 @@ const LOOK_BACK_US = 3_000_000;
 const POINTS_MAX = 400;
 const CAUSES_MAX = 8;
 
-interface Gap {
-  readonly site: string;
-  readonly from: Micros;
-  readonly to: Micros;
-}
-
 interface Open {
   readonly from: Micros;
   readonly startedAt: string;
   /** Names the incident until a cause is known. */
   readonly symptom: string;
   readonly causes: Cause[];
-  readonly longestGaps: Map<string, Micros>;
+  /** By site, the gaps that have ended. */
+  readonly tallies: Map<string, GapTally>;
+  isUnprotected: boolean;
   curve: CurvePoint[];
   troubledAt: Micros;
   /** Null while the VM is not redundant. */
@@ -67,7 +71,8 @@ const keyOf = ({ label, at }: Cause): string => `${at} ${label}`;
 
 export class IncidentTracker {
   readonly #options: TrackerOptions;
-  readonly #repliedAt: Map<string, Micros>;
+  /** By site, the gap since its last reply. */
+  readonly #waits = new Map<string, { from: Micros; periodMs: number; observations: number }>();
   #gaps: Gap[] = [];
   #points: CurvePoint[] = [];
   #knownCauses = new Set<string>();
@@ -80,14 +85,22 @@ export class IncidentTracker {
 
   constructor(options: TrackerOptions) {
     this.#options = options;
-    this.#repliedAt = new Map(options.sites.map((site) => [site, options.now]));
+    for (const site of options.sites) this.replied(site, options.now);
     this.#observedAt = options.now;
     this.#unwatchedUntil = options.now;
   }
 
-  replied(site: string, at: Micros): void {
-    this.#gaps.push({ site, from: this.#repliedAt.get(site) ?? at, to: at });
-    this.#repliedAt.set(site, at);
+  replied(site: string, at: Micros, periodMs: number = this.#options.resolutionMs): void {
+    const wait = this.#waits.get(site);
+    this.#waits.set(site, { from: at, periodMs, observations: 0 });
+    if (wait === undefined) return;
+    const gap = { ...wait, site, to: at };
+    this.#gaps.push(gap);
+    if (this.#open !== null) tally(this.#open.tallies, [gap]);
+  }
+
+  isOpen(): boolean {
+    return this.#open !== null;
   }
 
   sampled(point: CurvePoint): void {
@@ -100,8 +113,8 @@ export class IncidentTracker {
 
   /** The harness kept the probe from its replies. That is no downtime, unless the VM was down. */
   excuse(from: Micros, to: Micros): void {
-    for (const [site, at] of this.#repliedAt) {
-      if (from - at < SILENT_US) this.#repliedAt.set(site, at + to - from);
+    for (const wait of this.#waits.values()) {
+      if (from - wait.from < SILENT_US) wait.from += to - from;
     }
   }
 
@@ -111,9 +124,7 @@ export class IncidentTracker {
   }
 
   silentSites(): readonly string[] {
-    return [...this.#repliedAt].flatMap(([site, at]) =>
-      this.#observedAt - at > SILENT_US ? site : [],
-    );
+    return this.#openGaps().flatMap((gap) => (lengthOf(gap) > SILENT_US ? gap.site : []));
   }
 
   /** Returns the incident that has just ended, if one has. */
@@ -126,8 +137,9 @@ export class IncidentTracker {
       this.#wasHealthy && fresh.some(({ at }) => at > (this.#open?.from ?? 0) + SILENT_US);
     const replaced = isNext ? this.#close() : null;
     this.#observedAt = now;
+    for (const wait of this.#waits.values()) wait.observations += 1;
     const silent = this.silentSites();
-    this.#wasHealthy = isRedundant && (silent.length === 0 || silent.length < this.#repliedAt.size);
+    this.#wasHealthy = isRedundant && (silent.length === 0 || silent.length < this.#waits.size);
     const isTroubled = !isRedundant || silent.length > 0;
     this.#hasStarted ||= !isTroubled;
     if (this.#open === null && (fresh.length > 0 || (isTroubled && this.#hasStarted)))
@@ -139,7 +151,7 @@ export class IncidentTracker {
       const own = open.causes.map(keyOf);
       const isCaused = causes.some((cause) => cause.isActive && own.includes(keyOf(cause)));
       if (isTroubled || isCaused) open.troubledAt = now;
-      this.#takeGaps(open);
+      open.isUnprotected = observation.isUnprotected === true;
     }
     this.#forgetBefore(now - LOOK_BACK_US);
     return open !== null && now - open.troubledAt > SILENT_US ? this.#close() : replaced;
@@ -148,9 +160,16 @@ export class IncidentTracker {
   /** The open incident, with its figures so far. */
   current(): StoredIncident | null {
     if (this.#open === null) return null;
-    const { from, startedAt, symptom, causes, longestGaps, curve, redundantAt } = this.#open;
-    const { vm, resolutionMs } = this.#options;
-    const downtimes = [...longestGaps].map(([site, gap]) => [site, gap / 1_000] as const);
+    const { from, startedAt, symptom, causes, tallies, curve, redundantAt, isUnprotected } =
+      this.#open;
+    const { vm, resolutionMs, blindMs = 0 } = this.#options;
+    const sites = [...tally(new Map(tallies), this.#openGaps()).values()];
+    const [best] = sites.toSorted(
+      (left, right) => lengthOf(left.longest) - lengthOf(right.longest),
+    );
+    const downtimes = sites.map(
+      ({ longest }) => [longest.site, lengthOf(longest) / 1_000] as const,
+    );
     const end = curve.slice(-1).map((last) => heldUntil(last, this.#observedAt));
     return {
       vm,
@@ -158,12 +177,15 @@ export class IncidentTracker {
       causes: causes.length === 0 ? [symptom] : causes.map(({ label }) => label),
       state: "open",
       isPartial: from < this.#unwatchedUntil,
-      downtimeMs: downtimes.length === 0 ? null : Math.min(...downtimes.map(([, ms]) => ms)),
+      downtimeMs: best === undefined ? null : lengthOf(best.longest) / 1_000,
+      ...(best && { outages: best.outages, outagesMs: best.outagesUs / 1_000 }),
       downtimeBySiteMs: Object.fromEntries(downtimes.filter(([site]) => site !== HOST_REPORTS)),
-      resolutionMs,
+      resolutionMs:
+        blindMs + Math.max(resolutionMs, ...sites.map(({ longest }) => longest.periodMs)),
       peakBlocks:
         curve.length === 0 ? null : Math.max(...curve.map(({ peakBlocks }) => peakBlocks)),
-      redundantMs: redundantAt === null ? null : (redundantAt - from) / 1_000,
+      ...(isUnprotected && { isUnprotected }),
+      redundantMs: redundantAt === null || isUnprotected ? null : (redundantAt - from) / 1_000,
       curve: [...curve, ...end].map((point) => ({ ...point, at: point.at - from })),
     };
   }
@@ -173,7 +195,7 @@ export class IncidentTracker {
     // A hang is noticed late. It began when the replies stopped.
     const stops = [...this.#gaps, ...this.#openGaps()]
       .filter(({ from, to }) => to >= noticedAt && from > noticedAt - LOOK_BACK_US)
-      .map(({ from }) => from + 1_000 * this.#options.resolutionMs);
+      .map(({ from, periodMs }) => from + 1_000 * periodMs);
     const from = Math.min(noticedAt, ...stops);
     const before = this.#points.filter(({ at }) => at <= from).slice(-1);
     return {
@@ -181,7 +203,11 @@ export class IncidentTracker {
       startedAt: this.#options.wallTimeOf(from),
       symptom: exposedAt === null ? "loss of replies" : "loss of redundancy",
       causes: [],
-      longestGaps: new Map(),
+      tallies: tally(
+        new Map(),
+        this.#gaps.filter(({ to }) => to >= from),
+      ),
+      isUnprotected: false,
       curve: [
         ...before.map((point) => heldUntil(point, from)),
         ...this.#points.filter(({ at }) => at > from),
@@ -198,14 +224,11 @@ export class IncidentTracker {
   }
 
   #openGaps(): readonly Gap[] {
-    return [...this.#repliedAt].map(([site, from]) => ({ site, from, to: this.#observedAt }));
-  }
-
-  #takeGaps(open: Open): void {
-    for (const { site, from, to } of [...this.#gaps, ...this.#openGaps()]) {
-      if (to >= open.from)
-        open.longestGaps.set(site, Math.max(open.longestGaps.get(site) ?? 0, to - from));
-    }
+    return [...this.#waits].map(([site, wait]) => ({
+      ...wait,
+      site,
+      to: Math.max(wait.from, this.#observedAt),
+    }));
   }
 
   #forgetBefore(time: Micros): void {
@@ -215,6 +238,11 @@ export class IncidentTracker {
       this.#points.findLastIndex(({ at }) => at < time),
     );
   }
+}
+
+function tally(tallies: Map<string, GapTally>, gaps: readonly Gap[]): Map<string, GapTally> {
+  for (const gap of gaps) tallies.set(gap.site, withGap(tallies.get(gap.site), gap));
+  return tallies;
 }
 
 function heldUntil(point: CurvePoint, at: Micros): CurvePoint {

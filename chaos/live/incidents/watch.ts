@@ -4,6 +4,7 @@
  */
 
 import { STATE } from "../../../harness/bed/compose/layout.ts";
+import { pause } from "../../../harness/bed/process/deadline.ts";
 import { usesContainers } from "../../../harness/record/beds.ts";
 import type { CurvePoint } from "../../../harness/record/divergence.ts";
 import { isReplicating } from "../../../harness/record/dr.ts";
@@ -13,16 +14,18 @@ import type { Micros } from "../../../harness/record/types.ts";
 import type { RealRig } from "../../../harness/rig/rig.ts";
 import { CHART_SECONDS } from "../../../reports/console/view.ts";
 import type { ClusterStatus, VmStatus } from "../control/control.ts";
-import { causesOf, frozenIn, reportFreezes } from "./causes.ts";
-import { startPings } from "./ping-probe.ts";
+import { causesOf, frozenIn, reportFreezes, reportUnreachable } from "./causes.ts";
+import { PingProbe } from "./ping-probe.ts";
 import { IncidentStore } from "./store.ts";
-import { HOST_REPORTS, IncidentTracker } from "./tracker.ts";
+import { type Cause, HOST_REPORTS, IncidentTracker } from "./tracker.ts";
 
 export interface WatchOptions {
   readonly rig: RealRig;
   readonly status: () => ClusterStatus;
   /** The guest is known to answer a `PING` without changing anything. */
   readonly isPingSafe: boolean;
+  /** A host reports that it serves for up to this long after its clients have begun to wait. */
+  readonly failureTimeoutMs: number;
   /** A request, such as a fault, is under way, and the status may not list it yet. */
   readonly isChanging: () => boolean;
   readonly onError: (message: string) => void;
@@ -31,7 +34,8 @@ export interface WatchOptions {
 const OBSERVE_EVERY_MS = 100;
 const SAVE_EVERY_MS = 1_000;
 /** The VMs share the probe's rate, down to the longer period. */
-const PING_EVERY_MS = { min: 20, max: 200 };
+const QUICK_PING_MS = { min: 20, max: 200 };
+const SLOW_PING_MS = { min: 200, max: 400 };
 /** After this long without a turn, this process was stalled or paused itself. */
 const STALLED_US = 700_000;
 
@@ -40,7 +44,18 @@ const changedAtOf = eventFold(
   (at, event) => (event.what === "state" || event.what === "redundancy" ? event.at : at),
 );
 
+/** Receives what the watch sees, for the metrics. */
+export interface WatchListener {
+  replied(vm: string, site: string, latencyMs: number): void;
+  /** Another host serves the VM. `isPlanned`: a command moved it. */
+  moved(vm: string, isPlanned: boolean): void;
+}
+
 export class IncidentWatch {
+  listener: WatchListener | null = null;
+  readonly #probes = new Map<string, readonly PingProbe[]>();
+  /** By VM, the host that last served it. */
+  readonly #placements = new Map<string, { readonly host: string; readonly since: Micros }>();
   readonly #options: WatchOptions;
   readonly #store: IncidentStore;
   readonly #trackers = new Map<string, IncidentTracker>();
@@ -96,6 +111,12 @@ export class IncidentWatch {
     return this.#curves.get(vm) ?? [];
   }
 
+  /** Call before changing the cluster, so that its effect is measured at the finest resolution. */
+  async quicken(): Promise<void> {
+    const replies = [...this.#probes.values()].flat().map((probe) => probe.quicken());
+    await Promise.race([Promise.all(replies), pause(SLOW_PING_MS.max)]);
+  }
+
   /** Runs an audit, whose pause of the hosts is not downtime. */
   async duringAudit<Result>(audit: () => Promise<Result>): Promise<Result> {
     this.#now();
@@ -119,25 +140,40 @@ export class IncidentWatch {
     const { rig } = this.#options;
     const wallTimeOf = (at: Micros): string =>
       new Date(Date.now() - (rig.now() - at) / 1_000).toISOString();
-    const tracker = new IncidentTracker({ vm, sites, resolutionMs, wallTimeOf, now: rig.now() });
+    const blindMs = sites.includes(HOST_REPORTS) ? this.#options.failureTimeoutMs : 0;
+    const tracker = new IncidentTracker({
+      vm,
+      sites,
+      resolutionMs,
+      blindMs,
+      wallTimeOf,
+      now: rig.now(),
+    });
     this.#trackers.set(vm, tracker);
     return tracker;
   }
 
   #probe({ vm, clients }: VmStatus, vmCount: number): void {
     const { rig } = this.#options;
-    const periodMs = Math.min(PING_EVERY_MS.min * vmCount, PING_EVERY_MS.max);
+    const quickMs = Math.min(QUICK_PING_MS.min * vmCount, QUICK_PING_MS.max);
+    const slowMs = Math.min(SLOW_PING_MS.min * vmCount, SLOW_PING_MS.max);
     const sites = (["a", "b"] as const).slice(0, clients.length);
-    const tracker = this.#track(vm, sites, periodMs);
-    for (const [index, site] of sites.entries()) {
-      const stop = startPings({
-        periodMs,
-        connect: () => rig.connect(site, {}, vm),
-        isSwitchUp: () => rig.alive(clients[index]?.site ?? ""),
-        onReply: () => tracker.replied(site, this.#now()),
-      });
-      this.#stops.push(stop);
-    }
+    const tracker = this.#track(vm, sites, quickMs);
+    const probes = sites.map(
+      (site, index) =>
+        new PingProbe({
+          quickMs,
+          slowMs,
+          connect: () => rig.connect(site, {}, vm),
+          isSwitchUp: () => rig.alive(clients[index]?.site ?? ""),
+          onReply: (periodMs, latencyMs) => {
+            tracker.replied(site, this.#now(), periodMs);
+            this.listener?.replied(vm, site, latencyMs);
+          },
+        }),
+    );
+    this.#probes.set(vm, probes);
+    for (const probe of probes) this.#stops.push(() => probe.stop());
   }
 
   /** Reads the clock, after telling the trackers of any time that the harness itself has cost. */
@@ -157,20 +193,36 @@ export class IncidentWatch {
     const { rig, isPingSafe } = this.#options;
     const status = this.#options.status();
     this.#noteFreezes(status);
+    reportUnreachable(status, rig);
     const now = this.#now();
     for (const [name, tracker] of this.#trackers) {
       const vm = status.vms?.find((other) => other.vm === name);
       if (!isPingSafe && typeof vm?.active === "string") tracker.replied(HOST_REPORTS, now);
+      const causes = causesOf(name, status, rig);
       const ended = tracker.observe({
         now,
-        causes: causesOf(name, status, rig),
+        causes,
+        isUnprotected: vm?.level === null,
         isRedundant: vm === undefined ? rig.isRedundant() : hasAllCopies(vm, status),
         changedAt: changedAtOf(rig),
       });
+      if (vm !== undefined) this.#notePlacement(vm, tracker.isOpen() ? causes.at(-1) : undefined);
+      if (tracker.isOpen()) for (const probe of this.#probes.get(name) ?? []) void probe.quicken();
       if (ended === null) continue;
       this.#store.add(ended);
       this.#save();
     }
+  }
+
+  #notePlacement({ vm, active, hosts }: VmStatus, cause: Cause | undefined): void {
+    const last = this.#placements.get(vm);
+    if (active === null || active === last?.host) return;
+    // A host that returns still claims the VM for a moment.
+    if (hosts.some(({ host, runs, suspended }) => host === last?.host && runs && !suspended))
+      return;
+    this.#placements.set(vm, { host: active, since: this.#options.rig.now() });
+    if (last !== undefined)
+      this.listener?.moved(vm, cause?.isMove === true && cause.at > last.since);
   }
 
   /** It takes two observations, because every container looks paused just after a stall here. */

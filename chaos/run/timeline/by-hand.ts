@@ -35,6 +35,7 @@ export interface FaultView {
 
 /** Timeout for an operator command. It allows for the boot that follows when a VM moves. */
 const SETTLED_WITHIN_US = 10_000_000;
+const LISTED_MAX = 100;
 const LIST_HINT = "`faultline fault list` shows the faults and their options.";
 
 /** The plan's form of a fault that is injected now, as opposed to at a planned time. */
@@ -50,7 +51,7 @@ export class HandFaults {
   /** Runs the timer's action when no other call is in progress. */
   readonly #whenFree: (act: () => Promise<void>) => void;
   /** The faults that heal by themselves. */
-  readonly #timed = new Set<Injection>();
+  readonly #timed = new WeakSet<Injection>();
   #timer: NodeJS.Timeout | undefined;
   #isClosed = false;
 
@@ -91,6 +92,7 @@ export class HandFaults {
       0,
     );
     const injection = await this.#injections.inject(step, { images: this.#images, isTimed });
+    this.#injections.forgetHealed(LISTED_MAX);
     if (isTimed) this.#timed.add(injection);
     this.#setTimer();
     return this.#viewOf(injection);
@@ -133,6 +135,13 @@ export class HandFaults {
       const proof = given.proof();
       return { id: 0, fault: step.operator, target, at, state: "healed", forMs: null, proof };
     };
+  }
+
+  /** The numbers of the unhealed faults that are over by themselves, such as a guest's crash. */
+  spent(): readonly number[] {
+    return this.#injections.all
+      .filter(({ isHealed, active }) => !isHealed && active.isOneShot && active.isSettled?.())
+      .map(({ number }) => number);
   }
 
   list(): readonly FaultView[] {

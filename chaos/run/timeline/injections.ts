@@ -62,7 +62,8 @@ export class Injections {
   readonly faults: readonly AnyFault[];
   readonly #rig: Rig;
   readonly #restartsKilled: boolean;
-  readonly #entries: Entry[] = [];
+  #entries: Entry[] = [];
+  #count = 0;
 
   /**
    * @param options.restartsKilled A heal also restarts a process that the fault ended for good.
@@ -121,6 +122,12 @@ export class Injections {
     const { leavesDown } = entry.active;
     if (this.#restartsKilled && leavesDown !== undefined) await this.#rig.start(leavesDown);
     this.#rig.report("fault", { ...fieldsOf(entry), state: "healed" });
+  }
+
+  /** Forgets the healed faults before the `recent` last steps. Their numbers are not used again. */
+  forgetHealed(recent: number): void {
+    const cut = this.#entries.length - recent;
+    this.#entries = this.#entries.filter(({ isHealed }, index) => !isHealed || index >= cut);
   }
 
   async healAll(): Promise<void> {
@@ -184,7 +191,8 @@ export class Injections {
     await this.heal(entry);
   }
 
-  #add(step: PlanStep, active: ActiveFault, number = this.#entries.length + 1): Entry {
+  #add(step: PlanStep, active: ActiveFault, number = this.#count + 1): Entry {
+    this.#count += 1;
     const { target, at } = active;
     const entry = { step, number, target, at, active, due: [], proof: null, isHealed: false };
     this.#entries.push(entry);

@@ -3,7 +3,9 @@
  * through the rig (the harness's handle on the cluster) and returns it in the shape of a fault. Its
  * proof says whether the command took effect (`hasBitten`).
  */
+
 import { ASKED } from "../../../harness/check/pair/choices.ts";
+import { eventsAfter } from "../../../harness/record/event-fold.ts";
 import { eventsNamed, type StoredEvent } from "../../../harness/record/events.ts";
 import type { Micros, RunEvent } from "../../../harness/record/types.ts";
 import { has, type OperatorCommand, type Rig, type RigWith } from "../../../harness/rig/rig.ts";
@@ -159,13 +161,12 @@ async function promote(command: DrCommand, on: string, rig: RigWith<"pair">): Pr
     throw new HarnessError("BAD_SCENARIO", `the ${site} site is down`, { hint });
   }
   const target = resolvePromoted(op, on, rig);
-  const from = rig.events().length;
+  const before = rig.events().at(-1);
   const at = await rig.operator(target, command);
   const outcome = (): RunEvent | undefined =>
-    rig
-      .events()
-      .slice(from)
-      .find((event) => event.what === "operator" && event.op === op && event.state !== "accepted");
+    eventsAfter(rig.events(), before).find(
+      (event) => event.what === "operator" && event.op === op && event.state !== "accepted",
+    );
   return {
     target,
     at,

@@ -27,6 +27,16 @@ const SERVICES: Readonly<Record<string, string>> = {
   s2: "switch-b",
 };
 
+const NETWORKS: Readonly<Record<string, string>> = {
+  a: "site-a",
+  c: "site-a",
+  b: "site-b",
+  d: "site-b",
+  s1: "clients",
+  s2: "clients",
+};
+
+export const networkOf = (process: string): string => NETWORKS[process] ?? "site-q";
 export const serviceOf = (process: string): string => SERVICES[process] ?? process;
 export const agentSocketOf = (process: string): string => `${STATE}/${process}.sock`;
 export const volumeOf = (process: string): string => `/data/${process}`;

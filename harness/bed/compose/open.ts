@@ -17,7 +17,14 @@ import type { Supervisor } from "../process/supervisor.ts";
 import { createProxyLinks, readProxyVersion } from "../proxy/proxy-links.ts";
 import { AgentClient } from "./agent-client.ts";
 import { CONTAINER_LOG } from "./agent-protocol.ts";
-import { PROXY_API, planServices, requireContainers, STATE, volumeOf } from "./layout.ts";
+import {
+  PROXY_API,
+  planServices,
+  requireContainers,
+  STATE,
+  serviceOf,
+  volumeOf,
+} from "./layout.ts";
 
 const READY_MS = 30_000;
 const POLL_MS = 20;
@@ -43,6 +50,8 @@ export async function openComposeBed(setup: BedSetup): Promise<RealBed> {
       supervisor: agentSupervisor(agents, isKept),
       configDir: join(STATE, "config"),
       dataDirOf: volumeOf,
+      // A container may get another address when it is reconnected, so its node listens on all.
+      addressFor: (node, address) => (isKept && address === serviceOf(node) ? "0.0.0.0" : address),
       logFileOf: (node) => (isKept ? CONTAINER_LOG : join(runDir, `${node}.log`)),
       bringUp: (bed, launcher) => bringUp(bed, launcher, agents, { isKept, readyMs }),
     },
@@ -64,7 +73,11 @@ async function bringUp(
     [...agents].map(async ([name, agent]) => {
       if (isKept) agent.onUp = () => void launcher.restart(name);
       if (isKept && !agent.isUp()) bed.processes.adopt(agent.absent());
-      else await launcher.start(name);
+      else
+        await launcher.start(name).catch((error: unknown) => {
+          // `docker compose restart` may stop a container after the controller has started.
+          if (!isKept || agent.isUp()) throw error;
+        });
     }),
   );
 }

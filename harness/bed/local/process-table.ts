@@ -19,8 +19,9 @@ export class ProcessTable {
   stoppedGently: readonly string[] = [];
   readonly #supervisor: Supervisor;
   readonly #onExit: (exit: ProcessExit) => void;
-  /** By name, newest last. */
+  /** By name, newest last. A restart drops those that have ended. */
   readonly #children = new Map<string, Child[]>();
+  readonly #lives = new Map<string, number>();
   readonly #paused = new Map<Child, StandStill>();
   readonly #startups = new WeakMap<Child, Promise<void>>();
   #isClosed = false;
@@ -38,7 +39,9 @@ export class ProcessTable {
 
   /** Takes ownership of a process that was started in another way. */
   adopt(child: Child): void {
-    this.#children.set(child.name, [...(this.#children.get(child.name) ?? []), child]);
+    const running = this.#children.get(child.name)?.filter((old) => old.exit() === null) ?? [];
+    this.#children.set(child.name, [...running, child]);
+    this.#lives.set(child.name, this.lives(child.name) + 1);
     if (this.#isClosed) child.kill();
     void child.ended.then((exit) => {
       this.exits.push(exit);
@@ -58,7 +61,7 @@ export class ProcessTable {
 
   /** Number of times that a process of this name was started. */
   lives(name: string): number {
-    return this.#children.get(name)?.length ?? 0;
+    return this.#lives.get(name) ?? 0;
   }
 
   /**

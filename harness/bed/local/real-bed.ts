@@ -81,6 +81,8 @@ export interface Platform {
   /** Default: links are tested from this machine. */
   readonly prober?: Prober;
   readonly remoteDisks?: RemoteDisks;
+  /** Replaces an address in a node's process file. */
+  readonly addressFor?: (node: string, address: string) => string;
   logFileOf(node: string): string;
   /** Starts the proxy, the links and every node. */
   bringUp(bed: RealBed, launcher: Launcher): Promise<void>;

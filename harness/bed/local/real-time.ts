@@ -2,6 +2,7 @@
  * The base class of the test beds that run in real time, on processes or containers. It provides
  * the run's clock, its event log, waits on conditions, and link faults.
  */
+import { compactEvents } from "../../../node/wire/compact-events.ts";
 import { asRunEvent, type FieldsOf } from "../../record/events.ts";
 import type { EventName, Micros, RunEvent } from "../../record/types.ts";
 import type { CutKind, Direction, LinkDelay } from "../../rig/rig.ts";
@@ -94,6 +95,10 @@ export abstract class RealTime {
     return this.log.events;
   }
 
+  compactEvents(recent: number): void {
+    this.log.events = compactEvents(this.log.events, recent, (event) => event);
+  }
+
   report<Name extends EventName>(what: Name, fields: FieldsOf<Name>): void {
     this.log.add(asRunEvent({ ...fields, at: this.now(), source: "harness", what }));
   }
@@ -101,7 +106,7 @@ export abstract class RealTime {
 
 /** The events of a run, and the waits that depend on them. */
 class EventLog {
-  readonly events: RunEvent[] = [];
+  events: RunEvent[] = [];
   readonly #waiting = new Set<() => void>();
 
   add(event: RunEvent): void {

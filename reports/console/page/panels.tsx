@@ -2,7 +2,6 @@
 import type { ComponentChild, ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import type { Fact } from "../../model/fact.ts";
-import { instant } from "../../model/format.ts";
 import type { ClusterView, Item, NodeItem, Site } from "../view.ts";
 import { Buttons } from "./actions.tsx";
 import { Badge, Legend, Panel } from "./parts.tsx";
@@ -113,7 +112,7 @@ export function Links({ links }: ClusterView): ComponentChild {
   );
 }
 
-export function Log({ log }: ClusterView): ComponentChild {
+export function Log({ log, startedAtMs }: ClusterView): ComponentChild {
   const [isDetailed, setDetailed] = useState(false);
   const tools = (
     <label class="muted">
@@ -126,7 +125,9 @@ export function Log({ log }: ClusterView): ComponentChild {
       <ol class="list ruled filling log">
         {(isDetailed ? log.detail : log.story).map(({ at, text, isNotable }) => (
           <li key={`${at} ${text}`}>
-            <span class="muted">{instant(at * 1_000)}</span>
+            <span class="muted">
+              {new Date(startedAtMs + at * 1_000).toISOString().slice(11, 23)} UTC
+            </span>
             {isNotable ? <strong>{text}</strong> : <span>{text}</span>}
           </li>
         ))}

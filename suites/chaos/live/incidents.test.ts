@@ -1,10 +1,13 @@
 /** A live cluster's incidents get the right figures. The cluster here is a script with a clock. */
+
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import t from "tap";
 import { IncidentStore } from "../../../chaos/live/incidents/store.ts";
 import { type Cause, IncidentTracker } from "../../../chaos/live/incidents/tracker.ts";
 import type { StoredIncident } from "../../../harness/record/incidents.ts";
+import { readIncidents } from "../../../harness/record/incidents.ts";
+import { incidentFacts } from "../../../reports/model/incidents.ts";
 
 class Script {
   now = 0;
@@ -24,14 +27,23 @@ class Script {
     this.run(5_000);
   }
 
-  run(ms: number, { replies = "ab", isRedundant = true } = {}): void {
+  run(
+    ms: number,
+    { replies = "ab", isRedundant = true, periodMs = 20, isUnprotected = false } = {},
+  ): void {
     if (isRedundant !== this.#state.isRedundant)
       this.#state = { isRedundant, changedAt: this.now + 1_000 };
     for (let left = ms; left > 0; left -= 20) {
       this.now += 20_000;
-      for (const site of replies) this.tracker.replied(site, this.now);
+      if (this.now % (1_000 * periodMs) === 0)
+        for (const site of replies) this.tracker.replied(site, this.now, periodMs);
       if (this.now % 100_000 !== 0) continue;
-      const ended = this.tracker.observe({ now: this.now, causes: this.causes, ...this.#state });
+      const ended = this.tracker.observe({
+        now: this.now,
+        causes: this.causes,
+        isUnprotected,
+        ...this.#state,
+      });
       if (ended !== null) this.ended.push(ended);
     }
   }
@@ -138,4 +150,45 @@ await t.test("incidents outlast a restart, and a damaged file is named", async (
   writeFileSync(join(folder, "incidents.json"), "{");
   t.same(open().list([]), []);
   t.match(errors.join(), /left out.*incidents\.json/);
+});
+
+await t.test("a crash loop shows as the number and the sum of its outages", async (t) => {
+  const script = new Script();
+  script.cause("exit of a");
+  for (let crash = 0; crash < 5; crash += 1) {
+    script.run(2_000, { replies: "", isRedundant: false });
+    t.equal(script.tracker.current()?.outages, crash + 1, "an ongoing outage counts once");
+    script.run(1_000, { isRedundant: false });
+  }
+  // A short stall of the harness is no outage.
+  script.now += 500_000;
+  script.run(2_000);
+  t.has(script.ended, [{ downtimeMs: 2_020, outages: 5, outagesMs: 10_100 }]);
+});
+
+await t.test("the resolution is the probe's period at the failure", async (t) => {
+  const script = new Script();
+  script.run(1_000, { periodMs: 100 });
+  script.failover("exit of a");
+  script.run(1_000, { periodMs: 100 });
+  script.run(100);
+  script.failover("kill-host of b");
+  t.has(script.ended, [{ resolutionMs: 100 }, { resolutionMs: 20 }]);
+});
+
+await t.test("an unprotected VM has no redundancy", async (t) => {
+  const script = new Script();
+  script.cause("unprotect command");
+  script.run(2_000, { isUnprotected: true });
+  t.has(script.ended, [{ redundantMs: null, outages: 0 }]);
+  t.has(script.ended.flatMap(incidentFacts).at(-1), { label: "redundancy", value: "none" });
+});
+
+await t.test("the incidents of 229772ca open whole, without a count of outages", async (t) => {
+  const { incidents } = readIncidents("suites/chaos/live/fixtures/229772ca");
+  t.has(incidents, [{ causes: ["restart-host of a"], state: "over" }]);
+  t.same(
+    incidents.flatMap(incidentFacts).map(({ label }) => label),
+    ["downtime", "peak divergence", "redundancy"],
+  );
 });

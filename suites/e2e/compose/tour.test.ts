@@ -1,5 +1,7 @@
 /** The tour of docs/guides/local-cluster.md, with the shipped Dockerfile and compose file. */
+
 import { once } from "node:events";
+import { join } from "node:path";
 import t, { type Test } from "tap";
 import { WebSocket } from "ws";
 import type { ClusterStatus } from "../../../chaos/live/control/control.ts";
@@ -13,6 +15,7 @@ import {
   skipWithoutDocker as skip,
 } from "../../support/docker.ts";
 import { askGuest } from "../../support/guest.ts";
+import { yamlInGuide } from "../../support/guide-yaml.ts";
 
 t.setTimeout(900_000);
 
@@ -71,6 +74,50 @@ async function recordsKill(t: Test, project: Project): Promise<void> {
   );
 }
 
+/** The guide's application uses the VM, and a container on its network can scrape the metrics. */
+async function servesApplication(t: Test, project: Project): Promise<void> {
+  const folder = t.testdir({ "app.yml": yamlInGuide("local-cluster.md", "services:") });
+  const override = ["-f", join(folder, "app.yml")];
+  await project.compose(...override, "up", "-d", "app");
+  const address = await project.clientAddress("s1");
+  t.ok(await waitFor(() => askGuest(address, "GET", "visits")), "the application writes");
+  await docker("rm", "-fv", await project.compose(...override, "ps", "-aq", "app"));
+  const scrape =
+    'fetch("http://controller:6390/metrics").then((it) => it.text()).then(console.log)';
+  t.match(
+    await project.compose("exec", "-T", "switch-a", "node", "-e", scrape),
+    "faultline_vm_serving",
+  );
+}
+
+/** Host a runs the VM at first. It is reconnected by the command that `status` suggests. */
+async function showsUnreachable(t: Test, project: Project): Promise<void> {
+  const cable = [`${project.name}_site-a`, `${project.name}-host-a-1`];
+  await docker("network", "disconnect", ...cable);
+  const shown = await waitFor(async () => {
+    const text = await project.compose("exec", "-T", "controller", "faultline", "status");
+    return /host a +unreachable.*\n.*host b +standalone, runs/.test(text) ? text : null;
+  });
+  t.match(shown, /host a +unreachable, last report \d+ s ago\n/);
+  t.match(shown, /component +host b\n/, "host a's components are not shown");
+  t.match(shown, `docker network connect ${cable.join(" ")}`);
+  await docker("network", "connect", ...cable);
+}
+
+async function startsAgain(t: Test, project: Project): Promise<void> {
+  const compose = (line: string) => project.compose(...line.split(" "));
+  const redis = async (...words: string[]) => askGuest(await project.clientAddress("s1"), ...words);
+  await compose("down");
+  await compose("up -d --wait");
+  t.equal(await redis("GET", "hello"), "world", "data survives down and up");
+  await compose("down -v");
+  const settings = join(t.testdir({ env: "FAULTLINE_GUEST=sqlite\n" }), "env");
+  await project.compose("--env-file", settings, "up", "-d", "--wait");
+  t.match(await redis("SQL", "SELECT * FROM absent"), "no such table", "the guest is SQLite");
+  await compose("down -v");
+  t.equal(await resourcesOf(project.name), "");
+}
+
 await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   const project = await newProject({ FAULTLINE_DISTANCE: "150mi" });
   t.teardown(() => project.remove());
@@ -96,6 +143,7 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   t.match(await compose("logs host-a"), /"level":30.*"msg":"started"/);
 
   await isConfined(t, project);
+  await servesApplication(t, project);
 
   const [, token = ""] = (await faultline("console")).split("#token=");
   await recordsKill(t, project);
@@ -132,9 +180,11 @@ await t.test("the compose cluster", { skip, timeout: 900_000 }, async (t) => {
   await runsOn("a");
   t.match(await faultline("audit"), /^PASS/);
 
-  await compose("down");
-  await compose("up -d --wait");
-  t.equal(await redis("GET", "hello"), "world", "data survives down and up");
-  await compose("down -v");
-  t.equal(await resourcesOf(project.name), "");
+  await redundant("migrate");
+  await showsUnreachable(t, project);
+  await redundant("network connect");
+  await compose("restart");
+  await redundant("restart");
+
+  await startsAgain(t, project);
 });

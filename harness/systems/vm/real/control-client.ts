@@ -28,6 +28,7 @@ export interface ControlOptions {
   readonly secret: string;
   readonly onEvent: (event: ControlEvent) => void;
   readonly onChecksums?: (message: ControlChecksums) => void;
+  readonly onPong?: () => void;
   /** The channel closed or sent an invalid message. No callback follows. */
   readonly onLost: (why: string) => void;
 }
@@ -36,6 +37,8 @@ export interface ControlOptions {
 export interface ControlClient {
   /** Sends a request and awaits `done`. Rejects with CONTROL_LOST on close or timeout. */
   ask(request: Asked, withinMs: number): Promise<Readonly<Record<string, unknown>>>;
+  /** Sends a WebSocket ping, which the process answers from its event loop. */
+  ping(): void;
   /** Idempotent. `onLost` is not called. */
   close(): void;
 }
@@ -108,6 +111,7 @@ async function attachOnce(options: ControlOptions): Promise<ControlClient> {
   };
   await handshake(socket, options, take);
   socket.on("error", (error) => lose(error.message));
+  socket.on("pong", () => options.onPong?.());
   socket.on("close", (code) => lose(`closed with ${code}`));
   if (socket.readyState !== WebSocket.OPEN) lose("closed after the hello");
   return {
@@ -124,6 +128,9 @@ async function attachOnce(options: ControlOptions): Promise<ControlClient> {
         return lost(options.process, `no answer to "${request.kind}" within ${withinMs} ms`);
       };
       return within(answer, withinMs, late);
+    },
+    ping() {
+      if (lostWhy === null) socket.ping();
     },
     close() {
       isClosing = true;
@@ -177,7 +184,7 @@ async function handshake(
   }
 }
 
-function lost(process: string, why: string, cause?: unknown): HarnessError {
+export function lost(process: string, why: string, cause?: unknown): HarnessError {
   return new HarnessError("CONTROL_LOST", `control channel of ${process}: ${why}`, {
     hint: `Read ${process}.log and ${process}.stderr in the run folder.`,
     cause,

@@ -18,9 +18,16 @@ import { type Child, waitForEnd } from "../../../bed/process/child.ts";
 import { untilReady } from "../../../bed/process/ready.ts";
 import { asRunEvent } from "../../../record/events.ts";
 import type { EventName, RunEvent } from "../../../record/types.ts";
+import type { Unreachable } from "../../../rig/system.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { createHostViews, type HostViews } from "../host-views.ts";
-import { type Asked, attachControl, type ControlClient } from "./control-client.ts";
+import {
+  type Asked,
+  attachControl,
+  type ControlClient,
+  type ControlOptions,
+} from "./control-client.ts";
+import { LiveControl } from "./live-control.ts";
 import { LocalHardware } from "./local-hardware.ts";
 import { RealDivergence } from "./real-divergence.ts";
 import type { RunFiles } from "./run-files.ts";
@@ -73,7 +80,7 @@ export class Nodes implements Launcher {
   readonly hardware = new LocalHardware();
   /** The last periodic event, while it is not in the log. */
   unlogged: RunEvent | null = null;
-  readonly #controls = new Map<Child, ControlClient>();
+  readonly #controls = new Map<Child, ControlClient | LiveControl>();
   #files: RunFiles | null = null;
 
   constructor(bed: RealBed, options: NodesOptions) {
@@ -83,6 +90,9 @@ export class Nodes implements Launcher {
     this.divergence = new RealDivergence(bed);
     if (!options.isKept)
       this.divergence.follow((vm, sample) => bed.report("divergence", { vm, ...sample }));
+    bed.closeAtEnd(() => {
+      for (const control of this.#controls.values()) control.close();
+    });
     bed.links.tellLoopOwners = async () => {
       await Promise.all(bed.plan.topology.switches.map((name) => this.#sendClearLinks(name)));
     };
@@ -121,11 +131,40 @@ export class Nodes implements Launcher {
     const child = this.bed.processes.child(name);
     const asked = this.#controls.get(child)?.ask(request, withinMs) ?? NOTHING;
     try {
+      // A race stays in memory until the process ends. A live channel closes at the exit anyway.
+      if (this.options.isKept) return await asked;
       return await Promise.race([asked, child.ended.then(() => NOTHING)]);
     } catch (error: unknown) {
       if (!(await waitForEnd(child, EXIT_AFTER_LOSS_MS))) throw error;
       return NOTHING;
     }
+  }
+
+  /** Always empty outside a live cluster. */
+  unreachable(): readonly Unreachable[] {
+    return [...this.#controls].flatMap(([{ name }, control]) =>
+      control instanceof LiveControl &&
+      control.isUnreachable() &&
+      this.bed.alive(name) &&
+      !this.bed.isPaused(name)
+        ? { name, silentMs: control.silentMs() }
+        : [],
+    );
+  }
+
+  async #openControl(child: Child, options: Omit<ControlOptions, "onLost">): Promise<void> {
+    if (!this.options.isKept) {
+      const onLost = (why: string): void => void this.#takeLoss(child, why);
+      this.#controls.set(child, await attachControl({ ...options, onLost }));
+      return;
+    }
+    const control = new LiveControl(options, () => this.bed.isPaused(child.name));
+    this.#controls.set(child, control);
+    void child.ended.then(() => {
+      this.#controls.delete(child);
+      control.close();
+    });
+    await control.attach();
   }
 
   async #spawn(name: string): Promise<Child> {
@@ -159,7 +198,7 @@ export class Nodes implements Launcher {
     invariant(endpoint !== undefined, "every process has a control address");
     const { cluster, secret } = this.files;
     const source = `${bed.plan.topology.roles?.[name] ?? this.#roleOf(name)} ${name}`;
-    const control = await attachControl({
+    await this.#openControl(child, {
       process: name,
       endpoint,
       cluster,
@@ -168,10 +207,7 @@ export class Nodes implements Launcher {
       onChecksums: (message) => {
         if (child === bed.processes.child(name)) this.divergence.take(name, message);
       },
-      onLost: (why) => void this.#takeLoss(child, why),
     });
-    this.#controls.set(child, control);
-    bed.closeAtEnd(() => control.close());
     const faults = this.hardware.afterRestart(name);
     if (faults !== null) await this.ask(name, { kind: "hardware", faults }, readyMs);
     const ownsLoops = bed.plan.links.some(({ loops }) =>

@@ -45,6 +45,7 @@ export function realSystemOf(nodes: Nodes, run: Run): RealSystem {
     ...placementOf(bed, topology, nodes.views, forkRandom(run.spec.seed, "targets")),
     runsVms: true,
     clients,
+    unreachable: () => nodes.unreachable(),
     hasRepliedSince: (at) =>
       vms.every((vm) => {
         const last = bed

@@ -87,7 +87,11 @@ export function writeRunFiles(
     mkdirSync(privateDir, { recursive: true, mode: OWNER_ONLY_FOLDER });
     writeFileSync(secretFile, secret, { mode: OWNER_ONLY });
     for (const [name, content] of files) {
-      const text = `${JSON.stringify(content, null, 2)}\n`;
+      const replace = (key: string, value: unknown): unknown =>
+        key === "address" && typeof value === "string"
+          ? (platform.addressFor?.(name, value) ?? value)
+          : value;
+      const text = `${JSON.stringify(content, replace, 2)}\n`;
       writeFileSync(join(privateDir, `${name}.json`), text, { mode: OWNER_ONLY });
     }
   } catch (cause: unknown) {

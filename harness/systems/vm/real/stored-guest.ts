@@ -22,7 +22,7 @@ export function claimForGuest(folders: readonly string[], choice: GuestChoice): 
     if (owner === null || owner === name) continue;
     const message = `${folder} holds the data of the guest ${owner}, not ${name}`;
     throw new HarnessError("BAD_DISK", message, {
-      hint: `Nothing was changed. Start with --guest ${owner}, or use another data folder.`,
+      hint: `Nothing was changed. Start with --guest ${owner}, or use another data folder. In Compose, set FAULTLINE_GUEST.`,
     });
   }
   for (const [folder, owner] of owners) {

@@ -1,8 +1,8 @@
 /** Whatever happens to some links between the hosts, only those links raise an alert. */
 import t from "tap";
-import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
-import { eventsNamed } from "../../../harness/record/events.ts";
-import { startSim } from "../../../harness/systems/pair/sim/start-sim.ts";
+import { parseClusterSpec } from "../../../../chaos/plan/topology.ts";
+import { eventsNamed } from "../../../../harness/record/events.ts";
+import { startSim } from "../../../../harness/systems/pair/sim/start-sim.ts";
 
 const SETS = ["alink0", "alink0 alink1", "alink0 alink1 mgmt"];
 const FAULTS = [

@@ -1,0 +1,172 @@
+/**
+ * A live cluster's Prometheus metrics (docs/guides/monitoring.md). Gauges are read from the status
+ * at each scrape. A value that is unknown has no series, so an old report never looks current.
+ */
+
+import { Counter, Gauge, Histogram, Registry } from "prom-client";
+import { isServed } from "../run/timeline/converge.ts";
+import type { LiveContext } from "./context.ts";
+import type { ClusterStatus, VmStatus } from "./control/control.ts";
+import { outageOf, statusOf } from "./status.ts";
+
+type Sample = readonly [labelValues: readonly string[], value: number | boolean | null | undefined];
+type Reader = (status: ClusterStatus, context: LiveContext) => readonly Sample[];
+
+interface GaugeDefinition {
+  readonly help: string;
+  readonly labelNames: readonly string[];
+  readonly read: Reader;
+}
+
+const LATENCY_BUCKETS = [0.001, 0.002, 0.005, 0.01, 0.02, 0.05, 0.1, 0.2, 0.5, 1, 2, 5];
+
+function ofVm(
+  help: string,
+  read: (vm: VmStatus, context: LiveContext) => Sample[1],
+): GaugeDefinition {
+  return {
+    help,
+    labelNames: ["vm"],
+    read: ({ vms = [] }, context) => vms.map((vm) => [[vm.vm], read(vm, context)]),
+  };
+}
+
+const GAUGES: Readonly<Record<string, GaugeDefinition>> = {
+  process_up: {
+    help: "1 if the process runs and replies.",
+    labelNames: ["process"],
+    read: (status) =>
+      [...status.hosts.map(({ host, alive }) => ({ name: host, alive })), ...status.others].map(
+        ({ name, alive }) => [[name], outageOf(name, alive, status) === null],
+      ),
+  },
+  host_active: {
+    help: "1 if the host reports that it runs the VM.",
+    labelNames: ["vm", "host"],
+    read: ({ vms = [] }) =>
+      vms.flatMap(({ vm, hosts }) =>
+        hosts.map(({ host, runs, suspended }): Sample => [[vm, host], runs && !suspended]),
+      ),
+  },
+  host_state: {
+    help: "1 for the host's present state.",
+    labelNames: ["vm", "host", "state"],
+    read: (status) =>
+      (status.vms?.length ? status.vms : [status]).flatMap(({ vm, hosts }) =>
+        hosts.map(
+          ({ host, alive, derived }): Sample => [
+            [vm, host, outageOf(host, alive, status) ?? derived ?? "starting"],
+            1,
+          ],
+        ),
+      ),
+  },
+  component_healthy: {
+    help: "1 if the host's check of the component passes.",
+    labelNames: ["vm", "host", "component"],
+    read: ({ vms = [] }) =>
+      vms.flatMap(({ vm, health = [] }) =>
+        health.flatMap(({ host, components }) =>
+          components.map(({ name, state }): Sample => [[vm, host, name], state === "ok"]),
+        ),
+      ),
+  },
+  vm_serving: ofVm("1 if a host runs the VM and the probe gets replies at some site.", isServing),
+  vm_redundant: ofVm("1 if another host is ready to take over.", ({ redundant }) => redundant),
+  vm_level: ofVm("The protection level; 0 if unprotected.", ({ level }) => level ?? 0),
+  divergence_blocks: ofVm(
+    "Blocks of 4 KiB that differ between the copies.",
+    ({ vm }, { incidents }) => incidents.recentCurve(vm).at(-1)?.blocks,
+  ),
+  resync_running: ofVm("1 during a resync.", ({ resyncPercent }) => resyncPercent !== null),
+  resync_progress_ratio: ofVm(
+    "The progress of a running resync, from 0 to 1.",
+    ({ resyncPercent }) => (resyncPercent === null ? null : resyncPercent / 100),
+  ),
+  dr_lag_seconds: {
+    help: "The age of the oldest write that the recovery site has not confirmed.",
+    labelNames: ["vm"],
+    read: ({ vm, dr }) => (dr?.active && dr.lagMs !== null ? [[[vm], dr.lagMs / 1_000]] : []),
+  },
+  alert: {
+    help: "1 for each alert that faultline status shows.",
+    labelNames: ["code"],
+    read: ({ alerts = [] }) => alerts.map(({ code }) => [[code], 1]),
+  },
+};
+
+function isServing({ vm, active, clients }: VmStatus, { incidents }: LiveContext): boolean {
+  return active !== null && incidents.silentSites(vm).length < clients.length;
+}
+
+export interface Reply {
+  readonly status: number;
+  readonly type: string;
+  readonly body: string;
+}
+
+/** Read-only HTTP endpoints by path. They need no token, so they must show no secret. */
+export type Endpoints = ReadonlyMap<string, () => Promise<Reply>>;
+
+/** Starts counting, and returns `/metrics` and `/healthz`. */
+export function startMonitoring(context: LiveContext): Endpoints {
+  const registry = new Registry();
+  const gauges = Object.entries(GAUGES).map(([name, { read, ...definition }]) => ({
+    read,
+    gauge: new Gauge({ ...definition, name: `faultline_${name}`, registers: [registry] }),
+  }));
+  startCounters(context, registry);
+  const metrics = async (): Promise<Reply> => {
+    const status = statusOf(context);
+    for (const { gauge, read } of gauges) {
+      gauge.reset();
+      for (const [labels, value = null] of read(status, context))
+        if (value !== null) gauge.labels(...labels).set(Number(value));
+    }
+    return { status: 200, type: "text/plain; version=0.0.4", body: await registry.metrics() };
+  };
+  const health = async (): Promise<Reply> => {
+    const { vms = [] } = statusOf(context);
+    const isOk =
+      vms.length === 0 ? isServed(context.rig) : vms.every((vm) => isServing(vm, context));
+    return {
+      status: isOk ? 200 : 503,
+      type: "text/plain",
+      body: isOk ? "serving\n" : "not serving\n",
+    };
+  };
+  return new Map([
+    ["/metrics", metrics],
+    ["/healthz", health],
+  ]);
+}
+
+function startCounters(context: LiveContext, registry: Registry): void {
+  const shared = { labelNames: ["vm"], registers: [registry] };
+  const failovers = new Counter({
+    ...shared,
+    name: "faultline_failovers_total",
+    help: "Times that another host took over the VM without a command.",
+  });
+  const moves = new Counter({
+    ...shared,
+    name: "faultline_planned_moves_total",
+    help: "Times that a command moved the VM to another host.",
+  });
+  const latency = new Histogram({
+    name: "faultline_probe_latency_seconds",
+    help: "The latency of the probe's answered pings.",
+    labelNames: ["vm", "site"],
+    buckets: LATENCY_BUCKETS,
+    registers: [registry],
+  });
+  // Without a zero, `increase` would miss the first one.
+  for (const { vm } of statusOf(context).vms ?? []) {
+    failovers.inc({ vm }, 0);
+    moves.inc({ vm }, 0);
+  }
+  context.incidents.listener = {
+    replied: (vm, site, latencyMs) => latency.observe({ vm, site }, latencyMs / 1_000),
+    moved: (vm, isPlanned) => (isPlanned ? moves : failovers).inc({ vm }),
+  };
+}

@@ -1,0 +1,74 @@
+/** A real Prometheus monitors a live cluster with the files of docs/guides/monitoring.md. */
+import { writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { execa } from "execa";
+import t from "tap";
+import { ClusterClient } from "../../../chaos/live/client.ts";
+import { pause } from "../../../harness/bed/process/deadline.ts";
+import { background, waitFor } from "../../support/command.ts";
+import { freePort } from "../../support/guest.ts";
+import { yamlInGuide } from "../../support/guide-yaml.ts";
+import { cwd, up } from "./by-hand.ts";
+
+const isRequired = process.env["FAULTLINE_REQUIRE_TOOLS"] === "1";
+const { failed } = await execa("promtool", ["--version"], { reject: isRequired });
+const skip = failed && "needs prometheus and promtool";
+
+/** Polls a page until it has this text, and returns the page. */
+function pageWith(url: string, text: string): Promise<string> {
+  let page = "";
+  const read = async (): Promise<string | null> => {
+    await pause(200);
+    page = await fetch(url).then((reply) => reply.text(), String);
+    return page.includes(text) ? page : null;
+  };
+  return waitFor(read, () => `${text} in:\n${page}`);
+}
+
+await t.test("a rule of the guide fires after a kill", { skip, timeout: 240_000 }, async (t) => {
+  const port = await freePort();
+  await up(t, "watched", "--console", String(port), "--failure-timeout", "2s");
+  const client = new ClusterClient(join(cwd, ".faultline"), "watched");
+  const metrics = `http://127.0.0.1:${port}/metrics`;
+  const health = `http://127.0.0.1:${port}/healthz`;
+  const server = `127.0.0.1:${port + 1}`;
+  const query = (expression: string): string =>
+    `http://${server}/api/v1/query?query=${encodeURIComponent(expression)}`;
+  const inject = (fault: string) =>
+    client.ask("fault", { fields: { fault, on: "active" }, forMs: null });
+  for (const name of ["prometheus.yml", "faultline-rules.yml"])
+    writeFileSync(
+      join(cwd, name),
+      yamlInGuide("monitoring.md", `# ${name}`).replace("6390", String(port)),
+    );
+  const checked = await execa("promtool", ["check", "config", "prometheus.yml"], { cwd });
+  t.match(checked.stdout, "3 rules found");
+  const flags = ["--config.file=prometheus.yml", "--storage.tsdb.path=series"];
+  const prometheus = background("prometheus", [...flags, `--web.listen-address=${server}`], cwd);
+  t.teardown(() => prometheus.stop());
+
+  await client.ask("operator", { host: "active", fields: { operator: "switch-over" } });
+  const input = await pageWith(metrics, 'faultline_planned_moves_total{vm="vm1"} 1');
+  t.match(input, 'faultline_failovers_total{vm="vm1"} 0');
+  await t.resolves(execa("promtool", ["check", "metrics"], { input }));
+  const [, token = ""] = String(await client.ask("console", {})).split("#token=");
+  for (const secret of [token, client.file.secret, cwd]) t.notOk(input.includes(secret));
+  t.equal((await fetch(metrics, { method: "POST" })).status, 405);
+  await pageWith(query("faultline_vm_redundant == 1 unless on () ALERTS"), "vm1");
+  t.equal((await fetch(health)).status, 200);
+
+  await inject("kill-host");
+  await pageWith(query('ALERTS{alertstate="firing"}'), "FaultlineNotRedundant");
+  const after = await pageWith(metrics, 'faultline_failovers_total{vm="vm1"} 1');
+  t.match(after, 'faultline_host_state{vm="vm1",host="b",state="down"} 1');
+  t.notMatch(after, 'host="b",component=', "a dead host's last report is not shown");
+  t.match(after, /^faultline_divergence_blocks\{vm="vm1"\} \d/m);
+  t.match(after, /^faultline_probe_latency_seconds_count\{.*\} [1-9]/m);
+
+  await inject("crash-guest");
+  const isOver = async (): Promise<boolean> =>
+    (await client.ask("status", {})).faults.at(-1)?.state === "healed";
+  t.ok(await waitFor(isOver), "a guest's crash needs no heal");
+  await client.ask("fault", { fields: { fault: "kill-host", on: "a" }, forMs: null });
+  t.equal((await fetch(health)).status, 503);
+});
