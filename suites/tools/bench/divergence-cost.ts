@@ -123,7 +123,7 @@ async function cpuPerWriteUs({ vm, pids }: Started, writes: number): Promise<num
 }
 
 /** `schedstat` counts nanoseconds, where `stat` has only ticks of 10 ms. */
-function cpuUsOf(pid: number): number {
+export function cpuUsOf(pid: number): number {
   const times = readdirSync(`/proc/${pid}/task`).map((thread) =>
     Number.parseInt(readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8"), 10),
   );

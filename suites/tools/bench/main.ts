@@ -22,6 +22,7 @@ import { history } from "./history.ts";
 import { isolation } from "./isolation.ts";
 import { kills, lockstepKills } from "./kills.ts";
 import { limits } from "./limits.ts";
+import { live } from "./live.ts";
 import { migrations } from "./lockstep.ts";
 import { mirrorPrice } from "./mirror/pgbench.ts";
 import { mirrorVolume } from "./mirror/volume.ts";
@@ -96,6 +97,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     measure: (bench) => checkerRows({ seeds: bench.isFull ? [1, 2, 3, 4, 5, 6] : [1, 2] }),
   },
   "real-sites": { title: "Your own sites, `ssh`", measure: realSites },
+  live: { title: "A cluster that stays up, `local`", measure: live },
   compose: { title: "The compose cluster", measure: compose },
   stacks: { title: "Your own compose file", measure: stacks },
   "service-table": { title: "The table of services and faults", measure: serviceTable },

@@ -36,4 +36,5 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "mirror-price": { rows: /pgbench|standby|nbdkit/ },
   "mirror-volume": { rows: /^(?!.* against )/ },
   "real-sites": { rows: /^(Level|Relay|`limits)/ },
+  live: { rows: /^Idle CPU|by day/ },
 };
