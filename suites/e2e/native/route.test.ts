@@ -151,7 +151,7 @@ await t.test("faults on a client's links act on its connection", needsMount(), a
   const isRequestPrompt = async (): Promise<boolean> => (await requestMs()) < delayMs / 2;
   await t.resolves(waitFor(isRequestPrompt), "control: a healthy link does not delay a request");
 
-  // The VM would move to a standby that reaches a switch, so the standby reaches none.
+  // A standby that reaches a switch would carry the clients, so this one reaches none.
   await cluster.inject({ fault: "refuse-link", on: "b", channels: ["lan"] });
   const detour = await cluster.inject({ fault: "refuse-link", on: "a>s2/lan" });
   const delay = await cluster.inject({
@@ -184,6 +184,32 @@ await t.test("faults on a client's links act on its connection", needsMount(), a
   t.ok((await farClient.ask()).address, "a connection moves from a jammed link to the trunk");
   const sentAtMs = monotonicMs();
   t.ok((await farClient.ask()).writtenAtMs - sentAtMs >= 45, "and then has the trunk's delay");
+});
+
+await t.test("the peer carries a connection, within the same lease", needsMount(), async (t) => {
+  const leaseMs = 200;
+  const delayMs = 20;
+  const cluster = await start(t, { lease: leaseMs, failureTimeout: "10s" });
+  const client = await served(t, cluster);
+  const { address } = await client.ask();
+  await cluster.inject({ fault: "refuse-link", on: "a", channels: ["lan"] });
+  t.equal((await client.ask()).address, address, "the same guest replies on the same connection");
+
+  await cluster.inject({ fault: "delay-link", on: "a", channels: ["alink"], latencyMs: delayMs });
+  const sentAtMs = monotonicMs();
+  t.ok((await client.ask()).writtenAtMs - sentAtMs >= 0.9 * delayMs, "with the A-links' delay");
+
+  const before = client.replies.length;
+  client.send("stream");
+  await waitFor(() => client.replies.length > before);
+  const resume = await stopProcess(t, cluster, "host a");
+  const expiresAtMs = monotonicMs() + leaseMs;
+  const hasLateReply = (): boolean =>
+    client.replies.some(({ writtenAtMs }) => writtenAtMs > expiresAtMs);
+  await cluster.run(3 * leaseMs);
+  t.notOk(hasLateReply(), "no reply that was written after the lease crosses the bridge");
+  resume();
+  await t.resolves(waitFor(hasLateReply), "control: a new lease releases the replies");
 });
 
 await t.test("both sides of a split brain serve, and it is on record", needsMount(), async (t) => {

@@ -25,7 +25,9 @@ import type {
 } from "../../../node/core/quorum/messages.ts";
 import type {
   FromSwitch,
+  HostFrame,
   SessionFrame,
+  SwitchFrame,
   ToSwitch,
   TrunkFrame,
 } from "../../../node/core/switch/frames.ts";
@@ -259,7 +261,7 @@ const peerBody: fc.Arbitrary<PeerBody> = fc.oneof(
   record({ kind: is("bye"), reason: fc.string({ unit: "binary", maxLength: 100 }) }),
 );
 
-export const peerFrame: fc.Arbitrary<PeerFrame> = record({
+const sessionPeerFrame: fc.Arbitrary<PeerFrame> = record({
   vm: name,
   session: orNull(id),
   number: count,
@@ -327,7 +329,7 @@ const sessionFrame: fc.Arbitrary<SessionFrame> = fc.oneof(
   record({ ...mark, kind: is("rack") }),
 );
 
-export const toSwitch: fc.Arbitrary<ToSwitch> = fc.oneof(
+const hostFrame: fc.Arbitrary<HostFrame> = fc.oneof(
   record({ kind: is("announce"), announcement }),
   record({ kind: is("withdraw"), vm, vmBoot: boot, isLost: fc.boolean() }),
   record({ kind: is("beat-ok"), vm }),
@@ -336,7 +338,7 @@ export const toSwitch: fc.Arbitrary<ToSwitch> = fc.oneof(
 
 const positions = record({ session: count, delivered: count, freed: count, received: count });
 
-export const fromSwitch: fc.Arbitrary<FromSwitch> = fc.oneof(
+const switchFrame: fc.Arbitrary<SwitchFrame> = fc.oneof(
   record({
     kind: is("positions"),
     vm,
@@ -363,6 +365,33 @@ export const trunkFrame: fc.Arbitrary<TrunkFrame> = fc.oneof(
   record({ kind: is("heard"), announcement }),
   record({ kind: is("unheard"), vm, host: name }),
   record({ kind: is("from"), host: name, frame: sessionFrame }),
-  record({ kind: is("to"), host: name, frame: fromSwitch }),
+  record({ kind: is("to"), host: name, frame: switchFrame }),
   record({ kind: fc.constantFrom("beat", "beat-ok") }),
+);
+
+const signal = fc.oneof(record({ kind: is("open") }), record({ kind: is("close") }));
+const bridged = { kind: is("bridged"), vm, host: name, link: name };
+
+export const toSwitch: fc.Arbitrary<ToSwitch> = fc.oneof(
+  { weight: 4, arbitrary: hostFrame },
+  record({ ...bridged, frame: fc.oneof(hostFrame, signal) }),
+);
+
+export const fromSwitch: fc.Arbitrary<FromSwitch> = fc.oneof(
+  { weight: 4, arbitrary: switchFrame },
+  record({ ...bridged, frame: fc.oneof(switchFrame, signal) }),
+);
+
+export const peerFrame: fc.Arbitrary<PeerFrame> = fc.oneof(
+  { weight: 10, arbitrary: sessionPeerFrame },
+  record({
+    vm,
+    session: fc.constant(null),
+    number: fc.constant(0),
+    from: fc.constant(null),
+    body: fc.oneof(
+      record({ kind: is("to-switch"), switch: name, frame: fc.oneof(hostFrame, signal) }),
+      record({ kind: is("from-switch"), switch: name, frame: fc.oneof(switchFrame, signal) }),
+    ),
+  }),
 );

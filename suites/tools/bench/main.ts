@@ -27,6 +27,7 @@ import { migrations } from "./lockstep.ts";
 import { mirrorPrice } from "./mirror/pgbench.ts";
 import { mirrorVolume } from "./mirror/volume.ts";
 import { native, nativeKills, nativeSizes } from "./native.ts";
+import { nativeStalls } from "./native-stalls.ts";
 import { answerTime, planning } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
 import { publishedBugs } from "./published-bugs.ts";
@@ -67,6 +68,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
     measure: mirrorVolume,
   },
   "client-path": { title: "pgbench through the switch, `local`", measure: clientPath },
+  "native-stalls": { title: "Component failures under PostgreSQL, `local`", measure: nativeStalls },
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
   isolation: { title: "A program with its own files and network, `local`", measure: isolation },
   "native-size": {

@@ -39,7 +39,7 @@ const KINDS: Readonly<Record<string, (turn: number) => HandFault>> = {
 };
 
 /** One fault, its repair and the return to redundancy. Times are on the run clock. */
-interface Turn {
+export interface Turn {
   readonly from: number;
   readonly to: number;
   readonly alertMs: number;
@@ -68,7 +68,7 @@ export function stalls(bench: Bench): Promise<readonly Row[]> {
   });
 }
 
-async function oneTurn(cluster: Cluster, spec: HandFault): Promise<Turn> {
+export async function oneTurn(cluster: Cluster, spec: HandFault, restMs = REST_MS): Promise<Turn> {
   const known = cluster.events().length;
   const fault = await cluster.inject(spec);
   const msTo = (at: number): number => (at - fault.at) / 1_000;
@@ -84,11 +84,16 @@ async function oneTurn(cluster: Cluster, spec: HandFault): Promise<Turn> {
   if (!hasBitten) throw new Error(`${spec.fault} did not take effect: ${why}`);
   await fault.heal();
   await cluster.waitFor("redundant", "90s");
-  await cluster.run(REST_MS);
+  await cluster.run(restMs);
   return { from: fault.at, to: cluster.now(), alertMs };
 }
 
-async function rowsOf(kind: string, cluster: Cluster, turns: readonly Turn[]): Promise<Row[]> {
+export async function rowsOf(
+  kind: string,
+  cluster: Cluster,
+  turns: readonly Turn[],
+  stallMaxMs = STALL_MAX_MS,
+): Promise<Row[]> {
   const { verdict, folder } = await cluster.finish();
   const operations = operationsOf(readHistory(join(folder, RUN_FILES.history)).lines);
   const failed = operations.filter(({ end }) => end.kind !== "ok").length;
@@ -100,7 +105,7 @@ async function rowsOf(kind: string, cluster: Cluster, turns: readonly Turn[]): P
   const longest = turns.map((turn) => longestStallMs(operations, turn));
   const alerts = turns.map(({ alertMs }) => alertMs);
   return [
-    figure(`${kind}: longest stall, including the repair`, longest, atMost(STALL_MAX_MS)),
+    figure(`${kind}: longest stall, including the repair`, longest, atMost(stallMaxMs)),
     figure("… time to the first alert", alerts, atMost(ALERT_MAX_MS)),
     fact(
       "… failed or indeterminate operations, resets, verdict",
@@ -110,7 +115,7 @@ async function rowsOf(kind: string, cluster: Cluster, turns: readonly Turn[]): P
   ];
 }
 
-/** The probe writes every 2 ms whatever happens, so its slowest write shows the stall. */
+/** The probe writes at a fixed rate whatever happens, so its slowest write shows the stall. */
 function longestStallMs(operations: readonly Operation[], { from, to }: Turn): number {
   let longest = 0;
   for (const { invokedAt, end } of operations) {

@@ -2,6 +2,7 @@
  * Realistic bugs, each a small edit of the core. A campaign that missed them would prove nothing
  * about the correct code.
  */
+import { BRIDGE_MUTATIONS } from "./mutations/bridge.ts";
 import { DISK_MUTATIONS } from "./mutations/disk.ts";
 import { DR_MUTATIONS } from "./mutations/dr.ts";
 import { GUEST_DISK_MUTATIONS } from "./mutations/guest-disk.ts";
@@ -25,6 +26,7 @@ export const MUTATIONS: readonly Mutation[] = [
   ...GUEST_DISK_MUTATIONS,
   ...IO_MUTATIONS,
   ...LOCKSTEP_MUTATIONS,
+  ...BRIDGE_MUTATIONS,
   ...POOL_MUTATIONS,
   ...DR_MUTATIONS,
   ...HARNESS_MUTATIONS,
