@@ -173,7 +173,7 @@ function problemOfClient(name: string, { topology }: Plan): Problem {
     const guest = hostedGuestOf(topology);
     if (guest !== undefined && guest.imageBytes === undefined) {
       const hint =
-        "Give a request file with --workload ./requests.http, or add connect to the guest's file.";
+        "Give a request file with --workload ./requests.http, or add client or connect to the guest's file.";
       return [`needs a client for the guest ${guest.name}`, hint];
     }
     const hint =

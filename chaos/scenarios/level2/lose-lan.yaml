@@ -1,4 +1,5 @@
-# The running VM migrates to the reachable host and keeps its client connections.
+# The running VM migrates to the reachable host and keeps its client connections. A native guest
+# stays, and the standby carries its clients over the A-links.
 name: level2/lose-lan
 title: The active host loses its client network
 level: 2

@@ -9,7 +9,8 @@ import { summarize } from "../stats.ts";
 
 type Span = readonly [from: Micros, to: Micros];
 
-const SWITCH_OF_SITE = { a: "switch s1", b: "switch s2" } as const;
+/** A history names a client's site by its switch. */
+const SWITCH_OF_SITE = { a: "s1", b: "s2" } as const;
 
 /** One sentence for each site whose probe was served over a bridge. */
 export function describeBridges(
@@ -18,11 +19,11 @@ export function describeBridges(
   baselineAt: Micros,
 ): readonly string[] {
   const faultAt = eventsNamed(events, "fault").at(0)?.at ?? baselineAt;
-  return Object.entries(SWITCH_OF_SITE).flatMap(([site, source]) => {
-    const probes = operations.filter((one) => one.role === "probe" && (one.site ?? "a") === site);
+  return Object.entries(SWITCH_OF_SITE).flatMap(([site, name]) => {
+    const probes = operations.filter((one) => one.role === "probe" && (one.site ?? SWITCH_OF_SITE.a) === name);
     const bridgedMs = medianMs(
       probes,
-      bridgedSpans(events.filter((event) => event.source === source)),
+      bridgedSpans(events.filter((event) => event.source === `switch ${name}`)),
     );
     const directMs = medianMs(probes, [[baselineAt, faultAt]]);
     if (bridgedMs === null || directMs === null) return [];

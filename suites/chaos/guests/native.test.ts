@@ -6,6 +6,10 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import t from "tap";
+import { prepareRuns } from "../../../chaos/experiments/batch/scenario-runs.ts";
+import type { Plan } from "../../../chaos/plan/plan.ts";
+import { describeBridges } from "../../../harness/check/native/bridges.ts";
+import type { AnyOperation } from "../../../harness/check/operations.ts";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { withSystemFolders } from "../../../harness/bed/process/mount-tools.ts";
 import { commitCost } from "../../../harness/check/native/commit-cost.ts";
@@ -30,6 +34,9 @@ await t.test("what a native guest cannot do is refused with the reason", async (
   const cwd = t.testdir({
     "half.mjs": module("name: 'half', ready: 'OK', connect() {}"),
     "kv.mjs": module("name: 'kv', command: () => ['true'], connect() {}"),
+    "both.mjs": module("command: () => ['true'], client: 'redis://vm', connect() {}"),
+    "port.mjs": module("command: () => ['true'], client: 'redis://vm:1'"),
+    "secret.mjs": module("command: () => ['true'], client: 'mysql://root:pw@vm'"),
     "move.yaml": "guest: redis\nsteps: [{ atMs: 0, operator: migrate, on: active }]",
     "small.yaml":
       "guest: redis\ntopology: { volumeBlocks: 100 }\nsteps: [{ atMs: 0, fault: kill-host, on: a }]",
@@ -44,6 +51,9 @@ await t.test("what a native guest cannot do is refused with the reason", async (
     "up --guest redis --level 1": /at Level 1/,
     "up --guest redis --vms 2": /several VMs/,
     "run dr/site-loss --guest redis": /recovery site/,
+    "run level2/kill-active --guest ./both.mjs": /leave connect out/,
+    "run level2/kill-active --guest ./port.mjs": /the guest's port 8080/,
+    "run level2/kill-active --guest ./secret.mjs": /client must hold no password/,
     "run move.yaml": /redis does not support migrate/,
     "run small.yaml": /room for its journal/,
     "run level2/kill-active --guest redis --option appendfsync=often": /appendfsync/,
@@ -67,6 +77,36 @@ await t.test("the guest's defaults yield to the user's settings", async (t) => {
   });
   t.equal(spec({ lease: 300 }).failureTimeout, undefined);
   t.equal(spec({ rtt: "400ms" }).failureTimeout, undefined, "the distance needs a longer one");
+});
+
+function planOf(name: string, settings: object): Plan {
+  const place = { cwd: ".", env: {}, packageRoot: process.cwd(), signal: new AbortController().signal };
+  return prepareRuns({ name, out: ".", ...settings }, place).planFor(1);
+}
+
+await t.test("a built-in scenario loses only its time limit", async (t) => {
+  for (const name of ["level2/lose-lan", "level2/disk-error-active", "level2/disk-repaired"]) {
+    const { interruptionMaxMs, ...written } = planOf(name, {}).expect;
+    const { expect, omittedLimitMs } = planOf(name, { guest: "redis" });
+    t.same(expect, written, name);
+    t.equal(omittedLimitMs === undefined, interruptionMaxMs === undefined);
+  }
+});
+
+await t.test("a random plan has the guest's bed and options", async (t) => {
+  const usual = planOf("swarm/everything", { guest: "redis" });
+  t.has(usual, { bed: "local", topology: { options: { appendfsync: "always" } } });
+  const unsynced = planOf("swarm/everything", { guest: "redis", option: { appendfsync: "no" } });
+  t.same(unsynced.topology.options, { appendfsync: "no" });
+});
+
+await t.test("the delay of a bridge is reported for the site that used it", async (t) => {
+  const write = (site: string, fromMs: number, toMs: number): AnyOperation =>
+    ({ role: "probe", site, invokedAt: 1_000 * fromMs, end: { kind: "ok", at: 1_000 * toMs } }) as AnyOperation;
+  const writes = ["s1", "s2"].flatMap((site) => [write(site, 10, 30), write(site, 110, 260), write(site, 210, 270)]);
+  const events = [event(100, "fault"), event(200, "way", { via: "bridge" }, "switch s2")];
+  t.match(describeBridges(events, writes, 0), [/site b .* 60.0 ms, against 20.0 ms/]);
+  t.same(describeBridges(events.slice(0, 1), writes, 0), []);
 });
 
 await t.test("a native boot has three stages, which add up", async (t) => {

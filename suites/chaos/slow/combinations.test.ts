@@ -1,0 +1,37 @@
+/**
+ * Every combination is refused before it starts, or reaches a result. This file has the declared
+ * refusals and bed `sim`; long/combinations.test.ts has the real beds.
+ */
+import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import t from "tap";
+import { combinations, writeInputs } from "../../support/combinations.ts";
+import { sampled } from "../../support/size.ts";
+import { commandHere } from "../cli/here.ts";
+
+const LONG = { timeout: 1_200_000 };
+t.setTimeout(LONG.timeout);
+const cwd = t.testdir();
+writeInputs(cwd);
+process.env["PATH"] = [join(cwd, "bin"), process.env["PATH"]].join(delimiter);
+
+await t.test("a declared refusal gives its reason before anything starts", LONG, async (t) => {
+  for (const { line, reasons } of combinations().filter(({ reasons }) => reasons.length > 0)) {
+    const { status, err } = await commandHere(cwd, ...line.split(" "));
+    const message = err.replaceAll(/\s+/g, " ");
+    const isExplained = reasons.some((reason) => message.includes(reason));
+    t.ok(status === 4 && isExplained, line, { status, err });
+  }
+  t.notOk(existsSync(join(cwd, ".faultline")), "nothing was written");
+});
+
+await t.test("a simulated combination is refused or reaches a result", LONG, async (t) => {
+  const simulated = combinations().filter(({ bed, reasons }) => bed === "sim" && reasons.length === 0);
+  let results = 0;
+  for (const { line } of sampled(simulated, 24)) {
+    const { status, out, err } = await commandHere(cwd, ...line.split(" "));
+    t.ok([0, 1, 2, 4].includes(status), `${line}: exit ${status}`, { out, err });
+    results += Number(status !== 4);
+  }
+  t.ok(results > 0, `${results} reached a result`);
+});
