@@ -3,7 +3,12 @@
  * needs sites, so only its refusals are walked, in chaos/slow/combinations.test.ts.
  */
 import t from "tap";
-import { type Combination, combinations, HTTP_GUEST, writeInputs } from "../support/combinations.ts";
+import {
+  type Combination,
+  combinations,
+  HTTP_GUEST,
+  writeInputs,
+} from "../support/combinations.ts";
 import { faultline, type Running } from "../support/command.ts";
 import { skipWithoutDocker } from "../support/docker.ts";
 import { needsMount } from "../support/native.ts";
@@ -44,7 +49,11 @@ for (const combination of combinations()) {
   await t.test(line, { skip: whySkipped(combination), timeout: 900_000 }, async (t) => {
     const running = faultline(line, cwd);
     t.teardown(() => running.stop());
-    const { exitCode = -1, stdout, stderr } = await (command === "up" ? stopWhenUp(running) : running.ended);
+    const {
+      exitCode = -1,
+      stdout,
+      stderr,
+    } = await (command === "up" ? stopWhenUp(running) : running.ended);
     const allowed = command === "up" ? [4, INTERRUPTED] : [0, 1, 2, 4];
     t.ok(allowed.includes(exitCode), `exit ${exitCode}`, { stdout, stderr });
   });

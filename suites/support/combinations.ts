@@ -42,7 +42,9 @@ export function combinations(): readonly Combination[] {
   const choices = (["local", "sim"] as const)
     .flatMap((bed) => neighboursOf({ ...usual, bed }))
     .flatMap(neighboursOf)
-    .concat(neighboursOf({ ...usual, bed: "local", subject: HTTP_GUEST, workload: "./requests.http" }))
+    .concat(
+      neighboursOf({ ...usual, bed: "local", subject: HTTP_GUEST, workload: "./requests.http" }),
+    )
     .filter(canBeTyped);
   const byLine = new Map(choices.map((choice) => [lineOf(choice), choice]));
   return [...byLine].map(([line, choice]) => ({ ...choice, line, reasons: reasonsOf(choice) }));
@@ -61,8 +63,18 @@ function canBeTyped({ command, bed, workload }: Choice): boolean {
   return command !== "compare" || (workload === "" && bed !== "ssh");
 }
 
-const SCENARIOS = { level1: "level1/kill-host", level2: "any/kill-primary", level3: "level3/kill-active", dr: "dr/site-loss" };
-const PROFILES = { level1: "swarm/pool", level2: "swarm/everything", level3: "swarm/everything --level 3", dr: "swarm/dr" };
+const SCENARIOS = {
+  level1: "level1/kill-host",
+  level2: "any/kill-primary",
+  level3: "level3/kill-active",
+  dr: "dr/site-loss",
+};
+const PROFILES = {
+  level1: "swarm/pool",
+  level2: "swarm/everything",
+  level3: "swarm/everything --level 3",
+  dr: "swarm/dr",
+};
 const IMAGE_OPTIONS = ["client=redis://vm:6379", "memoryMB=256"];
 
 function lineOf(choice: Choice): string {
@@ -100,7 +112,9 @@ function reasonsOf({ subject, level, bed }: Choice): readonly string[] {
   const guest = ALL_GUESTS.find(({ name }) => subject === `--guest ${name}`);
   const server = SERVERS.find(({ name }) => subject === `--system ${name}`);
   if (server !== undefined)
-    return level === "level2" && !bedsOf(server).includes(bed) ? [`does not run in bed ${bed}`] : [];
+    return level === "level2" && !bedsOf(server).includes(bed)
+      ? [`does not run in bed ${bed}`]
+      : [];
   const ofLevel = level === "level2" ? undefined : guest?.refusals[level];
   return [ofLevel, guest?.refusals[bed]].flatMap((refusal) => refusal?.why ?? []);
 }

@@ -20,7 +20,9 @@ export function describeBridges(
 ): readonly string[] {
   const faultAt = eventsNamed(events, "fault").at(0)?.at ?? baselineAt;
   return Object.entries(SWITCH_OF_SITE).flatMap(([site, name]) => {
-    const probes = operations.filter((one) => one.role === "probe" && (one.site ?? SWITCH_OF_SITE.a) === name);
+    const probes = operations.filter(
+      (one) => one.role === "probe" && (one.site ?? SWITCH_OF_SITE.a) === name,
+    );
     const bridgedMs = medianMs(
       probes,
       bridgedSpans(events.filter((event) => event.source === `switch ${name}`)),

@@ -8,10 +8,9 @@ import { execa } from "execa";
 import t from "tap";
 import { prepareRuns } from "../../../chaos/experiments/batch/scenario-runs.ts";
 import type { Plan } from "../../../chaos/plan/plan.ts";
-import { describeBridges } from "../../../harness/check/native/bridges.ts";
-import type { AnyOperation } from "../../../harness/check/operations.ts";
 import { parseClusterSpec } from "../../../chaos/plan/topology.ts";
 import { withSystemFolders } from "../../../harness/bed/process/mount-tools.ts";
+import { describeBridges } from "../../../harness/check/native/bridges.ts";
 import { commitCost } from "../../../harness/check/native/commit-cost.ts";
 import { fsckCopy } from "../../../harness/check/native/e2fsck.ts";
 import { checkFileSystem } from "../../../harness/check/native/file-system.ts";
@@ -19,6 +18,7 @@ import {
   checkGuestExits,
   recoveryOnFullVolume,
 } from "../../../harness/check/native/guest-exits.ts";
+import type { AnyOperation } from "../../../harness/check/operations.ts";
 import { stagesOf } from "../../../harness/check/recovery/stages.ts";
 import { asRunEvent } from "../../../harness/record/events.ts";
 import type { RunEvent } from "../../../harness/record/types.ts";
@@ -80,8 +80,13 @@ await t.test("the guest's defaults yield to the user's settings", async (t) => {
 });
 
 function planOf(name: string, settings: object): Plan {
-  const place = { cwd: ".", env: {}, packageRoot: process.cwd(), signal: new AbortController().signal };
-  return prepareRuns({ name, out: ".", ...settings }, place).planFor(1);
+  const place = {
+    cwd: ".",
+    env: {},
+    packageRoot: process.cwd(),
+    signal: new AbortController().signal,
+  };
+  return prepareRuns({ name, out: ".", commit: "test", ...settings }, place).planFor(1);
 }
 
 await t.test("a built-in scenario loses only its time limit", async (t) => {
@@ -102,8 +107,17 @@ await t.test("a random plan has the guest's bed and options", async (t) => {
 
 await t.test("the delay of a bridge is reported for the site that used it", async (t) => {
   const write = (site: string, fromMs: number, toMs: number): AnyOperation =>
-    ({ role: "probe", site, invokedAt: 1_000 * fromMs, end: { kind: "ok", at: 1_000 * toMs } }) as AnyOperation;
-  const writes = ["s1", "s2"].flatMap((site) => [write(site, 10, 30), write(site, 110, 260), write(site, 210, 270)]);
+    ({
+      role: "probe",
+      site,
+      invokedAt: 1_000 * fromMs,
+      end: { kind: "ok", at: 1_000 * toMs },
+    }) as AnyOperation;
+  const writes = ["s1", "s2"].flatMap((site) => [
+    write(site, 10, 30),
+    write(site, 110, 260),
+    write(site, 210, 270),
+  ]);
   const events = [event(100, "fault"), event(200, "way", { via: "bridge" }, "switch s2")];
   t.match(describeBridges(events, writes, 0), [/site b .* 60.0 ms, against 20.0 ms/]);
   t.same(describeBridges(events.slice(0, 1), writes, 0), []);

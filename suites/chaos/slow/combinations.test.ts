@@ -26,7 +26,9 @@ await t.test("a declared refusal gives its reason before anything starts", LONG,
 });
 
 await t.test("a simulated combination is refused or reaches a result", LONG, async (t) => {
-  const simulated = combinations().filter(({ bed, reasons }) => bed === "sim" && reasons.length === 0);
+  const simulated = combinations().filter(
+    ({ bed, reasons }) => bed === "sim" && reasons.length === 0,
+  );
   let results = 0;
   for (const { line } of sampled(simulated, 24)) {
     const { status, out, err } = await commandHere(cwd, ...line.split(" "));

@@ -94,7 +94,8 @@ await t.test("the guide's guest runs without root, and says so", needsMount(), a
   });
   const run = JSON.parse(stdout || JSON.stringify(stderr)) as VerdictDocument;
   t.same(problemsOf(run), []);
-  t.match(run, { lost: { acknowledged: 0 }, system: { notes: [/fuse2fs/] } });
+  t.match(run, { lost: { acknowledged: 0 } });
+  t.match(run.system?.notes?.join(), /fuse2fs/);
 });
 
 await t.test("the program stops when its host's lease ends", needsMount(), async (t) => {
