@@ -16,7 +16,7 @@ import {
   loadSystem,
   starterOf,
 } from "../../../harness/systems/registry.ts";
-import { loadGuest } from "../../../harness/systems/vm/guests/registry.ts";
+import { loadGuest, requireGuestBed } from "../../../harness/systems/vm/guests/registry.ts";
 import { loadWorkload } from "../../../harness/workload/registry.ts";
 import { answerAt } from "../../../reports/limits/direct-answer.ts";
 import { askedRtt, type Sweep } from "../../../reports/limits/sweep.ts";
@@ -168,6 +168,7 @@ async function prepare(
   shell: Shell,
 ): Promise<Prepared> {
   const { system, guest, bed } = run;
+  requireGuestBed({ guest }, bed);
   const { ssh } = options;
   if (ssh !== undefined) requireSiteQuestion(ssh, options);
   const { flags, cautions, understood, history, stretch } = withLink(options, shell.cwd);
