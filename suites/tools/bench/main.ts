@@ -12,6 +12,7 @@ import { accuracy } from "./accuracy/accuracy.ts";
 import { capacity } from "./accuracy/capacity.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
+import { checkpoints } from "./checkpoints.ts";
 import { clientPath } from "./client-path.ts";
 import { compose } from "./compose.ts";
 import { divergenceCost } from "./divergence-cost.ts";
@@ -71,6 +72,7 @@ const GROUPS: Readonly<Record<string, Group>> = {
   "native-stalls": { title: "Component failures under PostgreSQL, `local`", measure: nativeStalls },
   "native-kills": { title: "Host crashes under PostgreSQL, `local`", measure: nativeKills },
   isolation: { title: "A program with its own files and network, `local`", measure: isolation },
+  checkpoints: { title: "Redis in a VM image at Level 3, emulated, `local`", measure: checkpoints },
   "native-size": {
     title: "PostgreSQL by size of the data, `local`",
     measure: nativeSizes,

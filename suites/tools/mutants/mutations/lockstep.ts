@@ -2,6 +2,7 @@
  * Mutants of lockstep: when output is released, what the standby keeps, and when each host writes
  * its own copy. A mutant is a deliberate bug, and `shadow` is the standby's running copy of the VM.
  */
+import { CHECKPOINT_MUTATIONS } from "./checkpoints.ts";
 import type { Mutation } from "./mutation.ts";
 
 const END = "node/core/pair/session/end-lockstep.ts";
@@ -324,4 +325,5 @@ export const LOCKSTEP_MUTATIONS: readonly Mutation[] = [
       },
     ],
   },
+  ...CHECKPOINT_MUTATIONS,
 ];

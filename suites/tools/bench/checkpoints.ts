@@ -1,0 +1,119 @@
+/** Measures one VM image at Level 3 with two sizes of memory, against the same image at Level 2. */
+import { join } from "node:path";
+import { summarize } from "../../../harness/check/stats.ts";
+import { longestOf } from "../../../reports/model/figures.ts";
+import {
+  activeOf,
+  connectOnce,
+  peakMiBOf,
+  REDIS_VM,
+  startVm,
+  takeOver,
+} from "../../support/vm-cluster.ts";
+import { buildRedisImage } from "../../support/vm-image.ts";
+import type { Bench } from "./bench.ts";
+import { fact, type Row } from "./row.ts";
+import { withRecords } from "./scenario-batch.ts";
+
+type Trial = Readonly<Record<"downtimeMs" | "writeMs" | "pauseMs" | "bytes", number>> & {
+  readonly hasPassed: boolean;
+};
+
+const SMALL_MB = 256;
+const LARGE_MB = 1_024;
+const FILLED_MB = 768;
+
+async function crash(image: string, level: 2 | 3, memoryMB: number): Promise<Trial> {
+  const cluster = await startVm(image, { level, options: { ...REDIS_VM, memoryMB }, topology: {} });
+  try {
+    await cluster.load("probe");
+    await takeOver(cluster, (on) => cluster.inject({ fault: "kill-host", on }));
+    const { verdict, recovery, calmWriteMs, system } = await cluster.finish("served");
+    return {
+      hasPassed: verdict === "pass",
+      downtimeMs: longestOf(recovery)?.measuredMs ?? Number.NaN,
+      writeMs: calmWriteMs?.p50 ?? Number.NaN,
+      pauseMs: system?.figures?.["checkpointPauseMs"] ?? Number.NaN,
+      bytes: system?.figures?.["checkpointBytes"] ?? Number.NaN,
+    };
+  } finally {
+    await cluster.close();
+  }
+}
+
+/** Hosts hold only the pages that are in use, so Redis first fills most of the VM. */
+async function memoryRow(image: string): Promise<Row> {
+  const cluster = await startVm(image, { options: { ...REDIS_VM, memoryMB: LARGE_MB } });
+  try {
+    const redis = connectOnce(cluster);
+    await redis.set("filler", "x".repeat(2 ** 20 - 64));
+    for (let key = 1; key < FILLED_MB; key += 1) await redis.copy("filler", `filler ${key}`);
+    redis.disconnect();
+    const peak = Math.round(peakMiBOf(cluster, activeOf(cluster)));
+    const limit = 2.5 * LARGE_MB + 300;
+    const what = `Peak memory of the active host and its QEMU, with ${FILLED_MB} MiB of data in 1 GiB`;
+    return fact(what, `${peak} MiB`, {
+      target: `≤ ${limit} MiB`,
+      isMet: peak > 0 && peak <= limit,
+    });
+  } finally {
+    await cluster.close();
+  }
+}
+
+function median(trials: readonly Trial[], figure: Exclude<keyof Trial, "hasPassed">): number {
+  return summarize(trials.map((trial) => trial[figure])).p50 ?? Number.NaN;
+}
+
+function ratioRow(what: string, ms: number, againstMs: number, limit?: number): Row {
+  const ratio = ms / againstMs;
+  const found = `${ratio.toFixed(2)} × (${ms.toFixed(1)} and ${againstMs.toFixed(1)} ms)`;
+  return fact(
+    what,
+    found,
+    limit === undefined ? null : { target: `≤ ${limit} ×`, isMet: ratio <= limit },
+  );
+}
+
+export function checkpoints(bench: Bench): Promise<readonly Row[]> {
+  return withRecords(async (folder) => {
+    const image = join(folder, "redis.qcow2");
+    await buildRedisImage(folder, image, "always");
+    const mirrored: Trial[] = [];
+    const small: Trial[] = [];
+    const large: Trial[] = [];
+    for (let round = 1; round <= bench.count(1, 5); round += 1) {
+      bench.say(`checkpoints: round ${round}`);
+      mirrored.push(await crash(image, 2, SMALL_MB));
+      small.push(await crash(image, 3, SMALL_MB));
+      large.push(await crash(image, 3, LARGE_MB));
+    }
+    const all = [...mirrored, ...small, ...large];
+    const passed = all.filter(({ hasPassed }) => hasPassed).length;
+    return [
+      ratioRow(
+        "Downtime after a crash, Level 3 against Level 2",
+        median(small, "downtimeMs"),
+        median(mirrored, "downtimeMs"),
+        0.1,
+      ),
+      ratioRow(
+        "Write p50, Level 3 against Level 2",
+        median(small, "writeMs"),
+        median(mirrored, "writeMs"),
+      ),
+      ratioRow(
+        "Mean pause of a checkpoint, 1 GiB against 256 MiB",
+        median(large, "pauseMs"),
+        median(small, "pauseMs"),
+        1.5,
+      ),
+      fact("Mean size of a checkpoint", `${(median(small, "bytes") / 1_000).toFixed(0)} kB`),
+      await memoryRow(image),
+      fact("Runs that passed", `${passed} of ${all.length}`, {
+        target: "all",
+        isMet: passed === all.length,
+      }),
+    ];
+  });
+}
