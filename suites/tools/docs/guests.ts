@@ -15,7 +15,10 @@ export function guestTable(): string {
       yesUnless(guest.refusals.vms),
       guest.beds.map(code).join(", "),
       Object.keys(guest.unsupported ?? {})
-        .map(code)
+        .map((step) => {
+          const atLevel3 = (guest.checkpointed ?? guest).unsupported ?? {};
+          return step in atLevel3 ? code(step) : `${code(step)} (at Level 2)`;
+        })
         .join(", "),
     ]),
   );
