@@ -35,6 +35,7 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   "native-size": { rows: /^(Host memory|Downtime without)|lost writes|peak/ },
   "mirror-price": { rows: /pgbench|standby|nbdkit/ },
   "mirror-volume": { rows: /^(?!.* against )/ },
+  checkpoints: { rows: /^(?!Runs)/ },
   "real-sites": { rows: /^(Level|Relay|`limits)/ },
   live: { rows: /^Idle CPU|by day/ },
 };
