@@ -1,11 +1,10 @@
 /** PostgreSQL on an ordinary Debian system with systemd, in a VM of 1 GiB at Level 3. */
 import { spawnSync } from "node:child_process";
-import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import pg from "pg";
 import t from "tap";
 import type { Cluster } from "../../chaos/index.ts";
-import { buildDebianImage } from "../support/debian-image.ts";
+import { buildDebianImage, checkDebianDisk } from "../support/debian-image.ts";
 import { userProject } from "../support/servers.ts";
 import {
   activeOf,
@@ -79,6 +78,8 @@ await t.test("an open transaction outlives each host", { skip, timeout: 3_000_00
 
   const outage = await cluster.inject({ fault: "cut-power" });
   await cluster.run("1s");
+  for (const disk of ["a.disk", "b.disk"])
+    await t.resolves(checkDebianDisk(cwd, join(cluster.folder, "disks", disk)), `${disk} is clean`);
   await outage.heal();
   await cluster.waitFor(() => bootsOf(cluster) > 1 && activeOf(cluster) !== "", "15m");
   await cluster.waitFor("redundant", PATIENCE);
@@ -88,8 +89,5 @@ await t.test("an open transaction outlives each host", { skip, timeout: 3_000_00
   t.equal(Number(rows), ROWS_PER_COMMIT * load.commits, "every commit is there");
   t.equal(await firstValue(reader, "SELECT pg_read_file('/sys/fs/ext4/vda1/errors_count')"), "0\n");
   await reader.end();
-  const output = readFileSync(join(cluster.folder, `${activeOf(cluster)}.guest.log`), "utf8");
-  t.match(output, /recovering journal.*vda1: \d+\/\d+ files/s, "the boot ran a full e2fsck");
-  t.notMatch(output, /FIXED|CLEARED|INCONSISTENCY/);
   t.match(await cluster.audit(), { verdict: "pass" }, "the disks are equal");
 });

@@ -1,5 +1,6 @@
 /** Builds an ordinary Debian system with systemd and PostgreSQL as a VM image. It needs root. */
 import { execa } from "execa";
+import { openDiskFile, readDisk } from "../../harness/check/disk/disk-image.ts";
 
 const BUILD = String.raw`
 mirror=$(apt-get indextargets --format '$(REPO_URI)' 'Label: Debian' | head -1)
@@ -18,8 +19,7 @@ echo "listen_addresses = '*'" >root/etc/postgresql/15/main/conf.d/listen.conf
 echo 'host all all 10.0.2.0/24 trust' >>root/etc/postgresql/15/main/pg_hba.conf
 truncate -s 2049M disk.raw
 mke2fs -q -t ext4 -b 4096 -d root -E offset=1048576 disk.raw 2048M
-# Every boot checks the whole file system, and stops unless it is sound.
-printf '%s\n' 'linux /vmlinuz root=/dev/vda1 ro console=ttyS0 quiet no_timer_check fsck.mode=force' \
+printf '%s\n' 'linux /vmlinuz root=/dev/vda1 ro console=ttyS0 quiet no_timer_check' \
   'initrd /initrd.img' boot >grub.cfg
 grub=$FAULTLINE_VM_PARTS/usr/lib/grub/i386-pc
 "$FAULTLINE_VM_PARTS"/usr/bin/grub-mkimage -d "$grub" -O i386-pc -p '(hd0,msdos1)' -c grub.cfg \
@@ -36,4 +36,18 @@ export async function buildDebianImage(cwd: string, image: string): Promise<void
   const env = { PATH: `${process.env["PATH"]}:/usr/sbin:/sbin`, IMAGE: image };
   const spaces = ["--mount", "--pid", "--mount-proc", "--fork", "--kill-child"];
   await execa("unshare", [...spaces, "sh", "-ec", BUILD], { cwd, env });
+}
+
+const CHECK = `dd if="$1" of=copy bs=1M iflag=skip_bytes skip=$2 count=2048 conv=sparse status=none
+/usr/sbin/e2fsck -p -E journal_only copy || [ $? = 1 ]
+/usr/sbin/e2fsck -fn copy`;
+
+/** Rejects unless the root file system on a host's disk is clean once its journal is replayed. */
+export async function checkDebianDisk(cwd: string, diskFile: string): Promise<void> {
+  const disk = openDiskFile(diskFile);
+  const contents = readDisk(disk);
+  disk.close();
+  const volume = contents.kind === "formatted" ? contents.vms[0]?.volumes[0] : undefined;
+  if (volume === undefined) throw new Error(`${diskFile} has no volume`);
+  await execa("sh", ["-ec", CHECK, "sh", diskFile, String(volume.data + 2 ** 20)], { cwd });
 }
