@@ -101,7 +101,7 @@ export function isUrl(workload: string): boolean {
  */
 export async function loadWorkload(
   workload: string | undefined,
-  cwd: string,
+  cwd: string, { isOnlyTimed = false } = {},
 ): Promise<string | undefined> {
   if (workload === undefined) return undefined;
   if (workload === HTTP_WORKLOAD.name) checkedUrl(workload);
@@ -111,7 +111,7 @@ export async function loadWorkload(
   else if (isRequestFile(name)) {
     requestFileAt(name);
     loaded.set(name, FILE_WORKLOAD);
-  } else if (!loaded.has(name)) loaded.set(name, await importWorkload(name));
+  } else if (!loaded.has(name)) loaded.set(name, await importWorkload(name, isOnlyTimed));
   return name;
 }
 
@@ -149,11 +149,11 @@ function checkedUrl(text: string): string {
 const TRIAL_OPERATIONS = 50;
 
 /** Also tries the generator, so that most mistakes show before a cluster starts. */
-async function importWorkload(path: string): Promise<WorkloadDefinition> {
+async function importWorkload(path: string, isOnlyTimed: boolean): Promise<WorkloadDefinition> {
   const kind = { noun: "workload", schema: workloadSchema, guide: GUIDE };
   const definition = await importUserModule<WorkloadDefinition>(path, kind);
   const { options = {}, needs = [], checkers = [] } = definition;
-  if (hasOwnOperations(definition) && checkers.length === 0)
+  if (hasOwnOperations(definition) && checkers.length === 0 && !isOnlyTimed)
     throw brokenModule(path, kind, "checkers is missing, so nothing would check its operations");
   const taken = checkers.find(
     ({ name }, index) =>

@@ -2,10 +2,12 @@
  * Puts the results of a distance sweep (`faultline limits`) into sentences, for the terminal and
  * the HTML report. A protection level's "limit" is the distance at which its first objective fails.
  */
+
 import { isSimulated } from "../../harness/record/beds.ts";
 import { KM_PER_MILE, milesOfRtt } from "../../harness/record/fibre.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
-import { type Sweep, subjectOf } from "./sweep.ts";
+import { askedRtt, type Sweep, subjectOf } from "./sweep.ts";
+import { floored } from "./units.ts";
 
 type Scale = Pick<Sweep, "unit" | "routeFactor">;
 
@@ -18,6 +20,14 @@ export function distanceOfRtt(rttMs: number, { unit, routeFactor }: Scale): numb
 export function describeAsGiven(rttMs: number, sweep: Sweep): string {
   const isDistance = (sweep.given ?? "distance") === "distance";
   return isDistance ? describeDistance(rttMs, sweep) : `${Number(rttMs.toFixed(2))} ms round trip`;
+}
+
+/** The same rounded down, for a distance up to which an answer holds. */
+export function describeAtMost(rttMs: number, sweep: Sweep): string {
+  if ((sweep.given ?? "distance") !== "distance") return `${floored(rttMs, 2)} ms round trip`;
+  return rttMs === askedRtt(sweep)
+    ? describeDistance(rttMs, sweep)
+    : `${floored(distanceOfRtt(rttMs, sweep), 0)} ${sweep.unit}`;
 }
 
 export function describeDistance(rttMs: number, scale: Scale): string {

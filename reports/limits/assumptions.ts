@@ -12,6 +12,7 @@ const FIXED_IN_OLDER_SWEEPS: readonly Assumption[] = [
 
 /** The defaults that most often change an answer, in that order. */
 const DECISIVE = [
+  "--guest",
   "--base-latency",
   "--flush",
   "--route-factor",
@@ -26,7 +27,7 @@ export function assumptionsOf({ assumptions = [...FIXED_IN_OLDER_SWEEPS] }: Swee
 }
 
 /** One paragraph. The user knows what they typed, so it has only defaults. */
-export function describeDefaults(sweep: Sweep): string {
+export function describeDefaults(sweep: Sweep, most = Infinity): string {
   const defaults = assumptionsOf(sweep).filter(({ isDefault }) => isDefault);
   const listed = DECISIVE.flatMap((flag) =>
     defaults.filter((assumption) => assumption.flag === flag),
@@ -36,7 +37,7 @@ export function describeDefaults(sweep: Sweep): string {
     .map(({ flag, name, value }) =>
       flag === "--base-latency" ? `${name}: ${value} (${flag})` : `${name}: ${value}`,
     );
-  return listed.length === 0 ? "" : `Assumed ${listed.join("; ")}.`;
+  return listed.length === 0 ? "" : `Assumed ${listed.slice(0, most).join("; ")}.`;
 }
 
 export function describeAssumption({ value, flag, isDefault }: Assumption): string {

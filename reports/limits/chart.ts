@@ -77,6 +77,11 @@ function seriesOf({ sweep, curves }: Findings, level: number, metric: Metric): r
   return [{ ...cost.baseMs, rtt: 0, usable: true }, ...series];
 }
 
+/** A single dot shows nothing that the text does not. */
+export function hasLine(findings: Findings, { metric }: Objective): boolean {
+  return findings.sweep.levels.some((level) => seriesOf(findings, level, metric).length > 1);
+}
+
 export function panel(of: Panel): Plot.PlotOptions {
   const { sweep } = of.findings;
   const { metric, bound } = of.objective;
@@ -117,9 +122,10 @@ export function panel(of: Panel): Plot.PlotOptions {
   };
 }
 
-/** A resync takes up to days, which are unreadable in milliseconds. */
+/** A resync or a batch takes up to days, which are unreadable in milliseconds. */
 function unitOf(metric: Metric, max: number): Plot.ScaleOptions {
-  if (metric.kind !== "resync")
+  if ("isInMegabytes" in metric) return { label: nameOf(metric) };
+  if (metric.kind === "throughput" || (metric.kind !== "resync" && max < 100_000))
     return { label: `${nameOf(metric)} (${metric.kind === "throughput" ? "writes/s" : "ms"})` };
   const unit = max < HOUR_MS ? { name: "s", ms: 1_000 } : { name: "h", ms: HOUR_MS };
   return {

@@ -3,44 +3,56 @@ import { isSimulated } from "../../harness/record/beds.ts";
 import { describeAsGiven } from "./answer.ts";
 import type { Cost, Curve, Findings, Interval } from "./curves.ts";
 import { nameOf } from "./objective.ts";
-import { askedRtt, type Sweep, subjectOf } from "./sweep.ts";
-import { describeTime } from "./units.ts";
+import { askedRtt, bedSourceOf, type Sweep, sampleSourceOf, subjectOf } from "./sweep.ts";
+import { describeBudget, describeLatency, describeTime } from "./units.ts";
 
 /** The simulator's event order moves a latency by a few microseconds, which is not worth a digit. */
 const time = (ms: number): string => {
+  if (ms >= 10_000) return describeLatency(ms);
   const shown = Number(ms.toFixed(Math.abs(ms) < 1 ? 2 : 3));
   return shown < 0 ? `-${describeTime(-shown)}` : describeTime(shown);
 };
 
 /** What the distance adds, and the time without distance that the objective then allows. */
 export function describeCost({ cost }: Curve, sweep: Sweep): string {
-  if (cost === undefined) return "";
+  if (cost === undefined || cost.isSaturated === true) return "";
   const { metric, distanceMs, tailMs, addedMs, budgetMs } = cost;
   const hiddenMs = Math.max(0, -(tailMs?.value ?? 0));
   const hidden =
     time(hiddenMs) === time(0) ? "" : `; waits for these disks hide ${time(hiddenMs)} of it`;
-  const more =
+  const each = `${time(distanceMs.value)} to ${isMixed(sweep) ? "a quick" : "each"} ${metric.kind}`;
+  const rank = metric.isMean ? "on average" : `at p${metric.percentile}`;
+  const amount =
     time(addedMs) === time(distanceMs.value)
-      ? hidden
-      : `, and ${time(addedMs)} at p${metric.percentile}`;
-  const adds = `${describeAsGiven(cost.rttMs, sweep)} adds ${time(distanceMs.value)} to ${isMixed(sweep) ? "a quick" : "each"} ${metric.kind}${more}.`;
+      ? each + hidden
+      : `${time(addedMs)} ${rank}, with its waits`;
+  const adds = `${describeAsGiven(cost.rttMs, sweep)} adds ${amount}.`;
   if (budgetMs === null) return adds;
   if (budgetMs <= 0) return `${adds} That alone misses the objective.`;
   const subject = sweep.objectives.length > 1 ? `The ${nameOf(metric)} objective` : "The objective";
-  const holds = tailMs === null ? "can hold only" : "holds";
   const there = askedRtt(sweep) === null ? " there" : "";
-  return `${adds} ${subject} ${holds}${there} if a ${metric.kind} takes under ${time(budgetMs)} without distance.`;
+  return `${adds} ${subject} holds${there} if a ${metric.kind} takes under ${describeBudget(budgetMs)} without distance.`;
 }
 
 /** A workload's requests differ, and the count is that of its quicker ones. */
 function isMixed({ request, basis }: Sweep): boolean {
-  return request !== undefined && basis?.operations === undefined;
+  return request !== undefined && (basis?.operations ?? basis?.batch) === undefined;
 }
 
 function tailNameOf(costs: readonly Cost[], sweep: Sweep): string {
   if (costs.some(({ tailMs }) => time(tailMs?.value ?? 0).startsWith("-")))
     return "+ change in queues";
-  return isMixed(sweep) ? "+ more trips, loss and queues" : "+ jitter, loss and queues";
+  if (isMixed(sweep)) return "+ more trips, waits";
+  if (sweep.isImpaired === true) return "+ jitter, loss, waits";
+  if (!sweep.measurements.some(({ openLoop }) => openLoop)) return "+ other waits";
+  return sweep.isDatabase === true ? "+ waits for the log" : "+ waits under load";
+}
+
+/** A row for the table of parts, where the sentences of `describeCost` do not fit. */
+export function budgetRowsOf({ curves }: Findings): readonly (readonly string[])[] {
+  const budgetsMs = curves.flatMap(({ cost }) => (cost ? (cost.budgetMs ?? 0) : []));
+  const cells = budgetsMs.map((ms) => (ms > 0 ? `under ${describeBudget(ms)}` : "none"));
+  return budgetsMs.some((ms) => ms > 0) ? [["budget without distance", ...cells]] : [];
 }
 
 const SOURCES: Readonly<Record<Cost["baseSource"], string>> = {
@@ -56,8 +68,9 @@ function withError(part: Interval | null, show = time): string {
   if (low === high) return show(part.value);
   const value = show(part.value);
   const range = `${low} to ${high}`;
-  const hasOneUnit = [value, high].every((text) => text?.endsWith(" ms"));
-  return `${value} (${hasOneUnit ? range.replaceAll(" ms", "") : range})`;
+  const unit = / [a-z]+$/.exec(value)?.[0] ?? "";
+  const hasOneUnit = [low, high].every((text) => text?.endsWith(unit));
+  return `${value} (${hasOneUnit ? range.replaceAll(unit, "") : range})`;
 }
 
 /** A head and a row for each part, with a column for each level. Empty without a cost. */
@@ -89,11 +102,17 @@ export function partsTableOf({ sweep, curves }: Findings): readonly (readonly st
     ),
     row(`without distance, ${SOURCES[first.baseSource]}`, ({ baseMs }) => withError(baseMs)),
     row(
-      "+ round trips",
+      `+ round trips, ${bedSourceOf(sweep)}`,
       ({ roundTrips, rttMs }) => `${withError(roundTrips, String)} × ${time(rttMs)}`,
     ),
-    row(tailNameOf(costs, sweep), ({ tailMs }) => withError(tailMs)),
-    row("= estimate", ({ totalMs }) => withError(totalMs)),
-    ...(isSimulated(sweep.bed) ? [] : [row(`measured ${where}`, observed)]),
+    row(`${tailNameOf(costs, sweep)}, ${sampleSourceOf(sweep)}`, ({ tailMs, isSaturated }) =>
+      isSaturated ? "keep growing" : withError(tailMs),
+    ),
+    row("= estimate", ({ totalMs, isSaturated }) =>
+      isSaturated ? "no limit" : withError(totalMs),
+    ),
+    ...(isSimulated(sweep.bed) || costs.every((cost) => observed(cost) === "")
+      ? []
+      : [row(`measured ${where}`, observed)]),
   ];
 }

@@ -6,7 +6,7 @@
  * `Limit` is the distance at which the first objective fails. A `Judgement` is the yes, no or
  * undecided for one objective or requirement.
  */
-import type { LatencyMetric, Objective } from "./objective.ts";
+import type { LatencyMetric, Metric, Objective } from "./objective.ts";
 import type { Basis, Measurement, Sweep } from "./sweep.ts";
 
 export interface Interval {
@@ -39,10 +39,24 @@ export interface Cost {
   readonly totalMs: Interval | null;
   /** `distanceMs`, and `tailMs` unless that is negative. */
   readonly addedMs: number;
-  /** The longest time without distance that meets the objective. Null without an objective. */
+  /**
+   * The longest time without distance that gets a yes. At most 0 if the distance alone misses the
+   * objective. Null without an objective, or if no time is known to meet it.
+   */
   readonly budgetMs: number | null;
   /** What the clients saw in this bed. */
   readonly observedMs: number | null;
+  /** The queue grew without end, so the tail and the total hold only for the length of the test. */
+  readonly isSaturated?: boolean;
+}
+
+/** What `--rate` asks of a connection pool, and what a row lock allows. */
+export interface Concurrency {
+  /** The mean number of requests in flight. */
+  readonly inFlight: number;
+  readonly inFlightWithoutDistance: number;
+  /** The most updates of one row. Null for a load without writes. */
+  readonly hotRowPerSecond: number | null;
 }
 
 export interface Line {
@@ -84,7 +98,9 @@ export interface Judgement {
   readonly why: string | null;
   /** The code of `why`, if the answer is undecided for one of the usual reasons. */
   readonly doubt?: Doubt;
-  /** For an undecided answer, the input or run that would decide it. */
+  /** What a no is due to. */
+  readonly cause?: string;
+  /** What would turn a no, or the input or run that would decide an undecided answer. */
   readonly remedy?: string;
   /** The objective is also missed with both sites in one place. */
   readonly isMissedWithoutDistance?: boolean;
@@ -106,6 +122,8 @@ export const DOUBTS = {
   trips: "the number of round trips is uncertain",
   base: "it depends on the time without distance",
   spread: "it depends on how much the time without distance varies",
+  shape: "it depends on the rarest delays of your hardware",
+  machine: "this machine does not reach that rate without distance either",
   ramp: "the timed copy had no steady rate",
   busy: "the machine was busy",
   stalls: "Toxiproxy makes a lost packet cost more than TCP does",
@@ -175,8 +193,15 @@ export interface Curve {
   readonly resyncNeeds?: number;
   /** At the distance that was asked about, if its bytes were counted. */
   readonly linkUse?: LinkUse;
-  /** At the distance that was asked about, or the farthest of a range. */
+  /** At the distance that was asked about, or the point of a range that is nearest to its limit. */
   readonly cost?: Cost;
+  readonly concurrency?: Concurrency;
+  /** In the unit of the first objective of throughput. */
+  readonly throughput?: {
+    readonly metric: Metric;
+    readonly value: number;
+    readonly withoutDistance: number;
+  };
   /** For a range: why it has no limit, or why its nearest point fails or another is undecided. */
   readonly obstacle?: Judgement;
   /** The round trip to plan with: the low end of the limit's interval. */

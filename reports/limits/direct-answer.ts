@@ -2,12 +2,12 @@
  * Writes the first lines of a `faultline limits` report, such as "365 km: yes", with the margin and
  * the objective that fails first.
  */
-import { describeAsGiven, describeLimits } from "./answer.ts";
+import { describeAsGiven, describeAtMost, describeLimits } from "./answer.ts";
 import { describeCost } from "./cost.ts";
 import type { Answer, Curve, Findings, Judgement } from "./curves.ts";
 import { nameOf, type Objective } from "./objective.ts";
-import { askedRtt, subjectOf } from "./sweep.ts";
-import { describeTime } from "./units.ts";
+import { askedRtt, bedSourceOf, subjectOf } from "./sweep.ts";
+import { describeLatency, describeTime } from "./units.ts";
 
 export function answerAt({ decision }: Curve): Answer {
   return decision?.answer ?? "undecided";
@@ -32,19 +32,27 @@ export function reasonsOf(findings: Findings): readonly string[] {
 }
 
 export function reasonOf(curve: Curve, findings: Findings): string {
-  return [verdictOf(curve, findings), describeCost(curve, findings.sweep)].join(" ").trim();
+  return [verdictOf(curve, findings), describeCause(curve), describeCost(curve, findings.sweep)]
+    .filter(Boolean)
+    .join(" ");
+}
+
+/** Empty unless the answer is a no. */
+export function describeCause({ decision, obstacle }: Curve): string {
+  const { cause, remedy } = decision ?? obstacle ?? {};
+  return cause === undefined ? "" : `Cause: ${cause}. ${remedy}.`;
 }
 
 /** Why the level got its answer, and how far a yes holds. Empty for a range with a clear limit. */
 export function verdictOf(curve: Curve, findings: Findings): string {
   const judgement = curve.decision ?? curve.obstacle;
   if (judgement === undefined) return describePlan(curve, findings);
-  const { during, remedy } = judgement;
+  const { during, remedy, answer } = judgement;
   const when = during === undefined ? "" : `in the link's worst stretch, ${during}, `;
   const sentences = [
     describePlan(curve, findings),
     when + describeMargin(judgement, findings),
-    remedy === undefined ? describeReach(curve, findings) : `${remedy}.`,
+    remedy === undefined || answer === "no" ? describeReach(curve, findings) : `${remedy}.`,
   ];
   return sentences.join(" ").trim();
 }
@@ -52,8 +60,8 @@ export function verdictOf(curve: Curve, findings: Findings): string {
 /** Empty unless a range's limit has an interval that reaches below it. */
 function describePlan({ decision, limit, planRttMs = 0 }: Curve, { sweep }: Findings): string {
   if (decision !== null || limit === null || planRttMs === 0) return "";
-  const plan = describeAsGiven(planRttMs, sweep);
-  return plan === describeAsGiven(limit.rttMs, sweep) ? "" : `Plan with ${plan}.`;
+  const plan = describeAtMost(planRttMs, sweep);
+  return plan === describeAtMost(limit.rttMs, sweep) ? "" : `Plan with ${plan}.`;
 }
 
 function describeMargin(judgement: Judgement, { objectives, sweep }: Findings): string {
@@ -72,14 +80,16 @@ function describeMargin(judgement: Judgement, { objectives, sweep }: Findings): 
   const range = estimate.isBounded
     ? `${amount(estimate.low)} to ${amount(estimate.high)}`
     : `at least ${amount(estimate.low)}`;
-  const value = `${isObserved ? "was" : "is an estimated"} ${amount(estimate.value)}`;
+  const value = `${isObserved ? `was a ${bedSourceOf(sweep)}` : "is an estimated"} ${amount(estimate.value)}`;
   if (answer === "undecided")
     return `${nameOf(metric)} ${value} (${range}), against ${amount(bound)}. Undecided: ${why}.`;
   const side = estimate.value > bound ? "over" : "under";
   return `${nameOf(metric)} ${value}, ${amount(Math.abs(estimate.value - bound))} ${side} the ${amount(bound)} objective.`;
 }
 
-export function amountOf(value: number, { metric }: Objective): string {
+export function amountOf(value: number, { metric }: Pick<Objective, "metric">): string {
+  if ("percentile" in metric) return describeLatency(value);
+  if ("isInMegabytes" in metric) return `${Number(value.toPrecision(3))} MB/s`;
   if (metric.kind === "resync") return describeTime(value);
   const digits = Number(value.toFixed(value < 99.95 ? 1 : 0));
   return metric.kind === "throughput" ? `${digits}/s` : `${digits} ms`;
@@ -89,15 +99,18 @@ export function amountOf(value: number, { metric }: Objective): string {
 function describeReach(curve: Curve, { sweep }: Findings): string {
   const { decision, obstacle, limit, cost, points } = curve;
   if ((decision ?? obstacle)?.isMissedWithoutDistance === true) {
-    const isThisMachine = cost?.baseSource === "measured" && sweep.sites === undefined;
+    const isThisMachine =
+      cost?.baseSource === "measured" && sweep.sites === undefined && cost.isSaturated !== true;
     return isThisMachine
       ? "On this machine it is also missed without distance. State your hardware's time with --base-latency."
       : "It is also missed without distance, so closer sites do not help.";
   }
   if (decision === null) return "";
   if (decision.holdsUpToRttMs !== null)
-    return `The yes holds up to about ${describeAsGiven(decision.holdsUpToRttMs, sweep)}.`;
+    return `The yes holds up to about ${describeAtMost(decision.holdsUpToRttMs, sweep)}.`;
   if (decision.answer !== "no") return "";
+  // A requirement broke somewhere between two points, which locates no limit.
+  if (limit !== null && decision.estimate === null) return "";
   if (limit !== null) return `The limit is near ${describeAsGiven(limit.rttMs, sweep)}.`;
   const failsAtZero = points.some(({ setRttMs, answer }) => setRttMs === 0 && answer === "no");
   return failsAtZero ? "It also fails at zero distance, so closer sites do not help." : "";

@@ -2,6 +2,7 @@
  * Describes the results of `faultline limits --with-dr`, as text and as table columns. Disaster
  * recovery (DR) keeps both hosts at one site and an asynchronous copy at the swept distance.
  */
+import { bedSourceOf } from "./sweep.ts";
 import { describeDistance } from "./answer.ts";
 import { type ColumnGroup, columnsOf, group, whole } from "./columns.ts";
 import type { Findings } from "./curves.ts";
@@ -40,7 +41,7 @@ export function describeTradeOff({ sweep, curves: [curve], dr }: Findings): stri
   const slow = `${mirrored.writeMs.p50?.toFixed(1)} ms`;
   const fast = `${far.writeMs.p50?.toFixed(1)} ms`;
   return [
-    `At ${describeDistance(far.setRttMs, sweep)} a write in this bed took ${slow} (p50) with synchronous`,
+    `At ${describeDistance(far.setRttMs, sweep)} a ${bedSourceOf(sweep)} write took ${slow} (p50) with synchronous`,
     `Level ${curve?.level} and ${fast} with DR. Acknowledged writes lost with the site:`,
     `${mirrored.lostWrites} and ${far.lostWrites}.`,
     ...problems,

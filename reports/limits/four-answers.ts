@@ -2,11 +2,14 @@
  * Builds the summary of a `faultline limits` report for a single distance. It has four entries:
  * latency, bandwidth, disks and time to resync.
  */
+
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { Fact } from "../model/fact.ts";
 import type { Answer, Curve, Findings, Point, Question } from "./curves.ts";
+import { amountOf } from "./direct-answer.ts";
 import { nameOf } from "./objective.ts";
-import { askedRtt, type Sweep, subjectOf } from "./sweep.ts";
+import { describeBoot } from "./site-loss-table.ts";
+import { askedRtt, bedSourceOf, type Sweep, sampleSourceOf, subjectOf } from "./sweep.ts";
 import { describeBitRate, describeBytes, describeTime } from "./units.ts";
 
 export const TONES = { yes: "pass", no: "fail", undecided: "unknown" } as const;
@@ -50,13 +53,47 @@ export function sideAnswersOf(findings: Findings): readonly Fact[] {
   const siteLoss = {
     label: "Site loss",
     value: eachLevel(lost, ({ point }) => describeTime(point.downtimeMs ?? 0)),
-    detail: `of downtime; writes lost: ${eachLevel(lost, ({ point }) => String(point.lostWrites ?? "not checked"))}.`,
+    detail: `down (${bedSourceOf(findings.sweep)}${describeBoot(findings.sweep)}); writes lost: ${eachLevel(lost, ({ point }) => String(point.lostWrites ?? "not checked"))}.`,
   };
   return [
+    ...loadAnswersOf(findings),
     ...(bandwidth && isLoaded ? [bandwidth] : []),
     ...(resync && findings.sweep.dataBytes !== undefined ? [resync] : []),
     ...(lost.length > 0 ? [siteLoss] : []),
   ];
+}
+
+/** The requests in flight at `--rate`, the ceiling of one row, and the throughput that is lost. */
+export function loadAnswersOf({ curves, sweep }: Findings): readonly Fact[] {
+  const loads = curves.flatMap(({ concurrency }) => concurrency ?? []);
+  const ceilings = loads.flatMap(({ hotRowPerSecond }) => hotRowPerSecond ?? []);
+  const rates = curves.flatMap(({ throughput }) => throughput ?? []);
+  const count = (value: number): string =>
+    value < 10 ? String(Number(value.toPrecision(2))) : value.toFixed(0);
+  const source = sampleSourceOf(sweep);
+  const lost = eachLevel(
+    rates,
+    ({ value, withoutDistance }) =>
+      `${Math.max(0, 100 * (1 - value / withoutDistance)).toFixed(0)} %`,
+  );
+  const facts = [
+    {
+      label: "In flight",
+      value: eachLevel(loads, ({ inFlight }) => count(inFlight)),
+      detail: `on average; ${eachLevel(loads, (load) => count(load.inFlightWithoutDistance))} without distance (${source}).`,
+    },
+    {
+      label: "One hot row",
+      value: eachLevel(ceilings, count),
+      detail: "updates a second at most (estimated).",
+    },
+    {
+      label: "Throughput",
+      value: eachLevel(rates, (rate) => amountOf(rate.value, rate)),
+      detail: `is ${lost} below the ${eachLevel(rates, (rate) => amountOf(rate.withoutDistance, rate))} without distance (${source}).`,
+    },
+  ];
+  return facts.filter(({ value }) => value !== "");
 }
 
 type Text = Pick<Fact, "value" | "detail">;
@@ -71,7 +108,7 @@ function fact(label: string, question: Question, asked: readonly Asked[], text: 
 }
 
 /** Joins the distinct figures of the levels, in the same order as their answers. */
-function eachLevel(asked: readonly Asked[], figureOf: (level: Asked) => string): string {
+function eachLevel<Level>(asked: readonly Level[], figureOf: (level: Level) => string): string {
   return [...new Set(asked.map(figureOf))].join(", ");
 }
 
@@ -82,6 +119,7 @@ function latencyOf(asked: readonly Asked[], { sweep, objectives }: Findings): Te
   if (metric === undefined) return { value: "no objective", detail: "" };
   const name = nameOf(metric);
   const value = eachLevel(asked, ({ curve: { cost }, point }) => {
+    if (cost?.isSaturated === true) return "no limit";
     const estimate = cost && nameOf(cost.metric) === name ? cost.totalMs : point.estimates[name];
     return estimate ? describeTime(estimate.value) : "unknown";
   });
@@ -106,12 +144,12 @@ function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
   const hasBoth =
     sweep.basis?.source === "simulated" && !isSimulated(sweep.bed) && first.point.bandwidth;
   const real = hasBoth
-    ? ` (measured here: ${eachLevel(asked, ({ point }) => rateOf(point.bandwidth))})`
-    : "";
+    ? ` (simulated; measured here: ${eachLevel(asked, ({ point }) => rateOf(point.bandwidth))})`
+    : ` (${sampleSourceOf(sweep)})`;
   const needed = `needed${first.point.openLoop === undefined ? " by one client without pauses" : ""}${real}`;
   if (sweep.sites !== undefined)
     return { value, detail: `${needed}. Compare it with the bulk rate.` };
-  if (link === null) return { value, detail: `${needed}. The link has no limit (--bandwidth).` };
+  if (link === null) return { value, detail: `${needed}.` };
   const has = `${needed}; the link has ${describeBitRate(link)}`;
   if (share === null) return { value, detail: `${has}. Add --rate to check it.` };
   const shares = eachLevel(
@@ -121,7 +159,7 @@ function bandwidthOf(asked: readonly Asked[], sweep: Sweep): Text {
   return { value, detail: `${has} (${shares} used).` };
 }
 
-function disksOf({ flushes, bed, basis }: Sweep): Text {
+function disksOf({ flushes, bed, basis, sites: surveyed }: Sweep): Text {
   if (flushes === undefined && basis?.stated !== undefined)
     return { value: "yours", detail: "The stated time without distance includes them." };
   if (flushes === undefined) {
@@ -140,7 +178,10 @@ function disksOf({ flushes, bed, basis }: Sweep): Text {
   const time = tails === medians ? `flush time ${sites}` : `median flush ${sites}, p99 ${tails}`;
   const isSlow = flushes.some(({ p99Ms }) => p99Ms >= ETCD_FLUSH_MS);
   const advice = isSlow ? ` etcd asks for a p99 under ${ETCD_FLUSH_MS} ms.` : "";
-  return { value: medians, detail: `${time}; the latency includes it.${advice}` };
+  return {
+    value: medians,
+    detail: `${time}, ${surveyed === undefined ? "stated" : "measured"}; the latency includes it.${advice}`,
+  };
 }
 
 function resyncOf(asked: readonly Asked[], sweep: Sweep): Text {
@@ -167,6 +208,6 @@ function resyncOf(asked: readonly Asked[], sweep: Sweep): Text {
     catchUpMs === null ? "" : `, and ${describeTime(catchUpMs)} to catch up after an hour's outage`;
   return {
     value: describeTime(firstCopyMs),
-    detail: `estimated for ${describeBytes(sweep.dataBytes ?? 0)} at ${describeBytes(bytesPerSecond)}/s${catchUp}.${caution}`,
+    detail: `estimated for ${describeBytes(sweep.dataBytes ?? 0)} at a ${sampleSourceOf(sweep)} ${describeBytes(bytesPerSecond)}/s${catchUp}.${caution}`,
   };
 }

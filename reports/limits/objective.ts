@@ -3,8 +3,9 @@
 export type Timed = "write" | "read" | "request";
 
 export type Metric =
-  | { readonly kind: Timed; readonly percentile: number }
-  | { readonly kind: "throughput"; readonly inFlight: 1 | 32 }
+  /** A mean has no tail beyond it, so it is estimated in the same steps as a `percentile` of 50. */
+  | { readonly kind: Timed; readonly percentile: number; readonly isMean?: true }
+  | { readonly kind: "throughput"; readonly inFlight: number; readonly isInMegabytes?: true }
   | { readonly kind: "downtime" }
   /** The first copy of `--data-size`. */
   | { readonly kind: "resync" };
@@ -15,13 +16,18 @@ export interface Objective {
   /** The canonical spelling, which `parseObjective` reads back. */
   readonly text: string;
   readonly metric: Metric;
-  /** Milliseconds at most, or writes per second at least. */
+  /** Milliseconds at most, or writes or megabytes per second at least. */
   readonly bound: number;
   readonly isInclusive: boolean;
 }
 
 export function nameOf(metric: Metric): string {
   if (metric.kind === "downtime" || metric.kind === "resync") return metric.kind;
-  if (metric.kind === "throughput") return `throughput@${metric.inFlight}`;
-  return `${metric.kind} p${metric.percentile}`;
+  if (metric.kind === "throughput")
+    return `throughput@${metric.inFlight}${metric.isInMegabytes ? " in MB/s" : ""}`;
+  return `${metric.kind} ${metric.isMean ? "avg" : `p${metric.percentile}`}`;
+}
+
+export function meanOf(kind: Timed): LatencyMetric {
+  return { kind, percentile: 50, isMean: true };
 }

@@ -17,14 +17,14 @@ import {
   endsUndecided,
 } from "./answer.ts";
 import { assumptionsOf, describeAssumption } from "./assumptions.ts";
-import { PANEL_HEIGHT, type Palette, panel } from "./chart.ts";
+import { hasLine, PANEL_HEIGHT, type Palette, panel } from "./chart.ts";
 import { type ColumnGroup, columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
 import { partsTableOf } from "./cost.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
 import { answerAt, answerOf, reasonOf } from "./direct-answer.ts";
 import { drPanel } from "./dr-chart.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
-import { fourAnswersOf, TONES } from "./four-answers.ts";
+import { fourAnswersOf, loadAnswersOf, TONES } from "./four-answers.ts";
 import { siteLossOf } from "./site-loss-table.ts";
 import { siteFactsOf } from "./sites.ts";
 import { type Assumption, askedRtt, type Sweep, subjectOf } from "./sweep.ts";
@@ -44,13 +44,14 @@ function questionOf({ sweep, objectives }: Findings): string {
 }
 
 /** Names the application, the test bed and the date. Older sweeps have no date. */
-function originOf({ system, guest, conditions, bed, startedAt }: Sweep): string {
-  const inVm = guest === undefined || guest.name === "kv" ? "the built-in store (kv)" : guest.name;
+function originOf({ system, guest, conditions, bed, startedAt, isDatabase }: Sweep): string {
+  const named = guest === undefined || guest.name === "kv" ? "the built-in store (kv)" : guest.name;
+  const inVm = isDatabase === true ? "a model of an ordinary database with one log" : named;
   const application =
     system === undefined ? `${inVm}, on the mirrored pair` : (conditions[0] ?? system);
   const date =
     startedAt === undefined ? "" : ` on ${startedAt.slice(0, 16).replace("T", " at ")} UTC`;
-  return `Application: ${application}. ${isSimulated(bed) ? "Simulated" : "Run"}${date} in bed ${bed}.`;
+  return `Application: ${application}. ${isSimulated(bed) ? "Simulated" : "Run on real processes"}${date}.`;
 }
 
 function notMeasured(sweep: Sweep): readonly string[] {
@@ -72,6 +73,9 @@ function notMeasured(sweep: Sweep): readonly string[] {
     ...(sweep.sites === undefined ? emulated : real),
     ...(sweep.request === undefined
       ? ["Whole requests: each sequential write or query adds its own delay (--request)."]
+      : []),
+    ...(isLoaded && sweep.isDatabase === true
+      ? ["Row locks and a full connection pool: no request waited for either."]
       : []),
     ...(isLoaded ? [] : ["Load: one client ran at a time, so nothing queued (--rate)."]),
     sweep.measurements.some(({ downtimeMs }) => downtimeMs !== null)
@@ -104,16 +108,22 @@ export function renderLimitsPage(findings: Findings): string {
   const answers = fourAnswersOf(findings);
   const [partsHead, ...parts] = partsTableOf(findings);
   const partsTable = partsHead !== undefined && html`<section>${table(partsHead, parts)}</section>`;
+  const loads = loadAnswersOf(findings).map(({ label, value, detail }) => ({
+    name: label,
+    value: `${value} ${detail}`,
+    isDefault: false,
+  }));
   const hidden = warnings.slice(WARNINGS_MAX);
   const more = hidden.length === 0 ? [] : [`${hidden.length} more in the details of report.html.`];
   const sheet = [
     header(
-      isDirect ? answerOf(findings) : TITLE,
+      isDirect ? headingOf(findings) : TITLE,
       html`${questionOf(findings)}<br>${originOf(sweep)}`,
     ),
     !isDirect && html`<p>${answerOf(findings)}</p>`,
     answers.length > 0 && html`<div class="answers">${cards(answers)}</div>`,
     cards(curves.map((curve) => cardOf(curve, findings))),
+    loads.length > 0 && html`<p class="assumptions">${loads.map(assumption)}</p>`,
     warnings.length > 0 && list([...warnings.slice(0, WARNINGS_MAX), ...more], "callout unknown"),
     html`<div class="beside">${partsTable}${sweep.sites === undefined ? chartOf(findings) : sitesOf(sweep, sweep.sites.simulate)}</div>`,
     loss !== null && section(loss.title, table(loss.head, loss.rows)),
@@ -125,6 +135,12 @@ export function renderLimitsPage(findings: Findings): string {
     html`<details><summary>All measurements</summary>${list(hidden)}${detailsOf(findings)}</details>`,
   ];
   return page(TITLE, html`<div class="sheet">${sheet}</div>`);
+}
+
+/** The answer alone would blame the distance for every no. */
+function headingOf(findings: Findings): string {
+  const [cause, other] = new Set(findings.curves.map(({ decision }) => decision?.cause ?? ""));
+  return answerOf(findings) + (cause && other === undefined ? `, because of ${cause}` : "");
 }
 
 /** Takes the place of the chart, which would have a single distance. */
@@ -150,7 +166,7 @@ function chartOf(findings: Findings): Content {
   const { curves, objectives } = findings;
   const deciding = curves.map(({ decision, breaksFirst }) => decision?.objective ?? breaksFirst);
   const objective = objectives.find(({ text }) => deciding.includes(text)) ?? objectives[0];
-  if (objective === undefined) return null;
+  if (objective === undefined || !hasLine(findings, objective)) return null;
   const drawing = chart(`${objective.text} against the round trip`, (width) => ({
     ...panel({ findings, objective, colours: THEME }),
     width: Math.min(width, CHART.widthMax),

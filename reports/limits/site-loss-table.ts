@@ -6,10 +6,19 @@
  * The sweep is the whole experiment. A point is its measurements at one distance, and a curve is
  * the points of one level.
  */
+
 import { describeAsGiven } from "./answer.ts";
 import { nearestFirst } from "./columns.ts";
 import type { Findings, Point } from "./curves.ts";
-import { askedRtt, DR_WRITES_PER_SECOND, subjectOf } from "./sweep.ts";
+import {
+  askedRtt,
+  bedSourceOf,
+  DR_WRITES_PER_SECOND,
+  nearestTo,
+  type Sweep,
+  subjectOf,
+} from "./sweep.ts";
+import { describeTime } from "./units.ts";
 
 const OPTIONS = { 2: "Level 2: mirrored disk, VM restarts", 3: "Level 3: lockstep, VM continues" };
 
@@ -20,8 +29,8 @@ interface SiteLoss {
 }
 
 /**
- * Uses the distance that the user asked about. For a range, it uses each option's farthest distance
- * that meets the objectives. Null if no site loss was measured.
+ * Uses the distance that the user asked about. For a range, it uses the point nearest to each
+ * option's limit. Null if no site loss was measured.
  */
 export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
   const isLost = ({ downtimeMs }: Point): boolean => downtimeMs !== null;
@@ -30,6 +39,8 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
   const pointOf = (points: readonly Point[]): Point | undefined => {
     if (asked !== null) return points.find(({ setRttMs }) => setRttMs === asked);
     const lost = nearestFirst(points.filter(isLost));
+    const limit = curves.find((curve) => curve.points === points)?.limit;
+    if (limit) return nearestTo(limit.rttMs, lost);
     // An asynchronous copy has no objectives.
     return lost.findLast(({ meets }) => meets !== false) ?? lost[0];
   };
@@ -49,8 +60,8 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     title: `What losing a site costs${asked === null ? "" : ` at ${describeAsGiven(asked, sweep)}`}`,
     head: [
       "Option",
-      `Typical ${sweep.request === undefined ? "write" : "request"} in this bed`,
-      "Downtime",
+      `Typical ${sweep.measurements.some(({ requests }) => requests) ? "request" : "write"} (${bedSourceOf(sweep)})`,
+      `Downtime (${bedSourceOf(sweep)}${describeBoot(sweep)})`,
       "Confirmed writes lost",
     ],
     rows:
@@ -58,6 +69,13 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
         ? [...levels, ...(isNative ? [] : [row("Asynchronous copy", dr, advice)])]
         : [row(subjectOf(0, sweep), curves[0]?.points)],
   };
+}
+
+/** The boot time in a downtime, to follow its source. Only Level 2 boots after a site loss. */
+export function describeBoot({ levels, bootMs = 0, guest }: Sweep): string {
+  if (!levels.includes(2)) return "";
+  const boot = guest?.isNative === true ? "extra boot" : "boot";
+  return bootMs === 0 ? `, 0 s ${boot} assumed` : `, ${describeTime(bootMs)} ${boot} stated`;
 }
 
 function cellsOf({ requestMs, writeMs, downtimeMs, lostWrites, dr }: Point): readonly string[] {

@@ -3,7 +3,9 @@
  * point is the `Measurement` of one distance at one protection level. The file keeps raw samples,
  * so that other objectives can be checked later.
  */
+
 import * as v from "valibot";
+import { isSimulated } from "../../harness/record/beds.ts";
 
 const amount = v.pipe(v.number(), v.finite(), v.minValue(0));
 const samples = v.array(amount);
@@ -62,6 +64,11 @@ const basisSchema = v.object({
   stated: v.optional(v.object({ kind: timed, ms: amount, medianMs: v.optional(amount) })),
   /** The operations of `--request`. */
   operations: v.optional(v.array(v.picklist(["write", "read"]))),
+  /** Replaces them for a request that is too long to repeat. Its writes make `rows` durable. */
+  batch: v.optional(v.object({ writes: amount, reads: amount, rows: amount, ownMs: amount })),
+  valueBytes: v.optional(amount),
+  /** The longest round trip that the pair's timeouts allow. */
+  rttMaxMs: v.optional(amount),
   processingMs: amount,
   /** Successive flushes, each at the slower site. */
   flushMs: v.pipe(samples, v.minLength(1)),
@@ -101,6 +108,18 @@ const assumptionSchema = v.object({
   isDefault: v.boolean(),
 });
 
+/** The writes of clients that never pause. */
+const throughputSchema = v.object({
+  clients: amount,
+  perSecond: amount,
+  /** What each write sent between the sites. 0 if it was not counted. */
+  bytesEach: amount,
+  /** Nothing in it was random. */
+  isExact: v.boolean(),
+  /** `perSecond` with both sites in one place. */
+  withoutDistance: v.optional(amount),
+});
+
 const samplesSchema = v.object({
   level,
   /** The requested round trip. */
@@ -138,6 +157,11 @@ const samplesSchema = v.object({
   replays: v.optional(v.array(replaySchema)),
   /** `--time-limit` ended the sampling, or left out a part of the point. */
   isOutOfTime: v.optional(v.boolean()),
+  /** Set if the requests fell ever further behind `--rate`: those that were served. */
+  reachedPerSecond: v.optional(amount),
+  isSaturatedWithoutDistance: v.optional(v.boolean()),
+  /** For each number of clients in an objective. */
+  throughputs: v.optional(v.array(throughputSchema)),
   writesPerSecondAt32: v.nullable(amount),
   downtimeMs: v.nullable(amount),
   resyncMs: v.nullable(amount),
@@ -172,6 +196,8 @@ export const sweepSchema = v.object({
    * and no recovery site.
    */
   guest: v.optional(v.object({ name: v.string(), isNative: v.boolean() })),
+  /** The guest served as the log of an ordinary database, which the figures describe. */
+  isDatabase: v.optional(v.boolean()),
   /** `--with-dr` would be accepted. */
   canDr: v.optional(v.boolean()),
   /** What the file of `--ping` says. */
@@ -229,6 +255,7 @@ export const sweepSchema = v.object({
 export type Measurement = v.InferOutput<typeof measurementSchema>;
 export type Basis = v.InferOutput<typeof basisSchema>;
 export type Count = v.InferOutput<typeof countSchema>;
+export type Throughput = v.InferOutput<typeof throughputSchema>;
 export type Replay = v.InferOutput<typeof replaySchema>;
 export type Interruption = v.InferOutput<typeof interruptionSchema>;
 export type LinkHistory = v.InferOutput<typeof linkHistorySchema>;
@@ -243,6 +270,24 @@ export function subjectOf(protection: number, { system }: Sweep): string {
 /** The round trip of a sweep that asks about one distance. Null for a range or a list. */
 export function askedRtt({ rttsMs: [only, other] }: Sweep): number | null {
   return other === undefined ? (only ?? null) : null;
+}
+
+export function nearestTo<Placed extends Pick<Measurement, "setRttMs">>(
+  rttMs: number,
+  points: readonly Placed[],
+): Placed | undefined {
+  const gapOf = ({ setRttMs }: Placed): number => Math.abs(setRttMs - rttMs);
+  return points.toSorted((left, right) => gapOf(left) - gapOf(right))[0];
+}
+
+/** Where the figures of the bed itself come from, such as a downtime. */
+export function bedSourceOf({ bed }: Sweep): "simulated" | "measured" {
+  return isSimulated(bed) ? "simulated" : "measured";
+}
+
+/** Where the waits, bytes and rates of an estimate come from. */
+export function sampleSourceOf(sweep: Sweep): "simulated" | "measured" {
+  return sweep.basis?.source === "simulated" ? "simulated" : bedSourceOf(sweep);
 }
 
 export function measuredRtt({ rttBeforeMs, rttAfterMs }: Measurement): number {

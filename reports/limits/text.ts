@@ -10,13 +10,14 @@ import { painter, type Screen, wrap } from "../support/screen.ts";
 import { describeFit, describeSetup } from "./answer.ts";
 import { assumptionsOf, describeAssumption, describeDefaults } from "./assumptions.ts";
 import { columnsOf, LEGEND, lossColumnsOf, nearestFirst } from "./columns.ts";
-import { describeCost, partsTableOf } from "./cost.ts";
+import { budgetRowsOf, describeCost, partsTableOf } from "./cost.ts";
 import type { Curve, Findings, Point } from "./curves.ts";
-import { answerOf, verdictOf } from "./direct-answer.ts";
+import { answerOf, describeCause, verdictOf } from "./direct-answer.ts";
 import { DR_LEGEND, DR_TITLE, describeTradeOff, drColumnsOf } from "./dr-curve.ts";
-import { fourAnswersOf, sideAnswersOf } from "./four-answers.ts";
+import { fourAnswersOf, loadAnswersOf, sideAnswersOf } from "./four-answers.ts";
+import { describeBoot } from "./site-loss-table.ts";
 import { siteFactsOf } from "./sites.ts";
-import { subjectOf } from "./sweep.ts";
+import { bedSourceOf, subjectOf } from "./sweep.ts";
 import { warningsOf } from "./warnings.ts";
 
 const TEXT_WIDTH_MIN = 20;
@@ -35,49 +36,70 @@ interface Layout {
   readonly footer: string;
 }
 
-/** All that follows the answer. Unless it is verbose, warnings give way until it fits one screen. */
+/** All that follows the answer. Unless it is verbose, details give way until it fits one screen. */
 export function renderLimits(
   findings: Findings,
   screen: Screen,
   { isVerbose, footer }: Layout,
 ): string {
   const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
-  const reasons = [
-    ...byLevel(findings, (curve) => verdictOf(curve, findings)),
-    ...byLevel(findings, (curve) => describeCost(curve, findings.sweep)),
-  ].map((reason) => `${paragraph(reason)}\n`);
-  const parts = partsOf(findings);
-  const compose = (blocks: readonly string[], gap = "\n"): string =>
-    reasons.join("") +
+  const paragraphs = (textOf: (curve: Curve) => string): string =>
+    byLevel(findings, textOf)
+      .map((text) => `${paragraph(text)}\n`)
+      .join("");
+  const verdicts = paragraphs((curve) => verdictOf(curve, findings)) + paragraphs(describeCause);
+  const costs = paragraphs((curve) => describeCost(curve, findings.sweep));
+  const rows = partsTableOf(findings);
+  const compose = (sentences: string, blocks: readonly string[], gap: string): string =>
+    verdicts +
+    sentences +
     blocks
       .filter((block) => block !== "")
       .map((block) => `${gap}${block}\n`)
       .join("") +
     footer;
-  if (isVerbose) return compose([parts, ...detailsOf(findings, screen)]);
-  const sides = [factsOf(sideAnswersOf(findings), screen), paragraph(describeTradeOff(findings))];
+  if (isVerbose) return compose(costs, [partsOf(rows), ...detailsOf(findings, screen)], "\n");
   const warnings = warningsOf(findings);
-  const withWarnings = (count: number, gap: string, facts = sides): string => {
-    const hidden = warnings.length - count;
+  const facts = sideAnswersOf(findings);
+  let shown = {
+    gap: "\n",
+    warnings: warnings.length,
+    tradeOff: paragraph(describeTradeOff(findings)),
+    defaults: Infinity,
+    costs,
+    rows,
+    facts,
+  };
+  const render = (): string => {
+    const hidden = warnings.length - shown.warnings;
     const more =
       hidden === 0 ? [] : [`Warnings not shown: ${hidden}. See the page, or add --verbose.`];
-    const shown = [...warnings.slice(0, count), ...more].map((warning) =>
+    const yellow = [...warnings.slice(0, shown.warnings), ...more].map((warning) =>
       painter(screen)("yellow", paragraph(warning)),
     );
-    const notes = [paragraph(describeDefaults(findings.sweep)), ...shown].join("\n").trim();
-    return compose([parts, ...facts, notes], gap);
+    const notes = [paragraph(describeDefaults(findings.sweep, shown.defaults)), ...yellow]
+      .join("\n")
+      .trim();
+    return compose(
+      shown.costs,
+      [partsOf(shown.rows), factsOf(shown.facts, screen), shown.tradeOff, notes],
+      shown.gap,
+    );
   };
-  const layouts = [
-    withWarnings(warnings.length, "\n"),
-    ...warnings.map((_, index) => withWarnings(warnings.length - index, "")),
-    withWarnings(0, ""),
-    withWarnings(0, "", sides.slice(0, 1)),
+  const cuts: readonly Partial<typeof shown>[] = [
+    { gap: "" },
+    ...warnings.map((_, index) => ({ warnings: warnings.length - 1 - index })),
+    { tradeOff: "" },
+    { defaults: 2 },
+    { costs: "", rows: [...rows, ...budgetRowsOf(findings)] },
+    { defaults: 1 },
+    { rows: [] },
+    ...facts.map((_, index) => ({ facts: facts.slice(0, -1 - index) })),
   ];
   const answer = renderAnswer(findings, screen);
-  return (
-    layouts.find((layout) => heightOf(answer + layout, screen) <= SCREEN_LINES) ??
-    withWarnings(0, "", [])
-  );
+  for (const cut of cuts)
+    if (heightOf(answer + render(), screen) > SCREEN_LINES) shown = { ...shown, ...cut };
+  return render();
 }
 
 function heightOf(text: string, { width }: Screen): number {
@@ -94,8 +116,8 @@ function byLevel({ curves, sweep }: Findings, textOf: (curve: Curve) => string):
   );
 }
 
-function partsOf(findings: Findings): string {
-  const rows = partsTableOf(findings).map((row) => row.map(plainText));
+function partsOf(parts: readonly (readonly string[])[]): string {
+  const rows = parts.map((row) => row.map(plainText));
   const widthOf = (column: number): number =>
     Math.max(...rows.map((row) => row[column]?.length ?? 0));
   return rows
@@ -119,7 +141,7 @@ function detailsOf(findings: Findings, screen: Screen): readonly string[] {
   const paint = painter(screen);
   const paragraph = (text: string): string => wrap(plainText(text), screen.width).join("\n");
   return [
-    factsOf(fourAnswersOf(findings), screen),
+    factsOf([...fourAnswersOf(findings), ...loadAnswersOf(findings)], screen),
     paragraph(findings.sweep.understood ?? ""),
     findings.sweep.sites === undefined
       ? ""
@@ -174,7 +196,7 @@ function tablesOf(curve: Curve, findings: Findings, screen: Screen): readonly st
     `${subject}${fit}\n${table(points, findings, screen)}`,
     lost.length === 0
       ? ""
-      : `${subject}: loss of the active site\n${table(lost, findings, screen, lossColumnsOf)}`,
+      : `${subject}: loss of the active site (${bedSourceOf(findings.sweep)}${curve.level === 2 ? describeBoot(findings.sweep) : ""})\n${table(lost, findings, screen, lossColumnsOf)}`,
   ];
 }
 

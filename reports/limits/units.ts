@@ -14,6 +14,23 @@ export function describeTime(ms: number): string {
   return ms < 240 * HOUR_MS ? `${tenths(ms / HOUR_MS)} h` : `${tenths(ms / HOUR_MS / 24)} days`;
 }
 
+/** Rounds down, for a figure that must still hold when it is typed back in. */
+export function floored(value: number, decimals: number): number {
+  return Math.floor(Number((value * 10 ** decimals).toFixed(6))) / 10 ** decimals;
+}
+
+/** A latency, which for a batch can be hours. `describeTime` would round those too much. */
+export function describeLatency(ms: number, round = tenths): string {
+  if (ms < 10_000) return `${round(ms)} ms`;
+  if (ms < 600_000) return `${round(ms / 1_000)} s`;
+  return ms < 10 * HOUR_MS ? `${round(ms / 60_000)} min` : `${round(ms / HOUR_MS)} h`;
+}
+
+/** A time that must not be exceeded. */
+export function describeBudget(ms: number): string {
+  return describeLatency(ms, (value) => floored(value, value < 1 ? 3 : Number(value < 100)));
+}
+
 export function describeBytes(bytes: number): string {
   const units = ["bytes", "kB", "MB", "GB", "TB", "PB"];
   const power = Math.min(units.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));

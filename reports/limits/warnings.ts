@@ -51,10 +51,16 @@ function ofTime({ sweep }: Findings): readonly string[] {
 }
 
 function ofPoint(point: Point, { level }: Curve, { sweep }: Findings): readonly string[] {
-  const { setRttMs, overload, incomplete, falseFailovers, requestMs } = point;
+  const { setRttMs, overload, incomplete, falseFailovers, requestMs, reachedPerSecond } = point;
   const where = `${subjectOf(level, sweep)} at ${describeDistance(setRttMs, sweep)}`;
   const warnings = (point.outages ?? []).map((outage) => `${where}: ${outage}`);
-  if (incomplete !== null) warnings.push(`${where}: ${incomplete}.`);
+  // The answer itself gives the rate that a saturated application reaches.
+  const isInAnswer = reachedPerSecond !== undefined && setRttMs === askedRtt(sweep);
+  if (incomplete !== null && !isInAnswer) warnings.push(`${where}: ${incomplete}.`);
+  if (incomplete === null && reachedPerSecond !== undefined)
+    warnings.push(
+      `${where}: this machine served only ${reachedPerSecond.toFixed(0)} requests a second. The estimate does not depend on it.`,
+    );
   if (falseFailovers > 0) {
     warnings.push(
       `${where} lost protection without a failure, so its latencies may include unmirrored requests. Try a longer ${protectionLevelOf({ level }) === null ? "timeout in --option" : "--failure-timeout"}.`,

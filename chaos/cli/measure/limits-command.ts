@@ -204,7 +204,7 @@ async function workloadFrom(
   cwd: string,
 ): Promise<WorkloadChoice | undefined> {
   const { system, guest, option, workloadOption: options } = flags;
-  const name = await loadWorkload(flags.workload, cwd);
+  const name = await loadWorkload(flags.workload, cwd, { isOnlyTimed: true });
   if (name === undefined) {
     if (options === undefined) return undefined;
     throw badFlag(

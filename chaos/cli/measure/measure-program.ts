@@ -26,6 +26,7 @@ const LIMITS_HELP = `
 Objectives:
   "write p99 < 15ms"   "throughput > 2000/s"    (32 writes in flight)
   "read p50 < 2ms"     "throughput@1 > 150/s"   "downtime < 500ms"
+  "write avg < 5ms"    "throughput@80 > 100MB/s"
   "request p99 < 200ms"   (with --request or --workload)
   "resync < 24h"          (a first copy of --data-size)
 
@@ -35,6 +36,8 @@ Examples:
     --request "12 writes, 3 reads, 40ms" --objective "request p99 < 200ms"
   faultline limits --ping ping.txt --bandwidth 200Mbit --request "10 writes" \\
     --rate 100 --value-bytes 8KiB --flush fio.txt --data-size 2TB
+  faultline limits --rtt 5ms --request "100000 commits" \\
+    --objective "request avg < 15m"
   faultline limits --ssh b=ops@ams1,third=ops@par1 --request "12 writes"
   faultline limits --distance 0..600mi --objective "write p99 < 15ms"
   faultline limits --distance 0,100,250km --loss 0.1% --bed sim

@@ -31,11 +31,17 @@ export function assumptionsOf(flags: SweepFlags, settings: Settings): Assumption
   const flush = of("flush", "flush", ownDisk);
   if (!flush.isDefault && isMeasured) flush.value += ", or this machine's if it is slower";
   if (flush.isDefault && flags.baseLatency !== undefined)
-    flush.value += " in a resync; otherwise part of --base-latency";
-  const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush${method.rate === undefined ? "" : " and the disk's queue"}`;
+    flush.value +=
+      method.isDatabase === true
+        ? " in a resync, and at most that of --base-latency"
+        : " in a resync; otherwise part of --base-latency";
+  const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush${method.rate === undefined ? "" : " and its queue"}`;
   const hasOwnValues = traitsOf(method.workload?.name).replacesProbe;
   const { routeFactor, given } = description;
   return [
+    ...(method.isDatabase === true
+      ? [of("application", "guest", "an ordinary database with one log")]
+      : []),
     of("time without distance", "baseLatency", isMeasured ? "as measured" : processing),
     of("request", flags.workload === undefined ? "request" : "workload", "one write or read"),
     of("rate", "rate", "one client, without pauses", " a second"),

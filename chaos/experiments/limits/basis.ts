@@ -2,13 +2,16 @@
  * Chooses where the time without distance comes from (see `Basis`). A built-in guest stands for an
  * application on hardware that is not this machine, so its time follows from inputs and defaults.
  */
+
 import { isSimulated, usesRealSites } from "../../../harness/record/beds.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { hasCapability } from "../../../harness/systems/registry.ts";
 import { GUESTS, guestOf } from "../../../harness/systems/vm/guests/registry.ts";
+import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
 import { WORKLOADS } from "../../../harness/workload/registry.ts";
 import type { Objective, Timed } from "../../../reports/limits/objective.ts";
 import type { Basis, Sweep } from "../../../reports/limits/sweep.ts";
+import { RTT_MAX_MS } from "../../plan/choices.ts";
 import { DEFAULT_HARDWARE } from "./default-hardware.ts";
 import { badFlag, read, type SweepFlags } from "./flags.ts";
 import type { Settings } from "./settings.ts";
@@ -18,7 +21,7 @@ const EXAMPLE = "--distance 150mi --base-latency 4ms, or with its median: --base
 /** @throws UsageError */
 export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: string): Basis {
   const { method, sites, timeLimitMs, timeoutMs, system, description } = settings;
-  const { request, flush, objectives } = method;
+  const { request, batch, flush, objectives, valueBytes = VALUE_BYTES } = method;
   const { a = [DEFAULT_HARDWARE.flushMs], b = a } = flush ?? {};
   const flushMs = Array.from({ length: Math.max(a.length, b.length) }, (_, index) =>
     Math.max(a[index % a.length] ?? 0, b[index % b.length] ?? 0),
@@ -37,15 +40,30 @@ export function basisOf({ baseLatency }: SweepFlags, settings: Settings, bed: st
   return {
     source: sourceOf(settings, bed),
     ...(baseLatency !== undefined && {
-      stated: statedBase(baseLatency, objectives, request?.ownMs),
+      stated: statedBase(baseLatency, objectives, (request ?? batch)?.ownMs),
     }),
     ...(request && { operations: [...request.operations] }),
+    ...(batch && { batch }),
+    valueBytes,
+    ...(failover && { rttMaxMs: longestRtt(settings) }),
     processingMs: DEFAULT_HARDWARE.processingMs,
     flushMs,
     ...(failover && { failover }),
     ...(disk && { disk }),
     ...(Number.isFinite(timeLimitMs) && { timeLimitMs }),
   };
+}
+
+/** The longest round trip that the pair's timeouts allow, in whole milliseconds. */
+function longestRtt({ sitesAt }: Settings): number {
+  let allowed = 0;
+  let refused = RTT_MAX_MS + 1;
+  while (refused - allowed > 1) {
+    const middle = Math.floor((allowed + refused) / 2);
+    if (sitesAt(middle) === null) refused = middle;
+    else allowed = middle;
+  }
+  return allowed;
 }
 
 function sourceOf({ system, method: { workload } }: Settings, bed: string): Basis["source"] {
@@ -73,7 +91,11 @@ export function withStatedBase(
       "--base-latency needs counted round trips, and this sweep has none: measure again",
       EXAMPLE,
     );
-  const stated = statedBase(text, objectives, sweep.measurements[0]?.requests?.ownMs);
+  const stated = statedBase(
+    text,
+    objectives,
+    (sweep.basis.batch ?? sweep.measurements[0]?.requests)?.ownMs,
+  );
   const assumptions = sweep.assumptions?.map((assumption) =>
     assumption.flag === "--base-latency"
       ? { ...assumption, value: text, isDefault: false }

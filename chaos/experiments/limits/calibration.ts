@@ -15,6 +15,7 @@ import { samplesNeeded } from "./decision/samples.ts";
 import type { Experiment } from "./experiment.ts";
 import { countFailovers } from "./failovers.ts";
 import { singlesOf } from "./latency.ts";
+import { Backlogged } from "./load.ts";
 import { untilRedundant } from "./site-loss.ts";
 import { TimedRequests } from "./timed.ts";
 import { offeredBy, type RequestSource } from "./workload-requests.ts";
@@ -47,9 +48,11 @@ function kindsOf({
   objectives = [],
   request,
   workload,
+  batch,
   bed,
   session,
 }: Experiment): readonly Timed[] {
+  if (batch !== undefined) return ["write", "read"];
   const named = objectives.flatMap(({ metric }): Timed[] => {
     if ("percentile" in metric) return [metric.kind];
     return metric.kind === "throughput" ? ["write"] : [];
@@ -135,9 +138,9 @@ async function countKind(experiment: Experiment, source: Source): Promise<Count>
 export async function timeWithoutDistance(
   experiment: Experiment,
   requests: RequestSource | null,
+  onSaturated: () => void,
 ): Promise<Measurement["withoutDistance"]> {
-  const { bed, session, basis, objectives = [], request, samplingEndsAt = Infinity } = experiment;
-  const { real } = bed.rig;
+  const { bed, basis, objectives = [], request, samplingEndsAt = Infinity } = experiment;
   const isNeeded = basis?.source === "simulated" ? !bed.isRealTime : !isPlain(experiment);
   if (!isNeeded || usesRealSites(bed.rig.bed)) return undefined;
   experiment.onStep?.("timing the load without distance");
@@ -158,16 +161,26 @@ export async function timeWithoutDistance(
         count,
         rate,
         isOver: () => Date.now() > endsAt,
+        onSaturated,
       });
       all[kind] = ms.map((latency) => Number((latency + ownMs).toFixed(3)));
     }
     return all;
   };
-  const spec = session.plan.topology;
-  if (real === undefined) return withAddedRtt(experiment, -2 * spec.linkDelayMs, timeAll);
+  return inOnePlace(experiment, timeAll);
+}
+
+/** Takes the distance out of the emulated links during the work. */
+export async function inOnePlace<Result>(
+  experiment: Experiment,
+  work: () => Promise<Result>,
+): Promise<Result> {
+  const { real } = experiment.bed.rig;
+  const spec = experiment.session.plan.topology;
+  if (real === undefined) return withAddedRtt(experiment, -2 * spec.linkDelayMs, work);
   await real.move({ ...spec, linkDelayMs: 0 });
   try {
-    return await withAddedRtt(experiment, 0, timeAll);
+    return await withAddedRtt(experiment, 0, work);
   } finally {
     await real.move(spec);
   }
@@ -185,12 +198,13 @@ interface Run {
   readonly count: number;
   readonly rate?: number | undefined;
   readonly isOver: (taken: number) => boolean;
+  readonly onSaturated?: () => void;
 }
 
 async function time(
   { bed, session }: Experiment,
   source: Source,
-  { count, rate, isOver }: Run,
+  { count, rate, isOver, onSaturated }: Run,
 ): Promise<number[]> {
   const timed: TimedRequests = new TimedRequests(bed.rig, {
     ...source,
@@ -201,10 +215,15 @@ async function time(
   try {
     await timed.runTo(count);
     await timed.finish();
-    return timed.latencies.slice(0, count).map((ms) => Number(ms.toFixed(3)));
+  } catch (error: unknown) {
+    if (!(error instanceof Backlogged)) throw error;
+    onSaturated?.();
   } finally {
     timed.close();
   }
+  return timed.latencies
+    .slice(0, Math.min(count, timed.endedInOrder))
+    .map((ms) => Number(ms.toFixed(3)));
 }
 
 /** Lengthens every link that grows with the distance. A third site's do, unless it has its own. */

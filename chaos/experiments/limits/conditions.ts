@@ -5,11 +5,8 @@
 import { PAYLOAD_SHARE } from "../../../harness/record/tcp.ts";
 import { has, type Rig } from "../../../harness/rig/rig.ts";
 import { isBetweenSites, siteOf } from "../../../harness/rig/sites.ts";
-import { DEFAULT_HARDWARE } from "./default-hardware.ts";
+import { DEFAULT_HARDWARE, hardwareWithin, NEGLIGIBLE_MS } from "./default-hardware.ts";
 import type { Experiment } from "./experiment.ts";
-
-/** A stated latency includes its flushes. The queue of a default disk would mask the link's delays. */
-const NEGLIGIBLE_FLUSH_MS = 0.01;
 
 export function linksBetweenSites({ topology }: Rig): readonly string[] {
   return [...topology.links, ...(topology.clientLinks ?? [])]
@@ -19,7 +16,7 @@ export function linksBetweenSites({ topology }: Rig): readonly string[] {
 
 /** Applies jitter, loss and the bandwidth limit during the work. */
 export async function impaired<Result>(
-  { bed, impairment }: Experiment,
+  { bed, impairment }: Pick<Experiment, "bed" | "impairment">,
   work: () => Promise<Result>,
 ): Promise<Result> {
   if (impairment === null) return work();
@@ -38,11 +35,16 @@ export async function impaired<Result>(
  * Applies `--flush` to every later flush. Without it, simulated disks take the default time. With no
  * distance between them, both hosts count as site a.
  */
-export async function applyFlushTimes({ bed, flush, basis, trial }: Experiment): Promise<void> {
+export async function applyFlushTimes(experiment: Experiment): Promise<void> {
+  const { bed, flush, basis, trial, isDatabase, request } = experiment;
   const { rig, isRealTime } = bed;
   if ((flush === undefined && isRealTime) || !has(rig, "drives")) return;
   const isStated = basis?.stated !== undefined && trial === undefined;
-  const usualMs = isStated ? NEGLIGIBLE_FLUSH_MS : DEFAULT_HARDWARE.flushMs;
+  // A stated latency includes its flushes. Behind a guest that overlaps them, the queue of a default
+  // disk would mask the link's delays. The database's commits wait for each other's flushes.
+  const statedMs =
+    isDatabase === true ? hardwareWithin(basis, request?.ownMs).flushMs : NEGLIGIBLE_MS;
+  const usualMs = isStated ? statedMs : DEFAULT_HARDWARE.flushMs;
   for (const host of rig.topology.hosts) {
     const flushMs = flush?.[siteOf(host, rig.topology) ?? "a"] ?? [usualMs];
     await rig.brokenDisks.set(host, { kind: "timed", flushMs });

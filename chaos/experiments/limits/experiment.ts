@@ -47,6 +47,10 @@ export interface Method {
   /** The round trips, if another point of this level has counted them. */
   readonly counts?: Measurement["counts"];
   readonly request?: RequestShape | undefined;
+  /** Takes the place of `request` if that is too long to repeat. */
+  readonly batch?: Basis["batch"];
+  /** The clients use the model of database.ts, instead of the guest itself. */
+  readonly isDatabase?: boolean;
   readonly workload?: WorkloadChoice | undefined;
   /** Requests a second. Without `request` or `workload`, single writes or reads a second. */
   readonly rate?: number | undefined;

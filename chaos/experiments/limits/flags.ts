@@ -72,7 +72,7 @@ const QUANTITIES = {
   samples: { example: "2000", min: 20, max: 200_000 },
   rate: { example: "200", min: 1, max: 10_000, unit: "/s", units: readPerSecond },
   bootMs: { example: "30s", max: 600_000, unit: "ms", units: MS },
-  baseLatency: { example: "4ms", max: 60_000, unit: "ms", units: TIME_WITH_UNIT },
+  baseLatency: { example: "4ms", max: 1e9, unit: "ms", units: TIME_WITH_UNIT },
   jitter: { example: "1ms", max: 1_000, unit: "ms", units: MS },
   loss: { example: "0.1%", max: 50, unit: "%", units: { "": 1, "%": 1 } },
   bandwidth: { example: "100Mbit", min: 1, max: 100_000_000, unit: " kB/s", units: readBandwidth },

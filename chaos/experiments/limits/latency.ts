@@ -3,16 +3,21 @@
  * single reads, and whole application requests (`--request` or `--workload`). `looks.ts` decides
  * when a phase has enough samples.
  */
+
 import { quantile } from "simple-statistics";
 import { RTO_MIN_MS } from "../../../harness/rig/rig.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
+import type { Choice } from "../../../harness/workload/choice.ts";
 import type { Timed } from "../../../reports/limits/objective.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
 import { describeTime } from "../../../reports/limits/units.ts";
 import { watchBandwidth } from "./bandwidth.ts";
+import { isQueueing, latenciesOf } from "./decision/samples.ts";
 import type { Experiment } from "./experiment.ts";
-import { Incomplete, type Request } from "./load.ts";
+import { Backlogged, Incomplete, type Request } from "./load.ts";
 import { nextLook } from "./looks.ts";
+import type { RequestShape } from "./request-shape.ts";
+import { closedLoopRate } from "./throughput.ts";
 import { TimedRequests } from "./timed.ts";
 import { type RequestSource, workloadSource } from "./workload-requests.ts";
 
@@ -20,6 +25,10 @@ const TRIAL_REQUESTS = 4;
 const WARM_UP_REQUESTS = 50;
 /** An open loop's first requests meet an idle cluster at full rate, which is no steady state. */
 const LEAD_IN_S = 0.1;
+/** The test of a capacity has this many times the requests in flight that the load began with. */
+const CAPACITY = { factor: 4, fewestClients: 8, rounds: 5 } as const;
+/** Writes to new keys for the durability check, where the timed ones cannot serve. */
+const CHECKED_WRITES = 20;
 const PROGRESS = { firstMs: 3_000, everyMs: 10_000 } as const;
 
 /**
@@ -27,16 +36,10 @@ const PROGRESS = { firstMs: 3_000, everyMs: 10_000 } as const;
  * @throws HarnessError BAD_SCENARIO if none of them succeeds
  */
 export async function prepareRequests(experiment: Experiment): Promise<RequestSource | null> {
-  const { bed, load, session, request, workload } = experiment;
+  const { bed, session, request, workload } = experiment;
   const { rig } = bed;
   const spec = session.plan.topology;
-  if (request !== undefined) {
-    let index = 0;
-    const choose = (kind: "write" | "read") =>
-      (kind === "write" ? load.overwrite : load.read).choose(index++);
-    const next = () => ({ choices: request.operations.map(choose) });
-    return { seat: load.seatOf(load.overwrite, "a"), setUp: { choices: [] }, next };
-  }
+  if (request !== undefined) return requestsOf(experiment, request);
   if (workload === undefined) return null;
   const source = workloadSource(rig, spec, workload, experiment.valueBytes);
   await source.untilServed?.();
@@ -56,6 +59,24 @@ export async function prepareRequests(experiment: Experiment): Promise<RequestSo
     trial.close();
     source.throwIfMisused?.();
   }
+}
+
+export function requestsOf(
+  { load, isDatabase }: Pick<Experiment, "load" | "isDatabase">,
+  { operations, rowsPerCommit = 1 }: RequestShape,
+): RequestSource {
+  const next = { write: 0, read: 0 };
+  const choose = (kind: "write" | "read"): Choice => {
+    const choice = (kind === "write" ? load.overwrite : load.read).choose(next[kind]++);
+    const { value } = choice;
+    if (isDatabase !== true || typeof value !== "string") return choice;
+    return { ...choice, value: value.padEnd(rowsPerCommit * value.length, value) };
+  };
+  return {
+    seat: load.seatOf(load.overwrite, "a"),
+    setUp: { choices: [] },
+    next: () => ({ choices: operations.map(choose) }),
+  };
 }
 
 /** Single writes to a few keys, as the load of a sweep without requests. */
@@ -82,7 +103,20 @@ export async function measureOperations(experiment: Experiment, point: Measureme
   };
   const write = (index: number) =>
     (index < load.newKeysMax ? load.write : load.overwrite).choose(index);
-  await sample(experiment, point, "write", single(load.write, write));
+  // Commits that share a flush are stored as one record, so their keys cannot be read back.
+  const isShared = experiment.isDatabase === true && rate !== undefined;
+  if (isShared)
+    await load.run(load.write, {
+      site: "a",
+      inFlight: 1,
+      count: Math.min(CHECKED_WRITES, load.newKeysMax),
+    });
+  await sample(
+    experiment,
+    point,
+    "write",
+    isShared ? single(load.overwrite) : single(load.write, write),
+  );
   await sample(experiment, point, "read", single(load.read));
 }
 
@@ -111,16 +145,14 @@ async function sample(
   const { bed, session, impairment, request, workload, pause, samplingEndsAt } = experiment;
   const { watch = (work) => work() } = experiment;
   const { rate } = source;
-  if (rate !== undefined) {
-    const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
-    point.openLoop = { perSecond: rate, meanStallMs };
-  }
+  const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
+  if (rate !== undefined) point.openLoop = { perSecond: rate, meanStallMs };
   const isMainLoad = kind === ((request ?? workload) === undefined ? "write" : "request");
   const isOver = (): boolean => Date.now() > (samplingEndsAt ?? Infinity);
   const timed = new TimedRequests(bed.rig, { ...source, seed: session.plan.seed, pause, isOver });
   // Counting slows the simulator, so a range does it only on request.
   const isCounted = isMainLoad && (experiment.isCounted === true || experiment.isAsked === true);
-  const bandwidthSince = isCounted ? await watchBandwidth(experiment, timed) : null;
+  let bandwidthSince = isCounted ? await watchBandwidth(experiment, timed) : null;
   const ownMs = kind === "request" ? (request?.ownMs ?? 0) : 0;
   const leadIn = Math.floor(LEAD_IN_S * (rate ?? 0));
   const keep = (count: number): void => {
@@ -130,6 +162,12 @@ async function sample(
     if (kind === "request") point.requests = { ms, ownMs, failed: timed.failed };
     else point[`${kind}sMs`] = ms;
   };
+  const stopCounting = async (): Promise<void> => {
+    const bandwidth = await bandwidthSince?.();
+    bandwidthSince = null;
+    if (bandwidth) point.bandwidth = bandwidth;
+  };
+  let hasCapacity = false;
   let goal = nextLook(experiment, point, kind, 0);
   const stopReporting = reportProgress(experiment, { kind, timed, ownMs, goal: () => goal ?? 0 });
   try {
@@ -137,17 +175,52 @@ async function sample(
       const count: number = leadIn + goal;
       await watch(() => timed.runTo(count));
       keep(goal);
+      if (!hasCapacity && isQueueing(kind, point)) {
+        await timed.finish();
+        await stopCounting();
+        await requireCapacity(experiment, source, latenciesOf(kind, point));
+        hasCapacity = true;
+      }
       const isCutShort: boolean = timed.endedInOrder < count;
       if (isCutShort) point.isOutOfTime = true;
       goal = isCutShort ? null : nextLook(experiment, point, kind, goal);
     }
     await timed.finish();
+  } catch (error: unknown) {
+    keep(Infinity);
+    if (!(error instanceof Backlogged)) throw error;
+    point.reachedPerSecond = error.reached;
+    // Where the simulator decides, this machine's capacity is no answer and the checks go on.
+    if (!bed.isRealTime || experiment.basis?.source !== "simulated") throw error;
   } finally {
     stopReporting();
     timed.close();
-    const bandwidth = await bandwidthSince?.();
-    if (bandwidth) point.bandwidth = bandwidth;
+    await stopCounting();
   }
+}
+
+/**
+ * A queue that grows slowly may be chance. Clients that never pause show the capacity itself.
+ * @throws Backlogged if that is below the rate
+ */
+async function requireCapacity(
+  experiment: Experiment,
+  source: Pick<RequestSource, "seat" | "next">,
+  { ms, ownMs }: ReturnType<typeof latenciesOf>,
+): Promise<void> {
+  const { rate = 0 } = experiment;
+  const earlyMs = quantile(ms.slice(0, Math.ceil(ms.length / 4)), 0.5) - ownMs;
+  const clients = Math.max(
+    CAPACITY.fewestClients,
+    Math.ceil((CAPACITY.factor * rate * earlyMs) / 1_000),
+  );
+  const { perSecond } = await closedLoopRate(
+    experiment,
+    source,
+    clients,
+    CAPACITY.rounds * clients,
+  );
+  if (perSecond < rate) throw new Backlogged(rate, perSecond);
 }
 
 interface Phase {
@@ -164,7 +237,7 @@ function reportProgress({ onStep }: Experiment, { kind, timed, ownMs, goal }: Ph
     const sofar = timed.latencies.slice(0, timed.endedInOrder);
     const at = (share: number): string => describeTime(ownMs + quantile(sofar, share));
     const figures = sofar.length === 0 ? "" : `; provisional median ${at(0.5)}, p95 ${at(0.95)}`;
-    onStep(`${kind}s: ${sofar.length} of ${goal()}${figures}`);
+    onStep(`${kind}s: ${sofar.length} of ${Math.max(sofar.length, goal())}${figures}`);
     timer = setTimeout(report, PROGRESS.everyMs);
   };
   let timer = setTimeout(report, PROGRESS.firstMs);

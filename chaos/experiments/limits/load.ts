@@ -4,6 +4,7 @@
  * can be checked after a failover. The "guest" is the application in the protected VM, by default a
  * small key-value store.
  */
+
 import { createHash } from "node:crypto";
 import type { HistoryLine, Micros } from "../../../harness/record/types.ts";
 import type { Rig, SiteName } from "../../../harness/rig/rig.ts";
@@ -12,6 +13,7 @@ import { type Choice, readBack } from "../../../harness/workload/choice.ts";
 import { VALUE_BYTES } from "../../../harness/workload/generator.ts";
 import type { Seat } from "../../../harness/workload/loops.ts";
 import { createRecorder, type Recorder } from "../../../harness/workload/recorder.ts";
+import { type DatabaseOptions, databaseOn } from "./database.ts";
 import type { Testbed } from "./testbed.ts";
 
 /** The pair stopped serving or did not recover: a finding, not a failure of the harness. */
@@ -20,12 +22,31 @@ export class Incomplete extends Error {
 }
 
 /** The requests fell ever further behind their rate. */
-export class Backlogged extends Incomplete {}
+export class Backlogged extends Incomplete {
+  /** The requests a second that were served meanwhile. */
+  readonly reached: number;
+
+  constructor(rate: number, reached: number) {
+    super(`it serves about ${Number(reached.toPrecision(3))} of the ${rate} requests a second`);
+    this.reached = reached;
+  }
+}
+
+export interface LoadOptions {
+  readonly valueBytes?: number | undefined;
+  /** The guest is the default one. */
+  readonly isCompacted?: boolean;
+  /** For a server that may lock rows: the most clients that write at once, each to its own key. */
+  readonly writers?: number;
+  readonly database?: DatabaseOptions;
+}
 
 /** A kind of request. `isRecorded` says whether it enters the history that the checker reads. */
 export interface Request {
   readonly isRecorded: boolean;
   readonly isReadBack?: boolean;
+  /** It goes to the guest itself, also where the other requests go to the database. */
+  readonly isDirect?: boolean;
   readonly choose: (index: number) => Choice;
 }
 
@@ -64,15 +85,19 @@ export class Load {
   readonly #overwrittenKeys: number;
   readonly #padding: string;
   readonly #fillerPadding = paddingOf(FILLER_BYTES);
+  readonly #database: DatabaseOptions | undefined;
   #keys = 0;
+  #overwrites = 0;
 
-  /** @param isCompacted the guest is the default one */
-  constructor(bed: Testbed, valueBytes = VALUE_BYTES, isCompacted = false) {
+  constructor(bed: Testbed, options: LoadOptions = {}) {
+    const { valueBytes = VALUE_BYTES, isCompacted = false, writers } = options;
+    this.#database = options.database;
     const mostBytes = isCompacted && valueBytes > VALUE_BYTES ? UNCOMPACTED_BYTES : Infinity;
     const keysWithin = ({ keys, bytes }: Record<"keys" | "bytes", number>): number =>
       Math.min(keys, Math.ceil(Math.min(bytes, mostBytes) / valueBytes));
     this.newKeysMax = keysWithin(NEW);
-    this.#overwrittenKeys = keysWithin(OVERWRITTEN);
+    this.#overwrittenKeys =
+      writers === undefined ? keysWithin(OVERWRITTEN) : Math.max(OVERWRITTEN.keys, 2 * writers);
     this.#padding = paddingOf(valueBytes);
     const now = (): Micros => bed.rig.now();
     this.#bed = bed;
@@ -91,20 +116,29 @@ export class Load {
     choose: () => writeOf(`k${this.#keys++}`, this.#padding),
   };
 
-  /** Rewrites a few keys, so that any number of writes fits into the guest. */
+  /**
+   * Rewrites a few keys, so that any number of writes fits into the guest. Each value is new, because
+   * a database may skip a write that changes nothing.
+   */
   readonly overwrite: Request = {
     isRecorded: false,
-    choose: (index) => writeOf(`o${index % this.#overwrittenKeys}`, this.#padding),
+    choose: (index) =>
+      writeOf(`o${index % this.#overwrittenKeys}`, this.#padding, `${this.#overwrites++}.`),
   };
 
   /** Large writes, to put data on the disks quickly. */
   readonly filler: Request = {
+    isDirect: true,
     isRecorded: false,
     choose: (index) => writeOf(`f${index}`, this.#fillerPadding),
   };
 
   /** Shrinks the filler's values, whose old blocks stay on the disks. */
-  readonly emptier: Request = { isRecorded: false, choose: (index) => writeOf(`f${index}`, "") };
+  readonly emptier: Request = {
+    isDirect: true,
+    isRecorded: false,
+    choose: (index) => writeOf(`f${index}`, ""),
+  };
 
   readonly read: Request = {
     isRecorded: false,
@@ -114,11 +148,13 @@ export class Load {
   /**
    * What a client needs to send this kind of request: a recorder and a way to connect from `site`.
    */
-  seatOf({ isRecorded, isReadBack = false }: Request, site: SiteName): Seat {
-    return {
-      recorder: isRecorded ? this.#recorded : this.#unrecorded,
-      dial: (events) => this.#bed.connect(site, { ...events, isReadBack }),
-    };
+  seatOf({ isRecorded, isReadBack = false, isDirect }: Request, site: SiteName): Seat {
+    const recorder = isRecorded ? this.#recorded : this.#unrecorded;
+    const dial: Seat["dial"] = (events) => this.#bed.connect(site, { ...events, isReadBack });
+    if (this.#database === undefined || isDirect === true) return { recorder, dial };
+    const clock = this.#bed.rig.clientClock;
+    const store = { clock, dial, valueBytes: this.#padding.length, logKey: "o0" };
+    return { recorder, dial: databaseOn(store, this.#database) };
   }
 
   /** Reads every key that `write` used. */
@@ -126,6 +162,7 @@ export class Load {
     const request: Request = {
       isRecorded: true,
       isReadBack: true,
+      isDirect: true,
       choose: (index) => readBack("read", `k${index}`),
     };
     await this.run(request, { site, inFlight: 32, count: this.#keys });
@@ -177,8 +214,8 @@ export async function untilDone(
   }
 }
 
-function writeOf(key: string, padding: string): Choice {
-  return { f: "write", key, value: key + padding.slice(key.length), role: "load" };
+function writeOf(key: string, padding: string, start = key): Choice {
+  return { f: "write", key, value: start + padding.slice(start.length), role: "load" };
 }
 
 /** Pseudo-random text, because a database would compress repeats and send fewer bytes. */

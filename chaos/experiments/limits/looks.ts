@@ -48,13 +48,19 @@ export function nextLook(
   taken: number,
 ): number | null {
   if (isAdaptive !== true) return taken === 0 ? samples : null;
+  const isInBatch = kind !== "request" && (basis?.batch?.[`${kind}s`] ?? 0) > 0;
   const own = objectives.filter(({ metric }) =>
-    metric.kind === "throughput" ? kind === "write" : metric.kind === kind,
+    metric.kind === "throughput"
+      ? kind === "write"
+      : metric.kind === kind || (metric.kind === "request" && isInBatch),
   );
   const steady = Math.ceil(OPEN_LOOP_MIN_S * (point.openLoop?.perSecond ?? 0));
   if (own.length === 0 || (bed.isRealTime && isOnlyShown(point, kind, basis)))
     return taken === 0 ? Math.max(FEW_SAMPLES, kind === "read" ? 0 : steady) : null;
   if (taken === 0) return Math.max(steady, Math.min(FIRST_LOOK, samples));
+  // A mean depends on rare waits, which its first samples may lack.
+  const isMean = isInBatch || own.some(({ metric }) => "isMean" in metric);
+  if (isMean && taken < samples && point.isPlain !== true) return samples;
   const judgements = own.map((objective) => judge(point, objective, basis));
   if (judgements.every(({ answer }) => answer === "no")) return null;
   // Simulated time is cheap, so there a point takes its usual samples before it may pass.

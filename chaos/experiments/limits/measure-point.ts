@@ -6,29 +6,30 @@
 
 import { median } from "simple-statistics";
 import { isEmbeddedProxy } from "../../../harness/bed/proxy/toxics.ts";
+import { usesRealSites } from "../../../harness/record/beds.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { hostedGuestOf, systemOf } from "../../../harness/systems/registry.ts";
 import { bootMsOf } from "../../../harness/systems/vm/guests/registry.ts";
 import type { Measurement } from "../../../reports/limits/sweep.ts";
 import { withGuestRate } from "../../plan/rate.ts";
-import { countRoundTrips, isPlain, timeWithoutDistance } from "./calibration.ts";
+import { countRoundTrips, inOnePlace, isPlain, timeWithoutDistance } from "./calibration.ts";
 import { applyFlushTimes, impaired } from "./conditions.ts";
 import type { Experiment, Trial } from "./experiment.ts";
 import { countFailovers } from "./failovers.ts";
-import { measureOperations, measureRequests, prepareRequests } from "./latency.ts";
-import { Backlogged, Incomplete } from "./load.ts";
+import { measureOperations, measureRequests, prepareRequests, writesOf } from "./latency.ts";
+import { Incomplete } from "./load.ts";
 import { replayOutages } from "./outage-trial.ts";
 import { driftOf, MachineWatch } from "./overload.ts";
 import { addFigures, checkTimedWrites } from "./point-checks.ts";
 import { countLoad, measureResync } from "./resync-trial.ts";
 import { loseActiveSite, losePrimarySite, untilRedundant } from "./site-loss.ts";
+import { clientCountsOf, measureThroughput, USUAL_CLIENTS } from "./throughput.ts";
 import { offeredBy } from "./workload-requests.ts";
 
 const ROUND_TRIPS = 15;
 const IDLE_US = 200_000;
 /** Real hosts need thousands of requests until their hot code is optimised. */
 const WARM_UP_MS = 1_200;
-const THROUGHPUT = { inFlight: 32, rounds: 20, lossyRounds: 100, minMs: 1_000 } as const;
 
 export function emptyPoint(experiment: Experiment): Measurement {
   const spec = experiment.session.plan.topology;
@@ -84,15 +85,6 @@ export async function measurePoint(
   } catch (error: unknown) {
     if (!(error instanceof Incomplete)) throw error;
     point.incomplete = error.message;
-    // The simulator shows whether the link carries the rate. This machine's capacity is no answer.
-    if (
-      error instanceof Backlogged &&
-      experiment.bed.isRealTime &&
-      experiment.basis?.source === "simulated"
-    ) {
-      point.incomplete = `this machine cannot serve ${experiment.rate} requests a second`;
-      point.isUnchecked = true;
-    }
     await settle(experiment);
   }
   addFigures(point, await session.judge(spec.dr === undefined ? "redundant" : "served"), session);
@@ -189,7 +181,9 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
     await rig.real?.calibrate();
     await applyFlushTimes(experiment);
     if (basis !== undefined)
-      point.withoutDistance = await timeWithoutDistance(experiment, requests);
+      point.withoutDistance = await timeWithoutDistance(experiment, requests, () => {
+        point.isSaturatedWithoutDistance = true;
+      });
     before = await roundTrip();
     point.rttBeforeMs = before;
     point.rttAfterMs = before;
@@ -197,9 +191,9 @@ async function measureSteadyState(experiment: Experiment, point: Measurement): P
       const watched = bed.isRealTime ? watchedBy(machine, experiment, point) : experiment;
       if (canWrite(experiment)) await measureOperations(watched, point);
       if (requests !== null) await measureRequests(watched, point, requests);
-      if (canWrite(experiment) && experiment.isLatencyOnly !== true)
-        point.writesPerSecondAt32 = await measureThroughput(experiment);
     });
+    if (canWrite(experiment) && experiment.isLatencyOnly !== true)
+      await addThroughputs(experiment, point);
   } finally {
     if (bed.isRealTime) point.overload = machine.overload(0);
     point.falseFailovers = countFailovers(rig, startedAt);
@@ -234,16 +228,19 @@ async function warmUp({ bed, load, session }: Experiment): Promise<void> {
   await load.run(load.overwrite, { ...loop, minMs });
 }
 
-/** Writes a second. */
-async function measureThroughput(experiment: Experiment): Promise<number> {
-  const { bed, load, samples, impairment, objectives = [] } = experiment;
-  const { inFlight, rounds, lossyRounds } = THROUGHPUT;
-  // Stalls are rare and long, so a lossy link needs many more rounds for a steady mean.
-  const isAsked = objectives.some(({ metric }) => metric.kind === "throughput");
-  const many = Math.min(samples, isAsked ? 10_000 : lossyRounds);
-  const count = inFlight * ((impairment?.lossPercent ?? 0) > 0 ? many : rounds);
-  const began = bed.rig.now();
-  const minMs = bed.isRealTime ? THROUGHPUT.minMs : 0;
-  const { length } = await load.run(load.overwrite, { inFlight, count, site: "a", minMs });
-  return (length * 1e6) / (bed.rig.now() - began);
+/** Those that an objective names are also measured without distance. */
+async function addThroughputs(experiment: Experiment, point: Measurement): Promise<void> {
+  const asked = clientCountsOf(experiment.objectives);
+  const writes = writesOf(experiment);
+  for (const clients of new Set([USUAL_CLIENTS, ...asked])) {
+    const found = await impaired(experiment, () => measureThroughput(experiment, writes, clients));
+    if (clients === USUAL_CLIENTS) point.writesPerSecondAt32 = found.perSecond;
+    if (!asked.includes(clients)) continue;
+    point.throughputs = [...(point.throughputs ?? []), found];
+    if (experiment.isAsked !== true || usesRealSites(experiment.bed.rig.bed)) continue;
+    const near = await inOnePlace(experiment, () =>
+      measureThroughput({ ...experiment, impairment: null }, writes, clients),
+    );
+    found.withoutDistance = near.perSecond;
+  }
 }

@@ -4,7 +4,7 @@
  * extrapolated to `--data-size`.
  */
 import { isSimulated } from "../../../harness/record/beds.ts";
-import { PAYLOAD_SHARE } from "../../../harness/record/tcp.ts";
+import { PAYLOAD_SHARE, SEGMENT_BYTES } from "../../../harness/record/tcp.ts";
 import type { Micros } from "../../../harness/record/types.ts";
 import { type ClusterSpec, has, type Rig } from "../../../harness/rig/rig.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
@@ -38,6 +38,9 @@ const NEED = { requests: 20, seconds: 1 } as const;
 const PATIENCE_US = 60_000_000;
 /** The load starts this long before the copy. What it writes until then is copied uncounted. */
 const HEAD_START_US = 50_000;
+
+/** TCP's window has shown its mean after this many lost packets. */
+const LOSSES_TO_SETTLE = 100;
 
 type Source = ReturnType<typeof writesOf>;
 
@@ -108,7 +111,7 @@ export async function measureResync(
     BLOCK_SIZE *
     (rig.giveUsedDisk?.(standby, Math.ceil(bytes / BLOCK_SIZE)) ??
       (await rig.replaceDisk(standby, null)));
-  return impaired(experiment, async () => {
+  return impaired(withSettledLoss(experiment, copiedBytes), async () => {
     const openedAt = await untilEvent(rig, await rig.start(standby), "session", "open");
     await rig.until(openedAt + 1_000 * timingOf(spec).rejoin - HEAD_START_US);
     const requests = new TimedRequests(rig, { ...source, rate, seed: spec.seed });
@@ -125,6 +128,17 @@ export async function measureResync(
       requests.close();
     }
   });
+}
+
+/**
+ * A copy that meets only a few losses has a rate by chance. It is then timed without any, and the
+ * estimate takes the effect of the loss from TCP's steady rate.
+ */
+function withSettledLoss(experiment: Experiment, bytes: number): Experiment {
+  const { impairment } = experiment;
+  const losses = ((impairment?.lossPercent ?? 0) / 100) * (bytes / SEGMENT_BYTES);
+  if (impairment === null || losses >= LOSSES_TO_SETTLE) return experiment;
+  return { ...experiment, impairment: { ...impairment, lossPercent: 0 } };
 }
 
 type Timing = Pick<NonNullable<Measurement["resync"]>, "ms" | "lateRates">;

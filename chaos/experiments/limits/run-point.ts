@@ -23,12 +23,14 @@ import { withoutBurst } from "../../plan/workloads.ts";
 import { recordIn } from "../../run/run-record.ts";
 import { ScriptedSession } from "../../run/scripted-session.ts";
 import { loadOf, planOf } from "../../run/suite/options.ts";
+import { hardwareWithin } from "./default-hardware.ts";
 import type { Method } from "./experiment.ts";
 import { writeDisks } from "./failed-point.ts";
-import { Load } from "./load.ts";
+import { Load, type LoadOptions } from "./load.ts";
 import { emptyPoint, measurePoint } from "./measure-point.ts";
 import { markUnchecked } from "./point-checks.ts";
 import { type Context, startTestbed } from "./testbed.ts";
+import { clientCountsOf } from "./throughput.ts";
 import { offeredBy } from "./workload-requests.ts";
 
 export interface PointJob extends Method {
@@ -77,7 +79,9 @@ export async function runPoint(
   const timeUp =
     endsAt === undefined ? null : AbortSignal.timeout(Math.max(0, Math.ceil(endsAt - began)));
   const signal = timeUp === null ? context.signal : AbortSignal.any([context.signal, timeUp]);
-  const started = await startTestbed(plan, { ...context, signal, env, runDir });
+  // The database spends the processing time itself, outside its log.
+  const processingMs = job.isDatabase === true ? 0 : undefined;
+  const started = await startTestbed(plan, { ...context, signal, env, runDir }, processingMs);
   const samplingEndsAt =
     endsAt && endsAt - closingMs(endsAt - began, Date.now() - began, started.isRealTime);
   let session: ScriptedSession;
@@ -90,7 +94,7 @@ export async function runPoint(
     throw error;
   }
   const bed = { ...started, rig: session.rig };
-  const load = new Load(bed, job.valueBytes, hostedGuestOf(job.spec) === guestOf({}));
+  const load = new Load(bed, loadOptionsOf(job));
   const onStep = bed.isRealTime ? (context.onStep ?? context.onProgress) : undefined;
   const experiment = { ...job, session, bed, load, onStep, samplingEndsAt };
   const measurement = emptyPoint(experiment);
@@ -111,6 +115,18 @@ export async function runPoint(
     for (const line of load.history) writer.write(line);
     writer.close();
   }
+}
+
+export function loadOptionsOf(job: Method & Pick<PointJob, "spec">): LoadOptions {
+  const { spec, valueBytes, isDatabase, basis, request, objectives } = job;
+  const guest = hostedGuestOf(spec);
+  const { processingMs } = hardwareWithin(basis, request?.ownMs);
+  return {
+    valueBytes,
+    isCompacted: guest === guestOf({}),
+    ...(guest?.wasm === undefined && { writers: Math.max(0, ...clientCountsOf(objectives)) }),
+    ...(isDatabase === true && { database: { isLockstep: spec.level === 3, processingMs } }),
+  };
 }
 
 /** The time to keep for the site loss and the checks, which start the guest twice more. */

@@ -6,7 +6,7 @@
 
 import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
 import { ROUTE_FACTOR } from "../../../harness/record/fibre.ts";
-import { type ClusterSpec, type LinkDelay, RTO_MIN_MS } from "../../../harness/rig/rig.ts";
+import type { ClusterSpec, LinkDelay } from "../../../harness/rig/rig.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
@@ -22,6 +22,7 @@ import { parseSites, type Sites } from "../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { DR_RTT_MAX_MS, parseClusterSpec } from "../../plan/topology.ts";
 import { planOf } from "../../run/suite/options.ts";
+import { cautionsOf } from "./cautions.ts";
 import { samplesNeeded } from "./decision/samples.ts";
 import type { Method } from "./experiment.ts";
 import {
@@ -36,8 +37,8 @@ import {
   type SweepFlags,
 } from "./flags.ts";
 import { flushTimesOf, summaryOf } from "./flush/flush.ts";
-import { parseObjective } from "./objectives.ts";
-import { parseRequest, REQUEST_EXAMPLE } from "./request-shape.ts";
+import { CLIENTS_MAX, parseObjective } from "./objectives.ts";
+import { OPERATIONS_MAX, parseRequest, REQUEST_EXAMPLE } from "./request-shape.ts";
 import { offeredBy } from "./workload-requests.ts";
 
 export interface Settings {
@@ -71,6 +72,7 @@ export interface Settings {
     | "cautions"
     | "understood"
     | "guest"
+    | "isDatabase"
     | "canDr"
     | "assumptions"
     | "flushes"
@@ -130,6 +132,12 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
 /** The default time limit for a single distance. A range has none. */
 const ONE_DISTANCE_MS = 180_000;
 
+/** A longer request is estimated as a batch, unless `--rate` or `--samples` asks to repeat it. */
+const REPEATED_MAX = 100;
+/** Enough to meet a wait that one operation in a thousand has. */
+const OPERATIONS_OF_A_MEAN = 3_000;
+const BATCH_EXAMPLE = '--rtt 5ms --request "100000 commits" --objective "request avg < 15m"';
+
 function timeoutOf(spec: ClusterSpec): number {
   return systemOf(spec).timing.unnoticedMs?.(spec) ?? timingOf(spec).silence;
 }
@@ -139,19 +147,35 @@ function methodOf(
   workload: Method["workload"],
   cwd: string,
 ): Settings["method"] {
-  const request = flags.request === undefined ? undefined : parseRequest(flags.request);
-  if (request !== undefined && workload !== undefined)
+  const longest = (flags.rate ?? flags.samples) === undefined ? REPEATED_MAX : OPERATIONS_MAX;
+  const { request, batch } =
+    flags.request === undefined ? {} : parseRequest(flags.request, longest);
+  if (batch !== undefined && flags.rate !== undefined)
+    throw badFlag(
+      `a batch of over ${OPERATIONS_MAX} operations runs alone: leave out --rate`,
+      BATCH_EXAMPLE,
+    );
+  if (flags.request !== undefined && workload !== undefined)
     throw badFlag("give only one of --request and --workload", REQUEST_EXAMPLE);
-  const usual = (request ?? workload) === undefined ? "write p99 < 15ms" : "request p99 < 200ms";
+  const usual =
+    (flags.request ?? workload) === undefined ? "write p99 < 15ms" : "request p99 < 200ms";
   const objectives = objectivesOf(flags.objective ?? [usual]);
   const needed = Math.max(...objectives.map(({ metric }) => samplesNeeded(metric)));
-  const samples = read("samples", flags.samples ?? String(5 * Math.max(100, needed)));
+  const link = impairmentOf(flags);
+  const hasMean = batch !== undefined || objectives.some(({ metric }) => "isMean" in metric);
+  const fewest =
+    hasMean && link !== null
+      ? Math.ceil(OPERATIONS_OF_A_MEAN / (request?.operations.length ?? 1))
+      : 0;
+  const samples = read(
+    "samples",
+    flags.samples ?? String(Math.max(fewest, 5 * Math.max(100, needed))),
+  );
   if (samples < needed) {
     throw badFlag(`the objectives need at least ${needed} samples`, `--samples ${5 * needed}`);
   }
   const rate = flags.rate === undefined ? undefined : read("rate", flags.rate);
   const isAdaptive = flags.samples === undefined;
-  const link = impairmentOf(flags);
   // TCP handshakes are delayed only for a system without VMs. A VM's hosts keep their connections
   // open, and its clients are at its site.
   const impairment =
@@ -163,7 +187,8 @@ function methodOf(
   const flush = flags.flush === undefined ? undefined : flushTimesOf(flags.flush, cwd);
   const isCounted =
     (flags.rate ?? flags.bandwidth ?? flags.valueBytes ?? flags.dataSize) !== undefined;
-  const load = { request, workload, rate, valueBytes };
+  const isDatabase = hasCapability(flags, "pair") && (flags.guest ?? workload) === undefined;
+  const load = { request, batch, isDatabase, workload, rate, valueBytes };
   return { objectives, samples, isAdaptive, ...load, impairment, flush, isCounted };
 }
 
@@ -175,8 +200,6 @@ function descriptionOf(
   const { impairment, workload } = method;
   const request = flags.request ?? flags.workload;
   const hasLoss = (impairment?.lossPercent ?? 0) > 0;
-  const timeoutMs = readDuration(flags.failureTimeout ?? "0") ?? 0;
-  const isHasty = hasLoss && systemOf(flags).vms !== undefined && timeoutMs <= 2 * RTO_MIN_MS;
   const shown = ["ping", "rate", "bootMs", ...LINK_FLAGS, ...SITE_FLAGS] as const;
   const url = workload !== undefined && isUrl(workload.name) ? new URL(workload.name) : null;
   const given = flags.rtt === undefined ? "distance" : "rtt";
@@ -201,21 +224,20 @@ function descriptionOf(
     }),
     ...(method.flush && { flushes: summaryOf(method.flush) }),
     ...(flags.dataSize !== undefined && { dataBytes: read("dataSize", flags.dataSize) }),
-    cautions: [...(isHasty ? [HASTY] : []), ...(method.flush?.cautions ?? [])],
+    ...(method.isDatabase === true && { isDatabase: true }),
+    cautions: cautionsOf(flags, method),
   };
 }
 
-const HASTY = `A lost packet can stall a connection for over ${RTO_MIN_MS} ms, and so cause false failovers that a short test misses. Try --failure-timeout 1s.`;
-
 function requireMeasurable(
-  { objectives, request, workload, rate }: Settings["method"],
+  { objectives, workload, rate }: Settings["method"],
   system: SystemChoice,
   flags: SweepFlags,
 ): void {
   const { name, servers } = systemOf(system);
   const hasTakeover = servers?.hasTakeover;
   requireMeasured(objectives, {
-    hasRequest: (request ?? workload) !== undefined,
+    hasRequest: (flags.request ?? workload) !== undefined,
     hasRate: rate !== undefined,
     hasDataSize: flags.dataSize !== undefined,
   });
@@ -272,7 +294,7 @@ export function objectivesOf(texts: readonly string[]): readonly Objective[] {
     const objective = parseObjective(text);
     if (objective !== null) return objective;
     throw badFlag(
-      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write, read or request; p1 to p99.9), downtime and resync take < and a time with a unit.\nThroughput takes > and a number without commas.`,
+      `cannot read the objective ${JSON.stringify(text)}.\nLatency (write, read or request; avg, or p1 to p99.9), downtime and resync\ntake < and a time with a unit.\nThroughput (@1 to @${CLIENTS_MAX} clients) takes > and a rate: 2000/s or 100MB/s.`,
       '--objective "write p99 < 15ms"',
     );
   });

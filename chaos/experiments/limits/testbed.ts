@@ -46,16 +46,20 @@ export interface Context {
 export async function startTestbed(
   plan: Plan,
   { env, ssh, ...context }: Context & { readonly runDir: string },
+  processingMs?: number,
 ): Promise<Testbed> {
   const { bed, topology, scenario } = plan;
-  if (isSimulated(bed)) return simulatedTestbed(plan, context.runDir);
+  if (isSimulated(bed)) return simulatedTestbed(plan, context.runDir, processingMs);
   return testbedOf(await bedStarter(bed, { env, ssh })(topology, { ...context, scenario, plan }));
 }
 
-export async function simulatedTestbed(plan: Plan, runDir: string): Promise<Testbed> {
+export async function simulatedTestbed(
+  plan: Plan,
+  runDir: string,
+  processingMs: number = DEFAULT_HARDWARE.processingMs,
+): Promise<Testbed> {
   const { topology: spec, scenario } = plan;
   const { probePeriodMs } = plan.workload;
-  const { processingMs } = DEFAULT_HARDWARE;
   // A kill that waits for a host's next step would let the WAN drain, and understate the RPO.
   const kills = spec.dr === undefined ? {} : { killAtEffectPerMille: 0 };
   return testbedOf(

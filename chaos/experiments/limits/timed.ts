@@ -1,8 +1,9 @@
 /**
  * Sends requests and records their latencies. A request is a chain of operations. In a closed loop
- * one request runs at a time. In an open loop requests arrive as a Poisson process, whether or not
- * earlier ones have ended.
+ * each client has one request in flight. In an open loop requests arrive as a Poisson process,
+ * whether or not earlier ones have ended.
  */
+
 import { ABORTED, type Micros } from "../../../harness/record/types.ts";
 import type { Ending, SystemSession } from "../../../harness/rig/connection.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
@@ -11,6 +12,7 @@ import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import type { Seat } from "../../../harness/workload/loops.ts";
 import { createSlotPool, type Slot } from "../../../harness/workload/recorder.ts";
 import { FAILED_REQUEST_MS } from "../../../reports/limits/sweep.ts";
+import { BacklogWatch } from "./backlog.ts";
 import { Backlogged, untilDone } from "./load.ts";
 
 /** The operations of one request. Each starts when the one before has ended. */
@@ -26,6 +28,8 @@ export interface TimedOptions {
   next(): Chain;
   /** Requests a second, arriving at random. Undefined: one at a time. */
   readonly rate: number | undefined;
+  /** The clients of a closed loop. Default 1. */
+  readonly clients?: number;
   readonly seed: number;
   /** Asked before each request of a closed loop, which waits for the promise. */
   readonly pause?: (() => Promise<void> | null) | undefined;
@@ -40,8 +44,8 @@ interface Lane {
 }
 
 const CONNECTIONS = 32;
-/** With more requests in flight than this, the system cannot sustain the rate. */
-const BACKLOG_MAX = 4_096;
+/** The longest wait for the backlog of a saturated server. */
+const DRAIN_US = 10_000_000;
 const RETRY_US = 1_000;
 /** The number of distinct random values behind the gaps between arrivals. */
 const DRAWS = 2 ** 30;
@@ -65,19 +69,27 @@ export class TimedRequests {
   #isArriving = false;
   #isOver = false;
   #replies = 0;
+  /** Counts the starts of the open loop, so that a timer of an earlier one does not go on. */
+  #openings = 0;
   #isClosed = false;
+  #backlog: BacklogWatch | null = null;
+  /** The requests served a second, once the open loop has fallen behind. */
+  #reached: number | null = null;
 
   constructor(rig: Rig, options: TimedOptions) {
-    const { seat, rate, seed } = options;
+    const { seat, rate, seed, clients = 1 } = options;
     const random = forkRandom(seed, "arrivals");
     this.#rig = rig;
     this.#options = options;
     this.#slots = createSlotPool(seat.recorder);
     this.#gapUs = () => (-1e6 * Math.log((1 + random.below(DRAWS)) / DRAWS)) / (rate ?? 1);
-    this.#lanes = Array.from({ length: rate === undefined ? 1 : CONNECTIONS }, () => ({
-      session: seat.dial({}),
-      inFlight: 0,
-    }));
+    this.#lanes = Array.from(
+      { length: rate === undefined ? Math.min(clients, CONNECTIONS) : CONNECTIONS },
+      () => ({
+        session: seat.dial({}),
+        inFlight: 0,
+      }),
+    );
   }
 
   /** Requests that are only partly done count by their share. */
@@ -94,8 +106,9 @@ export class TimedRequests {
     const isOpen = (): boolean => this.#lanes.every(({ session }) => session.isOpen());
     await untilDone(this.#rig, isOpen, () => 0);
     this.#isArriving = this.#options.rate !== undefined;
-    if (this.#isArriving) this.#openLoop(this.#rig.now());
-    else this.#closedLoop(count);
+    this.#backlog ??= new BacklogWatch(this.#rig.now());
+    if (this.#isArriving) this.#openLoop(this.#rig.now(), ++this.#openings);
+    else for (let left = this.#options.clients ?? 1; left > 0; left -= 1) this.#closedLoop(count);
   }
 
   /**
@@ -119,14 +132,17 @@ export class TimedRequests {
   }
 
   async #until(isDone: () => boolean): Promise<void> {
-    const isBehind = (): boolean => this.#started - this.#ended > BACKLOG_MAX;
+    const isBehind = (): boolean => this.#reached !== null;
     await untilDone(
       this.#rig,
       () => isDone() || isBehind(),
       // An open loop that waits for its next arrival has not stalled.
       () => (this.#started === this.#ended ? this.#rig.now() : this.#replies),
     );
-    if (isBehind()) throw new Backlogged(`it cannot serve ${this.#options.rate} requests a second`);
+    if (this.#reached === null) return;
+    this.#isArriving = false;
+    await this.#rig.waitFor(() => this.#ended === this.#started, this.#rig.now() + DRAIN_US);
+    throw new Backlogged(this.#options.rate ?? 0, this.#reached);
   }
 
   #closedLoop(count: number): void {
@@ -138,14 +154,22 @@ export class TimedRequests {
   }
 
   /** A request is timed from when it was due, so a late start counts against it. */
-  #openLoop(from: Micros): void {
+  #openLoop(from: Micros, opening: number): void {
+    if (opening !== this.#openings) return;
     const clock = this.#rig.clientClock;
     let due = from;
     for (; due <= clock.now(); due += Math.round(this.#gapUs())) {
       if (!this.#isArriving || this.#isClosed) return;
       this.#start(due, () => undefined);
+      this.#reached ??=
+        this.#backlog?.check({
+          at: clock.now(),
+          started: this.#started,
+          ended: this.#ended,
+          served: this.requestsServed,
+        }) ?? null;
     }
-    clock.after(Math.max(0, due - clock.now()), () => this.#openLoop(due));
+    clock.after(Math.max(0, due - clock.now()), () => this.#openLoop(due, opening));
   }
 
   #start(due: Micros, done: () => void): void {

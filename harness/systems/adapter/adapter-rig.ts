@@ -5,6 +5,7 @@
  * rig.
  */
 
+import { onlyGreets } from "../../bed/local/link-probe.ts";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -276,7 +277,9 @@ export class AdapterSystem implements Launcher {
     invariant(link !== undefined, "round trips are measured on a link of the cluster");
     const { linksAt, geography } = this.#bed.links;
     const { delayMs = 0 } = linksAt(geography).find((link) => link.id === id) ?? link;
-    return roundTripsOf(this.#bed.links.probeTargetOf(id), count, 2 * delayMs);
+    // A greeting crosses the link only once, so another port of the same two nodes stands in.
+const targets = [link, ...this.#bed.plan.links].filter(({ dialler, listener }) => dialler === link.dialler && listener === link.listener).map((own) => this.#bed.links.probeTargetOf(own.id));
+return roundTripsOf(targets.find((target) => !onlyGreets(target)) ?? this.#bed.links.probeTargetOf(id), count, 2 * delayMs);
   }
 
   async teardown(): Promise<readonly string[]> {

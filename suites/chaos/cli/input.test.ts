@@ -27,7 +27,7 @@ await t.test("every reader of a time or a distance takes the same spellings", as
       v.parse(duration({ fractions: true }), text),
       read("bootMs", text),
       parseObjective(`downtime < ${text}`)?.bound,
-      parseRequest(`1 write, ${text}`).ownMs,
+      parseRequest(`1 write, ${text}`).request?.ownMs,
     ];
     t.same(new Set(readings), new Set([ms]), text);
     t.match(text, new RegExp(DURATION_PATTERN, "u"), "editors accept it too");

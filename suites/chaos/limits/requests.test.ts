@@ -10,7 +10,7 @@ import { inShell } from "../cli/here.ts";
 import { ask } from "./support.ts";
 
 await t.test("a request is read in the order given", async (t) => {
-  t.same(parseRequest("1 Read, 0.1s + 2 commits, and 5 ms"), {
+  t.same(parseRequest("1 Read, 0.1s + 2 commits, and 5 ms").request, {
     operations: ["read", "write", "write"],
     ownMs: 105,
   });
@@ -18,7 +18,7 @@ await t.test("a request is read in the order given", async (t) => {
 
 await t.test("requests and rates are read as people write them", async (t) => {
   const shapeOf = (text: string): string => {
-    const { operations, ownMs } = parseRequest(text);
+    const { operations = [], ownMs } = parseRequest(text).request ?? {};
     return `${operations.map((kind) => kind[0]).join("")} ${ownMs}`;
   };
   t.same(["2 writes 3 reads 40ms", "2 transactions", "2 inserts, 1 select"].map(shapeOf), [

@@ -2,10 +2,11 @@
  * Computes how much of the link between the sites the load uses, and how long a resync takes on the
  * remaining bandwidth. The pair of hosts has no redundancy until a resync ends.
  */
+import { steadyRate } from "../../../../harness/bed/tcp/steady-rate.ts";
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import type { LinkUse, ResyncTimes } from "../../../../reports/limits/curves.ts";
 import type { Measurement } from "../../../../reports/limits/sweep.ts";
-import { between, exact, type Figure } from "./figure.ts";
+import { between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
 
 const OUTAGE_S = 3_600;
@@ -24,8 +25,34 @@ export function isLinkFull(point: Measurement): boolean {
   return (linkUseOf(point)?.share ?? 0) >= 1;
 }
 
-/** The steady rate of a resync in bytes a second. Null if none was timed. */
+/** What the mirror's connection carries in the long run at this point's loss. */
+export function tcpRateOf(point: Measurement): ReturnType<typeof steadyRate> {
+  const { modelledLoss, inexactLoss } = deciding(point);
+  return steadyRate(point.setRttMs, modelledLoss ?? inexactLoss?.percent ?? 0);
+}
+
+/** The payload bytes a second that can cross between the sites. */
+export function payloadRateOf(point: Measurement): number {
+  return Math.min((linkUseOf(point)?.link ?? Infinity) * PAYLOAD_SHARE, tcpRateOf(point).usual);
+}
+
+/**
+ * The steady rate of a resync in bytes a second. Null if none was timed. The timed copy shows what
+ * the hosts and the link allow. It is too short to show where TCP's window settles.
+ */
 export function resyncRateOf(point: Measurement): Figure | null {
+  const timed = timedRateOf(point);
+  const { usual, best } = tcpRateOf(point);
+  if (timed === null || usual === Infinity) return timed;
+  // The copy shares its connection with the load.
+  const loadBytes = point.openLoop === undefined ? 0 : (point.resync?.needed ?? 0) * PAYLOAD_SHARE;
+  const left = (bytes: number): number => Math.max(0, bytes - loadBytes);
+  const rate = mapped(timed, (bytes) => Math.min(bytes, left(usual)));
+  const gain = Math.min(intervalOf(timed).high, left(best)) - left(usual);
+  return between(rate, "tail", rate.value, rate.value + Math.max(0, gain));
+}
+
+function timedRateOf(point: Measurement): Figure | null {
   const { resync, openLoop } = point;
   if (resync === undefined) return null;
   if (resync.ms === null) return exact(0);

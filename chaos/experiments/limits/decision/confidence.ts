@@ -2,7 +2,7 @@
  * Computes distribution-free confidence bounds for a latency percentile. Slow samples often come in
  * bursts, so the sample count is first reduced to an effective number of independent samples.
  */
-import { sampleVariance } from "simple-statistics";
+import { mean, sampleVariance } from "simple-statistics";
 import type { Estimate } from "../../../../reports/limits/curves.ts";
 
 /** The accepted chance that a bound is wrong, each time that the samples are checked. */
@@ -49,6 +49,21 @@ export function estimatePercentile(
     high: above === 0 ? at(1) : at(Math.max(share, 1 - (above - 1) / count)),
     isBounded: count >= samplesToBound(share),
   };
+}
+
+/** Student's t for `RISK` and `BATCHES`. */
+const STANDARD_ERRORS = 2.54;
+
+/**
+ * The error is that of the means of batches, which are nearly independent even in a queue.
+ * @param samples in the order in which they started; not empty
+ */
+export function estimateMean(samples: readonly number[]): Estimate {
+  const value = mean([...samples]);
+  if (samples.length < BATCHES) return { value, low: 0, high: value, isBounded: false };
+  const error =
+    STANDARD_ERRORS * Math.sqrt(sampleVariance(partsOf(samples, BATCHES).map(mean)) / BATCHES);
+  return { value, low: value - error, high: value + error, isBounded: true };
 }
 
 /** The largest number of hits that `count` trials reach with a probability of `1 - RISK`. */

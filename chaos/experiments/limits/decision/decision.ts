@@ -5,6 +5,7 @@
  * A yes or a no must hold across the errors of the figure's parts. Any other result is "undecided",
  * with the error that is in the way and a remedy.
  */
+import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import {
   type Answer,
   DOUBTS,
@@ -16,16 +17,18 @@ import type { Objective } from "../../../../reports/limits/objective.ts";
 import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
 import { describeBitRate, describeTime } from "../../../../reports/limits/units.ts";
 import { TIMEOUT_MAX_MS } from "../../../plan/sites.ts";
-import { linkUseOf, resyncTimesOf } from "./capacity.ts";
+import { partsOf, roundTripsOf } from "./batch.ts";
+import { linkUseOf, resyncTimesOf, tcpRateOf } from "./capacity.ts";
 import { figureOf } from "./estimate.ts";
 import { type Figure, intervalOf, toEstimate } from "./figure.ts";
-import { deciding, partsOf } from "./latency-parts.ts";
+import { deciding } from "./latency-parts.ts";
 import { remedyFor } from "./remedies.ts";
 
 /** What every point must meet, whatever the objectives. */
 export const REQUIREMENTS = {
   safety: "data safety",
   bandwidth: "enough bandwidth",
+  rate: "keeping up with the rate",
   stability: "no false failover",
   service: "service and recovery",
   room: "room for a resync",
@@ -52,6 +55,8 @@ export function unmetRequirement(point: Measurement, basis?: Basis): Judgement |
   if (violation !== undefined) return ofRequirement(REQUIREMENTS.safety, "no", violation);
   const all = [
     ...judgeBandwidth(point, basis),
+    ...judgeRate(point, basis),
+    ...judgeMirroring(point, basis),
     ...judgeDisk(basis),
     ...(point.model === undefined ? [] : judgeService(point.model, basis)),
     ...judgeService(point, basis),
@@ -101,11 +106,49 @@ function judgeService(point: Measurement, basis?: Basis): readonly Judgement[] {
     const why = incomplete ?? "the cluster lost protection without a fault";
     return [broken(point, REQUIREMENTS.stability, why, basis)];
   }
-  if (incomplete === null) return [];
+  const isSaturated = model === undefined && point.reachedPerSecond !== undefined;
+  if (incomplete === null || isSaturated) return [];
   if (isUnchecked !== true && falseFailovers === 0)
     return [broken(point, REQUIREMENTS.service, incomplete, basis)];
   const doubt = isOutOfTime === true ? "time" : "missing";
   return [{ ...undecided(REQUIREMENTS.service, doubt, point, basis), why: incomplete }];
+}
+
+/** Empty unless the requests fell ever further behind `--rate`. */
+function judgeRate(point: Measurement, basis?: Basis): readonly Judgement[] {
+  const own = deciding(point);
+  const { reachedPerSecond, isSaturatedWithoutDistance, openLoop, requests, incomplete } = own;
+  if (reachedPerSecond === undefined) return [];
+  const no = ofRequirement(REQUIREMENTS.rate, "no", incomplete);
+  const open = (doubt: Doubt): Judgement => ({
+    ...undecided(REQUIREMENTS.rate, doubt, point, basis),
+    why: `${incomplete}, but ${DOUBTS[doubt]}`,
+  });
+  if (isSaturatedWithoutDistance === true) {
+    const isOtherHardware =
+      basis?.source === "calculated" ||
+      (basis?.source === "measured" && basis.stated !== undefined);
+    if (isOtherHardware) return [open("machine")];
+    return [isUsable(own) ? { ...no, isMissedWithoutDistance: true } : open("busy")];
+  }
+  // The same machine kept up without distance, and requests that take turns on the link cannot.
+  const trips = basis && roundTripsOf(requests === undefined ? "write" : "request", point, basis);
+  const onLink = ((openLoop?.perSecond ?? 0) * (trips?.value ?? 0) * point.setRttMs) / 1_000;
+  const isDistance = own.withoutDistance !== undefined && onLink >= 1;
+  return [isUsable(own) || isDistance ? no : open("busy")];
+}
+
+/** A write of the pair that takes no round trip is not durable at both sites when it returns. */
+function judgeMirroring(point: Measurement, basis?: Basis): readonly Judgement[] {
+  const trips = basis && point.level !== 0 ? roundTripsOf("write", point, basis) : null;
+  if (trips === null || intervalOf(trips).high > 0) return [];
+  const why = "the guest's writes did not wait for the other site";
+  return [
+    {
+      ...ofRequirement(REQUIREMENTS.safety, "undecided", why),
+      remedy: "Make the guest flush each write before it replies",
+    },
+  ];
 }
 
 /** A flush that is too rare for a short test still ends protection if the hosts give up on it. */
@@ -121,12 +164,28 @@ function judgeDisk(basis?: Basis): readonly Judgement[] {
   return [ofRequirement(REQUIREMENTS.stability, "no", why)];
 }
 
-/** Whether the load fits into the link. Empty unless both `--rate` and `--bandwidth` are given. */
+/** Whether the load fits into the link. Empty without `--rate`, or if nothing limits the link. */
 export function judgeBandwidth(point: Measurement, basis?: Basis): readonly Judgement[] {
   const use = linkUseOf(point);
-  if (use === null || use.share === null) return [];
+  if (use === null || deciding(point).openLoop === undefined) return [];
+  // A short test can end before rare losses have shrunk TCP's window.
+  if (
+    point.level !== 0 &&
+    (use.share ?? 0) < 1 &&
+    use.needed * PAYLOAD_SHARE > tcpRateOf(point).best
+  )
+    return [undecided(REQUIREMENTS.bandwidth, "tail", point, basis)];
+  if (use.share === null) return [];
   const why = `the load needs ${describeBitRate(use.needed)}, and the link has ${describeBitRate(use.link ?? 0)}`;
-  if (use.share >= 1) return [ofRequirement(REQUIREMENTS.bandwidth, "no", why)];
+  const { reachedPerSecond, incomplete } = deciding(point);
+  if (use.share >= 1)
+    return [
+      ofRequirement(
+        REQUIREMENTS.bandwidth,
+        "no",
+        reachedPerSecond === undefined ? why : `${why}; ${incomplete}`,
+      ),
+    ];
   if (use.share < 1 - BYTES_ERROR) return [ofRequirement(REQUIREMENTS.bandwidth, "yes", null)];
   return [undecided(REQUIREMENTS.bandwidth, "error", point, basis)];
 }
@@ -161,6 +220,8 @@ export function judge(point: Measurement, objective: Objective, basis?: Basis): 
     ...undecided(text, doubt, point, basis),
     remedy: remedyFor(doubt, point, basis, objective),
   });
+  const [saturated] = "percentile" in metric ? judgeRate(point, basis) : [];
+  if (saturated !== undefined) return { ...saturated, objective: text };
   const figure = figureOf(metric, point, basis, bound);
   if (figure === null)
     return open((point.isOutOfTime ?? point.model?.isOutOfTime) === true ? "time" : "missing");

@@ -1,12 +1,13 @@
-/** Estimates any objective's metric at one point, and the cost of its distance. */
+/** Estimates any objective's metric at one point. */
+
 import { mean, sampleStandardDeviation } from "simple-statistics";
-import type { Cost } from "../../../../reports/limits/curves.ts";
-import type { LatencyMetric, Metric } from "../../../../reports/limits/objective.ts";
+import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
+import { type Metric, meanOf } from "../../../../reports/limits/objective.ts";
 import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
-import { resyncRateOf } from "./capacity.ts";
-import { between, exact, type Figure, intervalOf, mapped, round } from "./figure.ts";
-import { deciding, partsOf, roundTripsOf } from "./latency-parts.ts";
-import { countsOf, unroundedTrips } from "./round-trips.ts";
+import { partsOf } from "./batch.ts";
+import { payloadRateOf, resyncRateOf } from "./capacity.ts";
+import { between, exact, type Figure, mapped } from "./figure.ts";
+import { countedTrips, deciding } from "./latency-parts.ts";
 import { latenciesOf, sampledLatency } from "./samples.ts";
 
 /** The error of a figure that is measured once. */
@@ -33,7 +34,7 @@ export function figureOf(
     if (rate === null || rate.value === 0) return null;
     return mapped(rate, (bytes) => (1_000 * (point.resync?.dataBytes ?? 0)) / bytes);
   }
-  if (metric.kind === "throughput") return throughputOf(metric.inFlight, point, basis);
+  if (metric.kind === "throughput") return throughputOf(metric, point, basis);
   if (basis === undefined) return sampledLatency(metric, point, { bound });
   const parts = partsOf(metric, point, basis, bound);
   if (parts !== null) return parts.total;
@@ -59,59 +60,80 @@ function unlessBusy(time: Figure, point: Measurement): Figure {
   return isUsable(point) ? time : between(time, "busy", point.setRttMs, time.value);
 }
 
-/** From the mean time of a write, which is moved by as much as the estimate moves the median. */
+type ThroughputMetric = Extract<Metric, { kind: "throughput" }>;
+
+/**
+ * From the mean time of a write. Part of that is the link's time for one write of each client, which
+ * no hardware shortens. The rest moves by as much as the estimate moves the median.
+ */
 function throughputOf(
-  inFlight: 1 | 32,
+  metric: ThroughputMetric,
   point: Measurement,
   basis: Basis | undefined,
 ): Figure | null {
+  const { inFlight } = metric;
   const own = basis === undefined ? point : deciding(point);
   const time = meanWriteTime(inFlight, own, basis?.source === "simulated" && own.isPlain === true);
-  if (time === null) return null;
-  const sampledMs = sampledLatency(WRITE_MEDIAN, own)?.value ?? 0;
-  const shiftMs = (figureOf(WRITE_MEDIAN, point, basis)?.value ?? sampledMs) - sampledMs;
-  return mapped(unlessBusy(time, own), (ms) => (1_000 * inFlight) / Math.max(0.001, ms + shiftMs));
+  if (time === null || (metric.isInMegabytes && basis?.valueBytes === undefined)) return null;
+  if (basis === undefined) return mapped(unlessBusy(time, own), (ms) => rateOf(metric, ms, basis));
+  const counted = own.throughputs?.find(({ clients }) => clients === inFlight)?.bytesEach ?? 0;
+  // Another system may send its copy later, or over several links.
+  const bytes = point.level === 0 ? 0 : Math.max(counted * PAYLOAD_SHARE, basis.valueBytes ?? 0);
+  const sendingMs = (1_000 * inFlight * bytes) / payloadRateOf(point);
+  const travelMs = (countedTrips("write", point, basis)?.value ?? 0) * point.setRttMs;
+  const linkMs = Math.max(sendingMs, travelMs);
+  const shiftMs = hardwareShiftOf(point, basis);
+  return mapped(unlessBusy(time, own), (ms) =>
+    rateOf(metric, linkMs + Math.max(0, ms - linkMs + shiftMs), basis),
+  );
 }
 
-function meanWriteTime(inFlight: 1 | 32, point: Measurement, isExact: boolean): Figure | null {
-  if (inFlight === 32) {
-    if (point.writesPerSecondAt32 === null) return null;
-    const eachMs = (1_000 * inFlight) / point.writesPerSecondAt32;
-    return isExact ? exact(eachMs) : measuredOnce(eachMs);
+/** The same with both sites in one place. Null if that was not measured. */
+export function throughputWithoutDistance(
+  metric: ThroughputMetric,
+  point: Measurement,
+  basis: Basis,
+): number | null {
+  const baseMs = partsOf(meanOf("write"), point, basis)?.base.value;
+  if (baseMs === undefined) return null;
+  if (metric.inFlight === 1) return rateOf(metric, baseMs, basis);
+  const near = deciding(point).throughputs?.find(
+    ({ clients }) => clients === metric.inFlight,
+  )?.withoutDistance;
+  if (near === undefined) return null;
+  return rateOf(
+    metric,
+    Math.max(baseMs, (1_000 * metric.inFlight) / near + hardwareShiftOf(point, basis)),
+    basis,
+  );
+}
+
+/** How much longer a write takes on the user's hardware than in the bed. */
+function hardwareShiftOf(point: Measurement, basis: Basis): number {
+  const sampledMs = sampledLatency(WRITE_MEDIAN, deciding(point))?.value ?? 0;
+  return (figureOf(WRITE_MEDIAN, point, basis)?.value ?? sampledMs) - sampledMs;
+}
+
+function rateOf(
+  { inFlight, isInMegabytes }: ThroughputMetric,
+  writeMs: number,
+  basis: Basis | undefined,
+): number {
+  const perSecond = (1_000 * inFlight) / Math.max(0.001, writeMs);
+  return isInMegabytes ? (perSecond * (basis?.valueBytes ?? 0)) / 1e6 : perSecond;
+}
+
+function meanWriteTime(inFlight: number, point: Measurement, isExact: boolean): Figure | null {
+  if (inFlight > 1) {
+    const asked = point.throughputs?.find(({ clients }) => clients === inFlight);
+    const perSecond = asked?.perSecond ?? (inFlight === 32 ? point.writesPerSecondAt32 : null);
+    if (perSecond === null) return null;
+    const eachMs = (1_000 * inFlight) / perSecond;
+    return (asked?.isExact ?? isExact) ? exact(eachMs) : measuredOnce(eachMs);
   }
   const { ms, openLoop } = latenciesOf("write", point);
   if (ms.length < 2 || openLoop !== undefined) return null;
   const meanMs = mean([...ms]);
   const errorMs = (2 * sampleStandardDeviation([...ms])) / Math.sqrt(ms.length);
   return between(exact(meanMs), "close", meanMs - errorMs, meanMs + errorMs);
-}
-
-/** Null if the round trips were not counted. They are counted first, so a short run has them too. */
-export function costOf(
-  metric: LatencyMetric,
-  bound: number | null,
-  point: Measurement,
-  basis: Basis,
-): Cost | null {
-  const trips = roundTripsOf(metric.kind, point, basis);
-  if (trips === null) return null;
-  const counts = countsOf(metric.kind, point, basis);
-  const distance = mapped(trips, (count) => count * point.setRttMs);
-  const parts = partsOf(metric, point, basis, bound ?? Infinity);
-  // The budget is for other hardware, whose disks may not hide any of the distance.
-  const addedMs = round(distance.value + Math.max(0, parts?.tail.value ?? 0));
-  return {
-    metric,
-    rttMs: point.setRttMs,
-    baseMs: parts && intervalOf(parts.base),
-    baseSource: basis.stated?.kind === metric.kind ? "stated" : basis.source,
-    roundTrips: intervalOf(trips),
-    countedRoundTrips: counts && round(unroundedTrips(counts)),
-    distanceMs: intervalOf(distance),
-    tailMs: parts && intervalOf(parts.tail),
-    totalMs: parts && intervalOf(parts.total),
-    addedMs,
-    budgetMs: bound === null ? null : round(bound - addedMs),
-    observedMs: sampledLatency(metric, point)?.value ?? null,
-  };
 }

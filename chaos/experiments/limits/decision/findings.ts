@@ -4,6 +4,7 @@
  * the round trip at which the first objective fails. If the user asked about one distance, it also
  * has the yes, no or undecided for that distance.
  */
+
 import { milesOfRtt } from "../../../../harness/record/fibre.ts";
 import { PAYLOAD_SHARE } from "../../../../harness/record/tcp.ts";
 import type {
@@ -28,9 +29,13 @@ import {
   isUsable,
   type Measurement,
   measuredRtt,
+  nearestTo,
   type Sweep,
 } from "../../../../reports/limits/sweep.ts";
+import { RTT_MAX_MS } from "../../../plan/choices.ts";
 import { linkUseOf, resyncTimesOf } from "./capacity.ts";
+import { explained } from "./causes.ts";
+import { concurrencyOf, costOf, throughputCostOf } from "./cost.ts";
 import {
   decide,
   judge,
@@ -42,7 +47,7 @@ import {
   unmetRequirement,
   worstOf,
 } from "./decision.ts";
-import { costOf, figureOf } from "./estimate.ts";
+import { figureOf } from "./estimate.ts";
 import { round, toEstimate } from "./figure.ts";
 import { fitLine, isOnCurve, limitOf, meets } from "./limit.ts";
 import { judgeInterruptions, judgeStretch, judgeWaits } from "./link-decision.ts";
@@ -71,17 +76,21 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
   };
   const asked = measured.find(({ setRttMs }) => setRttMs === askedRtt(sweep));
   if (asked === undefined) {
-    const cost = measured.flatMap((point) => mainCostOf(point, objectives, sweep) ?? []).at(-1);
+    const counted = measured.filter((point) => (point.model ?? point).counts !== undefined);
+    const shown =
+      curve.limit === null
+        ? counted.at(curve.outcome === "below" ? 0 : -1)
+        : nearestTo(curve.limit.rttMs, counted);
+    const cost = shown && mainCostOf(shown, objectives, sweep);
     const obstacle = obstacleOf(measured, objectives, sweep, curve);
     return { ...curve, decision: null, ...(cost && { cost }), ...(obstacle && { obstacle }) };
   }
   const decision = decisionOf(sweep, asked, objectives, curve);
   const stretch = sweep.stretchMeasurements?.find((point) => point.level === level);
-  const cost = mainCostOf(
-    decision.during === undefined ? asked : (stretch ?? asked),
-    objectives,
-    sweep,
-  );
+  const point = decision.during === undefined ? asked : (stretch ?? asked);
+  const cost = mainCostOf(point, objectives, sweep);
+  // The outages of a ping file rule out a yes on any hardware.
+  const isRuledOut = decision.estimate === null && (cost?.budgetMs ?? 0) > 0;
   const resync = resyncTimesOf(asked);
   const boundsMs = objectives.flatMap(({ metric, bound }) =>
     metric.kind === "resync" ? bound : [],
@@ -90,11 +99,15 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
     (1_000 * (sweep.dataBytes ?? 0)) / Math.min(...boundsMs) / PAYLOAD_SHARE,
   );
   const linkUse = linkUseOf(asked);
+  const concurrency = sweep.basis && concurrencyOf(asked, sweep.basis);
+  const throughput = sweep.basis && throughputCostOf(asked, objectives, sweep.basis);
   return {
     ...curve,
-    decision,
+    decision: explained(decision, { point, sweep, objectives, cost }),
     answers: answersOf(sweep, asked, objectives),
-    ...(cost && { cost }),
+    ...(cost && { cost: isRuledOut ? { ...cost, budgetMs: null } : cost }),
+    ...(concurrency && { concurrency }),
+    ...(throughput && { throughput }),
     ...(resync && { resync }),
     ...(resyncNeeds > 0 && { resyncNeeds }),
     ...(linkUse && { linkUse }),
@@ -145,7 +158,14 @@ function obstacleOf(
   curve: Omit<Curve, "decision">,
 ): Judgement | undefined {
   const judgements = measured.map((point) => decide(point, objectives, sweep.basis));
-  if (curve.outcome === "below") return judgements[0];
+  const [point] = measured;
+  if (curve.outcome === "below" && point && judgements[0])
+    return explained(judgements[0], {
+      point,
+      sweep,
+      objectives,
+      cost: mainCostOf(point, objectives, sweep),
+    });
   return (
     judgeCrossing(sweep, curve)[0] ?? judgements.findLast(({ answer }) => answer === "undecided")
   );
@@ -242,7 +262,9 @@ function calculatedReach(
       : asked.setRttMs + (bound - cost.totalMs.high) / trips;
   });
   const reach = Math.min(...reaches);
-  return Number.isFinite(reach) ? reach : null;
+  // Where the timeouts are not known, the longest link of the count is known to work.
+  const triedMs = Math.max(...Object.values(asked.counts ?? {}).map(({ farRttMs }) => farRttMs));
+  return Number.isFinite(reach) ? Math.min(reach, basis.rttMaxMs ?? triedMs, RTT_MAX_MS) : null;
 }
 
 /** Up to the last of the consecutive passing points, or to the limit's interval if that is farther. */
@@ -273,7 +295,9 @@ function estimatesOf(
   { basis }: Sweep,
 ): Point["estimates"] {
   const medians = objectives.flatMap(({ metric }) =>
-    "percentile" in metric ? { metric: { ...metric, percentile: 50 }, bound: Infinity } : [],
+    "percentile" in metric
+      ? { metric: { kind: metric.kind, percentile: 50 }, bound: Infinity }
+      : [],
   );
   const entries = [...medians, ...objectives].flatMap(({ metric, bound }) => {
     const figure = figureOf(metric, point, basis, bound);

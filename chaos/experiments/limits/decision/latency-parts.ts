@@ -7,21 +7,16 @@
  *
  * The test machine's own speed enters only where the base is measured.
  */
-import { min, quantile, sum } from "simple-statistics";
+
+import { mean, min, quantile, quantileSorted, sum } from "simple-statistics";
 import type { LatencyMetric, Timed } from "../../../../reports/limits/objective.ts";
 import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
 import { added, between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
 import { countsOf, extraTrips, wholeTrips } from "./round-trips.ts";
-import { latenciesOf, percentileOf, sampledLatency, samplesNeeded } from "./samples.ts";
+import { latenciesOf, sampledLatency, samplesNeeded, statisticOf } from "./samples.ts";
+import { type Base, beyondSpread, type Delays, delaysOf } from "./two-tails.ts";
 
 export type Parts = Readonly<Record<"base" | "tail" | "total", Figure>>;
-
-/** A time without distance that was not sampled. */
-interface Base {
-  readonly time: Figure;
-  /** The percentile less the median. Null if it is unknown. */
-  readonly spreadMs: number | null;
-}
 
 const MEDIAN = 50;
 
@@ -31,7 +26,7 @@ export function deciding(point: Measurement): Measurement {
 }
 
 /** Real processes have the last word. Where they allow the simulator's exact count, it is used. */
-export function roundTripsOf(kind: Timed, point: Measurement, basis: Basis): Figure | null {
+export function countedTrips(kind: Timed, point: Measurement, basis: Basis): Figure | null {
   const [real = null, simulated = null] = [point, deciding(point)].map((own) => {
     const counts = countsOf(kind, own, basis);
     return counts && wholeTrips(counts);
@@ -42,7 +37,7 @@ export function roundTripsOf(kind: Timed, point: Measurement, basis: Basis): Fig
 }
 
 /** Null without a count of round trips, or with too few samples. */
-export function partsOf(
+export function sampledParts(
   metric: LatencyMetric,
   point: Measurement,
   basis: Basis,
@@ -50,23 +45,23 @@ export function partsOf(
 ): Parts | null {
   const own = deciding(point);
   const counts = countsOf(metric.kind, own, basis);
-  const trips = roundTripsOf(metric.kind, point, basis);
+  const trips = countedTrips(metric.kind, point, basis);
   if (counts === null || trips === null) return null;
   const distance = mapped(trips, (count) => count * point.setRttMs);
   const given = givenBase(metric, point, basis, trips.value);
   const extra =
     own.isPlain === true && basis.source !== "simulated"
-      ? mapped(extraTrips(counts, metric.percentile), (count) => count * point.setRttMs)
+      ? mapped(extraTrips(counts, metric), (count) => count * point.setRttMs)
       : null;
   if (given !== null && extra !== null) {
-    const tail = beyondSpread(extra, given);
+    const tail = beyondSpread(extra, given, metric.percentile);
     const least = intervalOf(added(given.time, distance)).low;
     return { base: given.time, tail, total: { ...added(given.time, distance, tail), least } };
   }
   // The samples hold the round trips of the bed's link, which is never quite as long as asked. An
   // error in their number only moves time between the distance and the tail.
   const sampledTrips = wholeTrips(counts).value;
-  const linkMs = sampledTrips * linkRttOf(own);
+  const linkMs = linkTimeOf(metric.kind, own, sampledTrips);
   const restAt = (percentile: number): Figure | null => {
     const known = { trips: sampledTrips, ...(given === null && { bound }) };
     const figure = sampledLatency({ ...metric, percentile }, own, known);
@@ -76,7 +71,7 @@ export function partsOf(
   if (rest === null) return null;
   const reference = referenceOf(metric, own);
   if (given === null) {
-    const base = reference && percentileOf(reference, metric.percentile);
+    const base = reference && statisticOf(reference, metric);
     return {
       ...split(rest, base, extra, basis),
       total: { ...added(rest, exact(distance.value)), least: intervalOf(distance).low },
@@ -89,7 +84,7 @@ export function partsOf(
   const later = mapped(shift, (ms) => Math.max(0, ms));
   const tail = added(
     hiddenMs < 0 ? between(later, "base", hiddenMs, 0) : later,
-    beyondSpread(spread, given),
+    beyondSpread(spread, given, metric.percentile, linkDelays(metric, own, reference)),
   );
   const least = intervalOf(added(given.time, distance)).low + Math.min(0, hiddenMs);
   return {
@@ -99,9 +94,15 @@ export function partsOf(
   };
 }
 
-/** The round trip that was known while sampling, unless a busy machine may have lengthened it. */
-function linkRttOf(point: Measurement): number {
-  return isUsable(point) ? point.rttBeforeMs : Math.min(point.rttBeforeMs, point.rttAfterMs);
+/**
+ * The time of a request's round trips on the bed's link, as known while sampling. A busy machine
+ * lengthens the pings. On a clean link the fastest request measures the link too.
+ */
+function linkTimeOf(kind: Timed, point: Measurement, trips: number): number {
+  const { rttBeforeMs, rttAfterMs, isPlain } = point;
+  const { ms, ownMs } = latenciesOf(kind, point);
+  const pingedMs = trips * (isUsable(point) ? rttBeforeMs : Math.min(rttBeforeMs, rttAfterMs));
+  return isPlain === true && ms.length > 0 ? Math.min(pingedMs, min([...ms]) - ownMs) : pingedMs;
 }
 
 function referenceOf(metric: LatencyMetric, point: Measurement): readonly number[] | null {
@@ -149,12 +150,15 @@ function linkEffect(
       spread: between(whole, "base", 0, whole.value),
     };
   }
-  const ownUsual = percentileOf(reference, Math.min(MEDIAN, metric.percentile));
+  const ownUsual = statisticOf(reference, {
+    ...metric,
+    percentile: Math.min(MEDIAN, metric.percentile),
+  });
   const shift = added(
     usual,
     mapped(ownUsual, (ms) => -ms),
   );
-  const ownTail = intervalOf(percentileOf(reference, metric.percentile));
+  const ownTail = intervalOf(statisticOf(reference, metric));
   const less = (ms: number, ownMs: number): number =>
     Math.sqrt(Math.max(0, Math.max(0, ms) ** 2 - (ownMs - ownUsual.value) ** 2));
   const spread = mapped(whole, (ms) => less(ms, ownTail.value));
@@ -172,23 +176,27 @@ function linkEffect(
   };
 }
 
-/**
- * What the link's spread adds to a percentile of the base. The two vary independently, and seldom
- * peak together, so their spreads add in quadrature. A base of unknown spread counts as constant,
- * which gives the most.
- */
-function beyondSpread(link: Figure, { time, spreadMs }: Base): Figure {
-  const beyond = (linkMs: number, ownMs: number): number =>
-    Math.hypot(Math.max(0, linkMs), ownMs) - ownMs;
-  const tail = mapped(link, (ms) => beyond(ms, spreadMs ?? 0));
-  return spreadMs === null
-    ? between(tail, "spread", beyond(link.value, time.value), tail.value)
-    : tail;
+/** The samples around their median, with the bed's own spread taken out rank by rank. */
+function linkDelays(
+  metric: LatencyMetric,
+  point: Measurement,
+  reference: readonly number[] | null,
+): Delays {
+  if (metric.percentile <= MEDIAN || point.isPlain === true) return [];
+  const aroundMedian = (ms: readonly number[]): ((rank: number) => number) => {
+    const sorted = Array.from(Float64Array.from(ms).sort());
+    return (rank) => quantileSorted(sorted, rank) - quantileSorted(sorted, MEDIAN / 100);
+  };
+  const whole = aroundMedian(latenciesOf(metric.kind, point).ms);
+  const own = aroundMedian(reference ?? [0]);
+  return delaysOf(
+    (rank) => Math.sign(whole(rank)) * Math.sqrt(Math.max(0, whole(rank) ** 2 - own(rank) ** 2)),
+  );
 }
 
 /** Null where the base is part of the samples. */
 function givenBase(
-  { kind, percentile }: LatencyMetric,
+  { kind, percentile, isMean }: LatencyMetric,
   point: Measurement,
   basis: Basis,
   trips: number,
@@ -211,10 +219,10 @@ function givenBase(
   );
   const { ownMs, openLoop } = latenciesOf(kind, point);
   const count = kind === "request" ? (operations?.length ?? Math.max(1, trips)) : 1;
-  const diskMs = quantile(sums, percentile / 100);
+  const diskMs = isMean ? mean(sums) : quantile(sums, percentile / 100);
   const usualDiskMs = quantile(sums, MEDIAN / 100);
   const ms = ownMs + count * basis.processingMs + diskMs;
   // Under load each flush may first wait for the one in progress.
   const time = between(exact(ms), "base", ms, openLoop === undefined ? ms : ms + usualDiskMs);
-  return { time, spreadMs: Math.max(0, diskMs - usualDiskMs) };
+  return { time, spreadMs: isMean ? 0 : Math.max(0, diskMs - usualDiskMs) };
 }

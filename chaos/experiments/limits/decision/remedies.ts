@@ -45,6 +45,8 @@ export function remedyFor(
     stalls: "Run it with --bed local and FAULTLINE_TOXIPROXY=embedded",
     firewall: onLink,
     tail: onLink,
+    shape: onLink,
+    machine: "Lower --rate, or repeat it on a faster machine",
     missing:
       objective === undefined
         ? again

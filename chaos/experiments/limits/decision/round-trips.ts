@@ -2,8 +2,8 @@
  * Derives the round trips of a request from its latencies on two long links (`Count`). The
  * machine's own time is the same on both, so the result holds on any machine.
  */
-import { sum } from "simple-statistics";
-import type { Timed } from "../../../../reports/limits/objective.ts";
+import { mean, sum } from "simple-statistics";
+import type { LatencyMetric, Timed } from "../../../../reports/limits/objective.ts";
 import type { Basis, Count, Measurement } from "../../../../reports/limits/sweep.ts";
 import { estimatePercentile } from "./confidence.ts";
 import { added, between, exact, type Figure } from "./figure.ts";
@@ -48,7 +48,10 @@ export function wholeTrips(counts: readonly Count[]): Figure {
  * The round trips that a request takes beyond the usual ones, at this percentile. On the far link
  * an extra trip stands out from the machine's noise. Delays as long on the near link are noise.
  */
-export function extraTrips(counts: readonly Count[], percentile: number): Figure {
+export function extraTrips(
+  counts: readonly Count[],
+  { percentile, isMean }: LatencyMetric,
+): Figure {
   const at = (side: "nearMs" | "farMs", adjust: (extras: number[]) => number[]): number => {
     const each = counts.map((count) => {
       const usualMs = estimatePercentile(count[side], QUARTILE).value;
@@ -57,7 +60,7 @@ export function extraTrips(counts: readonly Count[], percentile: number): Figure
       );
       return adjust(extras.sort((left, right) => left - right));
     });
-    return quantileOfSum(each, percentile / 100);
+    return isMean ? sum(each.map(mean)) : quantileOfSum(each, percentile / 100);
   };
   const asSeen = (all: number[]): number[] => all;
   const atMost = (all: number[]): number[] => [...all, ...Array<number>(UNSEEN).fill(1)];

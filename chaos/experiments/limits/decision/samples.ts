@@ -13,7 +13,7 @@ import type {
   Timed,
 } from "../../../../reports/limits/objective.ts";
 import { isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
-import { estimatePercentile, samplesToBound } from "./confidence.ts";
+import { estimateMean, estimatePercentile, samplesToBound } from "./confidence.ts";
 import { between, exact, type Figure } from "./figure.ts";
 
 /**
@@ -66,8 +66,8 @@ export function samplesNeeded(metric: Metric): number {
 }
 
 /** @param ms not empty */
-export function percentileOf(ms: readonly number[], percentile: number): Figure {
-  const { value, low, high } = estimatePercentile(ms, percentile / 100);
+export function statisticOf(ms: readonly number[], { percentile, isMean }: LatencyMetric): Figure {
+  const { value, low, high } = isMean ? estimateMean(ms) : estimatePercentile(ms, percentile / 100);
   return between(exact(value), "close", low, high);
 }
 
@@ -81,7 +81,7 @@ export function sampledLatency(
   point: Measurement,
   known: { readonly bound?: number; readonly trips?: number } = {},
 ): Figure | null {
-  const { ms, ownMs, openLoop } = latenciesOf(metric.kind, point);
+  const { ms, ownMs } = latenciesOf(metric.kind, point);
   if (ms.length < samplesNeeded(metric)) return null;
   const { setRttMs, inexactLoss } = point;
   const usualMs = median([...ms]);
@@ -89,7 +89,9 @@ export function sampledLatency(
   const { bound = Infinity, trips = setRttMs === 0 ? 0 : (usualMs - ownMs) / setRttMs } = known;
   const overlap = overlapOf(metric.kind, point);
   const at = (share: number): Estimate => estimatePercentile(ms, share, { overlap, bound });
-  let figure = withLossError(at, metric.percentile / 100, trips, point);
+  let figure = metric.isMean
+    ? meanWithLossError(ms, point)
+    : withLossError(at, metric.percentile / 100, trips, point);
   const { value } = figure;
   if (inexactLoss?.by === "firewall")
     figure = between(
@@ -109,10 +111,35 @@ export function sampledLatency(
       value,
     );
   }
-  const waitsMs = ms.map((total) => total - ownMs);
-  const isQueueing =
-    openLoop !== undefined && isQueueGrowing(waitsMs, (1_000 * ms.length) / openLoop.perSecond);
-  return isQueueing ? { ...figure, isBounded: false, isQueueing } : figure;
+  return isQueueing(metric.kind, point)
+    ? { ...figure, isBounded: false, isQueueing: true }
+    : figure;
+}
+
+/** Whether a longer run would be slower still. */
+export function isQueueing(kind: Timed, point: Measurement): boolean {
+  const { ms, ownMs, openLoop } = latenciesOf(kind, point);
+  if (openLoop === undefined) return false;
+  if (point.reachedPerSecond !== undefined) return true;
+  return isQueueGrowing(
+    ms.map((total) => total - ownMs),
+    (1_000 * ms.length) / openLoop.perSecond,
+  );
+}
+
+/** The waits for lost packets are what lifts the mean above the quicker requests. */
+function meanWithLossError(ms: readonly number[], { modelledLoss = 0 }: Measurement): Figure {
+  const { value, low, high, isBounded } = estimateMean(ms);
+  const sampled = between({ ...exact(value), isBounded }, "close", low, high);
+  if (modelledLoss === 0) return sampled;
+  const quickMs = Math.min(value, estimatePercentile(ms, 0.25).value);
+  const waitMs = value - quickMs;
+  return between(
+    sampled,
+    "tail",
+    quickMs + waitMs / LOSS_WAIT_FACTOR,
+    quickMs + waitMs * LOSS_WAIT_FACTOR,
+  );
 }
 
 /** If slow requests are more frequent than in the model, a higher percentile of it applies. */

@@ -29,13 +29,21 @@ export function readMtr(lines: readonly string[], refuse: Refuse): Replies | nul
   if (hop === undefined) return null;
   if (other !== undefined) refuse(severalReports(2));
   const { fields, host = "", target = "", unread } = hop;
+  const textOf = (names: readonly string[]): string =>
+    names.map((name) => fields.get(name)).find(Boolean) ?? "";
   const field = (...names: string[]): number => {
-    const text = names.map((name) => fields.get(name)).find(Boolean) ?? "";
+    const text = textOf(names);
     // In a row that was cut short, the columns shift onto the address.
     return /^\d+[.,]?\d*%?$/.test(text) ? numberOf(text) : Number.NaN;
   };
-  const sent = field("Snt", "Sent");
-  const counted = fields.has("Drop") ? sent - field("Drop") : field("Recv", "Rcv");
+  // A count is whole, so a spreadsheet's separator in it can only be one of thousands.
+  const count = (...names: string[]): number => {
+    const text = textOf(names);
+    if (/^[1-9]\d{0,2}(?:[.,'’\s]\d{3})+$/.test(text)) return Number(text.replace(/\D/g, ""));
+    return Number.isInteger(field(...names)) ? field(...names) : Number.NaN;
+  };
+  const sent = count("Snt", "Sent");
+  const counted = fields.has("Drop") ? sent - count("Drop") : count("Recv", "Rcv");
   const isCounted = !Number.isNaN(counted);
   const received = isCounted ? counted : Math.round(sent * (1 - field("Loss%", "Loss", "%") / 100));
   const summary = { min: field("Best"), mean: field("Avg", "Avrg"), max: field("Wrst") };

@@ -1,0 +1,116 @@
+/**
+ * The ordinary database that `limits` describes unless a guest, system or workload is named. It
+ * stands between the clients and the key-value guest, which serves as its log on the mirrored disk.
+ *
+ * One flush runs at a time, and commits that arrive during it share the next. At Level 2 a read
+ * waits for no flush. At Level 3 it goes to the guest, whose replies wait for the standby.
+ */
+import type { Clock, DialOptions, Ending, SystemSession } from "../../../harness/rig/connection.ts";
+
+export interface DatabaseOptions {
+  readonly isLockstep: boolean;
+  /** The time of each statement, during which the log is free. */
+  readonly processingMs: number;
+}
+
+interface Store {
+  readonly clock: Clock;
+  readonly dial: (options: DialOptions) => SystemSession;
+  /** A flush of up to `valueBytes` keeps its own key. A larger one overwrites `logKey`. */
+  readonly valueBytes: number;
+  readonly logKey: string;
+}
+
+interface Commit {
+  readonly key: string;
+  readonly value: string;
+  readonly done: (ending: Ending) => void;
+}
+
+/** The largest value that the guest stores. */
+const RECORD_BYTES = 32_768;
+/** A large flush on a thin link takes long, and sending it again would not help. */
+const FLUSH_TIMEOUT_MS = 15_000;
+
+/** Returns the function that connects a client. The database runs while it has clients. */
+export function databaseOn(store: Store, options: DatabaseOptions): Store["dial"] {
+  let database: Database | null = null;
+  return (dialled) => {
+    if (database?.hasClients !== true) database = new Database(store, options);
+    return database.connect(dialled);
+  };
+}
+
+class Database {
+  readonly #store: Store;
+  readonly #options: DatabaseOptions;
+  readonly #guest: SystemSession;
+  readonly #clients = new Set<DialOptions>();
+  readonly #waiting: Commit[] = [];
+  #isFlushing = false;
+
+  constructor(store: Store, options: DatabaseOptions) {
+    this.#store = store;
+    this.#options = options;
+    const opened = (): void => {
+      for (const client of this.#clients) client.opened?.();
+    };
+    this.#guest = store.dial({ opened, timeoutMs: FLUSH_TIMEOUT_MS });
+  }
+
+  get hasClients(): boolean {
+    return this.#clients.size > 0;
+  }
+
+  connect(options: DialOptions): SystemSession {
+    const client = { ...options };
+    const processingUs = Math.round(1_000 * this.#options.processingMs);
+    this.#clients.add(client);
+    return {
+      isOpen: () => this.#guest.isOpen(),
+      invoke: (method, args, done) => {
+        const execute = (): void => this.#execute(method, args, done);
+        if (this.#store.clock.isReal) queueMicrotask(execute);
+        else this.#store.clock.after(processingUs, execute);
+      },
+      close: () => {
+        this.#clients.delete(client);
+        if (!this.hasClients) this.#guest.close();
+      },
+    };
+  }
+
+  #execute(method: string, args: readonly unknown[], done: Commit["done"]): void {
+    if (method === "write") {
+      this.#waiting.push({ key: String(args[0]), value: String(args[1]), done });
+      this.#flush();
+      return;
+    }
+    // The guest would hold the reply until the flush has ended. Timed reads are not checked.
+    const isCached = !this.#options.isLockstep && (this.#isFlushing || !this.#store.clock.isReal);
+    if (isCached) done({ kind: "ok", value: null });
+    else this.#guest.invoke(method, args, done);
+  }
+
+  #flush(): void {
+    const [first] = this.#waiting;
+    if (this.#isFlushing || first === undefined) return;
+    this.#isFlushing = true;
+    const commits = this.#waiting.splice(0);
+    const text = commits.map(({ value }) => value).join("");
+    const key = text.length <= this.#store.valueBytes ? first.key : this.#store.logKey;
+    const records = Math.max(1, Math.ceil(text.length / RECORD_BYTES));
+    const endings: Ending[] = [];
+    const written = (ending: Ending): void => {
+      if (endings.push(ending) < records) return;
+      this.#isFlushing = false;
+      this.#flush();
+      const worst = endings.find(({ kind }) => kind !== "ok") ?? ending;
+      for (const { done } of commits) done(worst);
+    };
+    for (let index = 0; index < records; index += 1) {
+      const record = text.slice(index * RECORD_BYTES, (index + 1) * RECORD_BYTES);
+      this.#guest.invoke("write", [key, record], written);
+    }
+  }
+}

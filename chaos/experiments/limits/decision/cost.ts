@@ -1,0 +1,117 @@
+/** Estimates what one distance costs: in latency, in requests in flight and in throughput. */
+import { mean } from "simple-statistics";
+import type { Concurrency, Cost, Curve } from "../../../../reports/limits/curves.ts";
+import {
+  type LatencyMetric,
+  meanOf,
+  type Objective,
+} from "../../../../reports/limits/objective.ts";
+import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
+import { partsOf, roundTripsOf } from "./batch.ts";
+import { unmetRequirement } from "./decision.ts";
+import { figureOf, throughputWithoutDistance } from "./estimate.ts";
+import { intervalOf, mapped, round } from "./figure.ts";
+import { deciding } from "./latency-parts.ts";
+import { countsOf, unroundedTrips } from "./round-trips.ts";
+import { latenciesOf, sampledLatency } from "./samples.ts";
+
+/** Null if the round trips were not counted. They are counted first, so a short run has them too. */
+export function costOf(
+  metric: LatencyMetric,
+  bound: number | null,
+  point: Measurement,
+  basis: Basis,
+): Cost | null {
+  const trips = roundTripsOf(metric.kind, point, basis);
+  if (trips === null) return null;
+  const counts = countsOf(metric.kind, point, basis);
+  const distance = mapped(trips, (count) => count * point.setRttMs);
+  const parts = partsOf(metric, point, basis, bound ?? Infinity);
+  return {
+    metric,
+    rttMs: point.setRttMs,
+    baseMs: parts && intervalOf(parts.base),
+    baseSource: basis.stated?.kind === metric.kind ? "stated" : basis.source,
+    roundTrips: intervalOf(trips),
+    countedRoundTrips: counts && round(unroundedTrips(counts)),
+    distanceMs: intervalOf(distance),
+    tailMs: parts && intervalOf(parts.tail),
+    totalMs: parts && intervalOf(parts.total),
+    // Other hardware's disks may not hide any of the distance.
+    addedMs: round(distance.value + Math.max(0, parts?.tail.value ?? 0)),
+    budgetMs: bound === null ? null : budgetOf(metric, bound, point, basis),
+    observedMs: sampledLatency(metric, point)?.value ?? null,
+    ...(deciding(point).reachedPerSecond !== undefined && { isSaturated: true }),
+  };
+}
+
+/**
+ * The longest `--base-latency` that gets a yes, from the same estimate that would judge it. At most
+ * 0 if the distance alone misses the bound. Null if neither is certain.
+ */
+function budgetOf(
+  metric: LatencyMetric,
+  bound: number,
+  point: Measurement,
+  basis: Basis,
+): number | null {
+  const { kind } = metric;
+  const trips = roundTripsOf(kind, point, basis);
+  const roomMs = bound - (trips === null ? 0 : intervalOf(trips).low) * point.setRttMs;
+  if (roomMs <= 0) return round(roomMs);
+  if (unmetRequirement(point, basis) !== undefined) return null;
+  const totalWith = (ms: number, medianMs?: number) =>
+    partsOf(metric, point, { ...basis, stated: { kind, ms, medianMs } })?.total;
+  // The link's rare delays cost the slowest hardware the most.
+  const slowest = totalWith(roomMs);
+  if (slowest === undefined) return null;
+  const { medianMs = Infinity } = basis.stated ?? {};
+  const withMedian = (medianMs < roomMs ? totalWith(roomMs, medianMs) : undefined) ?? slowest;
+  const budgetMs = roomMs + bound - Math.max(intervalOf(slowest).high, intervalOf(withMedian).high);
+  const { ownMs } = (kind === "request" ? basis.batch : undefined) ?? latenciesOf(kind, point);
+  if (budgetMs > ownMs) return slowest.isBounded ? round(budgetMs) : null;
+  const leastMs = intervalOf(totalWith(0) ?? slowest).low;
+  return leastMs >= bound ? round(bound - leastMs) : null;
+}
+
+/** By Little's law. Null without `--rate`, or if the requests have no steady latency. */
+export function concurrencyOf(point: Measurement, basis: Basis): Concurrency | null {
+  const { openLoop, requests } = deciding(point);
+  if (openLoop === undefined) return null;
+  const kind = requests === undefined ? "write" : "request";
+  const parts = partsOf(meanOf(kind), point, basis);
+  if (parts === null || parts.total.isQueueing === true || (requests?.failed ?? 0) > 0) return null;
+  const inFlight = (ms: number): number => round((openLoop.perSecond * ms) / 1_000);
+  const isAssumed = basis.source !== "measured" && basis.stated?.kind !== kind;
+  const writeMs = isAssumed
+    ? basis.processingMs + mean(basis.flushMs)
+    : (parts.base.value - (requests?.ownMs ?? 0)) / (basis.operations?.length ?? 1);
+  // A row stays locked until its commit is durable. A workload's commit takes at least one trip.
+  const trips =
+    roundTripsOf("write", point, basis)?.value ??
+    Math.min(1, roundTripsOf(kind, point, basis)?.value ?? 1);
+  const hasWrites = basis.operations?.includes("write") !== false;
+  return {
+    inFlight: inFlight(parts.total.value),
+    inFlightWithoutDistance: inFlight(parts.base.value),
+    hotRowPerSecond: hasWrites
+      ? round(1_000 / Math.max(0.001, writeMs + trips * point.setRttMs))
+      : null,
+  };
+}
+
+/** For the first objective of throughput. */
+export function throughputCostOf(
+  point: Measurement,
+  objectives: readonly Objective[],
+  basis: Basis,
+): Curve["throughput"] {
+  const metric = objectives
+    .map((objective) => objective.metric)
+    .find((own) => own.kind === "throughput");
+  if (metric === undefined) return undefined;
+  const figure = figureOf(metric, point, basis);
+  const near = throughputWithoutDistance(metric, point, basis);
+  if (figure === null || near === null) return undefined;
+  return { metric, value: round(figure.value), withoutDistance: round(near) };
+}
