@@ -101,7 +101,8 @@ export function isUrl(workload: string): boolean {
  */
 export async function loadWorkload(
   workload: string | undefined,
-  cwd: string, { isOnlyTimed = false } = {},
+  cwd: string,
+  { isOnlyTimed = false } = {},
 ): Promise<string | undefined> {
   if (workload === undefined) return undefined;
   if (workload === HTTP_WORKLOAD.name) checkedUrl(workload);

@@ -2,11 +2,11 @@
  * Describes the results of `faultline limits --with-dr`, as text and as table columns. Disaster
  * recovery (DR) keeps both hosts at one site and an asynchronous copy at the swept distance.
  */
-import { bedSourceOf } from "./sweep.ts";
+
 import { describeDistance } from "./answer.ts";
 import { type ColumnGroup, columnsOf, group, whole } from "./columns.ts";
 import type { Findings } from "./curves.ts";
-import { DR_WRITES_PER_SECOND, type Sweep } from "./sweep.ts";
+import { bedSourceOf, DR_WRITES_PER_SECOND, type Sweep } from "./sweep.ts";
 
 export const DR_TITLE = "DR: the pair at one site, an asynchronous copy at the distance";
 

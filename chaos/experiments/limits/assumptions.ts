@@ -35,7 +35,7 @@ export function assumptionsOf(flags: SweepFlags, settings: Settings): Assumption
       method.isDatabase === true
         ? " in a resync, and at most that of --base-latency"
         : " in a resync; otherwise part of --base-latency";
-  const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush${method.rate === undefined ? "" : " and its queue"}`;
+  const processing = `${describeTime(DEFAULT_HARDWARE.processingMs)} an operation plus its flush${method.rate === undefined ? "" : " and queue"}`;
   const hasOwnValues = traitsOf(method.workload?.name).replacesProbe;
   const { routeFactor, given } = description;
   return [

@@ -6,6 +6,7 @@
 import { median } from "simple-statistics";
 import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
 import { usesRealSites } from "../../../harness/record/beds.ts";
+import { PAYLOAD_SHARE } from "../../../harness/record/tcp.ts";
 import { siteOf } from "../../../harness/rig/sites.ts";
 import type { Timed } from "../../../reports/limits/objective.ts";
 import { type Count, FAILED_REQUEST_MS, type Measurement } from "../../../reports/limits/sweep.ts";
@@ -174,13 +175,14 @@ export async function timeWithoutDistance(
 export async function inOnePlace<Result>(
   experiment: Experiment,
   work: () => Promise<Result>,
+  rateKBps = 0,
 ): Promise<Result> {
   const { real } = experiment.bed.rig;
   const spec = experiment.session.plan.topology;
-  if (real === undefined) return withAddedRtt(experiment, -2 * spec.linkDelayMs, work);
+  if (real === undefined) return withAddedRtt(experiment, -2 * spec.linkDelayMs, work, rateKBps);
   await real.move({ ...spec, linkDelayMs: 0 });
   try {
-    return await withAddedRtt(experiment, 0, work);
+    return await withAddedRtt(experiment, 0, work, rateKBps);
   } finally {
     await real.move(spec);
   }
@@ -231,6 +233,7 @@ async function withAddedRtt<Result>(
   { bed: { rig }, session, impairment }: Experiment,
   addedMs: number,
   work: () => Promise<Result>,
+  rateKBps = 0,
 ): Promise<Result> {
   const { topology } = rig;
   const toThird = topology.links.filter(
@@ -240,7 +243,12 @@ async function withAddedRtt<Result>(
   const links = [...new Set([...linksBetweenSites(rig), ...moving])];
   await rig.delay(
     links,
-    { ...NO_DELAY, latencyMs: addedMs / 2, hasHandshake: impairment?.hasHandshake },
+    {
+      ...NO_DELAY,
+      latencyMs: addedMs / 2,
+      rateKBps: Math.ceil(rateKBps * PAYLOAD_SHARE),
+      hasHandshake: impairment?.hasHandshake,
+    },
     "both",
   );
   try {

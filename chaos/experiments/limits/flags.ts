@@ -62,9 +62,9 @@ interface Quantity {
 }
 
 const QUANTITIES = {
-  distance: { example: "0..600mi", max: 20_000, unit: "mi", units: parseMiles },
-  miles: { example: "0..600", max: 20_000, units: MILES },
-  km: { example: "0,100,250", max: 32_000, units: KM },
+  distance: { example: "0..600mi", max: 32_000, unit: "mi", units: parseMiles },
+  miles: { example: "0..600", max: 32_000, units: MILES },
+  km: { example: "0,100,250", max: 52_000, units: KM },
   rtt: { example: "0..20ms", max: 500, unit: "ms", units: MS },
   points: { example: "7", min: 2, max: POINTS_MAX },
   routeFactor: { example: "2.1", ...ROUTE_FACTOR, units: { "": 1 } },

@@ -142,17 +142,15 @@ async function sample(
   kind: Timed,
   source: Pick<RequestSource, "seat" | "next"> & { readonly rate: number | undefined },
 ): Promise<void> {
-  const { bed, session, impairment, request, workload, pause, samplingEndsAt } = experiment;
+  const { bed, session, impairment, request, pause, samplingEndsAt } = experiment;
   const { watch = (work) => work() } = experiment;
   const { rate } = source;
   const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
   if (rate !== undefined) point.openLoop = { perSecond: rate, meanStallMs };
-  const isMainLoad = kind === ((request ?? workload) === undefined ? "write" : "request");
+  
   const isOver = (): boolean => Date.now() > (samplingEndsAt ?? Infinity);
   const timed = new TimedRequests(bed.rig, { ...source, seed: session.plan.seed, pause, isOver });
-  // Counting slows the simulator, so a range does it only on request.
-  const isCounted = isMainLoad && (experiment.isCounted === true || experiment.isAsked === true);
-  let bandwidthSince = isCounted ? await watchBandwidth(experiment, timed) : null;
+  const stopCounting = await countBandwidth(experiment, point, kind, timed);
   const ownMs = kind === "request" ? (request?.ownMs ?? 0) : 0;
   const leadIn = Math.floor(LEAD_IN_S * (rate ?? 0));
   const keep = (count: number): void => {
@@ -161,11 +159,6 @@ async function sample(
     const ms = latencies.map((latency) => Number((latency + ownMs).toFixed(3)));
     if (kind === "request") point.requests = { ms, ownMs, failed: timed.failed };
     else point[`${kind}sMs`] = ms;
-  };
-  const stopCounting = async (): Promise<void> => {
-    const bandwidth = await bandwidthSince?.();
-    bandwidthSince = null;
-    if (bandwidth) point.bandwidth = bandwidth;
   };
   let hasCapacity = false;
   let goal = nextLook(experiment, point, kind, 0);
@@ -189,14 +182,30 @@ async function sample(
   } catch (error: unknown) {
     keep(Infinity);
     if (!(error instanceof Backlogged)) throw error;
-    point.reachedPerSecond = error.reached;
+    timed.close();
+await stopCounting();
+const saturated = timed.failed > 0 ? await withFewClients(experiment, source, error) : error;
+point.reachedPerSecond = saturated.reached;
     // Where the simulator decides, this machine's capacity is no answer and the checks go on.
-    if (!bed.isRealTime || experiment.basis?.source !== "simulated") throw error;
+    if (!bed.isRealTime || experiment.basis?.source !== "simulated") throw saturated;
   } finally {
     stopReporting();
     timed.close();
     await stopCounting();
   }
+}
+
+/** Returns the function that ends the count and stores it. Only its first call has an effect. */
+async function countBandwidth(experiment: Experiment, point: Measurement, kind: Timed, timed: TimedRequests): Promise<() => Promise<void>> {
+const { request, workload, isCounted, isAsked } = experiment;
+const isMainLoad = kind === ((request ?? workload) === undefined ? "write" : "request");
+// Counting slows the simulator, so a range does it only on request.
+let since = isMainLoad && (isCounted === true || isAsked === true) ? await watchBandwidth(experiment, timed) : null;
+return async () => {
+const bandwidth = await since?.();
+since = null;
+if (bandwidth) point.bandwidth = bandwidth;
+};
 }
 
 /**
@@ -221,6 +230,14 @@ async function requireCapacity(
     CAPACITY.rounds * clients,
   );
   if (perSecond < rate) throw new Backlogged(rate, perSecond);
+}
+
+/** A server that runs out of connections under its backlog serves more to a small pool. */
+async function withFewClients(experiment: Experiment, source: Pick<RequestSource, "seat" | "next">, collapsed: Backlogged): Promise<Backlogged> {
+const { rate = 0 } = experiment;
+const { fewestClients } = CAPACITY;
+const { perSecond } = await closedLoopRate(experiment, source, fewestClients, fewestClients);
+return perSecond > collapsed.reached && perSecond < rate ? new Backlogged(rate, perSecond) : collapsed;
 }
 
 interface Phase {

@@ -26,7 +26,7 @@ const LOOKS = [1, 1.9, 2.4, 5, 12, 30];
 /** Bounds the time spent on an undecided point when `--samples` is not given. */
 const OPERATIONS_MAX = 60_000;
 /** The errors that more samples can change. */
-const SAMPLED: readonly (Doubt | undefined)[] = ["few", "close", "tail", "queue"];
+const SAMPLED: readonly (Doubt | undefined)[] = ["few", "close", "tail", "shape", "queue"];
 /** An undecided point of a range takes up to this many times the usual samples. */
 const IN_RANGE = { real: 2, simulated: 8 } as const;
 

@@ -238,8 +238,12 @@ async function addThroughputs(experiment: Experiment, point: Measurement): Promi
     if (!asked.includes(clients)) continue;
     point.throughputs = [...(point.throughputs ?? []), found];
     if (experiment.isAsked !== true || usesRealSites(experiment.bed.rig.bed)) continue;
-    const near = await inOnePlace(experiment, () =>
-      measureThroughput({ ...experiment, impairment: null }, writes, clients),
+    // The link keeps its bandwidth, which is no cost of its length.
+    const clean = { ...experiment, impairment: null };
+    const near = await inOnePlace(
+      experiment,
+      () => measureThroughput(clean, writes, clients),
+      experiment.impairment?.rateKBps,
     );
     found.withoutDistance = near.perSecond;
   }

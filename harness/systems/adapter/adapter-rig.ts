@@ -5,12 +5,12 @@
  * rig.
  */
 
-import { onlyGreets } from "../../bed/local/link-probe.ts";
 import { mkdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { invariant } from "../../../node/core/invariant.ts";
 import { topologyOf } from "../../bed/local/address-plan.ts";
+import { onlyGreets } from "../../bed/local/link-probe.ts";
 import type { Launcher, RealBed } from "../../bed/local/real-bed.ts";
 import { pause } from "../../bed/process/deadline.ts";
 import type { Address } from "../../rig/connection.ts";
@@ -278,8 +278,14 @@ export class AdapterSystem implements Launcher {
     const { linksAt, geography } = this.#bed.links;
     const { delayMs = 0 } = linksAt(geography).find((link) => link.id === id) ?? link;
     // A greeting crosses the link only once, so another port of the same two nodes stands in.
-const targets = [link, ...this.#bed.plan.links].filter(({ dialler, listener }) => dialler === link.dialler && listener === link.listener).map((own) => this.#bed.links.probeTargetOf(own.id));
-return roundTripsOf(targets.find((target) => !onlyGreets(target)) ?? this.#bed.links.probeTargetOf(id), count, 2 * delayMs);
+    const targets = [link, ...this.#bed.plan.links]
+      .filter(({ dialler, listener }) => dialler === link.dialler && listener === link.listener)
+      .map((own) => this.#bed.links.probeTargetOf(own.id));
+    return roundTripsOf(
+      targets.find((target) => !onlyGreets(target)) ?? this.#bed.links.probeTargetOf(id),
+      count,
+      2 * delayMs,
+    );
   }
 
   async teardown(): Promise<readonly string[]> {

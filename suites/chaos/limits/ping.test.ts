@@ -2,11 +2,13 @@
  * Tests that `faultline limits --ping` reads the output of ping, tcping, mtr and fping, from
  * several operating systems and in several languages. The samples were written for this test.
  */
+
 import t from "tap";
 import { impairmentOf } from "../../../chaos/experiments/limits/flags.ts";
 import { adviceForOutage } from "../../../chaos/experiments/limits/ping/advice.ts";
 import { distributionOf } from "../../../chaos/experiments/limits/ping/distribution.ts";
 import { withLink } from "../../../chaos/experiments/limits/ping/link.ts";
+import { readMtr } from "../../../chaos/experiments/limits/ping/mtr.ts";
 import { parsePing } from "../../../chaos/experiments/limits/ping/output.ts";
 import { parseSites } from "../../../chaos/plan/sites.ts";
 
@@ -297,4 +299,15 @@ await t.test("advice for an outage names only a timeout that is accepted", async
     t.ok(Number(parseSites({ rtt: "500ms", failureTimeout }).failureTimeout) > outageMs);
   }
   for (const outageMs of [9_001, 41_000]) t.match(adviceForOutage(outageMs), /^No failure timeout/);
+});
+
+await t.test("a spreadsheet's separator in mtr's count is one of thousands", async (t) => {
+  const lines = [
+    "Mtr_Version;Start_Time;Status;Host;Hop;Ip;Loss%;Snt; ;Last;Avg;Best;Wrst;StDev;",
+    "MTR.0.95;1;OK;b;1;b;0,20;1.000;2;7,4;7,6;7,1;12,5;0,4",
+  ];
+  const read = readMtr(lines, (why) => {
+    throw new Error(why);
+  });
+  t.has(read, { sent: 1_000, received: 998, summary: { mean: 7.6 } });
 });

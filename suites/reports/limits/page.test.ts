@@ -37,7 +37,10 @@ await t.test("the answer for one distance prints on one sheet", NEEDS_BROWSER, a
   const { page } = await openFile(browser, join(dir, ".faultline/limits/latest/report.html"), {});
   t.match(await page.innerText("h1"), /^365 km: /);
   t.match(await page.innerText("main"), /your 365 km[^$]*Asynchronous copy[^$]*Not measured/);
-  t.match(await page.innerText("header"), /Application: the built-in store.* on \d{4}-\d\d-\d\d/);
+  t.match(
+    await page.innerText("header"),
+    /Application: a model of an ordinary database.* on \d{4}-\d\d-\d\d/,
+  );
   for (const format of ["A4", "Letter"]) {
     const margin = { top: "1cm", bottom: "1cm", left: "1cm", right: "1cm" };
     const pdf = (await page.pdf({ format, margin })).toString("latin1");

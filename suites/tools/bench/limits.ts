@@ -6,6 +6,7 @@ import { runLimits } from "./planning.ts";
 import { fact, type Row, within } from "./row.ts";
 import { withRecords } from "./scenario-batch.ts";
 
+/** These follow from the assumed hardware, so they test only the count of round trips. */
 const RIGHT_ANSWERS = { "150mi": "yes", "700mi": "no" } as const;
 const SETTINGS = [
   { name: "`sim`", bed: "sim", loops: 0 },
@@ -18,7 +19,7 @@ const BAND_MAX_PERCENT = 15;
 
 export const LIMITS_COLUMNS = [
   "Question",
-  "Right answers",
+  "Answers",
   "Round trips counted",
   "Estimated p99, ms",
   "p99 in that bed, ms",

@@ -10,6 +10,7 @@ import { parseArgs } from "node:util";
 import { locateProxy } from "../../../harness/bed/proxy/find-proxy.ts";
 import { accuracy } from "./accuracy/accuracy.ts";
 import { capacity } from "./accuracy/capacity.ts";
+import { database } from "./accuracy/database.ts";
 import type { Bench } from "./bench.ts";
 import { checkerRows } from "./checker.ts";
 import { checkpoints } from "./checkpoints.ts";
@@ -29,7 +30,7 @@ import { mirrorPrice } from "./mirror/pgbench.ts";
 import { mirrorVolume } from "./mirror/volume.ts";
 import { native, nativeKills, nativeSizes } from "./native.ts";
 import { nativeStalls } from "./native-stalls.ts";
-import { answerTime, planning } from "./planning.ts";
+import { answerTime, planning, questionTime } from "./planning.ts";
 import { PUBLISHED } from "./published.ts";
 import { publishedBugs } from "./published-bugs.ts";
 import { falseAlarms, knownBugs } from "./random-plans.ts";
@@ -108,6 +109,8 @@ const GROUPS: Readonly<Record<string, Group>> = {
   limits: { title: "Distance sweeps", measure: limits },
   planning: { title: "A planner's question", measure: planning },
   accuracy: { title: "The links of the beds against real packets", measure: accuracy },
+  database: { title: "The default answer against PostgreSQL on the mirror", measure: database },
+  "question-time": { title: "Time to an answer in `sim`", measure: questionTime },
   capacity: { title: "Bandwidth and resync time against real packets", measure: capacity },
   "answer-time": { title: "Time to a planner's answer, `local`", measure: answerTime },
   simulator: { title: "Simulator speed", measure: simulator },

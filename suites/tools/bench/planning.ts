@@ -1,11 +1,14 @@
 /** The targets of `faultline limits` for a planner's question. */
+
 import { join } from "node:path";
 import { execa } from "execa";
+import { quoted } from "../../../harness/support/command-line.ts";
 import { packageRoot } from "../../../harness/support/package-paths.ts";
 import type { Curve } from "../../../reports/limits/curves.ts";
 import type { Bench } from "./bench.ts";
-import { releasedRoot } from "./released-build.ts";
+import { RELEASED, releasedRoot } from "./released-build.ts";
 import { fact, type Row, within } from "./row.ts";
+import { withRecords } from "./scenario-batch.ts";
 
 const PRINT_PEAK =
   "data:text/javascript,process.on('exit',()=>console.error(process.resourceUsage().maxRSS))";
@@ -64,6 +67,39 @@ export async function answerTime(bench: Bench): Promise<readonly Row[]> {
     );
   }
   return rows;
+}
+
+const SIMULATED_QUESTIONS = [
+  ["--distance", "150mi"],
+  ["--level", "2", "--rtt", "60ms", "--rate", "30", "--objective", "write p90 < 80ms"],
+  ["--level", "2", "--rtt", "5ms", "--rate", "50", "--request", "3 writes, 5 reads"],
+] as const;
+export const QUESTION_TIME_COLUMNS = [
+  "Question",
+  "Seconds",
+  `Against ${RELEASED}`,
+  "Peak memory, MB",
+];
+
+/** The two releases take turns, and the faster of two runs counts. */
+export function questionTime(bench: Bench): Promise<readonly Row[]> {
+  return withRecords(async (folder) => {
+    const root = await releasedRoot(bench.say);
+    const rows: Row[] = [];
+    for (const question of SIMULATED_QUESTIONS) {
+      const flags = ["--bed", "sim", "--out", folder, ...question];
+      const first = await runLimits(flags);
+      const released = [await runLimits(flags, root), await runLimits(flags, root)];
+      const last = await runLimits(flags);
+      const seconds = Math.min(first.seconds, last.seconds);
+      const ratio = seconds / Math.min(...released.map((run) => run.seconds));
+      const peakMB = Math.max(first.peakMB, last.peakMB);
+      const cells = [seconds.toFixed(1), `${ratio.toFixed(2)} ×`, peakMB.toFixed(0)];
+      const aim = { target: "≤ 1 ×; ≤ 500 MB", isMet: ratio <= 1 && peakMB <= 500 };
+      rows.push({ ...fact(`\`${question.map(quoted).join(" ")}\``, cells.join("; "), aim), cells });
+    }
+    return rows;
+  });
 }
 
 const peakOf = (stderr: string): number => (Number(stderr.split("\n").at(-1)) * 1_024) / 1e6;

@@ -2,9 +2,12 @@
  * The figures that the manual shows, by group. Each group here has markers in
  * docs/internals/measurements.md. Any other row or group is printed only.
  */
+
 import { CAPACITY_COLUMNS } from "./accuracy/capacity.ts";
+import { PREDICTION_COLUMNS } from "./accuracy/prediction.ts";
 import { HEADLINE_COLUMNS } from "./headline.ts";
 import { LIMITS_COLUMNS } from "./limits.ts";
+import { QUESTION_TIME_COLUMNS } from "./planning.ts";
 import type { Selection } from "./report.ts";
 
 /** The downtime of the active host's failure is left to `headline`, so that it appears once. */
@@ -21,14 +24,13 @@ export const PUBLISHED: Readonly<Record<string, Selection>> = {
   limits: { rows: /^At /, columns: LIMITS_COLUMNS },
   accuracy: {
     rows: /^(Level \d|PostgreSQL),/,
-    columns: [
-      "Question",
-      "`--base-latency`",
-      "Packets, ms",
-      "Estimate, ms",
-      "Answers at +25 %, -25 %",
-    ],
+    columns: ["Question", "`--base-latency`", ...PREDICTION_COLUMNS],
   },
+  database: {
+    rows: /^\d+ ms, /,
+    columns: ["Question", "Rate × round trip", ...PREDICTION_COLUMNS],
+  },
+  "question-time": { rows: /^`/, columns: QUESTION_TIME_COLUMNS },
   capacity: { rows: /^\d+ ms, /, columns: CAPACITY_COLUMNS },
   "resync-rate": { rows: /^[`…]/ },
   native: { rows: /slope|pgbench|against/ },

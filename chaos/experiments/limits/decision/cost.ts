@@ -10,10 +10,13 @@ import type { Basis, Measurement } from "../../../../reports/limits/sweep.ts";
 import { partsOf, roundTripsOf } from "./batch.ts";
 import { unmetRequirement } from "./decision.ts";
 import { figureOf, throughputWithoutDistance } from "./estimate.ts";
-import { intervalOf, mapped, round } from "./figure.ts";
+import { exact, intervalOf, mapped, round } from "./figure.ts";
 import { deciding } from "./latency-parts.ts";
 import { countsOf, unroundedTrips } from "./round-trips.ts";
 import { latenciesOf, sampledLatency } from "./samples.ts";
+
+/** A budget is usually found in one or two steps. */
+const STEPS_MAX = 20;
 
 /** Null if the round trips were not counted. They are counted first, so a short run has them too. */
 export function costOf(
@@ -46,7 +49,7 @@ export function costOf(
 }
 
 /**
- * The longest `--base-latency` that gets a yes, from the same estimate that would judge it. At most
+ * The `--base-latency` up to which it is a yes, from the estimate that would judge it. At most
  * 0 if the distance alone misses the bound. Null if neither is certain.
  */
 function budgetOf(
@@ -62,15 +65,19 @@ function budgetOf(
   if (unmetRequirement(point, basis) !== undefined) return null;
   const totalWith = (ms: number, medianMs?: number) =>
     partsOf(metric, point, { ...basis, stated: { kind, ms, medianMs } })?.total;
-  // The link's rare delays cost the slowest hardware the most.
-  const slowest = totalWith(roomMs);
-  if (slowest === undefined) return null;
   const { medianMs = Infinity } = basis.stated ?? {};
-  const withMedian = (medianMs < roomMs ? totalWith(roomMs, medianMs) : undefined) ?? slowest;
-  const budgetMs = roomMs + bound - Math.max(intervalOf(slowest).high, intervalOf(withMedian).high);
-  const { ownMs } = (kind === "request" ? basis.batch : undefined) ?? latenciesOf(kind, point);
-  if (budgetMs > ownMs) return slowest.isBounded ? round(budgetMs) : null;
-  const leastMs = intervalOf(totalWith(0) ?? slowest).low;
+const { ownMs } = (kind === "request" ? basis.batch : undefined) ?? latenciesOf(kind, point);
+// What the link's delays add depends on the hardware's time, so each candidate is judged again.
+let budgetMs = round(roomMs);
+for (let step = 0; step < STEPS_MAX && budgetMs > ownMs; step += 1) {
+const total = totalWith(budgetMs);
+if (total?.isBounded !== true) break;
+const withMedian = (medianMs < budgetMs ? totalWith(budgetMs, medianMs) : undefined) ?? total;
+const excessMs = round(Math.max(intervalOf(total).high, intervalOf(withMedian).high) - bound);
+if (excessMs <= 0) return budgetMs;
+budgetMs = round(budgetMs - excessMs);
+}
+const leastMs = intervalOf(totalWith(0) ?? exact(0)).low;
   return leastMs >= bound ? round(bound - leastMs) : null;
 }
 

@@ -119,7 +119,7 @@ function judgeRate(point: Measurement, basis?: Basis): readonly Judgement[] {
   const own = deciding(point);
   const { reachedPerSecond, isSaturatedWithoutDistance, openLoop, requests, incomplete } = own;
   if (reachedPerSecond === undefined) return [];
-  const no = ofRequirement(REQUIREMENTS.rate, "no", incomplete);
+  const no = { ...ofRequirement(REQUIREMENTS.rate, "no", incomplete), isSaturated: true };
   const open = (doubt: Doubt): Judgement => ({
     ...undecided(REQUIREMENTS.rate, doubt, point, basis),
     why: `${incomplete}, but ${DOUBTS[doubt]}`,

@@ -8,7 +8,7 @@
  * The test machine's own speed enters only where the base is measured.
  */
 
-import { mean, min, quantile, quantileSorted, sum } from "simple-statistics";
+import { mean, median, min, quantile, quantileSorted, sum } from "simple-statistics";
 import type { LatencyMetric, Timed } from "../../../../reports/limits/objective.ts";
 import { type Basis, isUsable, type Measurement } from "../../../../reports/limits/sweep.ts";
 import { added, between, exact, type Figure, intervalOf, mapped } from "./figure.ts";
@@ -96,13 +96,15 @@ export function sampledParts(
 
 /**
  * The time of a request's round trips on the bed's link, as known while sampling. A busy machine
- * lengthens the pings. On a clean link the fastest request measures the link too.
+ * lengthens the pings. The requests themselves measure the link too.
  */
 function linkTimeOf(kind: Timed, point: Measurement, trips: number): number {
-  const { rttBeforeMs, rttAfterMs, isPlain } = point;
+  const { rttBeforeMs, rttAfterMs, isPlain, falseFailovers } = point;
   const { ms, ownMs } = latenciesOf(kind, point);
   const pingedMs = trips * (isUsable(point) ? rttBeforeMs : Math.min(rttBeforeMs, rttAfterMs));
-  return isPlain === true && ms.length > 0 ? Math.min(pingedMs, min([...ms]) - ownMs) : pingedMs;
+  if (ms.length === 0 || falseFailovers > 0) return pingedMs;
+  // Jitter makes up to half of the requests faster than the link.
+  return Math.min(pingedMs, (isPlain === true ? min([...ms]) : median([...ms])) - ownMs);
 }
 
 function referenceOf(metric: LatencyMetric, point: Measurement): readonly number[] | null {

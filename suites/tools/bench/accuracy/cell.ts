@@ -1,17 +1,15 @@
 /**
- * Measures one cell of the accuracy table: one system on one test bed, with a given link and
+ * Measures one cell of the capacity table: one system on one test bed, with a given link and
  * load. It prints the `Measurement`.
  * Usage: unshare --net --mount node cell.js <Cell as JSON> <built packet-link.c> <empty folder>
  */
-import { execFileSync } from "node:child_process";
-import { networkInterfaces } from "node:os";
 import { join } from "node:path";
 import type { SweepFlags } from "../../../../chaos/experiments/limits/flags.ts";
 import { resyncSpecOf } from "../../../../chaos/experiments/limits/resync-trial.ts";
 import { runPoint } from "../../../../chaos/experiments/limits/run-point.ts";
 import { settingsOf } from "../../../../chaos/experiments/limits/settings.ts";
 import { planOf } from "../../../../chaos/run/suite/options.ts";
-import { startPacketLink } from "./packet-link.ts";
+import { prepareNamespaces, startPacketLink } from "./packet-link.ts";
 
 export interface Cell {
   readonly bed: "packets" | "sim" | "local";
@@ -24,12 +22,9 @@ export interface Cell {
 
 const [json = "", program = "", folder = ""] = process.argv.slice(2);
 const { bed, flags, requests, scale = 1 } = JSON.parse(json) as Cell;
-if (Object.keys(networkInterfaces()).length > 0) throw new Error("needs a new network namespace");
-execFileSync("ip", ["link", "set", "lo", "up"]);
-// The table is about the network. Cells that run side by side must not share a disk's queue.
-execFileSync("mount", ["-t", "tmpfs", "-o", "mode=1777", "cell", folder]);
+prepareNamespaces(folder);
 const proxy = bed === "packets" ? await startPacketLink(program) : undefined;
-const settings = settingsOf({ failureTimeout: "5s", request: "1 write", ...flags });
+const settings = settingsOf({ failureTimeout: "5s", request: "1 write", guest: "kv", ...flags });
 const realBed = bed === "sim" ? "sim" : "local";
 const { dataBytes } = settings.description;
 const { topology } = planOf({ seed: 1, level: flags.level === "3" ? 3 : 2 });

@@ -3,11 +3,13 @@
  * that creates and delays links, and programs packet-link.c with it. It changes routes, so it must
  * run in a network namespace of its own.
  */
+
 import { execFileSync, spawn } from "node:child_process";
 import { once } from "node:events";
 import { writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
+import { networkInterfaces } from "node:os";
 import { createInterface } from "node:readline";
 import { text } from "node:stream/consumers";
 import type { ToxicSpec } from "../../../../harness/bed/proxy/toxics.ts";
@@ -23,8 +25,19 @@ type Toxics = Map<string, ToxicSpec & { readonly toxicity: number }>;
 
 const ip = (words: string): void => void execFileSync("ip", words.split(" "));
 
-/** @returns the URL for `FAULTLINE_TOXIPROXY`. The link ends with this process. */
-export async function startPacketLink(program: string): Promise<string> {
+/** Call it first, in new network and mount namespaces. */
+export function prepareNamespaces(folder: string): void {
+  if (Object.keys(networkInterfaces()).length > 0) throw new Error("needs a new network namespace");
+  ip("link set lo up");
+  // The tables are about the network, so the disks are in memory.
+  execFileSync("mount", ["-t", "tmpfs", "-o", "mode=1777", "cell", folder]);
+}
+
+/**
+ * @param options.isMoved the link starts without distance, and takes every later delay as given
+ * @returns the URL for `FAULTLINE_TOXIPROXY`. The link ends with this process.
+ */
+export async function startPacketLink(program: string, { isMoved = false } = {}): Promise<string> {
   ip("tuntap add wan mode tun");
   for (const setting of ["route_localnet", "accept_local"])
     writeFileSync(`/proc/sys/net/ipv4/conf/wan/${setting}`, "1");
@@ -76,7 +89,8 @@ export async function startPacketLink(program: string): Promise<string> {
     const toxic = body as ToxicSpec & { toxicity: number };
     // Calibration corrects a proxy in whole milliseconds, which would shorten this exact link.
     const latency = link.toxics.get(toxic.name)?.attributes["latency"] ?? 0;
-    const kept = latency > 0 ? { ...toxic, attributes: { ...toxic.attributes, latency } } : toxic;
+    const kept =
+      latency > 0 && !isMoved ? { ...toxic, attributes: { ...toxic.attributes, latency } } : toxic;
     await apply({ ...link, toxics: link.toxics.set(toxic.name, kept) });
     return toxic;
   };
