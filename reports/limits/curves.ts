@@ -99,8 +99,8 @@ export interface Judgement {
   /** The code of `why`, if the answer is undecided for one of the usual reasons. */
   readonly doubt?: Doubt;
   /** The requests fell ever further behind `--rate`. */
-readonly isSaturated?: boolean;
-/** What a no is due to. */
+  readonly isSaturated?: boolean;
+  /** What a no is due to. */
   readonly cause?: string;
   /** What would turn a no, or the input or run that would decide an undecided answer. */
   readonly remedy?: string;

@@ -67,7 +67,7 @@ function describePlan({ decision, limit, planRttMs = 0 }: Curve, { sweep }: Find
 function describeMargin(judgement: Judgement, { objectives, sweep }: Findings): string {
   const { answer, estimate, why, objective: text } = judgement;
   if (judgement.isSaturated === true) return `the application is saturated: ${why}.`;
-const objective = objectives.find((known) => known.text === text);
+  const objective = objectives.find((known) => known.text === text);
   if (
     objective === undefined ||
     estimate === null ||

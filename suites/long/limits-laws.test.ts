@@ -28,7 +28,11 @@ for (const [subject, options] of Object.entries(SUBJECTS)) {
     for (const { answers, cost, points } of (JSON.parse(stdout) as { curves: Curve[] }).curves) {
       const latencyMs = cost?.totalMs?.low ?? NaN;
       const perSecond = points[0]?.estimates["throughput@32"]?.value ?? NaN;
-      t.equal((cost?.roundTrips.value ?? NaN) >= 1, isDurable, `${cost?.countedRoundTrips} round trips`);
+      t.equal(
+        (cost?.roundTrips.value ?? NaN) >= 1,
+        isDurable,
+        `${cost?.countedRoundTrips} round trips`,
+      );
       t.ok(perSecond <= Math.ceil(32_000 / latencyMs), `${perSecond} a second at ${latencyMs} ms`);
       if (isDurable) t.equal(answers?.latency, "no", "no write is faster than the link");
     }

@@ -147,7 +147,7 @@ async function sample(
   const { rate } = source;
   const meanStallMs = (impairment?.lossPercent ?? 0) > 0 ? RTO_MIN_MS : 0;
   if (rate !== undefined) point.openLoop = { perSecond: rate, meanStallMs };
-  
+
   const isOver = (): boolean => Date.now() > (samplingEndsAt ?? Infinity);
   const timed = new TimedRequests(bed.rig, { ...source, seed: session.plan.seed, pause, isOver });
   const stopCounting = await countBandwidth(experiment, point, kind, timed);
@@ -183,9 +183,9 @@ async function sample(
     keep(Infinity);
     if (!(error instanceof Backlogged)) throw error;
     timed.close();
-await stopCounting();
-const saturated = timed.failed > 0 ? await withFewClients(experiment, source, error) : error;
-point.reachedPerSecond = saturated.reached;
+    await stopCounting();
+    const saturated = timed.failed > 0 ? await withFewClients(experiment, source, error) : error;
+    point.reachedPerSecond = saturated.reached;
     // Where the simulator decides, this machine's capacity is no answer and the checks go on.
     if (!bed.isRealTime || experiment.basis?.source !== "simulated") throw saturated;
   } finally {
@@ -196,16 +196,24 @@ point.reachedPerSecond = saturated.reached;
 }
 
 /** Returns the function that ends the count and stores it. Only its first call has an effect. */
-async function countBandwidth(experiment: Experiment, point: Measurement, kind: Timed, timed: TimedRequests): Promise<() => Promise<void>> {
-const { request, workload, isCounted, isAsked } = experiment;
-const isMainLoad = kind === ((request ?? workload) === undefined ? "write" : "request");
-// Counting slows the simulator, so a range does it only on request.
-let since = isMainLoad && (isCounted === true || isAsked === true) ? await watchBandwidth(experiment, timed) : null;
-return async () => {
-const bandwidth = await since?.();
-since = null;
-if (bandwidth) point.bandwidth = bandwidth;
-};
+async function countBandwidth(
+  experiment: Experiment,
+  point: Measurement,
+  kind: Timed,
+  timed: TimedRequests,
+): Promise<() => Promise<void>> {
+  const { request, workload, isCounted, isAsked } = experiment;
+  const isMainLoad = kind === ((request ?? workload) === undefined ? "write" : "request");
+  // Counting slows the simulator, so a range does it only on request.
+  let since =
+    isMainLoad && (isCounted === true || isAsked === true)
+      ? await watchBandwidth(experiment, timed)
+      : null;
+  return async () => {
+    const bandwidth = await since?.();
+    since = null;
+    if (bandwidth) point.bandwidth = bandwidth;
+  };
 }
 
 /**
@@ -233,11 +241,17 @@ async function requireCapacity(
 }
 
 /** A server that runs out of connections under its backlog serves more to a small pool. */
-async function withFewClients(experiment: Experiment, source: Pick<RequestSource, "seat" | "next">, collapsed: Backlogged): Promise<Backlogged> {
-const { rate = 0 } = experiment;
-const { fewestClients } = CAPACITY;
-const { perSecond } = await closedLoopRate(experiment, source, fewestClients, fewestClients);
-return perSecond > collapsed.reached && perSecond < rate ? new Backlogged(rate, perSecond) : collapsed;
+async function withFewClients(
+  experiment: Experiment,
+  source: Pick<RequestSource, "seat" | "next">,
+  collapsed: Backlogged,
+): Promise<Backlogged> {
+  const { rate = 0 } = experiment;
+  const { fewestClients } = CAPACITY;
+  const { perSecond } = await closedLoopRate(experiment, source, fewestClients, fewestClients);
+  return perSecond > collapsed.reached && perSecond < rate
+    ? new Backlogged(rate, perSecond)
+    : collapsed;
 }
 
 interface Phase {

@@ -60,6 +60,9 @@ const NO_SITE_LOSS = { ...SITE_LOSS, probePeriodMs: 250 } as const;
  */
 const DISASTER = { probePeriodMs: 1_000 / DR_WRITES_PER_SECOND, warmUpMs: 1_000, calmMs: 2_000 };
 
+/** Beyond this round trip, a burst of probes outlasts the noise that a steady service may have. */
+const LONG_LINK_MS = 100;
+
 /** What follows the latency phases takes at most this long on an idle machine, without start-ups. */
 const CLOSING_MS = { real: 20_000, simulated: 3_000 } as const;
 
@@ -168,11 +171,14 @@ export function planOfPoint(
 /**
  * The probe's shortest period. A server's client needs a connection for each write in flight, and a
  * write takes up to three round trips. Ten writes a round trip stay within its connection pool. A
- * WebAssembly guest pipelines any number.
+ * WebAssembly guest pipelines any number. But the far site's writes cross in bursts if there are
+ * over eight a round trip, and on a long link those would look like a queue.
  */
 function shortestPeriodMs(spec: ClusterSpec): number {
   const isPipelined = hostedGuestOf(spec)?.wasm !== undefined;
-  return isPipelined ? 0 : Math.ceil((2 * spec.linkDelayMs) / 10);
+  const rttMs = 2 * spec.linkDelayMs;
+  if (!isPipelined) return Math.ceil(rttMs / 10);
+  return rttMs > LONG_LINK_MS ? Math.ceil(rttMs / 6) : 0;
 }
 
 /**

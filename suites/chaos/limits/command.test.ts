@@ -90,7 +90,7 @@ await t.test("packet loss lengthens the tail, and a thin link lowers throughput"
 await t.test("the probe of a distant server slows down to fit its connection pool", async (t) => {
   const periodOf = (guest: string, rtt: number): number =>
     planOfPoint("local", planOf({ bed: "local", guest, rtt }).topology).workload.probePeriodMs;
-  t.same([periodOf("postgres", 6), periodOf("postgres", 300), periodOf("kv", 300)], [5, 30, 5]);
+  t.same([periodOf("postgres", 6), periodOf("postgres", 300), periodOf("kv", 300)], [5, 30, 50]);
 });
 
 await t.test("a write that is acknowledged but not stored is counted as lost", async (t) => {

@@ -1,6 +1,7 @@
 /** Asks `faultline limits` again, just inside the reach and the budget that it has printed. */
-import { sized } from "../../support/size.ts";
+
 import t from "tap";
+import { sized } from "../../support/size.ts";
 import { ask } from "./support.ts";
 
 const QUESTIONS = [

@@ -66,18 +66,18 @@ function budgetOf(
   const totalWith = (ms: number, medianMs?: number) =>
     partsOf(metric, point, { ...basis, stated: { kind, ms, medianMs } })?.total;
   const { medianMs = Infinity } = basis.stated ?? {};
-const { ownMs } = (kind === "request" ? basis.batch : undefined) ?? latenciesOf(kind, point);
-// What the link's delays add depends on the hardware's time, so each candidate is judged again.
-let budgetMs = round(roomMs);
-for (let step = 0; step < STEPS_MAX && budgetMs > ownMs; step += 1) {
-const total = totalWith(budgetMs);
-if (total?.isBounded !== true) break;
-const withMedian = (medianMs < budgetMs ? totalWith(budgetMs, medianMs) : undefined) ?? total;
-const excessMs = round(Math.max(intervalOf(total).high, intervalOf(withMedian).high) - bound);
-if (excessMs <= 0) return budgetMs;
-budgetMs = round(budgetMs - excessMs);
-}
-const leastMs = intervalOf(totalWith(0) ?? exact(0)).low;
+  const { ownMs } = (kind === "request" ? basis.batch : undefined) ?? latenciesOf(kind, point);
+  // What the link's delays add depends on the hardware's time, so each candidate is judged again.
+  let budgetMs = round(roomMs);
+  for (let step = 0; step < STEPS_MAX && budgetMs > ownMs; step += 1) {
+    const total = totalWith(budgetMs);
+    if (total?.isBounded !== true) break;
+    const withMedian = (medianMs < budgetMs ? totalWith(budgetMs, medianMs) : undefined) ?? total;
+    const excessMs = round(Math.max(intervalOf(total).high, intervalOf(withMedian).high) - bound);
+    if (excessMs <= 0) return budgetMs;
+    budgetMs = round(budgetMs - excessMs);
+  }
+  const leastMs = intervalOf(totalWith(0) ?? exact(0)).low;
   return leastMs >= bound ? round(bound - leastMs) : null;
 }
 

@@ -90,7 +90,8 @@ export function curveOf(sweep: Sweep, level: number, objectives: readonly Object
   const point = decision.during === undefined ? asked : (stretch ?? asked);
   const cost = mainCostOf(point, objectives, sweep);
   // The outages of a ping file rule out a yes on any hardware.
-  const isRuledOut = decision.estimate === null && decision.doubt === undefined && (cost?.budgetMs ?? 0) > 0;
+  const isRuledOut =
+    decision.estimate === null && decision.doubt === undefined && (cost?.budgetMs ?? 0) > 0;
   const resync = resyncTimesOf(asked);
   const boundsMs = objectives.flatMap(({ metric, bound }) =>
     metric.kind === "resync" ? bound : [],
