@@ -46,7 +46,7 @@ export async function closedLoopRate(
     await timed.runTo(Infinity);
     await timed.finish();
     const served = timed.requestsServed;
-    return { perSecond: (1e6 * served) / (rig.now() - began), served };
+    return { perSecond: (1e6 * served) / (timed.lastEndedAt - began), served };
   } finally {
     timed.close();
   }

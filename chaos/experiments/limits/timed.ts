@@ -57,6 +57,8 @@ export class TimedRequests {
   endedInOrder = 0;
   failed = 0;
   lastError = "";
+  /** A wait for the requests returns somewhat later than this. */
+  lastEndedAt: Micros = 0;
   readonly #rig: Rig;
   readonly #options: TimedOptions;
   readonly #lanes: readonly Lane[];
@@ -181,6 +183,7 @@ export class TimedRequests {
     const end = (ms: number): void => {
       lane.inFlight -= 1;
       this.#ended += 1;
+      this.lastEndedAt = this.#rig.now();
       this.latencies[index] = ms;
       while (this.latencies[this.endedInOrder] !== undefined) this.endedInOrder += 1;
       this.#isOver ||= this.#options.isOver?.() === true;
