@@ -88,6 +88,7 @@ function atNativePace(plan: Plan): Plan {
   const { probePeriodMs = workload.probePeriodMs, clientTimeoutMs } = guestOf(topology);
   const spec = {
     ...workload.spec,
+    thinkMs: Math.max(workload.spec.thinkMs, guestOf(topology).thinkMs ?? 0),
     ...(clientTimeoutMs !== undefined && { timeoutMs: clientTimeoutMs }),
   };
   const steps = plan.steps.map((step) => {

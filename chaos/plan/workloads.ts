@@ -143,6 +143,7 @@ export function workloadFor(
   const thinkMs = Math.max(
     shape.thinkMs ?? (SHAPES.has(name) && isRealWasm(of) ? PACED_THINK_MS : bed.thinkMs),
     isSimulated(of.bed) ? SIM_THINK_MIN_MS : 0,
+    SHAPES.has(name) ? (guestOf(of).thinkMs ?? 0) : 0,
   );
   const load = { kind, clients, thinkMs, valueBytes, warmUpMs, calmMs, seed: of.seed };
   const { clientTimeoutMs: timeoutMs } = guestOf(of);

@@ -53,6 +53,8 @@ export interface GuestDefinition extends Support {
   readonly warmUpMs?: number;
   /** Overrides the time between two writes of the probe, the client that measures downtime. */
   readonly probePeriodMs?: number;
+  /** The shortest pause between the operations of a reference client. */
+  readonly thinkMs?: number;
   /** Replaces the usual time that clients wait for a reply. */
   readonly clientTimeoutMs?: number;
   /** The faults and operator commands that it cannot take, with the reason. */

@@ -44,6 +44,9 @@ export function recordedImage(path: string): GuestDefinition {
     defaults: { volumeBlocks: native.defaults?.volumeBlocks ?? 0, failureTimeout: 1_000 },
     bootMs: OPTIONS.startMs,
     probePeriodMs: 50,
+    // These clients overwrite their keys. Beside so slow a probe, faster ones would leave most
+    // writes impossible to read back.
+    thinkMs: 200,
     // A login on a cold, emulated processor takes seconds.
     clientTimeoutMs: 20_000,
     clientCommand: () => null,
