@@ -38,6 +38,8 @@ if (parts !== undefined && !(flags.slow && parts.every((part) => PARTS.includes(
 }
 
 const isPlain = named.length + Object.keys(flags).length === 0;
+// Keeps each error message on one line, so that tests can match it whatever its paths are.
+process.env.COLUMNS = "10000";
 process.env.FAULTLINE_TEST_SIZE ??= named.length > 0 || flags.long ? "full" : "small";
 
 const asBuilt = (word) => word.replace(/^suites\/(.*)\.ts$/, "dist/suites/$1.js");

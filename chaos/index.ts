@@ -26,6 +26,7 @@ export type { DivergenceOverTime } from "../harness/record/divergence.ts";
 export type { DrFigures, Promotion } from "../harness/record/dr.ts";
 export type { Concern, Excuse } from "../harness/record/excuse.ts";
 export type { Loss } from "../harness/record/loss.ts";
+export type { OwnCalls } from "../harness/record/own-calls.ts";
 export type {
   Call as ServiceCall,
   CheckResult,

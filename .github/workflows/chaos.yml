@@ -1,9 +1,11 @@
 # A smoke test on every push, and every scenario in four shards each night.
+# A pull request is compared with its base branch.
 # To use it in your project, run `faultline init`, which adapts it.
 name: chaos
 
 on:
   push:
+  pull_request:
   schedule:
     - cron: "17 2 * * *"
   workflow_dispatch:
@@ -13,8 +15,8 @@ permissions:
 
 jobs:
   smoke:
-    if: github.event_name == 'push'
-    runs-on: ubuntu-latest
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v5
@@ -31,11 +33,29 @@ jobs:
           path: results/history
           key: faultline-smoke-history-${{ github.run_id }}-${{ github.run_attempt }}
           restore-keys: faultline-smoke-history-
+      # The summary of the base commit, or else the base branch's latest. Without one, the run says so.
+      - if: github.event_name == 'pull_request'
+        uses: actions/cache/restore@v5
+        with:
+          path: results/base
+          key: faultline-smoke-base-${{ github.base_ref }}:${{ github.event.pull_request.base.sha }}
+          restore-keys: "faultline-smoke-base-${{ github.base_ref }}:"
+      - run: mkdir -p results/base
       - run: >-
           npx --no-install faultline run 'level?/kill-active' split/with-quorum
           --max-downtime 2s --out results
+          ${GITHUB_BASE_REF:+--baseline results/base}
           --reporter github --reporter junit --reporter html
           --reporter history:results/history/${{ github.run_id }}.json
+      # What a push measured is the baseline of the pull requests into its branch.
+      - id: base
+        if: ${{ !cancelled() && github.event_name == 'push' }}
+        run: cp results/summary.json results/base/
+      - if: ${{ !cancelled() && steps.base.outcome == 'success' }}
+        uses: actions/cache/save@v5
+        with:
+          path: results/base
+          key: faultline-smoke-base-${{ github.ref_name }}:${{ github.sha }}-${{ github.run_attempt }}
       - if: ${{ !cancelled() }}
         uses: actions/cache/save@v5
         with:
@@ -50,13 +70,15 @@ jobs:
         with:
           name: smoke-report
           # runs/latest is a link to a run that is uploaded already.
+          # Disks are sparse files of up to 16 GiB, which an artifact would store in full.
           path: |
             results
             !results/**/runs/latest
+            !results/**/runs/*/disks
 
   nightly:
-    if: github.event_name != 'push'
-    runs-on: ubuntu-latest
+    if: github.event_name != 'push' && github.event_name != 'pull_request'
+    runs-on: ubuntu-24.04
     timeout-minutes: 60
     strategy:
       fail-fast: false
@@ -75,10 +97,11 @@ jobs:
           path: report/summary.json
           key: faultline-baseline-${{ github.run_id }}
           restore-keys: faultline-baseline-
+      - run: mkdir -p report
       - run: >-
           npx --no-install faultline run --all --seeds 1..3 --out results
           --shard ${{ matrix.shard }}/${{ strategy.job-total }}
-          ${{ hashFiles('report/summary.json') && '--baseline report/summary.json' || '' }}
+          --baseline report
       - if: ${{ !cancelled() }}
         uses: actions/upload-artifact@v6
         with:
@@ -88,11 +111,12 @@ jobs:
           path: |
             results
             !results/runs/latest
+            !results/runs/*/disks
 
   report:
     needs: nightly
-    if: ${{ !cancelled() && github.event_name != 'push' }}
-    runs-on: ubuntu-latest
+    if: ${{ !cancelled() && github.event_name != 'push' && github.event_name != 'pull_request' }}
+    runs-on: ubuntu-24.04
     timeout-minutes: 15
     steps:
       - uses: actions/checkout@v5

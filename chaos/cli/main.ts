@@ -19,8 +19,10 @@ function screenOf(stream: NodeJS.WriteStream): Screen {
   const { NO_COLOR: noColour = "", TERM: term = "" } = process.env;
   const isTty = stream.isTTY;
   const columns = isTty ? stream.columns : WIDTH.unknown;
+  const width = Math.min(WIDTH.widest, Math.max(WIDTH.narrowest, columns));
   return {
-    width: Math.min(WIDTH.widest, Math.max(WIDTH.narrowest, columns)),
+    width,
+    messageWidth: Math.max(WIDTH.narrowest, Number(process.env["COLUMNS"]) || width),
     colour: isTty && noColour === "" && term !== "dumb",
     isTty,
     ...(isOnPath() ? { program: "faultline" } : {}),

@@ -5,6 +5,7 @@
  */
 import { Argument, Command, CommanderError } from "@commander-js/extra-typings";
 import { escapeLines } from "../../harness/support/input/escape.ts";
+import { wrapMessage } from "../../reports/support/screen.ts";
 import { addClusterCommands, addFaultFlags } from "./cluster/cluster-program.ts";
 import type { PlaceOptions } from "./cluster/place.ts";
 import { addCheckCommands, addPlanCommands, addViewCommands } from "./inspect/inspect-program.ts";
@@ -56,7 +57,8 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
     .configureOutput({
       writeOut: shell.out,
       writeErr: shell.err,
-      outputError: (text, write) => write(escapeLines(withoutOptionValue(text))),
+      outputError: (text, write) =>
+        write(wrapMessage(escapeLines(withoutOptionValue(text)), shell.errScreen)),
       getOutHelpWidth: () => shell.outScreen.width,
       getErrHelpWidth: () => shell.errScreen.width,
     })
@@ -77,7 +79,9 @@ function buildProgram(version: string, shell: Shell, end: (status: number) => vo
   addSystemOptions(program);
   addAliases(program);
   // After the hook that adds the flags of `fault`.
-  program.hook("preSubcommand", (_program, command) => watchNumbers(command, shell.err));
+  program.hook("preSubcommand", (_program, command) =>
+    watchNumbers(command, (note) => shell.err(wrapMessage(note, shell.errScreen))),
+  );
   groupCommands(program);
   return program;
 }

@@ -59,6 +59,7 @@ async function exchangeDisk(
     await heal();
     throw error;
   }
+  rig.report("disk-replaced", { host: target, savedAtUs: by?.at ?? 0 });
   return {
     target,
     at: killed.at,

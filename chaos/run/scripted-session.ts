@@ -26,12 +26,18 @@ export class ScriptedSession extends RunSession {
     return Math.round(this.rig.now() / 1_000);
   }
 
+  /** Ends the fault phase once the cluster is in this state. Idempotent. */
+  async recover(state: "redundant" | "served"): Promise<void> {
+    this.#completePlan(state === "served" ? "service" : this.#redundantState());
+    await this.endFaultPhase();
+  }
+
   /**
    * Finishes the run once the cluster is in this state, stops it and stores the verdict.
    * @throws HarnessError LEFTOVERS
    */
   async judge(state: "redundant" | "served"): Promise<VerdictDocument> {
-    this.#completePlan(state === "served" ? "service" : this.#redundantState());
+    await this.recover(state);
     await this.finish(this.#origin.checkers);
     return this.#end(null);
   }

@@ -42,6 +42,11 @@ export interface SessionOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+interface FaultPhaseEnd {
+  readonly hasFaultPhase: boolean;
+  readonly hasConverged: boolean;
+}
+
 export class RunSession {
   plan: Plan;
   readonly record: RunRecord;
@@ -53,6 +58,7 @@ export class RunSession {
   /** Detects a starved test machine in the fault phase. Null before it, and in the simulator. */
   machine: MachineWatch | null = null;
   #workload: Workload | null = null;
+  #faultPhaseEnd: FaultPhaseEnd | null = null;
   #probeKeys: { readonly firstProbeKey?: number } = {};
 
   /** Takes over a started rig. The caller must `stop` the session. */
@@ -122,8 +128,9 @@ export class RunSession {
     this.#probeKeys = { firstProbeKey: Math.ceil(this.rig.now()) };
   }
 
-  /** Ends the fault phase and collects the evidence for the verdict. The cluster keeps running. */
-  async finish(ofSuite?: Extensions["checkers"]): Promise<void> {
+  /** Waits for the recovery, which ends the measurement. Idempotent. */
+  protected async endFaultPhase(): Promise<FaultPhaseEnd> {
+    if (this.#faultPhaseEnd !== null) return this.#faultPhaseEnd;
     const { rig, injections, onProgress } = this;
     await this.#untilSettled();
     const plan = this.#revise(withObservedDeadline(this.plan, rig));
@@ -135,6 +142,14 @@ export class RunSession {
     const run = { rig, plan, injections, workload: this.#workload, onProgress };
     const hasConverged = hasFaultPhase && (await awaitRecovery(run));
     this.machine?.stop();
+    this.#faultPhaseEnd = { hasFaultPhase, hasConverged };
+    return this.#faultPhaseEnd;
+  }
+
+  /** Ends the fault phase and collects the evidence for the verdict. The cluster keeps running. */
+  async finish(ofSuite?: Extensions["checkers"]): Promise<void> {
+    const { hasFaultPhase, hasConverged } = await this.endFaultPhase();
+    const { rig, plan, injections, onProgress } = this;
     // A resync that is still running fails `convergence`; its backlog is not divergence.
     const mustBeEqual =
       hasConverged && plan.converge !== "service" && plan.converge !== "safety-only";

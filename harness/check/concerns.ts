@@ -6,14 +6,19 @@
 import type { Concern } from "../record/excuse.ts";
 import type { CheckResult, GateName } from "../record/types.ts";
 
+/** The checks that fail because the service stayed away. */
+const OF_OUTAGES: ReadonlyMap<string, Concern> = new Map([
+  ["recovery", "time"],
+  ["liveness", "time"],
+  ["restart-bound", "time"],
+]);
+
 /**
  * The checks of whether a system recovered. Any other concerns data unless its result says
  * otherwise, so nothing excuses a new check by oversight.
  */
 const OF_RECOVERY: ReadonlyMap<string, Concern> = new Map([
-  ["recovery", "time"],
-  ["liveness", "time"],
-  ["restart-bound", "time"],
+  ...OF_OUTAGES,
   ["reads", "time"],
   ["capacity", "time"],
   ["convergence", "outcome"],
@@ -38,6 +43,10 @@ export function concernOf({ name, concern }: Pick<CheckResult, "name" | "concern
 
 export function isAboutRecovery({ name }: Pick<CheckResult, "name">): boolean {
   return OF_RECOVERY.has(name);
+}
+
+export function isAboutOutage({ name }: Pick<CheckResult, "name">): boolean {
+  return OF_OUTAGES.has(name);
 }
 
 /** A user's checker concerns data, even if it has the name of a built-in check. */

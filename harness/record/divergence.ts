@@ -6,6 +6,8 @@ export interface DivergenceSample {
   readonly blocks: number;
   /** The highest value of `blocks` since the previous sample. */
   readonly peakBlocks: number;
+  /** The part of `blocks` that a host has just found to be corrupt. It differed before. */
+  readonly foundBlocks?: number;
   /** In a split brain: by host, the differing blocks that it has written. */
   readonly sides?: Readonly<Record<string, number>>;
   /** With a recovery site: the blocks in which its copy differs from the pair's. */
@@ -27,6 +29,8 @@ export interface DivergenceOverTime {
    * the history has no write.
    */
   readonly peakWrites: number | null;
+  /** `peakWrites` is a lower bound: blocks were corrupt, or operations do not say if they write. */
+  readonly hasUncountedWrites?: true;
   /** How long the copies differed, in total. */
   readonly durationMs: number;
   readonly endBlocks: number;

@@ -9,6 +9,7 @@
  * rights do not change. `holder`: the host that a quorum service has allowed to run standalone.
  */
 import type { DivergenceSample } from "./divergence.ts";
+import type { OwnCalls } from "./own-calls.ts";
 
 export interface EventFields
   extends HarnessEvents,
@@ -71,6 +72,10 @@ interface HarnessEvents {
   asked: { op: string; on: string; keep: string | undefined };
   audit: AuditFields;
   divergence: DivergenceSample;
+  /** A host got a snapshot of its disk from that time, or with 0 a blank disk. */
+  "disk-replaced": { host: string; savedAtUs: number };
+  /** What a suite's `measure()` recorded. */
+  "own-calls": { figures: OwnCalls };
   /** What a suite's `audit()` found. */
   "interim-audit": AuditFields;
   /** For that audit, the harness held the clients' input from then until this event. */

@@ -129,7 +129,9 @@ function parseInvoke(
   };
   if (typeof workload === "string") {
     if (typeof f !== "string") return wrong('"f" must be a string');
-    const call = { f, key, value: value as Json, role, workload };
+    const { isWrite } = fields;
+    const declared = typeof isWrite === "boolean" && { isWrite };
+    const call = { f, key, value: value as Json, role, workload, ...declared };
     return right({ type: "invoke", ...common, ...call, ...labels });
   }
   if (!isOneOf(OPERATIONS, f)) return wrong(`"f" must be one of ${names(OPERATIONS)}`);

@@ -1,7 +1,8 @@
 /** The commit and branch of the user's project, which place a run in the project's history. */
 import { execFileSync } from "node:child_process";
-import { existsSync } from "node:fs";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import * as v from "valibot";
 import { readDocument } from "./reader.ts";
 import { RUN_FILES } from "./run-folder.ts";
 import { writeDocument } from "./writer.ts";
@@ -35,10 +36,26 @@ export function revisionOf({ cwd, env }: Place): Revision {
   const head = /^# branch\.oid ([0-9a-f]+)$/m.exec(status)?.[1];
   const suffix = /^[12u] /m.test(status) ? "-dirty" : "";
   const branch = /^# branch\.head (?!\(detached\)$)(.+)$/m.exec(status)?.[1];
+  const checkedOut = head ?? fromCi(CI_VARIABLES.commit);
+  const commit = (checkedOut === env["GITHUB_SHA"] ? pullRequestHead(env) : null) ?? checkedOut;
   return {
-    commit: head === undefined ? fromCi(CI_VARIABLES.commit) : `${head}${suffix}`,
+    commit: commit === null ? null : `${commit}${suffix}`,
     branch: branch ?? fromCi(CI_VARIABLES.branch),
   };
+}
+
+const eventSchema = v.object({ pull_request: v.object({ head: v.object({ sha: v.string() }) }) });
+
+/** For a pull request, GitHub checks out a merge commit of its own, which the user has never seen. */
+function pullRequestHead(env: Place["env"]): string | null {
+  if (env["GITHUB_EVENT_NAME"] !== "pull_request") return null;
+  try {
+    const event: unknown = JSON.parse(readFileSync(env["GITHUB_EVENT_PATH"] ?? "", "utf8"));
+    return v.parse(eventSchema, event).pull_request.head.sha;
+  } catch {
+    // A container may have the job's variables without that file.
+    return null;
+  }
 }
 
 /** Completes a record from a container or a queue's worker, which cannot see the project. */

@@ -12,7 +12,9 @@ import type { CheckCode } from "./check-codes.ts";
 import type { DivergenceOverTime } from "./divergence.ts";
 import type { DrFigures } from "./dr.ts";
 import type { Concern, Excuse } from "./excuse.ts";
+import type { GateName } from "./gate-names.ts";
 import type { Loss } from "./loss.ts";
+import type { OwnCalls } from "./own-calls.ts";
 
 export const RECORD_SCHEMA = 1;
 
@@ -70,6 +72,8 @@ export type HistoryEvent = {
 interface Invocation {
   readonly type: "invoke";
   readonly key: string;
+  /** Whether an operation of the workload's own changes data. Absent if it does not say. */
+  readonly isWrite?: boolean;
   /** For `cas` only: the value to replace; null if the key must be absent. */
   readonly expected?: string | null;
   /**
@@ -172,19 +176,7 @@ export interface FaultLatency {
   readonly after: Latency;
 }
 
-export const GATE_NAMES = [
-  "maxDowntimeMs",
-  "maxRedundancyMs",
-  "minAvailability",
-  "maxWriteLatencyMs",
-  "maxLostWrites",
-  "maxRpoMs",
-  "maxDivergenceBlocks",
-] as const;
-export type GateName = (typeof GATE_NAMES)[number];
-
-/** Limits on a run's figures. `minAvailability` is a share from 0 to 1. */
-export type Gates = { readonly [Name in GateName]?: number };
+export { GATE_NAMES, type GateName, type Gates } from "./gate-names.ts";
 
 export interface GateResult {
   readonly gate: GateName;
@@ -312,6 +304,8 @@ export interface VerdictDocument {
   readonly bed: string;
   /** 0 for a system without protection levels. */
   readonly level: number;
+  /** The guest, topology, timeouts and load. Runs are compared only if these are equal. */
+  readonly conditions?: Readonly<Record<string, string>>;
   /** Absent for the pair. */
   readonly system?: StackFigures & {
     readonly name: string;
@@ -342,6 +336,8 @@ export interface VerdictDocument {
   readonly notJudged?: readonly Pick<CheckResult, "name" | "why">[];
   /** The downtime after each fault. */
   readonly recovery: readonly Recovery[];
+  /** The calls that a suite passed to `measure`. Absent without any. */
+  readonly ownCalls?: OwnCalls;
   /** Counts by outcome. `info` means indeterminate. */
   readonly operations: { readonly ok: number; readonly fail: number; readonly info: number };
   /** Acknowledged writes that are gone, and the age of the oldest. */

@@ -79,6 +79,17 @@ const promotion = v.object({
   firstAnswerMs: figure,
 });
 
+export const ownCallsSchema = v.object({
+  ok: number,
+  failed: number,
+  unanswered: number,
+  errors: v.array(v.object({ message: text, count: number })),
+  latencyMs: percentiles,
+  longestGapMs: v.nullable(v.object({ atLeast: number, atMost: figure })),
+  faultP99Ms: figure,
+  availability: figure,
+});
+
 const isUnchecked = v.exactOptional(v.literal(true));
 
 const outcome = {
@@ -97,6 +108,7 @@ const outcome = {
     peakBlocks: v.exactOptional(number),
     peakBytes: v.exactOptional(number),
     peakWrites: v.exactOptional(figure),
+    hasUncountedWrites: v.exactOptional(v.literal(true)),
     durationMs: v.exactOptional(number),
     endBlocks: v.exactOptional(number),
     way: v.picklist(["none", "one", "two"]),
@@ -141,7 +153,9 @@ export const verdictSchema = v.looseObject({
   commit: text,
   checks: v.array(checkSchema),
   notJudged: v.exactOptional(v.array(v.object({ name: text, why: text }))),
+  conditions: v.exactOptional(v.record(text, text)),
   recovery: v.array(recovery),
+  ownCalls: v.exactOptional(ownCallsSchema),
   ...outcome,
   vms: v.exactOptional(v.array(v.object({ vm: text, level: figure, ...outcome }))),
   splitBrain: v.exactOptional(v.nullable(splitBrain)),

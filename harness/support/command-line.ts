@@ -1,15 +1,31 @@
 /** Parts of the commands that Faultline prints for the user to paste. */
 import { isAbsolute, relative } from "node:path";
+import { type ManagerName, ownManager } from "./package-manager.ts";
 
 /**
- * Starts the installed Faultline. The npm package of that name is unrelated, and without
- * `--no-install` npx would download and run it wherever Faultline is not installed.
+ * The npm package of that name is unrelated, and without `--no-install` npx would download and run
+ * it wherever Faultline is not installed.
  */
-export const FAULTLINE = "npx --no-install faultline";
+export const NPX_FAULTLINE = "npx --no-install faultline";
 
-/** A replay command from a run record. Version 0.1.0 stored them without `--no-install`. */
+export const LAUNCHERS: Readonly<Record<ManagerName, string>> = {
+  npm: NPX_FAULTLINE,
+  pnpm: "pnpm exec faultline",
+  yarn: "yarn faultline",
+};
+
+/** Starts the installed Faultline. npx refuses to run in a project that names another manager. */
+export const FAULTLINE: string = LAUNCHERS[ownManager()];
+
+/**
+ * Runs the command that follows as root, with the caller's variables. They are named one by one,
+ * because sudo-rs ignores `-E`. sudo resets PATH regardless.
+ */
+export const AS_ROOT = `sudo -H --preserve-env="$(bash -c 'compgen -e' | grep -vx HOME | paste -sd, -)" env "PATH=$PATH"`;
+
+/** A replay command from a run record, which another project or release may have written. */
 export function storedCommand(command: string): string {
-  return command.replace(/^npx faultline(?= )/, FAULTLINE);
+  return command.replace(/^(?:npx(?: --no-install)?|pnpm exec|yarn) faultline(?= )/, FAULTLINE);
 }
 
 /** Quotes text so that a POSIX shell reads it as one word. */

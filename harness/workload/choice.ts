@@ -11,6 +11,7 @@ interface Common {
   /** `probe` measures downtime, `load` is ordinary traffic, and `readback` checks durability. */
   readonly role: "probe" | "load" | "readback";
   readonly expected?: string | null;
+  readonly isWrite?: boolean;
 }
 
 export interface KeyValueChoice extends Common {
@@ -89,11 +90,16 @@ export function choiceOf(call: Call, by: string | readonly string[]): Choice {
     key = "",
     value = null,
     expected,
+    isWrite,
     role = "load",
   } = (call as Partial<Call> | undefined) ?? {};
   if (typeof f !== "string" || typeof key !== "string" || !["load", "readback"].includes(role))
     throw new TypeError(`expected an operation such as { f, key, value }, got ${inspect(call)}`);
-  if (typeof by === "string") return { workload: by, f, key, value: toJson(value), role };
+  if (isWrite !== undefined && typeof isWrite !== "boolean")
+    throw new TypeError(`isWrite must be true or false, got ${inspect(isWrite)}`);
+  const declared = isWrite !== undefined && { isWrite };
+  if (typeof by === "string")
+    return { workload: by, f, key, value: toJson(value), role, ...declared };
   if (!isKeyValueMethod(f) || !by.includes(f)) {
     const known = by.filter(isKeyValueMethod).join(", ");
     throw new TypeError(`f must be one of ${known}, got "${f}": add it to needs, or define invoke`);

@@ -87,6 +87,8 @@ export interface Call {
   readonly value?: Json;
   /** For `cas`: the value to replace, or null if the key must be absent. */
   readonly expected?: string | null;
+  /** Whether an operation of the workload's own changes data. Divergence counts those that do. */
+  readonly isWrite?: boolean;
   /** Default `load`. Durability is checked against `readback` operations. */
   readonly role?: "load" | "readback";
 }

@@ -28,9 +28,12 @@ const MEMORY_LAYER = "/dev/shm/.layer";
 /** Below the kernel's smallest default for `pid_max`. */
 const FIRST_PID_MAX = 30_000;
 
-/** Starts the relay, which takes over fd 5, the host's listening socket. */
+/**
+ * Starts the relay, which takes over fd 5, the host's listening socket. Lookups with AI_ADDRCONFIG
+ * need an IPv4 address other than 127.0.0.1.
+ */
 export function startNetwork({ relay, port }: Isolation): string {
-  return `(ip link set lo up && ${line([...relay, String(port)])} ||
+  return `(ip link set lo up && ip address add 127.0.0.2/8 dev lo && ${line([...relay, String(port)])} ||
       echo "the port relay ended" >&4) 3<&- &
     exec 5<&-
     echo 0 2>&- >/proc/sys/net/ipv4/ip_unprivileged_port_start || :`;

@@ -15,7 +15,8 @@ import { figuresOf, isIdle } from "../model/figures.ts";
 import { quoteTexts } from "../model/quotes.ts";
 import type { Results, RunEntry, RunSummary, TestCase } from "./summary.ts";
 
-const NOTHING_COMPARED = "no scenario, bed and seed passed both here and in the baseline";
+const NOTHING_COMPARED =
+  "no scenario passed both here and in the baseline, with the same conditions and seed";
 
 /** Adds the totals and the overall verdict. */
 export function summarizeResults(
@@ -44,7 +45,8 @@ export function casesOf(results: Results): readonly TestCase[] {
 /** Findings about the batch as a whole. They decide the verdict but are not counted as runs. */
 export function batchCases({ baseline, problems, shard }: Results): readonly TestCase[] {
   // A shard may hold only new scenarios, but a whole batch must have something to compare.
-  const isEmptyComparison = shard === null && baseline?.compared.length === 0;
+  const isEmptyComparison =
+    shard === null && baseline?.compared.length === 0 && baseline.missing === undefined;
   return [
     ...(baseline?.regressions ?? []).map(({ scenario, why, verdict }): TestCase => {
       return { group: scenario, name: "regression", status: verdict, why: [why] };

@@ -29,6 +29,7 @@ const COLUMNS: readonly (readonly [string, Column])[] = [
   ["notes", ({ caveats }) => caveats?.map(caveatText).join("; ")],
   ["replay", ({ replay }) => replay],
   ["record", ({ run }) => run?.record],
+  ["peak_divergence_blocks", ({ peakBlocks }) => peakBlocks],
 ];
 
 export function renderCsv(summary: RunSummary): string {

@@ -1,7 +1,7 @@
 /** Renders a command's results as JUnit XML, with one `testsuite` for each scenario or tap file. */
 
 import { caveatText, failuresOf, figuresOf } from "../model/figures.ts";
-import { formatMs } from "../model/format.ts";
+import { formatBlocks, formatMs } from "../model/format.ts";
 import { groupBy } from "../model/lists.ts";
 import { plainText, xmlText } from "../support/escape.ts";
 import { casesOf } from "./cases.ts";
@@ -70,7 +70,7 @@ function testCase(test: TestCase): readonly string[] {
     body.push(`<${element} type="${status}" ${message}>${text.join("\n")}</${element}>`);
   }
   if (run !== undefined) {
-    const { downtimeMs, caveats } = figuresOf(run.verdict);
+    const { downtimeMs, peakBlocks, caveats } = figuresOf(run.verdict);
     const tested = run.verdict.tested?.summary;
     const failed = failuresOf(run.verdict)?.join(", ");
     const own = [tested && `exercised: ${tested}`, failed && `failed requests: ${failed}`].flatMap(
@@ -80,6 +80,7 @@ function testCase(test: TestCase): readonly string[] {
     const text = [
       run.title,
       downtime,
+      ...(peakBlocks === null ? [] : [`peak divergence: ${formatBlocks(peakBlocks)}`]),
       ...own,
       ...caveats.map(caveatText),
       `record: ${run.record}`,

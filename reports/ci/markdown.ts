@@ -3,6 +3,7 @@
 import { quoteTexts } from "../model/quotes.ts";
 import { markdownText, plainText } from "../support/escape.ts";
 import { casesOf, isTrouble } from "./cases.ts";
+import { baselineNotes, comparisonTable } from "./comparison.ts";
 import { headline, overviewNotes, overviewTables, servicesIn, TEXT_COLUMNS } from "./overview.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
@@ -14,6 +15,7 @@ export function renderMarkdown(summary: RunSummary): string {
   const crashes = (servicesIn(summary)?.findings ?? []).filter(({ isRecovered }) => isRecovered);
   const failures = casesOf(summary).filter(isTrouble);
   const hidden = failures.length - FAILURES_MAX;
+  const comparison = comparisonTable(summary);
   const blocks = [
     `## faultline ${summary.command}: ${summary.verdict.toUpperCase()}`,
     headline(summary),
@@ -25,6 +27,8 @@ export function renderMarkdown(summary: RunSummary): string {
         `**FINDING** ${markdownText(title)}`,
         ...quoteTexts(run).map((line) => `    ${plainText(line)}`),
       ]),
+    ...(comparison.length === 0 ? [] : [tableBlock(comparison)]),
+    ...baselineNotes(summary).map(markdownText),
     ...overviewTables(summary).map(tableBlock),
     ...overviewNotes(summary).map(markdownText),
   ];

@@ -6,16 +6,16 @@
  */
 
 import { worstVerdict } from "../../harness/check/verdict.ts";
-import type { VerdictDocument } from "../../harness/record/types.ts";
+import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
 import { type Caveat, figuresOf, hasCaveat } from "../model/figures.ts";
-import { formatMs } from "../model/format.ts";
+import { formatMs, whole } from "../model/format.ts";
 import { groupBy, known, largest, sum } from "../model/lists.ts";
 import { linesOf, type ServiceTable, serviceTableOf } from "../model/service-table.ts";
 import { testedByAll } from "../model/tested.ts";
 import { casesOf } from "./cases.ts";
 import type { RunSummary, TestCase } from "./summary.ts";
 
-const HEADER = ["result", "scenario", "passed", "downtime", "redundant", "lost"];
+const HEADER = ["result", "scenario", "passed", "downtime", "redundant", "lost", "diverged"];
 /** The leading columns hold text; the rest are figures, aligned right. */
 export const TEXT_COLUMNS = 2;
 
@@ -48,30 +48,37 @@ export function overviewTables(summary: RunSummary): readonly (readonly (readonl
 
 /** A header, then one row for each scenario or tap file. Times are the worst of all its runs. */
 export function overviewTable(summary: RunSummary): readonly (readonly string[])[] {
-  const slower = new Set(summary.baseline?.regressions.map(({ scenario }) => scenario));
+  const slower = new Map(
+    summary.baseline?.regressions.map(({ scenario, verdict }) => [scenario, verdict]),
+  );
   const cases = casesOf({ ...summary, baseline: null, problems: [] });
   const rows = [...groupBy(cases, ({ group }) => group)].map(([name, group]) =>
-    overviewRow(name, group, slower.has(name)),
+    overviewRow(name, group, slower.get(name)),
   );
   if (summary.command === "run") return [HEADER, ...rows];
   return [["result", "name", "passed"], ...rows.map((row) => row.slice(0, TEXT_COLUMNS + 1))];
 }
 
-function overviewRow(name: string, cases: readonly TestCase[], isSlower: boolean): string[] {
+function overviewRow(
+  name: string,
+  cases: readonly TestCase[],
+  againstBaseline: Verdict = "pass",
+): string[] {
   const statuses = cases.map(({ status }) => status).filter((status) => status !== "skipped");
-  if (statuses.length === 0) return ["skipped", name, "-", "-", "-", "-"];
+  if (statuses.length === 0) return ["skipped", name, "-", "-", "-", "-", "-"];
   const runs = cases.flatMap(({ run }) => (run === undefined ? [] : figuresOf(run.verdict)));
   const has = (kind: Caveat["kind"]): boolean => runs.some((run) => hasCaveat(run, kind));
   const lost = known(runs.map(({ lostWrites }) => lostWrites));
-  const worst = worstVerdict(statuses);
+  const peak = largest(runs.map(({ peakBlocks }) => peakBlocks));
   return [
-    worst === "pass" && isSlower ? "slower" : worst,
+    worstVerdict([...statuses, againstBaseline]),
     has("exempt from a gate") ? `${name} *` : name,
     `${statuses.filter((status) => status === "pass").length}/${statuses.length}`,
     formatMs(largest(runs.map(({ downtimeMs }) => downtimeMs))) +
       (has("overloaded machine") ? "!" : ""),
     formatMs(largest(runs.map(({ redundancyMs }) => redundancyMs))),
     lost.length === 0 ? "-" : String(sum(lost)),
+    peak === null ? "-" : whole(peak),
   ];
 }
 
@@ -86,12 +93,15 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
     runsWith(kind).map((verdict) => verdict.scenario);
   const tested =
     summary.verdict === "pass" ? testedByAll(runs.map(({ verdict }) => verdict)) : null;
-  const last = [...baselineNotes(summary), ...(tested === null ? [] : [`Exercised ${tested}.`])];
+  const last = tested === null ? [] : [`Exercised ${tested}.`];
   const services = servicesIn(summary);
   if (services !== null) return [...services.notes, ...last];
   return [
     ...(shown.length > 0
-      ? [`Bed ${beds}. Times are each scenario's worst; "-" is not measured.`]
+      ? [
+          `Bed ${beds}. Times are each scenario's worst; "-" is not measured.`,
+          "Diverged is the most blocks in which the copies differed.",
+        ]
       : []),
     ...exemptionNotes(runsWith("exempt from a gate")),
     ...(names("overloaded machine").length > 0
@@ -102,15 +112,6 @@ export function overviewNotes(summary: RunSummary): readonly string[] {
     ...listNote("Unavailable by design", names("unavailable by design")),
     ...new Set(skipped.map(({ why }) => `Skipped: ${why}.`)),
     ...last,
-  ];
-}
-
-export function baselineNotes({ baseline }: RunSummary): readonly string[] {
-  if (baseline === null) return [];
-  const { commit, compared, unmatched, regressions } = baseline;
-  return [
-    `Baseline ${commit.replace(/^([0-9a-f]{7})[0-9a-f]+/, "$1")}: ${compared.length} compared, ${regressions.length} slower.`,
-    ...listNote("Not compared (both runs must pass, with the same seed, bed and level)", unmatched),
   ];
 }
 

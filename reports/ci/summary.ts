@@ -8,6 +8,7 @@
 import type { CampaignState } from "../../harness/record/campaign-file.ts";
 import type { Revision } from "../../harness/record/project.ts";
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
+import type { Regression } from "../model/regression.ts";
 
 export interface RunEntry {
   readonly title: string;
@@ -41,16 +42,32 @@ export interface TestCase {
   readonly run?: RunEntry;
 }
 
-export interface Regression extends ScenarioNote {
-  /** `unknown` if the machine was overloaded, which can slow an unchanged build. */
-  readonly verdict: "fail" | "unknown";
+export type { Regression };
+
+/** Null: not measured, or without an end. */
+type ComparedFigures = Readonly<
+  Record<"downtimeMs" | "redundancyMs" | "peakBlocks", number | null>
+>;
+
+/** The figures of a scenario's runs, in the baseline and now. */
+export interface Change {
+  readonly scenario: string;
+  readonly before: readonly ComparedFigures[];
+  readonly after: readonly ComparedFigures[];
+  /** Why the two say nothing about a regression. */
+  readonly notCompared?: string;
 }
 
 export interface Comparison {
-  /** The baseline's commit. */
+  /** Faultline's commit in the baseline. */
   readonly commit: string;
+  /** The user's. Earlier releases have neither this nor `changes`. */
+  readonly project?: Revision;
+  readonly changes?: readonly Change[];
+  /** The folder that held no summary, if there was no baseline. */
+  readonly missing?: string;
   readonly compared: readonly string[];
-  /** Scenarios with no passing baseline run of the same test bed, protection level and seed. */
+  /** Scenarios with no passing baseline run of the same series and seed. */
   readonly unmatched: readonly string[];
   readonly regressions: readonly Regression[];
 }

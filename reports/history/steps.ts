@@ -20,15 +20,41 @@ export const BUILDS = { least: 3, confirming: 5, around: 50 } as const;
 /** The share of differences between neighbours that is noise. The rest may be steps and spikes. */
 const NOISE_SHARE = 0.9;
 
-/** @param resolution the smallest difference that the figure can show */
-export function stepsIn(values: readonly number[], resolution: number): readonly Step[] {
+/**
+ * @param resolution the smallest difference that the figure can show
+ * @param allowedRise from a level, before it would be a regression against a baseline
+ */
+export function stepsIn(
+  values: readonly number[],
+  resolution: number,
+  allowedRise: (from: number) => number = () => Number.POSITIVE_INFINITY,
+): readonly Step[] {
   const steps: Step[] = [];
   for (let index: number = BUILDS.least; index < values.length; index += 1) {
     const start = Math.max(steps.at(-1)?.index ?? 0, index - BUILDS.around);
-    const step = index - start < BUILDS.least ? null : stepAt(values, start, index, resolution);
+    if (index - start < BUILDS.least) continue;
+    const step =
+      stepAt(values, start, index, resolution) ??
+      (values.length - index < BUILDS.confirming
+        ? freshRise(values, start, index, (from) => Math.max(resolution, allowedRise(from)))
+        : null);
     if (step !== null) steps.push(step);
   }
   return steps;
+}
+
+/** The newest builds are too few to show a level, but would regress against any build before. */
+function freshRise(
+  values: readonly number[],
+  start: number,
+  index: number,
+  allowedRise: (from: number) => number,
+): Step | null {
+  const before = values.slice(start, index);
+  const after = values.slice(index);
+  const highest = Math.max(...before);
+  if (Math.min(...after) - highest <= allowedRise(highest)) return null;
+  return { index, from: median(before) ?? 0, to: median(after) ?? 0, isConfirmed: false };
 }
 
 function stepAt(

@@ -1,9 +1,15 @@
-/** Arranges builds into one series for each scenario and figure, with the steps in it. */
+/**
+ * Arranges builds into one line for each series, branch and figure, with the steps in it. A branch's
+ * line continues from the trunk's earlier builds, or a branch that is slow from its first build
+ * would show no step.
+ */
 import { median } from "../../harness/check/stats.ts";
 import { counted, formatMs } from "../model/format.ts";
 import { groupBy, known } from "../model/lists.ts";
+import { allowedRise, METRICS } from "../model/regression.ts";
+import { type SeriesId, seriesKey } from "../model/series.ts";
 import type { Build, RunPoint } from "./builds.ts";
-import { type Step, stepsIn } from "./steps.ts";
+import { BUILDS, type Step, stepsIn } from "./steps.ts";
 
 export interface Figure {
   readonly key: "downtimeMs" | "redundancyMs" | "peakBlocks";
@@ -27,10 +33,15 @@ export interface Series {
   readonly figure: Figure;
   /** Only the builds that measured the figure, oldest first. */
   readonly points: readonly Point[];
-  readonly changes: readonly (Step & Point)[];
+  /** The trunk's last points before a branch's first. */
+  readonly lead: readonly Point[];
+  readonly changes: readonly (Step & Point & { readonly previous: Build })[];
 }
 
-export interface Trend extends Pick<RunPoint, "scenario" | "setting"> {
+export interface Trend extends SeriesId {
+  readonly branch: string | null;
+  /** The builds that were slower than their baseline. */
+  readonly regressions: readonly { readonly build: Build; readonly why: string }[];
   /** The builds that ran the scenario, and those in which a run of it did not pass. */
   readonly builds: readonly Build[];
   readonly troubled: readonly Build[];
@@ -46,42 +57,80 @@ interface Share {
 export function trendsOf(builds: readonly Build[]): readonly Trend[] {
   const shares = new Map<string, Share[]>();
   for (const build of builds.toSorted((left, right) => left.date.localeCompare(right.date))) {
-    for (const [key, runs] of groupBy(build.runs, (run) => `${run.scenario}\n${run.setting}`)) {
+    for (const [key, runs] of groupBy(build.runs, seriesKey)) {
       const earlier = shares.get(key) ?? [];
       earlier.push({ build, runs });
       shares.set(key, earlier);
     }
   }
-  return [...shares.keys()].sort().map((key) => trendOf(shares.get(key) ?? []));
+  const trunk = trunkOf(builds);
+  return [...shares.keys()].sort().flatMap((key) => {
+    const branches = groupBy(shares.get(key) ?? [], ({ build }) => build.project.branch ?? "");
+    return [...branches.values()].map((own) => {
+      const since = own[0]?.build.date ?? "";
+      const lead = (branches.get(trunk) ?? []).filter(({ build }) => build.date < since);
+      return trendOf(own, lead.slice(-BUILDS.around));
+    });
+  });
+}
+
+/** The branch that the others start from: `main`, `master`, or else that of the oldest build. */
+export function trunkOf(builds: readonly Build[]): string {
+  const branches = builds
+    .toSorted((left, right) => left.date.localeCompare(right.date))
+    .flatMap(({ project }) => project.branch ?? []);
+  return ["main", "master"].find((name) => branches.includes(name)) ?? branches[0] ?? "";
 }
 
 export function formatValue({ unit }: Figure, value: number): string {
   return unit === "ms" ? formatMs(value) : counted(value, "block");
 }
 
-function trendOf(shares: readonly Share[]): Trend {
-  const { scenario = "", setting = "" } = shares[0]?.runs[0] ?? {};
+function trendOf(shares: readonly Share[], lead: readonly Share[]): Trend {
+  const { scenario = "", setting = "", conditions } = shares[0]?.runs[0] ?? {};
   const hasTrouble = ({ runs }: Share): boolean => runs.some(({ verdict }) => verdict !== "pass");
   const resolutions = shares.flatMap(({ runs }) => runs.map(({ resolutionMs }) => resolutionMs));
   const resolutionMs = median(known(resolutions)) ?? 0;
   return {
     scenario,
     setting,
+    ...(conditions && { conditions }),
+    branch: shares[0]?.build.project.branch ?? null,
+    regressions: shares.flatMap(({ build, runs }) =>
+      runs.flatMap(({ regression: why }) => (why === undefined ? [] : { build, why })).slice(0, 1),
+    ),
     builds: shares.map(({ build }) => build),
     troubled: shares.filter(hasTrouble).map(({ build }) => build),
-    series: FIGURES.map((figure) => seriesOf(figure, shares, resolutionMs)),
+    series: FIGURES.map((figure) =>
+      lineOf(figure, pointsOf(figure, shares), pointsOf(figure, lead), resolutionMs),
+    ),
   };
 }
 
-function seriesOf(figure: Figure, shares: readonly Share[], resolutionMs: number): Series {
-  const points = shares.flatMap(({ build, runs }) => {
+function pointsOf(figure: Figure, shares: readonly Share[]): readonly Point[] {
+  return shares.flatMap(({ build, runs }) => {
     const value = median(known(runs.map((run) => run[figure.key])));
     return value === null ? [] : { build, value };
   });
-  const values = points.map(({ value }) => value);
-  const changes = stepsIn(values, figure.unit === "ms" ? resolutionMs : 1).flatMap((step) => {
-    const point = points[step.index];
-    return point === undefined ? [] : { ...step, ...point };
+}
+
+function lineOf(
+  figure: Figure,
+  points: readonly Point[],
+  lead: readonly Point[],
+  resolutionMs: number,
+): Series {
+  const all = [...lead, ...points];
+  const metric = METRICS.find((each) => each.figure === figure.key);
+  const steps = stepsIn(
+    all.map(({ value }) => value),
+    figure.unit === "ms" ? resolutionMs : 1,
+    metric && ((from) => allowedRise(metric, from)),
+  );
+  const changes = steps.flatMap((step) => {
+    const point = points[step.index - lead.length];
+    const previous = all[step.index - 1]?.build;
+    return point === undefined || previous === undefined ? [] : { ...step, ...point, previous };
   });
-  return { figure, points, changes };
+  return { figure, points, lead, changes };
 }

@@ -1,9 +1,11 @@
 /** The history of many builds: a table of the changes, and three charts for each scenario. */
 import * as Plot from "@observablehq/plot";
 import type { Build } from "../history/builds.ts";
+import { changesIn, nameOfBuild } from "../history/changes.ts";
 import { BUILDS } from "../history/steps.ts";
 import { formatValue, type Point, type Series, type Trend } from "../history/trends.ts";
 import { counted } from "../model/format.ts";
+import { labelAmong } from "../model/series.ts";
 import { svg } from "./chart.ts";
 import { page } from "./page.ts";
 import { callout, header, legend, note, section, table } from "./parts.ts";
@@ -11,6 +13,7 @@ import { type Content, type Html, html } from "./template.ts";
 
 const MARKS = {
   value: { label: "median of a build's runs", colour: "var(--blue)" },
+  lead: { label: "the main branch, before another began", colour: "var(--grey)" },
   rise: { label: "rose", colour: "var(--red)" },
   fall: { label: "fell", colour: "var(--green)" },
   trouble: { label: "a run did not pass", colour: "var(--amber)" },
@@ -48,39 +51,27 @@ export function historySection(trends: readonly Trend[]): Content {
 }
 
 function changeTable(trends: readonly Trend[]): Html {
+  const rows = changesIn(trends).map(({ trend, text, tone, build, previous }) => [
+    html`<a href="#trend-${trends.indexOf(trend)}">${trend.scenario}</a>`,
+    html`<span class="${tone}">${text}</span>`,
+    nameOfBuild(build),
+    previous !== undefined && nameOfBuild(previous),
+  ]);
+  if (rows.length > 0) return table(["Scenario", "Change", "Build (UTC)", "Build before"], rows);
   if (trends.every(({ builds }) => builds.length <= BUILDS.least))
     return note(`It takes ${BUILDS.least + 1} builds of a scenario to tell a change from noise.`);
-  const rows = trends
-    .flatMap(({ scenario, series }, place) =>
-      series.flatMap(({ figure, changes, points }) =>
-        changes.map((change) => ({ ...change, scenario, place, figure, points })),
-      ),
-    )
-    .sort((left, right) => right.build.date.localeCompare(left.build.date))
-    .map(({ scenario, place, figure, points, index, build, from, to, isConfirmed }) => [
-      html`<a href="#trend-${place}">${scenario}</a>`,
-      html`<span class="${to > from ? "fail" : "pass"}">${figure.label} ${to > from ? "rose" : "fell"} from ${formatValue(figure, from)} to ${formatValue(figure, to)}</span>${!isConfirmed && " (not yet confirmed)"}`,
-      nameOf(build),
-      nameOf(points[index - 1]?.build ?? build),
-    ]);
-  if (rows.length === 0) return note("No figure changed beyond its noise.");
-  return table(["Scenario", "Change", "Build (UTC)", "Build before"], rows);
+  return note("No figure changed beyond its noise.");
 }
 
-function nameOf({ date, project: { commit, branch } }: Build): string {
-  const time = date.slice(0, 16).replace("T", " ");
-  const short = commit?.replace(/^([0-9a-f]{7})[0-9a-f]+/, "$1") ?? "no commit recorded";
-  return `${time}, ${short}${branch === null ? "" : ` on ${branch}`}`;
-}
-
-function trendCharts(trend: Trend, place: number): Html {
-  const { scenario, setting, builds, troubled, series } = trend;
+function trendCharts(trend: Trend, place: number, all: readonly Trend[]): Html {
+  const { scenario, branch, builds, troubled, series } = trend;
+  const setting = `${branch === null ? "" : `on ${branch} · `}${labelAmong(trend, all)}`;
   const passed = `passed in ${builds.length - troubled.length} of ${counted(builds.length, "build")}`;
   return html`<h3 id="trend-${place}">${scenario} <span class="muted">${setting} · ${passed}</span></h3>
 <div class="trends">${series.map((each) => html`<div>${seriesChart(each, trend)}</div>`)}</div>`;
 }
 
-function seriesChart({ figure, points, changes }: Series, trend: Trend): Html {
+function seriesChart({ figure, points, lead, changes }: Series, trend: Trend): Html {
   const last = points.at(-1);
   if (last === undefined) return note(`${figure.label}: not measured`);
   const isLatest = last.build === trend.builds.at(-1);
@@ -89,11 +80,13 @@ function seriesChart({ figure, points, changes }: Series, trend: Trend): Html {
   const dateOf = ({ date }: Build): Date => new Date(date);
   const x = ({ build }: Point): Date => dateOf(build);
   const title = ({ build, value }: Point): string =>
-    `${formatValue(figure, value)}: ${nameOf(build)}`;
+    `${formatValue(figure, value)}: ${nameOfBuild(build)}`;
   const colour = ({ from, to }: Series["changes"][number]): string =>
     MARKS[to > from ? "rise" : "fall"].colour;
-  const highest = points.reduce((most, { value }) => Math.max(most, value), 1);
-  const ends = [trend.builds[0], trend.builds.at(-1)].map((build) => dateOf(build ?? last.build));
+  const highest = [...lead, ...points].reduce((most, { value }) => Math.max(most, value), 1);
+  const ends = [lead[0]?.build ?? trend.builds[0], trend.builds.at(-1)].map((build) =>
+    dateOf(build ?? last.build),
+  );
   const dots = points.length <= DOTS_MAX ? points : [last];
   // One path of ticks, so that a long run of failures does not cost an element for each build.
   const ticks = trend.troubled.flatMap((build) =>
@@ -116,6 +109,12 @@ function seriesChart({ figure, points, changes }: Series, trend: Trend): Html {
     color: { type: "identity" },
     marks: [
       Plot.line(ticks, { x, y: "value", stroke: MARKS.trouble.colour, strokeWidth: 2 }),
+      Plot.line([...lead, ...points.slice(0, 1)], {
+        x,
+        y: "value",
+        stroke: MARKS.lead.colour,
+        strokeWidth: 1,
+      }),
       Plot.line(points, { x, y: "value", stroke: MARKS.value.colour, strokeWidth: 1 }),
       Plot.dot(dots, { x, y: "value", r: 2.5, fill: MARKS.value.colour, title }),
       Plot.ruleX(changes, { x, stroke: colour, strokeDasharray: "3 3" }),

@@ -4,17 +4,18 @@
  */
 
 import type { Verdict, VerdictDocument } from "../../harness/record/types.ts";
-import type { SkippedScenario } from "../ci/summary.ts";
+import type { RunSummary, SkippedScenario } from "../ci/summary.ts";
 import type { Trend } from "../history/trends.ts";
 import type { ReportedRun } from "../model/details.ts";
 import { figuresOf } from "../model/figures.ts";
-import { clipped, counted, formatMs, whole } from "../model/format.ts";
+import { clipped, counted, formatBlocks, formatMs, revisionText, whole } from "../model/format.ts";
 import { gatesOverRuns } from "../model/gates.ts";
 import { matrixOf } from "../model/matrix.ts";
 import { serviceTableOf } from "../model/service-table.ts";
 import { summaryView } from "../model/summary.ts";
 import { testedByAll } from "../model/tested.ts";
 import { totalsOf, worstFirst } from "../model/totals.ts";
+import { comparisonSection } from "./comparison.ts";
 import { buildsIn, changesSection, historySection } from "./history.ts";
 import { matrixSection } from "./matrix.ts";
 import { badge, callout, cards, header, note, searchable, section, table } from "./parts.ts";
@@ -34,8 +35,8 @@ export interface Batch {
   readonly verdict: Verdict;
   readonly skipped: readonly SkippedScenario[];
   readonly notes: readonly string[];
-  /** The scenarios that regressed against a baseline. */
-  readonly slower: readonly string[];
+  /** Of the command that made the runs, if one did. It has their commit and their baseline. */
+  readonly summary?: RunSummary | undefined;
   /** Empty unless the runs are of several builds. */
   readonly trends: readonly Trend[];
 }
@@ -53,10 +54,10 @@ export function manyRunsPage(unordered: readonly ReportedRun[], batch: Batch): H
 
 function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRun): Content {
   const scenarios = counted(new Set(runs.map(({ scenario }) => scenario)).size, "scenario");
-  const commits = [...new Set(runs.map(({ commit }) => commit))];
-  const origin = commits.length === 1 ? `commit ${commits[0]}` : counted(commits.length, "commit");
+  const project = batch.summary?.project;
+  const origin = project?.commit ? ` · ${revisionText(project)}` : "";
   const builds = buildsIn(batch.trends).size;
-  const services = serviceTableOf(runs, batch.slower, batch.skipped);
+  const services = serviceTableOf(runs, [], batch.skipped);
   const tested = batch.verdict === "pass" ? testedByAll(runs) : null;
   const failed = runs
     .filter(({ verdict }) => verdict !== "pass" && services === null)
@@ -69,12 +70,13 @@ function overview(runs: readonly VerdictDocument[], batch: Batch, link: LinkToRu
         " ",
         runs.length === 0 ? "No run records" : counted(runs.length, "run"),
       ],
-      runs.length > 0 && `${scenarios} · ${builds > 0 ? counted(builds, "build") : origin}`,
+      runs.length > 0 && `${scenarios}${builds > 0 ? ` · ${counted(builds, "build")}` : origin}`,
     ),
     batch.notes.map((text) =>
       batch.verdict === "pass" ? note(text) : callout("unknown", "Note", text),
     ),
     tested !== null && callout("pass", "Exercised", tested),
+    comparisonSection(batch.summary),
     changesSection(batch.trends),
     services !== null && [
       tableSection(services, link),
@@ -121,11 +123,15 @@ function runList(runs: readonly VerdictDocument[], link: LinkToRun): Html {
       link(run, html`<span class="nowrap">${run.scenario}</span>`),
       run.seed,
       html`<span class="nowrap">${formatMs(figuresOf(run).downtimeMs)}</span>`,
+      html`<span class="nowrap">${formatBlocks(figuresOf(run).peakBlocks)}</span>`,
       run.verdict !== "pass" && html`<div class="prose">${reason(run)}</div>`,
     ]);
   return section(
     "Runs",
-    searchable("Search runs", table(["Result", "Scenario", "Seed", "Downtime", "Problem"], rows)),
+    searchable(
+      "Search runs",
+      table(["Result", "Scenario", "Seed", "Downtime", "Peak divergence", "Problem"], rows),
+    ),
     runs.length > rows.length && note(`Showing the worst ${whole(rows.length)} runs.`),
   );
 }

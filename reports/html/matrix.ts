@@ -3,7 +3,7 @@
  * shows how many runs passed, and a histogram of their downtimes.
  */
 import * as Plot from "@observablehq/plot";
-import { formatMs, whole } from "../model/format.ts";
+import { formatBlocks, formatMs, whole } from "../model/format.ts";
 import { groupBy, largest } from "../model/lists.ts";
 import type { Matrix, MatrixCell } from "../model/matrix.ts";
 import { caveatsOf } from "../model/totals.ts";
@@ -65,7 +65,10 @@ ${hasSpread(cell) && histogram(ended, ticks)}<span>${figures(cell)}</span></div>
 function figures({ downtime: { n, p50, max }, runs }: MatrixCell): Content {
   if (n === 0) return "not measured";
   const found = n === 1 ? formatMs(max) : html`p50 ${formatMs(p50)}<br>max ${formatMs(max)}`;
-  return [found, n < runs.length && html`<br>${whole(runs.length - n)} not measured`];
+  const peak = largest(runs.map(({ divergence }) => divergence.peakBlocks ?? null));
+  const diverged =
+    peak !== null && html`<br><small class="muted">diverged ${formatBlocks(peak)}</small>`;
+  return [found, diverged, n < runs.length && html`<br>${whole(runs.length - n)} not measured`];
 }
 
 function histogram(downtimes: readonly number[], ticks: readonly number[]): Html {

@@ -26,6 +26,8 @@ export interface BatchResult {
 export interface Timings {
   /** Each run's longest downtime at any site; see `spanOf`. JSON writes infinity as `null`. */
   readonly interruptionMs: Summary;
+  /** Each run's peak divergence, in blocks. */
+  readonly peakBlocks: Summary;
   /** The stages of the same downtimes. */
   readonly stages: Readonly<Record<keyof Stages, Summary> & Record<string, Summary>>;
   /**
@@ -137,6 +139,7 @@ function timingsOf(results: readonly BatchResult[]): Timings {
     summarize(results.flatMap(({ verdict }) => verdict.calmWriteMs?.[statistic] ?? []));
   return {
     interruptionMs: summarize(known(figures.map(({ downtimeMs }) => downtimeMs))),
+    peakBlocks: summarize(known(figures.map(({ peakBlocks }) => peakBlocks))),
     stages: Object.fromEntries(stages) as Timings["stages"],
     ...(results.some(({ verdict }) => verdict.isCold === true) && { isCold: true }),
     calmWriteMs: {

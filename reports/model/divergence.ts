@@ -20,11 +20,12 @@ export function peakDivergence(divergence: Divergence): Fact | null {
   const label = "divergence";
   if (peakBlocks === 0)
     return { label, value: "0 blocks", detail: "the copies differed only by writes in flight" };
+  const bound = divergence.hasUncountedWrites === true ? "at least " : "";
   const parts = [
     sizeOfBlocks(peakBlocks),
-    ...(peakWrites === null
+    ...(peakWrites === null || (peakWrites === 0 && bound !== "")
       ? []
-      : [`${counted(peakWrites, "acknowledged write")} on one side only`]),
+      : [`${bound}${counted(peakWrites, "acknowledged write")} on one side only`]),
     `the copies differed for ${ms(durationMs)}`,
     `${counted(endBlocks, "block")} at the end`,
   ];

@@ -38,6 +38,8 @@ export interface RunFigures {
   readonly downtimeMs: number | null;
   /** The longest time from a fault until the system was redundant again. */
   readonly redundancyMs: number | null;
+  /** The most blocks in which the copies differed at one time. */
+  readonly peakBlocks: number | null;
   readonly availability: number | null;
   /** The median write latency before the first fault. */
   readonly writeP50Ms: number | null;
@@ -65,6 +67,7 @@ export function figuresOf(run: VerdictDocument): RunFigures {
     worst,
     downtimeMs: worst === null ? null : spanOf(worst),
     redundancyMs: largest(recovery.map(({ redundantMs }) => redundantMs)),
+    peakBlocks: run.divergence.peakBlocks ?? null,
     availability: run.availability,
     writeP50Ms: run.calmWriteMs?.p50 ?? null,
     faultWriteP99Ms: largest(recovery.map((entry) => entry.writeLatencyMs?.during.p99 ?? null)),

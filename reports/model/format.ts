@@ -1,4 +1,6 @@
 /** Numbers as reports print them, independent of the machine's locale. */
+import type { Revision } from "../../harness/record/project.ts";
+
 const WHOLE = new Intl.NumberFormat("en-US", { maximumFractionDigits: 0 });
 const TENTHS = new Intl.NumberFormat("en-US", {
   minimumFractionDigits: 1,
@@ -43,4 +45,15 @@ export function formatMs(ms: number | null): string {
   if (ms === null) return "-";
   if (!Number.isFinite(ms)) return "no end";
   return `${ms < 10 ? ms.toFixed(1) : Math.round(ms).toLocaleString("en-US")} ms`;
+}
+
+export function formatBlocks(blocks: number | null): string {
+  return blocks === null ? "-" : counted(blocks, "block");
+}
+
+/** Such as `c1cf300 on main`. */
+export function revisionText(project: Revision | undefined): string {
+  const { commit = null, branch = null } = project ?? {};
+  const short = commit?.replace(/^([0-9a-f]{7})[0-9a-f]+/, "$1") ?? "no commit recorded";
+  return branch === null ? short : `${short} on ${branch}`;
 }

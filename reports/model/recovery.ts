@@ -9,6 +9,12 @@ import { type Fact, minor, optional, unknown } from "./fact.ts";
 import { counted, instant, ms, whole } from "./format.ts";
 import { type Stage, stagesOf } from "./stages.ts";
 
+/** A record names a site by its switch. */
+const SITES: ReadonlyMap<string, string> = new Map([
+  ["s1", "site a"],
+  ["s2", "site b"],
+]);
+
 export interface RecoveryView {
   readonly fault: string;
   readonly downtime: Fact;
@@ -19,7 +25,8 @@ export interface RecoveryView {
 }
 
 export function recoveryView(entry: Recovery, isStack = false, isCold = false): RecoveryView {
-  const site = entry.site === undefined ? "" : `, clients at ${entry.site}`;
+  const site =
+    entry.site === undefined ? "" : `, clients at ${SITES.get(entry.site) ?? entry.site}`;
   const vm = entry.vm === undefined ? "" : `; slowest VM: ${entry.vm}`;
   const stages = stagesOf(entry);
   return {
@@ -57,7 +64,7 @@ function latencies({ writeLatencyMs }: Recovery, isCold: boolean): readonly Fact
 }
 
 function unsuccessful({ unanswered, failed }: Latency): readonly string[] {
-  return Object.entries({ unanswered, failed })
+  return Object.entries({ unanswered, "refused or cut off": failed })
     .filter(([, count]) => count > 0)
     .map(([outcome, count]) => `${whole(count)} ${outcome}`);
 }

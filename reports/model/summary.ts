@@ -23,6 +23,7 @@ import {
 } from "./figures.ts";
 import { counted, instant, labelOfKey, ms, whole } from "./format.ts";
 import { sum } from "./lists.ts";
+import { ownCallErrors, ownCallsFact } from "./own-calls.ts";
 import { type QuoteView, quoteViews } from "./quotes.ts";
 import { type RecoveryView, recoveryView, worstLatency } from "./recovery.ts";
 import { slowestRecoveries, vmFacts } from "./vms.ts";
@@ -51,7 +52,7 @@ export interface SummaryView {
 }
 
 export function summaryView(document: VerdictDocument): SummaryView {
-  const { seed, bed, operations, proxy, commit, intendedOutage, isCold } = document;
+  const { seed, bed, operations, proxy, commit, isCold } = document;
   const { system } = document;
   const { ok, fail, info } = operations;
   const { worst, problems: troubles } = figuresOf(document);
@@ -78,6 +79,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
     vms: vmFacts(document),
     worst: view && { ...view, downtime: gated(view.downtime, "maxDowntimeMs") },
     headline: [
+      ...(document.ownCalls ? [gated(ownCallsFact(document.ownCalls), "maxDowntimeMs")] : []),
       gated(lostWrites(document), "maxLostWrites", "maxRpoMs"),
       ...differences(document),
       gated(availability(document), "minAvailability"),
@@ -85,16 +87,7 @@ export function summaryView(document: VerdictDocument): SummaryView {
     ],
     worstLatency: worstLatency(document).map((fact) => gated(fact, "maxWriteLatencyMs")),
     gates: gates(document),
-    warnings: [
-      ...splitBrain(document),
-      ...optional("warning", document.overload, "unknown"),
-      ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
-      ...expectedViolations(document),
-      ...(system?.warnings ?? []).flatMap((text) => optional("warning", text, "unknown")),
-      ...(system?.notes ?? []).map((value) => ({ label: "note", value })),
-      ...outages(document),
-      ...drWarnings(document),
-    ],
+    warnings: warningsOf(document),
     details: [
       ...drFacts(document),
       ...minor([
@@ -110,9 +103,27 @@ export function summaryView(document: VerdictDocument): SummaryView {
       ...notJudgedOf(document)
         .filter(({ name }) => name !== "divergence")
         .map(({ name, why }) => ({ label: "not judged", value: name, detail: why })),
-      ...minor([...optional("proxy", proxy), ...optional("commit", commit)]),
+      ...minor([
+        ...optional("proxy", proxy),
+        ...optional("commit", commit && `${commit} (Faultline)`),
+      ]),
     ],
   };
+}
+
+function warningsOf(document: VerdictDocument): readonly Fact[] {
+  const { system, intendedOutage } = document;
+  return [
+    ...splitBrain(document),
+    ...ownCallErrors(document.ownCalls),
+    ...optional("warning", document.overload, "unknown"),
+    ...optional("outage", intendedOutage && `intended: ${intendedOutage}`, "unknown"),
+    ...expectedViolations(document),
+    ...(system?.warnings ?? []).flatMap((text) => optional("warning", text, "unknown")),
+    ...(system?.notes ?? []).map((value) => ({ label: "note", value })),
+    ...outages(document),
+    ...drWarnings(document),
+  ];
 }
 
 function subjectOf({ level, system }: VerdictDocument): string {

@@ -35,6 +35,7 @@ export function totalsOf(runs: readonly VerdictDocument[]): readonly Fact[] {
   return [
     passed(runs),
     longestDowntime(runs),
+    ...highestDivergence(runs),
     total("lost writes", "lostWrites", sum(runs.map((run) => lossOf(run).givenUp ?? 0))),
     total("undetected mismatches", "silentBlocks"),
   ];
@@ -66,4 +67,18 @@ function longestDowntime(runs: readonly VerdictDocument[]): Fact {
     value: formatMs(longest),
     detail: [run.scenario, `seed ${run.seed}`, ...caveatsOf([run])].join(", "),
   };
+}
+
+function highestDivergence(runs: readonly VerdictDocument[]): readonly Fact[] {
+  const peaks = runs.map((run) => figuresOf(run).peakBlocks);
+  const peak = largest(peaks);
+  const run = runs[peaks.indexOf(peak)];
+  if (peak === null || run === undefined) return [];
+  return [
+    {
+      label: "peak divergence",
+      value: counted(peak, "block"),
+      detail: `${run.scenario}, seed ${run.seed}`,
+    },
+  ];
 }

@@ -4,16 +4,17 @@ import { worstVerdict } from "../../harness/check/verdict.ts";
 import type { Recovery, VerdictDocument } from "../../harness/record/types.ts";
 import type { Fact } from "./fact.ts";
 import { longestOf } from "./figures.ts";
-import { ms, whole } from "./format.ts";
+import { counted, ms, whole } from "./format.ts";
 
 /** One line for each VM. Empty if the run had only one. */
 export function vmFacts({ vms = [], recovery }: VerdictDocument): readonly Fact[] {
-  return vms.map(({ vm, level, verdict, lost }) => {
+  return vms.map(({ vm, level, verdict, lost, divergence: { peakBlocks } }) => {
     const downtime = longestOf(recovery.filter((entry) => entry.vm === vm))?.interruptionMs ?? null;
     const parts = [
       verdict,
       level === null ? "started unprotected" : `level ${level}`,
       `downtime ${downtime === null ? "unknown" : ms(downtime)}`,
+      ...(peakBlocks === undefined ? [] : [`diverged ${counted(peakBlocks, "block")}`]),
       ...(lost.acknowledged > 0 ? [`${whole(lost.acknowledged)} lost`] : []),
     ];
     return { label: vm, value: parts.join(", "), tone: verdict === "pass" ? undefined : verdict };

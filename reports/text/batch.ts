@@ -42,7 +42,7 @@ export function renderBatch(summary: BatchSummary, screen: Screen): string {
     ...(protectionLevelOf(summary) === null
       ? [`  diverged keys or digests: ${total(summary.silentBlocks, judged.silentBlocks)}`]
       : [`  undetected block mismatches: ${total(summary.silentBlocks, judged.silentBlocks)}`]),
-    `  proxy ${summary.proxy}, commit ${summary.commit}`,
+    `  proxy ${summary.proxy}, Faultline ${summary.commit}`,
     ...seedLines(bad, screen),
   ];
   return `${lines.join("\n")}\n`;
@@ -62,13 +62,16 @@ function timingTable(heading: string, timings: Timings): readonly string[] {
       timings.isCold === true ? "write, before (cold)" : "write, before a fault",
       timings.calmWriteMs,
     ),
+    ...(timings.peakBlocks.n === 0
+      ? []
+      : [tableRow("peak divergence, blocks", timings.peakBlocks, 0)]),
     "",
   ];
 }
 
-function tableRow(label: string, { n, p50, p95, max }: Summary): string {
+function tableRow(label: string, { n, p50, p95, max }: Summary, digits = 1): string {
   const word = (value: number): string =>
-    value === Number.POSITIVE_INFINITY ? "no end" : value.toFixed(1);
+    value === Number.POSITIVE_INFINITY ? "no end" : value.toFixed(digits);
   const cells = [p50, p95, max].map((value) =>
     (value === null ? "unknown" : word(value)).padStart(9),
   );

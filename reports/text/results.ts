@@ -4,8 +4,8 @@
  */
 
 import { batchCases, casesOf, isTrouble } from "../ci/cases.ts";
+import { baselineNotes, comparisonTable } from "../ci/comparison.ts";
 import {
-  baselineNotes,
   headline,
   overviewNotes,
   overviewTable,
@@ -16,6 +16,7 @@ import {
 import type { RunEntry, RunSummary, TestCase } from "../ci/summary.ts";
 import { figuresOf, isIdle } from "../model/figures.ts";
 import { formatMs } from "../model/format.ts";
+import { sum } from "../model/lists.ts";
 import { type QuoteView, quoteViews } from "../model/quotes.ts";
 import type { ServiceTable } from "../model/service-table.ts";
 import { plainLines, plainText } from "../support/escape.ts";
@@ -33,8 +34,9 @@ export function renderSummary(summary: RunSummary, screen: Screen): string {
   const failures = casesOf({ ...summary, baseline: null, problems: [] }).filter(isTrouble);
   const hidden = failures.length - FAILURES_MAX;
   return paragraphs([
-    tableLines(summary, screen),
+    tableLines(overviewTable(summary), screen),
     overviewNotes(summary).flatMap((note) => noteLines(note, screen)),
+    ...comparisonBlocks(summary, screen),
     ...failures.slice(0, FAILURES_MAX).map((test) => failureLines(test, screen)),
     hidden > 0 ? [`${hidden} more did not pass.`] : [],
     ...batchCases(summary).map((test) => failureLines(test, screen)),
@@ -85,6 +87,7 @@ function renderServices(summary: RunSummary, table: ServiceTable, screen: Screen
       grid.flatMap((row) => gridLines(row.map(plainText), screen)),
     ),
     overviewNotes(summary).flatMap((note) => noteLines(note, screen)),
+    ...comparisonBlocks(summary, screen),
     [`${paintStatus(summary.verdict.toUpperCase(), screen)}  ${headline(summary)}`],
   ]);
 }
@@ -122,9 +125,14 @@ function gridLine(label: string, cells: readonly string[], screen: Screen): stri
 export function renderComparison(summary: RunSummary, screen: Screen): string {
   if (summary.baseline === null) return "";
   return paragraphs([
-    baselineNotes(summary).flatMap((note) => wrap(plainText(note), screen.width)),
+    ...comparisonBlocks(summary, screen),
     ...batchCases(summary).map((test) => failureLines(test, screen)),
   ]);
+}
+
+function comparisonBlocks(summary: RunSummary, screen: Screen): readonly (readonly string[])[] {
+  const notes = baselineNotes(summary).flatMap((note) => wrap(plainText(note), screen.width));
+  return [tableLines(comparisonTable(summary), screen), notes];
 }
 
 /** One line of progress. */
@@ -140,17 +148,25 @@ function paragraphs(blocks: readonly (readonly string[])[]): string {
   return blocks.flatMap((lines) => (lines.length > 0 ? `${lines.join("\n")}\n` : [])).join("\n");
 }
 
-function tableLines(summary: RunSummary, screen: Screen): readonly string[] {
-  const rows = overviewTable(summary).map((row) => row.map(plainText));
-  const widths = rows[0]?.map((_, column) =>
+/** The figures of a name that is too long for the screen go on the next line. */
+function tableLines(table: readonly (readonly string[])[], screen: Screen): readonly string[] {
+  const rows = table.map((row) => row.map(plainText));
+  const [header = []] = rows;
+  const widths = header.map((_, column) =>
     Math.max(...rows.map((row) => row[column]?.length ?? 0)),
   );
-  return rows.map((row, index) => {
-    const [status = "", ...cells] = row.map((cell, column) => {
-      const width = widths?.[column] ?? 0;
-      return column < TEXT_COLUMNS ? cell.padEnd(width) : cell.padStart(width);
-    });
-    return [index === 0 ? status : paintStatus(status, screen), ...cells].join("  ");
+  const [statusWidth = 0, longestName = 0] = widths;
+  const spare = screen.width - sum(widths) - 2 * (widths.length - 1);
+  const nameWidth = Math.max(0, longestName + Math.min(0, spare));
+  return rows.flatMap(([word = "", name = "", ...figures], index) => {
+    const padded = word.padEnd(statusWidth);
+    const head = `${index === 0 ? padded : paintStatus(padded, screen)}  ${name.padEnd(nameWidth)}`;
+    const tail = figures
+      .map((cell, column) => `  ${cell.padStart(widths[TEXT_COLUMNS + column] ?? 0)}`)
+      .join("");
+    return name.length <= nameWidth
+      ? head + tail
+      : [head, " ".repeat(statusWidth + 2 + nameWidth) + tail];
   });
 }
 
@@ -166,5 +182,5 @@ function failureLines({ group, name, status, why, replay }: TestCase, screen: Sc
 function paintStatus(word: string, screen: Screen): string {
   const paint = painter(screen);
   if (/^pass/i.test(word)) return paint("green", word);
-  return paint(/^(unknown|skipped|finding)/i.test(word) ? "yellow" : "red", word);
+  return paint(/^(unknown|skipped|finding|no pair)/i.test(word) ? "yellow" : "red", word);
 }

@@ -355,6 +355,8 @@ const HARNESS: Describers = new Map<string, Describer>([
     },
   ],
   ["interim-audit", (event) => `audit: ${textIn(event, "why")}`],
+  ["disk-replaced", (event) => `replaced the disk of ${wordOf(event["host"])}`],
+  ["own-calls", () => "the measurement of the suite's own calls ends"],
   ["audit-pause", () => "client input resumes after the audit, which is not downtime"],
   ["handed-over", () => "interactive from here on: later events are not checked"],
   ["distance", (event) => ({ text: `sites moved ${distanceIn(event)} apart`, mark: "command" })],

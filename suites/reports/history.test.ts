@@ -124,3 +124,24 @@ await t.test("a run records the commit and branch of the user's project", async 
   });
   t.same(revisionOf({ cwd: join(cwd, "absent"), env: {} }), { commit: null, branch: null });
 });
+
+await t.test("a released history of two branches shows the regression of each", async (t) => {
+  const files = unpacked("229772ca/history");
+  const { err } = await reportOf(t, files);
+  t.match(err, /failover: .* on tuning\n {2}Downtime rose from 202 ms to 717 ms/);
+  t.match(err, /orders: .*c202e00 on main\n {2}Downtime rose from 3\d\d ms to 5\d\d ms/);
+  const early = Object.entries(files).filter(([name]) => /-[1-7]\./.test(name));
+  t.match((await reportOf(t, Object.fromEntries(early))).err, "c202e00", "already at that build");
+});
+
+await t.test("other conditions start a line of their own, which is listed", async (t) => {
+  const files = [300, 300, 450].map((timeout, index) => {
+    const build = sampleBuild(index, 1, timeout);
+    const conditions = { failureTimeout: String(timeout) };
+    const runs = build.runs.map((run) => ({ ...run, verdict: { ...run.verdict, conditions } }));
+    return [`${index}.JSON`, encodeHistory({ ...build, runs })] as const;
+  });
+  const { err, page } = await reportOf(t, Object.fromEntries(files));
+  t.match(err, /New conditions: failureTimeout 300 → 450. Downtime \d+ ms → 6\d\d ms/);
+  t.ok(page.includes("failureTimeout 300 · passed in 2 of 2"));
+});

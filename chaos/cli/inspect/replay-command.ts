@@ -11,7 +11,7 @@ import { canonicalJson } from "../../../harness/record/json.ts";
 import { commitOf } from "../../../harness/record/origin.ts";
 import { SUITE_REPLAY } from "../../../harness/record/suite-replay.ts";
 import { RECORD_SCHEMA } from "../../../harness/record/types.ts";
-import { shortPath } from "../../../harness/support/command-line.ts";
+import { shortPath, storedCommand } from "../../../harness/support/command-line.ts";
 import { readDurationWithUnit } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { loadSystem, requireLoaded } from "../../../harness/systems/registry.ts";
@@ -81,7 +81,7 @@ export async function replayCommand(
   await loadStoredFiles(plan, options, shell.cwd);
   requireLoaded(plan.topology);
   const replay = String(stored.verdict?.document["replay"]);
-  if (replay === SUITE_REPLAY || replay.startsWith(POINT_REPLAY)) {
+  if (replay === SUITE_REPLAY || storedCommand(replay).startsWith(POINT_REPLAY)) {
     const kind = replay === SUITE_REPLAY ? "suite" : "sweep";
     throw new UsageError(
       `a ${kind}'s record cannot be replayed from its plan`,

@@ -1,25 +1,29 @@
 /** `faultline report`: writes the HTML report of stored runs and prints its path. */
 
 import { existsSync, writeFileSync } from "node:fs";
-import { dirname, join, resolve } from "node:path";
+import { basename, dirname, join, resolve } from "node:path";
 import { worstVerdict } from "../../../harness/check/verdict.ts";
 import { isLiveFolder } from "../../../harness/record/incidents.ts";
 import { makeFolder } from "../../../harness/record/make-folder.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { HarnessError, messageOf } from "../../../harness/support/errors.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import { trendsOf } from "../../../reports/history/trends.ts";
+import type { RunSummary } from "../../../reports/ci/summary.ts";
+import { type Trend, trendsOf } from "../../../reports/history/trends.ts";
 import { renderHistory } from "../../../reports/html/history.ts";
 import { renderLiveReport } from "../../../reports/html/live.ts";
 import { renderReport } from "../../../reports/html/report.ts";
+import type { ReportedRun } from "../../../reports/model/details.ts";
+import { withRegression } from "../../../reports/model/regression.ts";
 import { findRunFolders, readRuns } from "../../../reports/model/stored-runs.ts";
 import { plainText } from "../../../reports/support/escape.ts";
+import { renderChanges } from "../../../reports/text/history.ts";
 import {
   joinBuilds,
   readSummaries,
   type Summaries,
 } from "../../experiments/batch/stored-builds.ts";
-import { batchFindings, summaryFileName } from "../../experiments/batch/summary-file.ts";
+import { summaryFileName, summaryIn } from "../../experiments/batch/summary-file.ts";
 import { type Shell, STATUS } from "../shared/shell.ts";
 
 const PATH_HINT = "Name a folder written by faultline run, such as .faultline/runs/latest.";
@@ -56,6 +60,8 @@ function reportOfResults(
       runs,
     ),
   );
+  // Scripts read the path from stdout.
+  shell.err(renderChanges(trends, shell.errScreen));
   if (runs.length === 0) {
     if (trends.length > 0) return { page: renderHistory(trends, leftOut), leftOut };
     throw new HarnessError("BAD_RECORD", leftOut.join("\n"), {
@@ -65,20 +71,38 @@ function reportOfResults(
           : PATH_HINT,
     });
   }
-  const batch = paths
+  const summaries = paths
     .filter((path) => !damaged.has(join(path, summaryFileName(null))))
-    .flatMap(batchFindings);
+    .flatMap(summaryIn);
+  return { page: pageOfRuns(runs, summaries, trends, leftOut), leftOut };
+}
+
+function pageOfRuns(
+  stored: readonly ReportedRun[],
+  summaries: readonly RunSummary[],
+  trends: readonly Trend[],
+  leftOut: readonly string[],
+): string {
+  const byRun = new Map(
+    summaries.flatMap((summary) =>
+      summary.runs.map(({ record }) => [basename(record), summary] as const),
+    ),
+  );
+  const runs = stored.map((run) =>
+    withRegression(run, byRun.get(basename(run.record))?.baseline?.regressions),
+  );
+  const notes = [...summaries.flatMap(({ problems }) => problems), ...leftOut];
   const verdict = worstVerdict([
     ...runs.map((run) => run.verdict.verdict),
-    ...leftOut.map(() => "unknown"),
-    ...batch.map((finding) => finding.verdict),
+    ...notes.map(() => "unknown"),
+    ...summaries.flatMap(({ baseline }) => baseline?.regressions ?? []).map((it) => it.verdict),
   ]);
-  const notes = [...batch.map(({ why }) => why), ...leftOut];
-  const hasHistory = trends.some(({ builds }) => builds.length > 1);
-  return {
-    page: renderReport(runs, { verdict, notes, trends: hasHistory ? trends : [] }),
-    leftOut,
-  };
+  const commits = new Set(
+    trends.flatMap(({ builds }) => builds.map(({ project }) => project.commit)),
+  );
+  const hasHistory = commits.size > 1 || trends.some(({ builds }) => builds.length > 1);
+  const summary = summaries.length === 1 ? summaries[0] : undefined;
+  return renderReport(runs, { verdict, notes, summary, trends: hasHistory ? trends : [] });
 }
 
 function writeReport(page: string, output: string, shell: Shell): void {

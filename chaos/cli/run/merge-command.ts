@@ -1,11 +1,10 @@
 /** `faultline merge`: joins the summaries of runs that were split with `--shard` into one. */
 
-import { resolve } from "node:path";
 import { summarizeResults } from "../../../reports/ci/cases.ts";
 import { compareWithBaseline } from "../../experiments/batch/baseline.ts";
 import { mergeShards } from "../../experiments/batch/merge.ts";
 import { prepareReports, type ReportOptions } from "../../experiments/batch/reporters.ts";
-import { readIntactSummary } from "../../experiments/batch/summary-file.ts";
+import { readBaseline } from "../../experiments/batch/summary-file.ts";
 import { publish } from "../shared/publish.ts";
 import type { Shell } from "../shared/shell.ts";
 
@@ -23,7 +22,7 @@ export async function mergeCommand(
   const merged = mergeShards(paths, shell.cwd);
   let { baseline } = merged;
   if (options.baseline !== undefined) {
-    const summary = readIntactSummary(resolve(shell.cwd, options.baseline));
+    const summary = readBaseline(options.baseline, shell.cwd);
     baseline = await compareWithBaseline(merged.runs, summary);
   }
   const files = prepareReports(options, shell);

@@ -5,6 +5,7 @@
  */
 import { dirname, join, resolve } from "node:path";
 import { canonicalJson } from "../../../harness/record/json.ts";
+import { revisionOf } from "../../../harness/record/project.ts";
 import type { Rig } from "../../../harness/rig/rig.ts";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { escapeLines } from "../../../harness/support/input/escape.ts";
@@ -147,7 +148,8 @@ function ownOutput(
 }
 
 /** A single scenario's JSON has no field for the baseline, so the comparison goes to stderr. */
-function singleOutput(own: OwnOutput, summary: RunSummary, json: boolean, shell: Shell): string {
+function singleOutput(own: OwnOutput, results: RunSummary, json: boolean, shell: Shell): string {
+  const summary = { project: revisionOf(shell), ...results };
   if (json) {
     shell.err(renderComparison(summary, shell.errScreen));
     return `${canonicalJson(own.document, 2)}\n`;

@@ -32,7 +32,10 @@ const REPORTER = [
   addReporter,
 ] as const;
 const SHARD = ["--shard <i/n>", "run part i of n; `merge` joins the parts", parseShard] as const;
-const BASELINE = ["--baseline <file>", "fail on regressions against this summary.json"] as const;
+const BASELINE = [
+  "--baseline <file>",
+  "fail on regressions against this summary.json or its folder",
+] as const;
 
 function addReporter(
   text: string,

@@ -10,6 +10,8 @@ const AMOUNT =
 const SMALL = /^--(?:(?:\w+-)?rtt|jitter|flush|base-latency|route-factor|percent) /;
 /** A list of two that looks like one number with its unit, such as `2,5ms`. */
 const PAIR = /^(\d+),(\d+) ?[a-zµμ]+$/i;
+/** Limits, which people think of in seconds. */
+const TIME_GATE = /^--max-[\w-]+ <time>/;
 const MICROSECONDS = /\d ?(?:[uµμ]s|micro)/i;
 
 /**
@@ -19,6 +21,8 @@ const MICROSECONDS = /\d ?(?:[uµμ]s|micro)/i;
 export function watchNumbers(command: CommandUnknownOpts, warn: (text: string) => void): void {
   for (const option of command.options.filter(({ flags }) => AMOUNT.test(flags))) {
     command.on(`option:${option.name()}`, (value: string) => {
+      if (TIME_GATE.test(option.flags) && /^[\d.]+$/.test(value) && Number(value) > 0)
+        warn(`note: ${option.long} ${value} is read as ${value}ms; for seconds, write ${value}s\n`);
       const pair = option.flags.includes("<range>") ? PAIR.exec(value) : null;
       if (pair !== null)
         warn(`note: a comma in ${option.long} separates values: ${pair[1]} and ${pair[2]}\n`);

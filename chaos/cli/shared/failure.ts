@@ -3,12 +3,15 @@
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { escapeLines } from "../../../harness/support/input/escape.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
+import { wrapMessage } from "../../../reports/support/screen.ts";
 import { type Shell, STATUS } from "./shell.ts";
 
 /** Prints an error with its code and hint. Returns the exit status. */
-export function reportFailure(error: unknown, shell: Pick<Shell, "err">): number {
+export function reportFailure(error: unknown, shell: Pick<Shell, "err" | "errScreen">): number {
   const print = (code: string, message: string, hint: string): void =>
-    shell.err(escapeLines(`error [${code}]: ${message}\nhint: ${hint}\n`));
+    shell.err(
+      wrapMessage(escapeLines(`error [${code}]: ${message}\nhint: ${hint}\n`), shell.errScreen),
+    );
   if (error instanceof UsageError) {
     print("USAGE", error.message, error.hint);
     return STATUS.usage;

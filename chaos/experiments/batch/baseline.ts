@@ -5,21 +5,20 @@
 import { median, medianAbsoluteDeviation } from "simple-statistics";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { cellOf, usesDisks } from "../../../harness/record/cells.ts";
-import type { Comparison, Regression, Results, RunEntry } from "../../../reports/ci/summary.ts";
+import type {
+  Change,
+  Comparison,
+  Regression,
+  Results,
+  RunEntry,
+} from "../../../reports/ci/summary.ts";
 import { figuresOf } from "../../../reports/model/figures.ts";
 import { formatMs } from "../../../reports/model/format.ts";
 import { groupBy } from "../../../reports/model/lists.ts";
+import { allowedRise, METRICS, type Metric } from "../../../reports/model/regression.ts";
+import { differencesBetween, seriesOf } from "../../../reports/model/series.ts";
 
-export type Baseline = Pick<Results, "commit" | "runs">;
-
-/** One run gives no estimate of noise, so an increase must also exceed a floor and a share. */
-const METRICS = [
-  { name: "downtime", figure: "downtimeMs", floorMs: 100, share: 0.15 },
-  { name: "time to redundancy", figure: "redundancyMs", floorMs: 1_500, share: 0.5 },
-  { name: "write latency", figure: "writeP50Ms", floorMs: 5, share: 1 },
-  { name: "write latency during the fault", figure: "faultWriteP99Ms", floorMs: 300, share: 1 },
-] as const;
-type Metric = (typeof METRICS)[number];
+export type Baseline = Pick<Results, "commit" | "project" | "runs"> & Pick<Comparison, "missing">;
 
 /** An increase of more than this many standard errors is not put down to noise. */
 const STANDARD_ERRORS = 3;
@@ -28,7 +27,7 @@ const MAD_TO_SIGMA = 1.4826;
 /** How often a regression in real time must repeat before it is reported. */
 const CONFIRMATIONS = 2;
 
-/** The passing runs of the baseline, by `conditionsOf`. */
+/** The runs of the baseline, by `pairKey`. */
 type Earlier = ReadonlyMap<string, RunEntry>;
 
 /** Runs the same plans again. */
@@ -40,12 +39,18 @@ export async function compareWithBaseline(
   baseline: Baseline,
   rerun?: Rerun,
 ): Promise<Comparison> {
-  const earlier = new Map(baseline.runs.filter(hasPassed).map((run) => [conditionsOf(run), run]));
+  // Of several runs with one key, a passing one comes last and so counts.
+  const candidates = [...baseline.runs, ...baseline.runs.filter(hasPassed)];
+  const earlier = new Map(candidates.map((run) => [pairKey(run), run]));
+  const changes: Change[] = [];
   const compared: string[] = [];
   const unmatched: string[] = [];
   const regressions: Regression[] = [];
   for (const [scenario, all] of groupBy(runs, ({ verdict }) => verdict.scenario)) {
-    const passed = all.filter((run) => hasPassed(run) && earlier.has(conditionsOf(run)));
+    const pairs = all.map((now) => ({ now, old: earlier.get(pairKey(now)) }));
+    const alike = pairs.filter((pair) => whyUnlike(pair) === null);
+    const passed = alike.map(({ now }) => now);
+    changes.push(changeOf(scenario, alike.length > 0 ? alike : pairs));
     (passed.length > 0 ? compared : unmatched).push(scenario);
     const { reasons, isUnconfirmed = false } = await confirmedIncreases(earlier, passed, rerun);
     if (reasons.length === 0) continue;
@@ -56,7 +61,42 @@ export async function compareWithBaseline(
     const isCertain = isCalm && !isUnconfirmed;
     regressions.push({ scenario, why, verdict: isCertain ? "fail" : "unknown" });
   }
-  return { commit: baseline.commit, compared, unmatched, regressions };
+  const { commit, project, missing } = baseline;
+  if (missing !== undefined) return { commit, missing, compared, unmatched, regressions };
+  return { commit, ...(project && { project }), compared, unmatched, regressions, changes };
+}
+
+interface Pair {
+  readonly now: RunEntry;
+  readonly old: RunEntry | undefined;
+}
+
+/** Null if the two runs may be compared. */
+function whyUnlike({ now, old }: Pair): string | null {
+  if (old === undefined) return "the baseline has no run with this scenario and seed";
+  // A stack is named after its folder, which differs between checkouts.
+  const { bed, system } = now.verdict;
+  const before = usesServices(bed) && system ? { ...old.verdict, system } : old.verdict;
+  const differences = differencesBetween(seriesOf(before), seriesOf(now.verdict));
+  if (differences.length > 0) return `the conditions changed (${differences.join(", ")})`;
+  if (!hasPassed(old)) return "it did not pass in the baseline";
+  return hasPassed(now) ? null : "it did not pass";
+}
+
+function changeOf(scenario: string, pairs: readonly Pair[]): Change {
+  const [notCompared] = pairs.flatMap((pair) => whyUnlike(pair) ?? []);
+  const shown = ({ verdict }: RunEntry): Change["after"][number] => {
+    const { downtimeMs, redundancyMs, peakBlocks } = figuresOf(verdict);
+    // JSON has no infinity.
+    return {
+      downtimeMs: Number.isFinite(downtimeMs) ? downtimeMs : null,
+      redundancyMs,
+      peakBlocks,
+    };
+  };
+  const before = pairs.flatMap(({ old }) => (old === undefined ? [] : shown(old)));
+  const after = pairs.map(({ now }) => shown(now));
+  return { scenario, before, after, ...(notCompared !== undefined && { notCompared }) };
 }
 
 /**
@@ -75,10 +115,8 @@ function hasPassed({ verdict }: RunEntry): boolean {
 }
 
 /** The seed picks the active site and the length of each fault, so only equal seeds compare. */
-function conditionsOf({ verdict }: RunEntry): string {
-  // Earlier releases recorded the runs of a compose file as `local`.
-  const bed = usesServices(verdict.bed) ? "local" : verdict.bed;
-  return [verdict.scenario, bed, verdict.level, verdict.seed].join(" ");
+function pairKey({ verdict }: RunEntry): string {
+  return `${verdict.scenario} ${verdict.seed}`;
 }
 
 async function confirmedIncreases(
@@ -107,13 +145,10 @@ async function confirmedIncreases(
 }
 
 /** Describes the median increase over pairs of runs; null if it is within the noise. */
-function increase(
-  { name, figure, floorMs, share }: Metric,
-  before: Earlier,
-  now: readonly RunEntry[],
-): string | null {
+function increase(metric: Metric, before: Earlier, now: readonly RunEntry[]): string | null {
+  const { name, figure } = metric;
   const pairs = now.flatMap((run) => {
-    const old = before.get(conditionsOf(run));
+    const old = before.get(pairKey(run));
     const from = old === undefined ? null : figuresOf(old.verdict)[figure];
     return from !== null && Number.isFinite(from)
       ? { from, to: figuresOf(run.verdict)[figure] }
@@ -131,7 +166,7 @@ function increase(
   // At a low rate, each end of an outage is only known to within the time between two requests.
   const rates = now.flatMap(({ verdict }) => (figure === "downtimeMs" ? (verdict.rate ?? []) : []));
   const spacingMs = 1_000 / Math.min(...rates);
-  const allowed = Math.max(floorMs, share * base, 2 * spacingMs);
+  const allowed = Math.max(allowedRise(metric, base), 2 * spacingMs);
   const rise = median(rises);
   // If every run exceeds the limit, that is a regression however much the runs vary.
   const isClear = rise > STANDARD_ERRORS * error || rises.every((each) => each > allowed);

@@ -41,6 +41,8 @@ const pointSchema = v.object({
   id: v.string(),
   scenario: v.string(),
   setting: v.string(),
+  conditions: v.exactOptional(v.record(v.string(), v.string())),
+  regression: v.exactOptional(v.string()),
   verdict: v.picklist(["pass", "fail", "unknown", "broken"]),
   downtimeMs: figure,
   resolutionMs: figure,
@@ -49,10 +51,21 @@ const pointSchema = v.object({
 });
 const entrySchema = v.object({ record: v.string(), verdict: verdictSchema });
 const smallSchema = v.object({ ...head, points: v.array(pointSchema) });
-const wholeSchema = v.object({ ...head, runs: v.array(entrySchema) });
+const regressionSchema = v.object({
+  scenario: v.string(),
+  why: v.string(),
+  verdict: v.picklist(["fail", "unknown"]),
+});
+const wholeSchema = v.object({
+  ...head,
+  baseline: v.nullish(v.object({ regressions: v.array(regressionSchema) })),
+  runs: v.array(entrySchema),
+});
 
-export function encodeHistory({ schema, command, date, project, shard, runs }: RunSummary): string {
-  const content = { schema, command, date, project, shard, points: runs.map(pointOf) };
+export function encodeHistory(summary: RunSummary): string {
+  const { schema, command, date, project, shard, runs, baseline } = summary;
+  const points = runs.map((run) => pointOf(run, baseline?.regressions));
+  const content = { schema, command, date, project, shard, points };
   return `${canonicalJson({ ...content, checksum: hashOf(content) })}\n`;
 }
 
@@ -64,7 +77,10 @@ export function buildIn(document: Readonly<Record<string, unknown>>): StoredBuil
   if (!parsed.success) return `"${v.getDotPath(parsed.issues[0])}" is missing or invalid`;
   if (checksum !== hashOf(content)) return "its checksum does not match";
   const { output } = parsed;
-  const runs = "points" in output ? output.points : output.runs.map(pointOf);
+  const runs =
+    "points" in output
+      ? output.points
+      : output.runs.map((run) => pointOf(run, output.baseline?.regressions));
   if (runs.length === 0) return null;
   // Earlier releases stored the time only in the names of the run folders.
   const date = output.date ?? runs.flatMap(({ id }) => startedAtOf(id) ?? []).sort()[0];

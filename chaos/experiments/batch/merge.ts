@@ -3,7 +3,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { shortPath } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import type { Comparison, Results, RunEntry } from "../../../reports/ci/summary.ts";
+import type { Change, Comparison, Results, RunEntry } from "../../../reports/ci/summary.ts";
 import { groupBy } from "../../../reports/model/lists.ts";
 import { coverageProblems } from "./campaign.ts";
 import { inRunOrder } from "./run-batch.ts";
@@ -36,8 +36,10 @@ export function mergeShards(paths: readonly string[], cwd: string): Results {
   const states = parts.flatMap((part) => part.campaign?.parts ?? []);
   const campaign = first.campaign === null ? null : { ...first.campaign, parts: states };
   const inherited = parts.flatMap((part) => part.problems.map((why) => `${part.file}: ${why}`));
-  if (parts.some(({ baseline }) => baseline !== null)) {
-    const uncompared = parts.filter(({ baseline }) => baseline === null);
+  const uncompared = parts.filter(
+    ({ baseline }) => baseline === null || baseline.missing !== undefined,
+  );
+  if (uncompared.length < parts.length) {
     inherited.push(...uncompared.map(({ file }) => `${file} ran without the others' --baseline`));
   }
   const skipped = parts.flatMap((part) => part.skipped);
@@ -108,7 +110,7 @@ function oneOfEach(all: readonly Part[]): { parts: readonly Part[]; problems: re
 }
 
 function joinComparisons(all: readonly Comparison[]): Comparison | null {
-  const [first] = all;
+  const first = all.find(({ missing }) => missing === undefined) ?? all[0];
   if (first === undefined) return null;
   const compared = new Set(all.flatMap((part) => part.compared));
   const unmatched = new Set(all.flatMap((part) => part.unmatched));
@@ -117,7 +119,8 @@ function joinComparisons(all: readonly Comparison[]): Comparison | null {
     ({ scenario }) => scenario,
   );
   return {
-    commit: first.commit,
+    ...first,
+    ...(first.changes && { changes: joinChanges(all.flatMap(({ changes = [] }) => changes)) }),
     compared: [...compared].sort(),
     unmatched: [...unmatched].filter((name) => !compared.has(name)).sort(),
     regressions: [...regressions].map(([scenario, notes]) => {
@@ -125,4 +128,15 @@ function joinComparisons(all: readonly Comparison[]): Comparison | null {
       return { scenario, verdict, why: notes.map(({ why }) => why).join("; ") };
     }),
   };
+}
+
+/** As without shards, a scenario shows its compared runs if it has any. */
+function joinChanges(all: readonly Change[]): readonly Change[] {
+  const sorted = all.toSorted((left, right) => left.scenario.localeCompare(right.scenario, "en"));
+  return [...groupBy(sorted, ({ scenario }) => scenario)].map(([scenario, parts]) => {
+    const compared = parts.filter(({ notCompared }) => notCompared === undefined);
+    const shown = compared.length > 0 ? compared : parts;
+    const before = shown.flatMap((part) => part.before);
+    return { ...shown[0], scenario, before, after: shown.flatMap((part) => part.after) };
+  });
 }

@@ -9,13 +9,14 @@ import { casesOf, isTrouble, summarizeResults } from "../../../reports/ci/cases.
 import { renderCsv } from "../../../reports/ci/csv.ts";
 import { renderJunit } from "../../../reports/ci/junit.ts";
 import { renderMarkdown } from "../../../reports/ci/markdown.ts";
-import { baselineNotes, headline } from "../../../reports/ci/overview.ts";
+import { headline } from "../../../reports/ci/overview.ts";
 import type { RunSummary, Shard } from "../../../reports/ci/summary.ts";
 import { renderTap } from "../../../reports/ci/tap.ts";
+import { withRegression } from "../../../reports/model/regression.ts";
 import { encodeHistory } from "./history-file.ts";
 import type { ReporterChoice } from "./reporter-names.ts";
 import { kindOf } from "./select.ts";
-import { encodeSummary, summaryFileName } from "./summary-file.ts";
+import { baselineFile, encodeSummary, summaryFileName } from "./summary-file.ts";
 import type { Place } from "./types.ts";
 
 interface Format {
@@ -73,7 +74,7 @@ export function prepareReports(options: ReportOptions, { cwd, env }: Place): rea
     files.push({ name, path, isAppended: chosen !== undefined && chosen === stepSummary });
   }
   const { baseline } = options;
-  if (baseline !== undefined && files.some(({ path }) => path === resolve(cwd, baseline))) {
+  if (baseline !== undefined && files.some(({ path }) => path === baselineFile(baseline, cwd))) {
     throw new UsageError(
       `this run would overwrite its baseline ${baseline}, so a retry would hide a regression`,
       "Copy the baseline elsewhere, or choose another --out.",
@@ -146,13 +147,12 @@ async function renderHtml(summary: RunSummary): Promise<string> {
     ...(command === "run" && summary.campaign === null
       ? []
       : [`faultline ${command}: ${headline(summary)}.`]),
-    ...baselineNotes(summary),
     ...casesOf(summary)
-      .filter((test) => isTrouble(test) && test.run === undefined)
+      .filter((test) => isTrouble(test) && test.run === undefined && test.name !== "regression")
       .map(({ group, name, why }) => `${group}, ${name}: ${why.join(" ")}`),
   ];
-  const slower = summary.baseline?.regressions.map(({ scenario }) => scenario) ?? [];
-  return renderReport(runs, { verdict, skipped, notes, slower });
+  const shown = runs.map((run) => withRegression(run, summary.baseline?.regressions));
+  return renderReport(shown, { verdict, skipped, notes, summary });
 }
 
 function whyUnwritable(path: string): string | null {

@@ -41,7 +41,7 @@ import {
 } from "./scenario-runs.ts";
 import { allScenarios, expandPattern } from "./select.ts";
 import { skipOfError } from "./skipped-cells.ts";
-import { readIntactSummary } from "./summary-file.ts";
+import { readBaseline } from "./summary-file.ts";
 import type { Place, SeedRange } from "./types.ts";
 
 /** The settings of each run, and the flags that select, place and report the runs. */
@@ -128,7 +128,7 @@ export async function readRequest(
   const bed = bedWith(options.ssh, options.bed) ?? (isSimulating ? "sim" : undefined);
   const words = isTable ? { typed: typedWords(typed, flags) } : {};
   const file = options.baseline;
-  const baseline = file === undefined ? null : readIntactSummary(resolve(place.cwd, file));
+  const baseline = file === undefined ? null : readBaseline(file, place.cwd);
   const baselineRate = rateOfBaseline(baseline);
   const settings = { ...options, ...words, baselineRate, bed, commit, isLean: isCampaign(options) };
   const selection = await select(names, settings, { isSingle, isTable }, place);

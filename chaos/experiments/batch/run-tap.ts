@@ -10,6 +10,7 @@ import { join, resolve } from "node:path";
 import { execa } from "execa";
 import { Parser, type Result } from "tap-parser";
 import { stringify } from "yaml";
+import { managerAt } from "../../../harness/support/package-manager.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import type { TestCase } from "../../../reports/ci/summary.ts";
 import { OUT_VARIABLE } from "../../run/suite/options.ts";
@@ -89,7 +90,9 @@ export function tapIn(cwd: string): string {
     return find.resolve("tap/package.json").replace(/package\.json$/, "dist/esm/run.mjs");
   } catch {
     // tap is an optional peer dependency.
-    throw new UsageError("tap is not installed here", "Run: npm install --save-dev tap");
+    const manager = managerAt(cwd);
+    const add = manager === "npm" ? "npm install --save-dev" : `${manager} add -D`;
+    throw new UsageError("tap is not installed here", `Run: ${add} tap`);
   }
 }
 

@@ -2,6 +2,7 @@
 import { readdirSync, statSync } from "node:fs";
 import { join, normalize, resolve } from "node:path";
 import { minimatch } from "minimatch";
+import { FAULTLINE, quoted } from "../../../harness/support/command-line.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { SYSTEMS } from "../../../harness/systems/registry.ts";
 import { scenarioNames } from "../../plan/catalogue.ts";
@@ -51,6 +52,10 @@ function matches(pattern: string, cwd: string): readonly string[] {
   if (pattern === "") return [];
   const names = scenarioNames();
   const kind = kindOf(resolve(cwd, pattern));
+  if (kind === "file" && /\.[cm]?[jt]s$/.test(pattern)) {
+    const hint = `For a tap suite, use \`${FAULTLINE} suite ${quoted(pattern)}\`.`;
+    throw new UsageError(`${pattern} is code, and run takes scenarios in YAML or JSON`, hint);
+  }
   if (kind === "file" || names.includes(pattern)) return [pattern];
   if (kind === "folder") return filesBelow(pattern, cwd, () => true);
   if (!GLOB.test(pattern)) {

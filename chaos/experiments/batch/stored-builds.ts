@@ -20,15 +20,16 @@ export interface Summaries {
   readonly damaged: ReadonlyMap<string, string>;
 }
 
+const JSON_FILE = /\.json$/i;
 const environmentSchema = v.object({ startedAt: dateSchema, project: projectSchema });
 
 /** The file `path`, or the JSON files below it that are outside run folders. */
 function findJsonFiles(path: string, depth: number = DEPTH_MAX): readonly string[] {
-  if (!statSync(path).isDirectory()) return path.endsWith(".json") ? [path] : [];
+  if (!statSync(path).isDirectory()) return JSON_FILE.test(path) ? [path] : [];
   if (isRunFolder(path) || depth === 0) return [];
   return readdirSync(path, { withFileTypes: true }).flatMap((entry) => {
     const child = join(path, entry.name);
-    if (!entry.isDirectory()) return entry.name.endsWith(".json") ? child : [];
+    if (!entry.isDirectory()) return JSON_FILE.test(entry.name) ? child : [];
     return entry.name === "node_modules" ? [] : findJsonFiles(child, depth - 1);
   });
 }
@@ -76,7 +77,8 @@ export function joinBuilds(
     builds.set(`${build.date} ${build.project.commit} ${build.runs[0]?.id}`, build);
     for (const { id } of build.runs) loose.delete(id);
   }
-  const dayOf = ({ date, project }: Build): string => `${date.slice(0, 10)} ${project.commit}`;
+  const dayOf = ({ date, project }: Build): string =>
+    `${date.slice(0, 10)} ${project.commit} ${project.branch}`;
   const keys = new Map([...builds].map(([key, build]) => [dayOf(build), key]));
   for (const [day, group] of groupBy([...loose.values()], ({ build }) => dayOf(build))) {
     const key = keys.get(day) ?? day;

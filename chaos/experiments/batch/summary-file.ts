@@ -2,7 +2,7 @@
 
 import { createHash } from "node:crypto";
 import { existsSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import * as v from "valibot";
 import { canonicalJson } from "../../../harness/record/json.ts";
 import { readDocument } from "../../../harness/record/reader.ts";
@@ -11,8 +11,10 @@ import { RECORD_SCHEMA, type VerdictDocument } from "../../../harness/record/typ
 import { HarnessError } from "../../../harness/support/errors.ts";
 import { MIB, readTextSync } from "../../../harness/support/input/text-file.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
-import type { Regression, RunEntry, RunSummary, Shard } from "../../../reports/ci/summary.ts";
+import type { RunEntry, RunSummary, Shard } from "../../../reports/ci/summary.ts";
 import { plainText } from "../../../reports/support/escape.ts";
+import type { Baseline } from "./baseline.ts";
+import { kindOf } from "./select.ts";
 
 export const SHARD_FILE = /^summary-\d+-of-\d+\.json$/;
 
@@ -75,21 +77,26 @@ export function readIntactSummary(path: string): RunSummary {
   throw badSummary(path, "is damaged: its checksum does not match");
 }
 
-/**
- * The regressions and problems in the summary of an `--out` folder. They concern the batch as a
- * whole, so no run folder shows them.
- */
-export function batchFindings(folder: string): readonly Omit<Regression, "scenario">[] {
+/** The summary of an `--out` folder, if it has one. No run folder shows its findings. */
+export function summaryIn(folder: string): readonly RunSummary[] {
   const path = join(folder, summaryFileName(null));
-  if (!existsSync(path)) return [];
-  const { baseline, problems } = readIntactSummary(path);
-  return [
-    ...(baseline?.regressions ?? []).map(({ scenario, why, verdict }) => ({
-      verdict,
-      why: `${scenario}: ${why}`,
-    })),
-    ...problems.map((why) => ({ verdict: "unknown", why }) as const),
-  ];
+  return existsSync(path) ? [readIntactSummary(path)] : [];
+}
+
+/** `--baseline` names a summary, or the folder that holds it. */
+export function baselineFile(given: string, cwd: string): string {
+  const path = resolve(cwd, given);
+  return kindOf(path) === "folder" ? join(path, summaryFileName(null)) : path;
+}
+
+/**
+ * A folder without a summary is a cache that missed, which is no error.
+ * @throws UsageError for a path that does not exist, since a typo would turn the comparison off
+ */
+export function readBaseline(given: string, cwd: string): Baseline {
+  const file = baselineFile(given, cwd);
+  const isMissing = file !== resolve(cwd, given) && !existsSync(file);
+  return isMissing ? { commit: "", runs: [], missing: given } : readIntactSummary(file);
 }
 
 /** @throws UsageError */

@@ -13,7 +13,16 @@ import type { Cluster, Host } from "../suite/contract.ts";
 import type { ClusterOptions } from "../suite/options.ts";
 
 /** The methods of `Cluster` that take and return plain data. */
-export type PlainMethod = "load" | "ensureProbe" | "run" | "operate" | "audit" | "finish" | "close";
+export type PlainMethod =
+  | "load"
+  | "ensureProbe"
+  | "run"
+  | "operate"
+  | "audit"
+  | "recover"
+  | "recordCalls"
+  | "finish"
+  | "close";
 
 /**
  * The calls that the worker serves. A worker does one job: a run, one measurement of a parameter

@@ -94,6 +94,8 @@ function proxyOf(
     now: () => mirror.latest.now,
     load: remote("load"),
     ensureProbe: remote("ensureProbe"),
+    recover: remote("recover"),
+    recordCalls: remote("recordCalls"),
     run: remote("run"),
     operate: remote("operate"),
     audit: remote("audit"),

@@ -11,8 +11,8 @@ import { storeGates } from "./store-gates.ts";
 export type GateLimits = { readonly [Name in GateName]?: number | `${number}${string}` };
 
 /**
- * Asserts that a run passed and met every gate. A value that was not measured fails. A missed
- * gate also changes the verdict in the run's folder.
+ * Asserts that a run passed and met every gate. A value that was not measured fails. The gates
+ * are recorded in the run's folder, and a missed one changes the verdict there.
  *
  * @throws AssertionError listing each check and gate that did not pass, and the folder
  * @throws TypeError for an unknown gate or an invalid limit
@@ -30,16 +30,16 @@ export function assertGates(result: VerdictDocument, gates: GateLimits): void {
     .filter(({ verdict }) => verdict !== "pass")
     .map(({ name, why }) => `${name}: ${why}`);
   if (result.verdict !== "pass") problems.unshift(`the run's verdict is ${result.verdict}`);
+  const folder = "folder" in result && typeof result.folder === "string" ? result.folder : null;
+  try {
+    if (folder !== null && evaluated.length > 0) storeGates(folder, parsed.output);
+  } catch (error: unknown) {
+    const why = `the record was not updated: ${messageOf(error)}`;
+    if (problems.length > 0) problems.push(why);
+    else process.emitWarning(why, { code: "FAULTLINE_GATES_NOT_RECORDED" });
+  }
   if (problems.length === 0) return;
   if (result.overload !== undefined) problems.push(result.overload);
-  if ("folder" in result && typeof result.folder === "string") {
-    try {
-      if (evaluated.some(({ verdict }) => verdict !== "pass"))
-        storeGates(result.folder, parsed.output);
-    } catch (error: unknown) {
-      problems.push(`the record was not updated: ${messageOf(error)}`);
-    }
-    problems.push(`see ${result.folder}`);
-  }
+  if (folder !== null) problems.push(`see ${folder}`);
   throw new AssertionError({ message: problems.join("; "), stackStartFn: assertGates });
 }

@@ -106,17 +106,25 @@ function clusterOf(
       return sent.active.proof();
     },
     audit: () => checkDisks(rig),
+    recover: (converge = "redundant") => recover(session, converge),
+    recordCalls: async (figures) => rig.report("own-calls", { figures }),
     async finish(converge = "redundant") {
-      parseOptions(STATE, converge, HINT);
-      await injections.untilHealed();
-      // Silent disk damage cannot be repaired until the heal makes the host read its disk again.
-      for (const injection of injections.all) {
-        if (isSilentOnDisk(nameOfStep(injection.step))) await injections.heal(injection);
-      }
+      await recover(session, converge);
       return { ...(await session.judge(converge)), folder: session.record.folder };
     },
     close: () => session.abandon(),
   };
+}
+
+async function recover(session: ScriptedSession, converge: "redundant" | "served"): Promise<void> {
+  const { injections } = session;
+  parseOptions(STATE, converge, HINT);
+  await injections.untilHealed();
+  // Silent disk damage cannot be repaired until the heal makes the host read its disk again.
+  for (const injection of injections.all) {
+    if (isSilentOnDisk(nameOfStep(injection.step))) await injections.heal(injection);
+  }
+  await session.recover(converge);
 }
 
 async function waitFor(

@@ -1,5 +1,7 @@
 /** The types of the `Cluster` that `startCluster` returns to a user's test suite. */
 /// <reference lib="esnext.disposable" preserve="true" />
+
+import type { OwnCalls } from "../../../harness/record/own-calls.ts";
 import type {
   CheckResult,
   Micros,
@@ -48,7 +50,7 @@ export type FaultStep<Fault extends string = never> =
   | HandFault
   | ([Fault] extends [never] ? never : CustomStep<Fault>);
 
-/** Every call is awaited before the next one: there is one flow of control. */
+/** Every call but `measure` is awaited before the next one: there is one flow of control. */
 export interface Cluster<Fault extends string = never> {
   /** Folder of the record. */
   readonly folder: string;
@@ -71,6 +73,12 @@ export interface Cluster<Fault extends string = never> {
   now(): Micros;
   /** Starts the workload whose history is checked. Call once. Default: the cluster's `workload`. */
   load(name?: Offered<WorkloadName>): Promise<void>;
+  /**
+   * Makes one call of your own client, and returns its result or throws its error. Any number may
+   * run at once. Their longest gap, errors and latency go into the verdict, and gates apply to them.
+   * @throws HarnessError BAD_SCENARIO in bed `sim`, which no real client can reach
+   */
+  measure<Result>(call: () => Result): Promise<Awaited<Result>>;
   /** Lets the cluster run. Unit: milliseconds. */
   run(ms: number | string): Promise<void>;
   /**
@@ -116,7 +124,10 @@ export interface PairCluster<Fault extends string = never> extends Cluster<Fault
 }
 
 /** What a bed implements. user-cluster.ts makes a `Cluster` of it. */
-export interface ClusterDriver extends Omit<Cluster, typeof Symbol.asyncDispose> {
+export interface ClusterDriver extends Omit<Cluster, "measure" | typeof Symbol.asyncDispose> {
+  /** The first part of `finish`, after which nothing is measured. */
+  readonly recover: (converge?: "redundant" | "served") => Promise<void>;
+  readonly recordCalls: (figures: OwnCalls) => Promise<void>;
   /** Starts the probe, unless a load runs already. */
   readonly ensureProbe: () => Promise<void>;
 }

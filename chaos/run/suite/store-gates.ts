@@ -17,7 +17,7 @@ export function storeGates(folder: string, gates: Gates): void {
   const planPath = join(folder, RUN_FILES.plan);
   const verdictPath = join(folder, RUN_FILES.verdict);
   const plan = planIn(planPath, folder);
-  const before = readVerdict(verdictPath).verdict;
+  const before = readVerdict(verdictPath);
   const expect = { ...plan.expect };
   for (const gate of GATE_NAMES) {
     const limit = gates[gate];
@@ -26,7 +26,16 @@ export function storeGates(folder: string, gates: Gates): void {
     expect[gate] = stricter(limit, limitFor(expect[gate], plan.bed) ?? limit);
   }
   writeDocument(planPath, { ...plan, expect });
-  const { stored: _stored, truncated: _truncated, ...after } = recheckRun(folder, folder);
-  // A search that runs out of time in the second check must not withdraw a failure.
-  if (worstVerdict([before, after.verdict]) === after.verdict) writeDocument(verdictPath, after);
+  const after = recheckRun(folder, folder);
+  if (after.gates === undefined) return;
+  // The other checks keep their results: a search may run out of time when it is repeated.
+  const ofGates = after.checks.filter(({ name }) => name === "gates");
+  const checks = [...before.checks.filter(({ name }) => name !== "gates"), ...ofGates];
+  const verdict = worstVerdict([before.verdict, ...ofGates.map((check) => check.verdict)]);
+  const { stored: _stored, truncated: _truncated, ...rechecked } = after;
+  const isSame = after.verdict === verdict;
+  writeDocument(
+    verdictPath,
+    isSame ? rechecked : { ...before, verdict, checks, gates: after.gates },
+  );
 }

@@ -3,7 +3,9 @@
  * `await using` or with the process, and the probe for a suite that brings its own client.
  */
 import { isSimulated } from "../../../harness/record/beds.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
 import { Background } from "./background.ts";
+import { CallLog } from "./call-log.ts";
 import type { Cluster, ClusterDriver } from "./contract.ts";
 
 type Scope = Pick<Background, "run" | "end">;
@@ -37,7 +39,17 @@ export async function userCluster(
   }
 }
 
-function clusterOver({ ensureProbe, ...driver }: ClusterDriver, scope: Scope): Cluster {
+function requireMeasurable(call: unknown, scope: Scope): void {
+  if (typeof call !== "function")
+    throw new TypeError("measure() takes a function, as in measure(() => client.get(key))");
+  if (scope !== FOREGROUND) return;
+  const message = "measure() needs real time, which bed sim does not have";
+  throw new HarnessError("BAD_SCENARIO", message, { hint: 'Use bed "local".' });
+}
+
+function clusterOver(whole: ClusterDriver, scope: Scope): Cluster {
+  const { ensureProbe, recover, recordCalls: _recordCalls, ...driver } = whole;
+  const calls = new CallLog();
   // Other suites may inject a fault into an idle cluster, and start their load after it.
   let hasOwnClient = false;
   const measured = <Result>(act: () => Promise<Result>): Promise<Result> =>
@@ -65,6 +77,12 @@ function clusterOver({ ensureProbe, ...driver }: ClusterDriver, scope: Scope): C
         },
       })),
     load: (name) => scope.run(() => driver.load(name)),
+    // Outside the scope, because the client's sockets are the user's.
+    measure(call) {
+      requireMeasurable(call, scope);
+      hasOwnClient = true;
+      return calls.measure(call);
+    },
     run: (ms) => scope.run(() => driver.run(ms)),
     waitFor: (what, within) => scope.run(() => driver.waitFor(what, within)),
     async inject(fault) {
@@ -74,6 +92,7 @@ function clusterOver({ ensureProbe, ...driver }: ClusterDriver, scope: Scope): C
     operate: (command) => measured(() => driver.operate(command)),
     audit: () => scope.run(() => driver.audit()),
     async finish(converge) {
+      if (!calls.isEmpty) await scope.run(() => recover(converge).then(() => calls.end(whole)));
       const verdict = await scope.run(() => driver.finish(converge));
       await close();
       return verdict;

@@ -22,6 +22,8 @@ export interface Evidence {
   readonly plan: Plan;
   /** Set if this is one VM's part of a run with several. */
   readonly vm?: string;
+  /** Set together with `vm`. */
+  readonly eventsOfAllVms?: readonly RunEvent[];
   /** The run was interrupted or broken, so only safety checks apply. */
   readonly isUnfinished: boolean;
   readonly lines: readonly HistoryLine[];

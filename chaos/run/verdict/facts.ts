@@ -3,6 +3,8 @@
  * operations, the lost writes and the recovery times. `judge.ts` passes these `Facts` to every
  * checker. Figures named `calm…` come from the baseline phase, before any fault.
  */
+
+import * as v from "valibot";
 import { durabilityOf } from "../../../harness/check/durability/durability.ts";
 import { checkWrites } from "../../../harness/check/durability/read-back.ts";
 import { healedAt } from "../../../harness/check/events.ts";
@@ -20,7 +22,9 @@ import { guardChecker } from "../../../harness/check/verdict.ts";
 import { isSimulated, usesServices } from "../../../harness/record/beds.ts";
 import { eventsNamed } from "../../../harness/record/events.ts";
 import type { CheckResult, Micros, VerdictDocument } from "../../../harness/record/types.ts";
+import { ownCallsSchema } from "../../../harness/record/verdict-file.ts";
 import type { Impairment, VmFindings, VmRecord } from "../../../harness/rig/definition.ts";
+import { HarnessError } from "../../../harness/support/errors.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { impairedByCustom } from "../../faults/custom.ts";
 import { faultOf } from "../../faults/registry.ts";
@@ -109,6 +113,7 @@ export function factsOf(evidence: Evidence): Facts {
       availability: timed?.availability ?? null,
       operations: countOperations(all),
       divergence: divergenceOf(evidence),
+      ...ownCallsIn(evidence),
       ...(intendedOutage === undefined ? {} : { intendedOutage }),
       ...(overload === null ? {} : { overload }),
       ...(timed && {
@@ -118,6 +123,15 @@ export function factsOf(evidence: Evidence): Facts {
       }),
     },
   };
+}
+
+function ownCallsIn({ events }: Evidence): Pick<Judged, "ownCalls"> {
+  const [event] = eventsNamed(events, "own-calls");
+  if (event === undefined) return {};
+  if (v.is(ownCallsSchema, event.figures)) return { ownCalls: event.figures };
+  throw new HarnessError("BAD_RECORD", "the event own-calls has invalid figures", {
+    hint: "Compare it with docs/reference/record.md.",
+  });
 }
 
 function divergenceOf({ audit, lines, events }: Evidence): Judged["divergence"] {

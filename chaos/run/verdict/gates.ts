@@ -20,7 +20,15 @@ import type { Plan } from "../../plan/plan.ts";
 
 export type GatedFigures = Pick<
   VerdictDocument,
-  "recovery" | "availability" | "checks" | "lost" | "dr" | "splitBrain" | "divergence" | "vms"
+  | "recovery"
+  | "availability"
+  | "checks"
+  | "lost"
+  | "dr"
+  | "splitBrain"
+  | "divergence"
+  | "vms"
+  | "ownCalls"
 >;
 type GatedPlan = Pick<Plan, "bed" | "expect" | "gates" | "converge"> &
   Partial<Pick<Plan, "topology">>;
@@ -81,8 +89,41 @@ export function evaluateGates(figures: GatedFigures, gates: Gates): readonly Gat
   return GATE_NAMES.flatMap((gate) => {
     const limit = gates[gate];
     if (limit === undefined) return [];
-    return { gate, source: "expect", limit, ...compare(gate, figures, limit) };
+    const probed = compare(gate, figures, limit);
+    const own = compareOwnCalls(gate, figures, limit);
+    return {
+      gate,
+      source: "expect",
+      limit,
+      ...(own === null ? probed : worseOf(gate, probed, own)),
+    };
   });
+}
+
+/** Null if the gate is not about clients, or the suite made no call in the gate's period. */
+function compareOwnCalls(
+  gate: GateName,
+  { ownCalls }: GatedFigures,
+  limit: number,
+): Compared | null {
+  if (ownCalls === undefined) return null;
+  const { longestGapMs: gap, faultP99Ms: p99, availability } = ownCalls;
+  if (gate === "maxDowntimeMs" && gap !== null)
+    return compareBounds("longest gap", [{ ...gap, atMost: gap.atMost ?? NEVER }], limit);
+  if (gate === "maxWriteLatencyMs" && p99 !== null)
+    return compareBounds("p99 latency", [{ atLeast: p99, atMost: p99 }], limit);
+  if (gate !== "minAvailability" || availability === null) return null;
+  return compareAvailability(availability, limit);
+}
+
+function worseOf(gate: GateName, probed: Compared, own: Compared): Compared {
+  const worst = gate === "minAvailability" ? Math.min : Math.max;
+  const values = [probed, own].flatMap(({ value }) => value ?? []);
+  return {
+    value: values.length === 0 ? null : worst(...values),
+    verdict: composeVerdict([probed, own].map((result) => ({ ...result, name: gate }))),
+    why: `${probed.why}; your calls: ${own.why}`,
+  };
 }
 
 function compare(gate: GateName, figures: GatedFigures, limit: number): Compared {
@@ -113,7 +154,10 @@ export function compareTime(
   limit: number,
 ): Compared {
   const { label, bounds } = TIMES[gate];
-  const all = recovery.length === 0 ? [UNMEASURED] : recovery.map(bounds);
+  return compareBounds(label, recovery.length === 0 ? [UNMEASURED] : recovery.map(bounds), limit);
+}
+
+function compareBounds(label: string, all: readonly Bounds[], limit: number): Compared {
   const atLeast = Math.max(...all.map((one) => one.atLeast));
   const atMost = Math.max(...all.map((one) => one.atMost));
   const wanted = `limit ${limit} ms`;

@@ -16,8 +16,9 @@ import { systemOf } from "../../../harness/systems/registry.ts";
 import { vmsOf } from "../../../harness/systems/vm/vms.ts";
 import type { Plan } from "../../plan/plan.ts";
 import { withHeal } from "./causes.ts";
+import { starvationIn } from "./disturbances.ts";
 import { type Evidence, evidenceOf } from "./evidence.ts";
-import { excused, starvationIn } from "./excuses.ts";
+import { excused } from "./excuses.ts";
 import { factsOf, type Judged } from "./facts.ts";
 import { allowForLostNode } from "./lost-node.ts";
 import { checkersFor, gatesOf } from "./registry.ts";
@@ -66,7 +67,7 @@ function judgeByVm(evidence: Evidence): Judged {
   const parts = vms.map((vm): Part => {
     const own = events.filter((event) => concerns(event, vm));
     const part = evidenceOf(planOfVm(plan, vm), [...linesOfVm(lines, vm)], own, isUnfinished);
-    return { vm, ...judgeOneVm({ ...part, vm }) };
+    return { vm, ...judgeOneVm({ ...part, vm, eventsOfAllVms: events }) };
   });
   const checks = mergeChecks(parts);
   const isReadable = checks.every(({ name }) => name !== "history");

@@ -9,16 +9,20 @@ import { systemOf } from "../../../harness/systems/registry.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { disruptionOf } from "../../faults/registry.ts";
 import type { Plan } from "../../plan/plan.ts";
+import { conditionsOf } from "./conditions.ts";
 import type { Evidence } from "./evidence.ts";
 import { isRandomOnServer } from "./promises.ts";
 
-type Identity = Pick<VerdictDocument, "schema" | "scenario" | "seed" | "bed" | "level" | "system">;
+type Identity = Pick<
+  VerdictDocument,
+  "schema" | "scenario" | "seed" | "bed" | "level" | "system" | "conditions"
+>;
 
 export function identityOf(plan: Plan): Identity {
   const { schema, scenario, seed, bed, topology } = plan;
   const { name, level = plan.level } = systemOf(topology);
   const system = topology.system === undefined ? {} : { system: { name } };
-  return { schema, scenario, seed, bed, level, ...system };
+  return { schema, scenario, seed, bed, level, conditions: conditionsOf(plan), ...system };
 }
 
 /**

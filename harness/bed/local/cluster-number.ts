@@ -4,7 +4,8 @@
  * The caller releases the number at teardown.
  */
 import { randomInt } from "node:crypto";
-import { createServer, type Server } from "node:net";
+import { once } from "node:events";
+import { connect, createServer, type Server } from "node:net";
 import type { Endpoint } from "../../../node/ports/process-file.ts";
 import { HarnessError } from "../../support/errors.ts";
 import type { ProxySource } from "../proxy/find-proxy.ts";
@@ -124,9 +125,25 @@ function withClients(
   return { ...plan, clients: new Map(clients) };
 }
 
+/** On macOS, a bind to 127.0.0.1 succeeds beside a listener on all addresses. */
+async function firstListening(endpoints: readonly Endpoint[]): Promise<Endpoint | null> {
+  for (const endpoint of endpoints) {
+    const socket = connect(endpoint.port, endpoint.address);
+    const connected = once(socket, "connect", { signal: AbortSignal.timeout(1_000) });
+    const isListening = await connected.then(
+      () => true,
+      () => false,
+    );
+    socket.destroy();
+    if (isListening) return endpoint;
+  }
+  return null;
+}
+
 /** Another cluster number would not free a port that the user chose. */
 async function requireClientPorts({ clients }: AddressPlan): Promise<void> {
-  const taken = await firstTaken([...clients.values()]);
+  const endpoints = [...clients.values()];
+  const taken = (await firstTaken(endpoints)) ?? (await firstListening(endpoints));
   if (taken === null) return;
   throw new HarnessError("PORT_TAKEN", `port ${taken.port} of ${LOCALHOST} is in use`, {
     hint: "Choose another --port. A second site uses the next port too.",

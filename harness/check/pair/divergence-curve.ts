@@ -7,6 +7,7 @@ import type { CurvePoint, DivergenceOverTime } from "../../record/divergence.ts"
 import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { Divergence, HistoryLine, Micros, RunEvent } from "../../record/types.ts";
 import { BLOCK_BYTES } from "../disk/disk-image.ts";
+import { faultsOf } from "../events.ts";
 import { type ExposedWrites, exposedWrites } from "./exposed-writes.ts";
 
 export interface DivergenceCurve {
@@ -45,7 +46,39 @@ export function divergenceCurve(
     ...samples.filter(({ at }) => at > from).map((it) => ({ ...it, at: Math.min(it.at, to) })),
     { ...last, at: to, blocks, peakBlocks: blocks },
   ];
-  return { points, writes: exposedWrites(history, events, audit?.at ?? to) };
+  const writes = exposedWrites(history, events, audit?.at ?? to);
+  const found = samples.filter(({ foundBlocks = 0 }) => foundBlocks > 0);
+  let whole: readonly CurvePoint[] = points;
+  for (const sample of found) whole = backdated(whole, sample, measured);
+  return { points: whole, writes };
+}
+
+/** The faults that corrupt stored blocks at the moment of their injection. */
+const CORRUPTING: readonly string[] = ["rot-disk", "damage-disk"];
+
+/** Corrupt blocks differ from the fault on, and not only from when a host finds them. */
+function backdated(
+  points: readonly CurvePoint[],
+  { at: foundAt, foundBlocks = 0 }: CurvePoint,
+  events: readonly RunEvent[],
+): readonly CurvePoint[] {
+  const cause = faultsOf(events).findLast(
+    ({ fault, at }) => at < foundAt && CORRUPTING.includes(fault),
+  );
+  const earlier = points.filter(({ at }) => at <= (cause?.at ?? 0));
+  const last = earlier.at(-1);
+  if (cause === undefined || last === undefined) return points;
+  const later = [
+    { ...last, at: cause.at, peakBlocks: last.blocks },
+    ...points.slice(earlier.length),
+  ];
+  const until = Math.min(foundAt, points.at(-1)?.at ?? foundAt);
+  const raised = later.map((point) =>
+    point.at < until
+      ? { ...point, blocks: point.blocks + foundBlocks, peakBlocks: point.peakBlocks + foundBlocks }
+      : point,
+  );
+  return [...earlier, ...raised];
 }
 
 /** When every copy was first complete; 0 for a VM that starts unprotected. */
@@ -57,6 +90,8 @@ function protectedAt(events: readonly RunEvent[]): Micros {
 }
 
 export function curveFigures({ points, writes }: DivergenceCurve): DivergenceOverTime {
+  // Nothing says which writes a corrupt block held.
+  const hasCorrupt = points.some(({ foundBlocks }) => foundBlocks !== undefined);
   let peakBlocks = 0;
   let durationUs = 0;
   for (const [index, point] of points.entries()) {
@@ -67,6 +102,7 @@ export function curveFigures({ points, writes }: DivergenceCurve): DivergenceOve
     peakBlocks,
     peakBytes: peakBlocks * BLOCK_BYTES,
     peakWrites: writes?.peak ?? null,
+    ...((writes?.hasUncounted === true || hasCorrupt) && { hasUncountedWrites: true }),
     durationMs: durationUs / 1_000,
     endBlocks: points.at(-1)?.blocks ?? 0,
   };
@@ -75,12 +111,13 @@ export function curveFigures({ points, writes }: DivergenceCurve): DivergenceOve
 /** Of several VMs: each figure is that of the worst one, as for the gate. */
 export function worstCurveFigures(vms: readonly Divergence[]): DivergenceOverTime | null {
   if (vms.some(({ peakBlocks }) => peakBlocks === undefined)) return null;
-  const worst = (figure: keyof DivergenceOverTime): number =>
+  const worst = (figure: Exclude<keyof DivergenceOverTime, "hasUncountedWrites">): number =>
     Math.max(...vms.map((vm) => vm[figure] ?? 0));
   return {
     peakBlocks: worst("peakBlocks"),
     peakBytes: worst("peakBytes"),
     peakWrites: vms.every(({ peakWrites }) => peakWrites === null) ? null : worst("peakWrites"),
+    ...(vms.some((vm) => vm.hasUncountedWrites) && { hasUncountedWrites: true }),
     durationMs: worst("durationMs"),
     endBlocks: worst("endBlocks"),
   };

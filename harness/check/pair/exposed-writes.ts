@@ -2,11 +2,14 @@
  * Counts the exposed writes over a run: those that were acknowledged and that only one copy holds.
  *
  * A standalone host's writes stay exposed until the resync ends, because a half-copied disk cannot
- * boot. With a recovery site, the writes within the replication lag are held by only one site.
+ * boot. So do the earlier writes that its peer lost with a disk.
+ * With a recovery site, the writes within the replication lag are held by only one site.
  */
 
-import { eventsNamed } from "../../record/events.ts";
+import { eventsNamed, isEvent } from "../../record/events.ts";
 import type { HistoryLine, Micros, RunEvent } from "../../record/types.ts";
+import { nameOf } from "../events.ts";
+import { partitionPoint } from "../stats.ts";
 import { areSplit, solePeriods, unbroken } from "./sole-periods.ts";
 import { isChange, type Served, servingHost } from "./split-sides.ts";
 
@@ -21,6 +24,8 @@ export interface ExposedWrites {
   /** Empty without a recovery site. */
   readonly atOneSite: readonly WritesPoint[];
   readonly peak: number;
+  /** Some operations of the load did not say whether they write. */
+  readonly hasUncounted: boolean;
 }
 
 type Acknowledged = Served & { readonly end: { readonly at: Micros } };
@@ -31,7 +36,7 @@ export function exposedWrites(
   events: readonly RunEvent[],
   to: Micros,
 ): ExposedWrites | null {
-  const writes = acknowledgedIn(history, to);
+  const { writes, hasUncounted } = acknowledgedIn(history, to);
   if (writes.length === 0) return null;
   const byHost = new Map<string, WritesPoint[]>();
   let total = 0;
@@ -51,15 +56,22 @@ export function exposedWrites(
       writes: countUntil(writes, at) - countUntil(writes, at - lagMs * 1_000),
     }));
   for (const point of atOneSite) peak = Math.max(peak, point.writes);
-  return { byHost, atOneSite, peak };
+  return { byHost, atOneSite, peak, hasUncounted };
 }
 
-/** In the order of their replies. A workload's own operations do not say whether they write. */
-function acknowledgedIn(history: Iterable<HistoryLine>, to: Micros): readonly Acknowledged[] {
+/** In the order of their replies. */
+function acknowledgedIn(
+  history: Iterable<HistoryLine>,
+  to: Micros,
+): { readonly writes: readonly Acknowledged[]; readonly hasUncounted: boolean } {
+  let hasUncounted = false;
   const pending = new Map<number, { readonly at: Micros; readonly site?: string }>();
   const writes: Acknowledged[] = [];
   for (const line of history) {
-    if (line.type === "invoke" && isChange(line)) pending.set(line.op, line);
+    if (line.type === "invoke" && line.at <= to) {
+      hasUncounted ||= line.workload !== undefined && line.isWrite === undefined && !isChange(line);
+      if (line.isWrite ?? isChange(line)) pending.set(line.op, line);
+    }
     if (line.type !== "ok" || line.at > to) continue;
     const invoke = pending.get(line.op);
     if (invoke === undefined) continue;
@@ -67,7 +79,7 @@ function acknowledgedIn(history: Iterable<HistoryLine>, to: Micros): readonly Ac
     const end = { kind: "ok", at: line.at, value: null } as const;
     writes.push({ site: invoke.site ?? null, invokedAt: invoke.at, end });
   }
-  return writes.sort((left, right) => left.end.at - right.end.at);
+  return { writes: writes.sort((left, right) => left.end.at - right.end.at), hasUncounted };
 }
 
 interface Change {
@@ -81,6 +93,7 @@ function changesOf(
   events: readonly RunEvent[],
 ): readonly Change[] {
   const periods = unbroken(solePeriods(events));
+  const losses = diskLossesIn(events);
   const changes = periods.flatMap((period): readonly Change[] => {
     const { host, from, until } = period;
     let own = writes.slice(countUntil(writes, from), countUntil(writes, until));
@@ -91,21 +104,43 @@ function changesOf(
       const hostOf = servingHost(writes, events);
       own = own.filter((write) => write.invokedAt > splitAt && hostOf(write) === host);
     }
-    if (own.length === 0) return [];
     const rises = own.map(({ end }) => ({ at: end.at, host, change: 1 }));
-    return [...rises, { at: until, host, change: -own.length }];
+    const syncedAt = Math.max(0, ...periods.map((other) => other.until).filter((at) => at <= from));
+    let shared = countUntil(writes, from);
+    for (const loss of losses) {
+      if (loss.host === host || loss.at <= syncedAt || loss.at > until) continue;
+      const kept = Math.min(shared, countUntil(writes, loss.holdsUntil));
+      if (kept < shared) rises.push({ at: Math.max(from, loss.at), host, change: shared - kept });
+      shared = kept;
+    }
+    const total = rises.reduce((sum, { change }) => sum + change, 0);
+    return total === 0 ? [] : [...rises, { at: until, host, change: -total }];
   });
   return changes.sort((left, right) => left.at - right.at);
 }
 
+/** From `at` on, the disk of a host has only the writes up to `holdsUntil`. */
+interface DiskLoss {
+  readonly at: Micros;
+  readonly host: string;
+  readonly holdsUntil: Micros;
+}
+
+function diskLossesIn(events: readonly RunEvent[]): readonly DiskLoss[] {
+  return events.flatMap((event) => {
+    const { at, source } = event;
+    if (isEvent(event, "disk-replaced"))
+      return { at, host: event.host, holdsUntil: event.savedAtUs };
+    const isBlank =
+      (event.what === "page" && event.copy === "blank") ||
+      (event.what === "reattached" && event.isBlank === true);
+    const host = isBlank ? nameOf(source, "host") : null;
+    // A recovery site's disk is not one of the pair's copies.
+    return host === "a" || host === "b" ? { at, host, holdsUntil: 0 } : [];
+  });
+}
+
 /** How many of the writes were acknowledged by this time. */
 function countUntil(writes: readonly Acknowledged[], at: Micros): number {
-  let low = 0;
-  let high = writes.length;
-  while (low < high) {
-    const middle = (low + high) >>> 1;
-    if ((writes[middle]?.end.at ?? 0) <= at) low = middle + 1;
-    else high = middle;
-  }
-  return low;
+  return partitionPoint(writes, ({ end }) => end.at <= at);
 }

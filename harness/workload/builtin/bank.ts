@@ -23,12 +23,18 @@ export const bank: WorkloadDefinition = {
   needs: ["sql"],
   options: { isolation: ["serializable", "repeatable-read", "read-committed"] },
   generator: () => ({
-    setUp: () => [{ f: "open", value: Array.from({ length: ACCOUNTS }, () => BALANCE) }],
+    setUp: () => [
+      { f: "open", isWrite: true, value: Array.from({ length: ACCOUNTS }, () => BALANCE) },
+    ],
     next({ random }) {
-      if (random.below(2) === 0) return { f: "read" };
+      if (random.below(2) === 0) return { f: "read", isWrite: false };
       const from = random.below(ACCOUNTS);
       const to = (from + 1 + random.below(ACCOUNTS - 1)) % ACCOUNTS;
-      return { f: "transfer", value: { from, to, amount: 1 + random.below(AMOUNT_MAX) } };
+      return {
+        f: "transfer",
+        isWrite: true,
+        value: { from, to, amount: 1 + random.below(AMOUNT_MAX) },
+      };
     },
     pauseMs: randomPause,
     finalReads: () => [{ f: "read" }],

@@ -29,7 +29,11 @@ const SQL_LEVELS = new Map<unknown, Isolation>([
 
 type Step = readonly ["append", number, number] | readonly ["r", number, null];
 
-const transaction = (steps: readonly Step[]): Call => ({ f: "txn", value: steps });
+const transaction = (steps: readonly Step[]): Call => ({
+  f: "txn",
+  value: steps,
+  isWrite: steps.some(([kind]) => kind === "append"),
+});
 
 export const listAppend: WorkloadDefinition = {
   name: "list-append",

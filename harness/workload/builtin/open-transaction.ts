@@ -20,11 +20,11 @@ export const openTransaction: WorkloadDefinition = {
     let commits = 0;
     let left = REPLIES_AFTER_FAULT;
     return {
-      setUp: () => [{ f: "create" }],
+      setUp: () => [{ f: "create", isWrite: true }],
       next({ index }) {
-        if (index > 0 || left === 0) return { f: "count" };
+        if (index > 0 || left === 0) return { f: "count", isWrite: false };
         commits += 1;
-        return { f: left === 1 ? "commit" : "commit-and-begin", value: commits };
+        return { f: left === 1 ? "commit" : "commit-and-begin", isWrite: true, value: commits };
       },
       ended({ index, isFaultWindow }, { kind }) {
         if (index === 0 && isFaultWindow && kind === "ok" && left > 0) left -= 1;

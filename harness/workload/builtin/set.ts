@@ -13,10 +13,10 @@ export const set: WorkloadDefinition = {
   generator() {
     let last = 0;
     return {
-      setUp: () => [{ f: "open" }],
+      setUp: () => [{ f: "open", isWrite: true }],
       next() {
         last += 1;
-        return { f: "add", value: last };
+        return { f: "add", isWrite: true, value: last };
       },
       pauseMs: randomPause,
       finalReads: () => [{ f: "read" }],

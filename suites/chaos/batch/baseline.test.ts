@@ -56,7 +56,8 @@ await t.test("a regression in real time has to repeat", async (t) => {
 await t.test("a baseline from another bed compares nothing and does not pass", async (t) => {
   const runs = [entry(900, { bed: "sim" })];
   const baseline = await compareWithBaseline(runs, { commit: "old", runs: [entry(220)] });
-  t.same(baseline, { commit: "old", compared: [], unmatched: ["a/b"], regressions: [] });
+  t.same([baseline.compared, baseline.unmatched, baseline.regressions], [[], ["a/b"], []]);
+  t.match(baseline.changes?.[0]?.notCompared, "bed local, level 2 → bed sim, level 2");
   t.equal(summarizeResults({ command: "run", commit: "new", runs, baseline }).verdict, "unknown");
 });
 

@@ -42,10 +42,10 @@ await t.test("a monorepo's package gets its own workflow and caches at the root"
   });
   const name = "chaos-apps-a-----b.yml";
   t.match((await commandHere(cwd, "init", folder)).out, `created ../../.github/workflows/${name}`);
-  const [install, run] = scriptsOf(cwd, name, "nightly");
+  const [install, , run] = scriptsOf(cwd, name, "nightly");
   t.match(install, { "working-directory": /^\.$/, run: `cd './${folder}'\n` });
   t.match(run, { "working-directory": folder, run: "--out ../../results" });
-  t.match(run?.run, "hashFiles('report/summary.json') && '--baseline ../../report/summary.json'");
+  t.match(run?.run, "--baseline ../../report");
   t.notMatch(readFileSync(join(cwd, ".github/workflows", name), "utf8"), /faultline-(?!apps-a)/);
 });
 

@@ -13,7 +13,7 @@ import { audited } from "../run/audited.ts";
 export const PINNED = resolve("suites/chaos/verdict/pinned");
 
 interface Pinned {
-  readonly plan: object;
+  readonly plan: { readonly topology?: object };
   readonly lines: readonly HistoryLine[];
   readonly events: readonly RunEvent[];
   /** Follows the history's last line. */
@@ -25,6 +25,9 @@ type Edit = (record: Pinned, rest: string) => Partial<Pinned> | Promise<Partial<
 /** By the first word of a case's line. Each gets the rest of that line. */
 const EDITS: Readonly<Record<string, Edit>> = {
   plan: ({ plan }, fields) => ({ plan: { ...plan, ...(JSON.parse(fields) as object) } }),
+  topology: ({ plan }, fields) => ({
+    plan: { ...plan, topology: { ...plan.topology, ...(JSON.parse(fields) as object) } },
+  }),
   event: ({ events }, fields) => {
     const event = { at: 0, source: "harness", ...(JSON.parse(fields) as object) } as RunEvent;
     return { events: [...events, event] };
@@ -64,6 +67,18 @@ const EDITS: Readonly<Record<string, Edit>> = {
         : line,
     ),
   }),
+  /** One reply, soon after the last heal, becomes a status 429. */
+  "limit-once": ({ lines, events }) => {
+    const healedAt = events.findLast(({ what }) => what === "fault")?.at ?? 0;
+    const reply = lines.find((line) => line.type === "ok" && line.at > healedAt + 300_000);
+    return {
+      lines: lines.map((line) =>
+        line === reply && line.type === "ok"
+          ? { ...line, type: "info", error: "status 429" }
+          : line,
+      ),
+    };
+  },
   interrupt: ({ lines }) => ({
     lines: lines.filter((line) => line.type !== "phase" || line.phase !== "end"),
   }),

@@ -78,6 +78,7 @@ export function look(name: string, forged: Forged = {}): HostView {
     }),
   };
   const peek: HostPeek = {
+    corrupt: { count: 0, list: () => [] },
     checksumsOf: () => [],
     page,
     pageNext: page,

@@ -70,6 +70,7 @@ await t.test("without a second estimate, the error grows with the run", (t) => {
 await t.test("an unplanned outage excuses lateness, and never a lost write", (t) => {
   const outage = (forUs: number): RunEvent[] => [
     { at: 0, source: "harness", what: "link-silent", sites: ["a", "b"], fromAtUs: 0, forUs },
+    { at: 4e6, source: "harness", what: "not-converged" },
   ];
   t.equal(checkRealLinks(outage(900_000), 1_000).verdict, "pass");
   t.match(checkRealLinks(outage(3e6), 1_000), { verdict: "unknown", why: /a and b .* 3000 ms/ });

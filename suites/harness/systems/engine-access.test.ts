@@ -31,7 +31,7 @@ await t.test("a disk fault without root prints the whole sudo command", { skip }
   Object.assign(process, { argv: ["node", "/bin.js", "run", "power/*"], getuid: () => 1_000 });
   t.throws(() => requireVolumeDisks({ env, diskFaults: ["cut-power"] }), {
     code: "NO_VOLUME_DISK",
-    hint: /`sudo -EH env "PATH=\$PATH" .+ \/bin\.js run 'power\/\*'`$/,
+    hint: /`sudo -H --preserve-env=".+" env "PATH=\$PATH" .+ \/bin\.js run 'power\/\*'`$/,
   });
   Object.assign(process, { argv, getuid });
 });

@@ -2,8 +2,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isFields } from "../../../../harness/record/parse.ts";
-import { FAULTLINE } from "../../../../harness/support/command-line.ts";
+import { LAUNCHERS } from "../../../../harness/support/command-line.ts";
 import { reasonOf } from "../../../../harness/support/input/text-file.ts";
+import { lockedBy, managerAt } from "../../../../harness/support/package-manager.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
 
 export interface PackageManager {
@@ -29,13 +30,6 @@ export interface Project {
   readonly dependencies: readonly string[];
 }
 
-const LOCK_FILES = new Map([
-  ["pnpm-lock.yaml", "pnpm"],
-  ["yarn.lock", "yarn"],
-  ["package-lock.json", "npm"],
-  ["npm-shrinkwrap.json", "npm"],
-]);
-
 /** @throws UsageError if a package.json is not JSON */
 export function projectAt(folder: string): Project {
   const above = foldersFrom(folder);
@@ -53,11 +47,6 @@ export function projectAt(folder: string): Project {
 
 function foldersFrom(folder: string): readonly string[] {
   return dirname(folder) === folder ? [folder] : [folder, ...foldersFrom(dirname(folder))];
-}
-
-/** The package managers that have a lock file in the folder. */
-function lockedBy(folder: string): readonly string[] {
-  return [...LOCK_FILES].flatMap(([file, name]) => (existsSync(join(folder, file)) ? name : []));
 }
 
 /** Empty if there is no such file. */
@@ -83,9 +72,9 @@ function manifestIn(folder: string): Readonly<Record<string, unknown>> {
 /** @param isRoot dependencies are added to the workspace's root, which some managers must be told */
 function managerIn(workspace: string, isRoot: boolean): PackageManager {
   const { packageManager, workspaces } = manifestIn(workspace);
-  const [declared, version] = typeof packageManager === "string" ? packageManager.split("@") : [];
+  const [, version] = typeof packageManager === "string" ? packageManager.split("@") : [];
   const locks = lockedBy(workspace);
-  const name = declared ?? locks[0];
+  const name = managerAt(workspace);
   if (name === "pnpm") {
     const isWorkspace = isRoot && existsSync(join(workspace, "pnpm-workspace.yaml"));
     return {
@@ -96,12 +85,12 @@ function managerIn(workspace: string, isRoot: boolean): PackageManager {
         "pnpm install",
       ],
       add: `pnpm add --save-dev${isWorkspace ? " --workspace-root" : ""}`,
-      faultline: "pnpm exec faultline",
+      faultline: LAUNCHERS.pnpm,
     };
   }
   if (name === "yarn") return yarnIn(workspace, version, isRoot && workspaces !== undefined);
   const install = locks.includes("npm") ? "npm ci" : "npm install";
-  return { install: [install], add: "npm install --save-dev", faultline: FAULTLINE };
+  return { install: [install], add: "npm install --save-dev", faultline: LAUNCHERS.npm };
 }
 
 /** Corepack would take the latest pnpm, which may refuse a project that an older one installs. */
@@ -112,7 +101,7 @@ function pinOfPnpm(workspace: string): readonly string[] {
 }
 
 function yarnIn(workspace: string, version: string | undefined, isRoot: boolean): PackageManager {
-  const faultline = "yarn faultline";
+  const faultline = LAUNCHERS.yarn;
   const isClassic =
     version?.startsWith("1.") ?? !/^__metadata:/m.test(textOf(join(workspace, "yarn.lock")));
   if (isClassic) {

@@ -7,9 +7,10 @@
  */
 import { readFileSync } from "node:fs";
 import { join, relative, sep } from "node:path";
-import { FAULTLINE, quoted } from "../../../../harness/support/command-line.ts";
+import { AS_ROOT, NPX_FAULTLINE, quoted } from "../../../../harness/support/command-line.ts";
 import { packageRoot } from "../../../../harness/support/package-paths.ts";
 import { UsageError } from "../../../../harness/support/usage-error.ts";
+import { invariant } from "../../../../node/core/invariant.ts";
 import type { Project } from "./project.ts";
 
 const FOLDER = ".github/workflows";
@@ -19,6 +20,22 @@ const SCRIPT = `${FIELD}  `;
 
 /** A workflow's text, by its path from the project's folder. */
 type Workflow = Readonly<Record<string, string>>;
+
+/** Faultline's own workflow, with the project's cache keys. */
+function ownWorkflow(project: Project): string {
+  const text = readFileSync(join(packageRoot(), FOLDER, "chaos.yml"), "utf8");
+  return text.replace(/(?<=keys?: "?)faultline/g, `faultline${suffixOf(project)}`);
+}
+
+/** Puts the steps of that workflow which restore and save a baseline around a table's run. */
+function withBaseline(project: Project, run: string): readonly string[] {
+  const text = ownWorkflow(project).replaceAll("-smoke-base-", "-stack-base-");
+  const restore = /# The summary of the base[\s\S]*?mkdir.*/.exec(text)?.[0];
+  const save = /# What a push measured[\s\S]*?key: .*/.exec(text)?.[0];
+  invariant(restore !== undefined && save !== undefined, "chaos.yml keeps a baseline");
+  const flag = `\${GITHUB_BASE_REF:+--baseline ${wayToRoot(project)}results/base}`;
+  return [restore, run + SCRIPT + flag, save.replace("results/summary", "results/table/summary")];
+}
 
 /** Adapts Faultline's own workflow, which also runs the built-in scenarios. */
 export function pairWorkflow(project: Project, suite: string): Workflow {
@@ -30,16 +47,16 @@ export function pairWorkflow(project: Project, suite: string): Workflow {
     const rooted = flags.replace(/--out |history:|--baseline /g, `$&${root}`);
     return `${inProject} >-${SCRIPT}faultline run ./scenarios${rooted}`;
   };
-  const text = readFileSync(join(packageRoot(), FOLDER, "chaos.yml"), "utf8")
+  const text = ownWorkflow(project)
     .replace(/^# To use it in your project.*\n/m, "")
     .replace(/(?<=name: |workflows\/)chaos/g, name)
-    .replace(/(?<=keys?: )faultline/g, `faultline${suffixOf(project)}`)
     // That cache needs npm's lock file at the root.
     .replaceAll("cache: npm", "package-manager-cache: false")
-    .replaceAll(FAULTLINE, "faultline")
-    .replace(/(?<=history:results.*)$/m, () => `\n      ${suiteStep}`)
+    .replaceAll(NPX_FAULTLINE, "faultline")
+    .replace(/(?<=history:results.*)$/m, () =>
+      ["", ...addingTap(project), suiteStep].join("\n      "),
+    )
     .replace(/- run: >-\s+faultline run(.*(?:\n {10}.*)*)/g, ownRun)
-    .replace("- run: npm ci", () => installStep(project, addingTap(project)))
     .replaceAll("- run: npm ci", () => installStep(project));
   return { [`${root}${FOLDER}/${name}.yml`]: text };
 }
@@ -62,20 +79,22 @@ export function stackWorkflow(
       flags.map(literal).map(quoted).join(" "),
       `--out ${root}results/${out} --reporter github --reporter junit --reporter html`,
     ].join(SCRIPT);
-  const asRoot = 'sudo -EH env "PATH=$PATH" faultline run';
+  const asRoot = `${AS_ROOT}${SCRIPT}faultline run`;
   const always = `${FIELD}if: \${{ !cancelled() }}`;
   const nightly = [
-    "# The columns power and full need these tools, and root. sudo resets PATH.",
+    "# The columns power and full need these tools, and root. sudo keeps only named variables.",
     "- run: sudo apt-get update && sudo apt-get install -y libnbd-bin e2fsprogs fuse3",
     run(asRoot, "table"),
     ...(scenarios === null ? [] : [run(`${asRoot} ./${scenarios}`, "scenarios") + always]),
     `- if: \${{ !cancelled() }}${FIELD}run: sudo chown -R "$(id -u)" results`,
   ];
   const text = `# The quick faults on each service on every push, and all faults each night.
+# A pull request is compared with its base branch.
 name: faultline-${name}
 
 on:
   push:
+  pull_request:
   schedule:
     - cron: "47 2 * * *"
   workflow_dispatch:
@@ -85,18 +104,18 @@ permissions:
 
 jobs:
   quick:
-    if: github.event_name == 'push'
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
     timeout-minutes: 60
-${jobOf(project, [run("faultline run --columns quick", "table")])}
+${jobOf(project, withBaseline(project, run("faultline run --columns quick", "table")))}
   nightly:
-    if: github.event_name != 'push'
+    if: github.event_name != 'push' && github.event_name != 'pull_request'
     timeout-minutes: 180
 ${jobOf(project, nightly)}`;
   return { [`${root}${FOLDER}/faultline-${name}.yml`]: text };
 }
 
 function jobOf(project: Project, steps: readonly string[]): string {
-  return `    runs-on: ubuntu-latest
+  return `    runs-on: ubuntu-24.04
     steps:
       - uses: actions/checkout@v5
       - uses: actions/setup-node@v5
@@ -110,22 +129,29 @@ function jobOf(project: Project, steps: readonly string[]): string {
           path: |
             results
             !results/*/runs/latest
+            !results/*/runs/*/disks
 `;
 }
 
 /** Puts `faultline` on PATH, whether or not the package manager hoists it to the workspace. */
-function installStep(project: Project, more: readonly string[] = []): string {
+function installStep(project: Project): string {
   const toPath = 'echo "$PWD/node_modules/.bin" >> "$GITHUB_PATH"';
   const own = pathFrom(project.workspace, project.package);
   const inPackage = own === "" ? [] : [`cd ${quoted(`./${own}`)}`, toPath];
-  const lines = [...project.manager.install, toPath, ...inPackage, ...more];
+  const lines = [...project.manager.install, toPath, ...inPackage];
   return [`${stepIn(project, project.workspace)} |`, ...lines].join(SCRIPT);
 }
 
-/** The suite needs tap, which the user may add only later. */
-function addingTap({ dependencies, manager }: Project): readonly string[] {
+/**
+ * The suite needs tap, which the user may add only later. Adding it changes tracked files, so this
+ * step follows the run that records the commit.
+ */
+function addingTap(project: Project): readonly string[] {
+  const { dependencies, manager } = project;
   if (dependencies.includes("tap")) return [];
-  return [`node -e 'require.resolve("tap")' 2>/dev/null || ${manager.add} tap@21`];
+  const settings = manager.install.filter((line) => line.startsWith("export "));
+  const add = `node -e 'require.resolve("tap")' 2>/dev/null || ${manager.add} tap@21`;
+  return [[`${stepIn(project, project.package)} |`, ...settings, add].join(SCRIPT)];
 }
 
 /** The start of a step that runs a command in this folder. */

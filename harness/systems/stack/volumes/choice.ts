@@ -7,7 +7,7 @@ import { hostname } from "node:os";
 import { mounterHere } from "../../../bed/process/mount-tools.ts";
 import type { DeviceNeeds } from "../../../rig/definition.ts";
 import type { MissingDevices } from "../../../rig/system.ts";
-import { quoted } from "../../../support/command-line.ts";
+import { AS_ROOT, quoted } from "../../../support/command-line.ts";
 import { HarnessError } from "../../../support/errors.ts";
 import { requireDevices } from "../../adapter/devices/choice.ts";
 import type { Stack, StackNode } from "../file/stack.ts";
@@ -41,7 +41,7 @@ function isEngineElsewhere(env: DeviceNeeds["env"]): boolean {
 /** This process's command as root. sudo resets PATH, and drops the variables of a compose file. */
 function sudoCommand(): string {
   const words = [process.execPath, ...process.argv.slice(1)].map(quoted);
-  return `sudo -EH env "PATH=$PATH" ${words.join(" ")}`;
+  return `${AS_ROOT} ${words.join(" ")}`;
 }
 
 /** @throws HarnessError NO_VOLUME_DISK if the plan has a disk fault that cannot run here */

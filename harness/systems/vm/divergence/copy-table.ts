@@ -15,7 +15,9 @@ export const recoveryDiffersFrom = (copy: number): number => 2 << copy;
 export const writtenAloneBy = (copy: number): number => 8 << copy;
 
 const WRITTEN_ALONE = writtenAloneBy(0) | writtenAloneBy(1);
-const FLAG_SETS = 32;
+/** A host knows that its block is corrupt, whatever checksum it was written with. */
+export const CORRUPT = 32;
+const FLAG_SETS = 64;
 const CHUNK_BLOCKS = 256;
 
 interface Chunk {
@@ -43,8 +45,9 @@ export class CopyTable {
   /** The number of blocks that have all these flags. */
   count(wanted: number): number {
     let blocks = 0;
-    for (let flags = wanted; flags < FLAG_SETS; flags += 1) {
-      if ((flags & wanted) === wanted) blocks += this.#counts[flags] ?? 0;
+    // Steps through the supersets of `wanted`.
+    for (let flags = wanted; flags < FLAG_SETS; flags = (flags + 1) | wanted) {
+      blocks += this.#counts[flags] ?? 0;
     }
     return blocks;
   }
@@ -63,6 +66,18 @@ export class CopyTable {
       if (sums[first + 2] !== sums[first]) after |= recoveryDiffersFrom(0);
       if (sums[first + 2] !== sums[first + 1]) after |= recoveryDiffersFrom(1);
     }
+    this.#flag(flags, index, after | (before & CORRUPT));
+  }
+
+  setCorrupt({ volume, lba }: Omit<StoredBlock, "sum">, isCorrupt: boolean): void {
+    const { flags } = this.#chunkOf(volume, lba);
+    const index = lba % CHUNK_BLOCKS;
+    const others = (flags[index] ?? 0) & ~CORRUPT;
+    this.#flag(flags, index, isCorrupt ? others | CORRUPT : others);
+  }
+
+  #flag(flags: Uint8Array, index: number, after: number): void {
+    const before = flags[index] ?? 0;
     flags[index] = after;
     this.#counts[before] = (this.#counts[before] ?? 0) - 1;
     this.#counts[after] = (this.#counts[after] ?? 0) + 1;

@@ -30,6 +30,8 @@ export interface ChecksumReport {
   /** The volume, address and checksum of each block that became durable, in one flat list. */
   readonly written: readonly number[];
   readonly range: ChecksumRange | null;
+  /** Every block that is known to be corrupt. Absent if that has not changed. */
+  readonly corrupt?: readonly { readonly volume: VolumeId; readonly lba: Lba }[];
 }
 
 /** These keep the listing of one range to a millisecond or two, so that no heartbeat is late. */
@@ -46,6 +48,8 @@ export class ChecksumFeed {
   /** Where the listing of the whole disk continues. */
   #unlisted = { index: 0, from: 0 };
   #wasStandalone = false;
+  /** How many corrupt blocks were last reported. */
+  #corruptCount = 0;
   #reportedAt: Instant = Number.NEGATIVE_INFINITY;
 
   /** @param period writes within this time share a report */
@@ -69,7 +73,12 @@ export class ChecksumFeed {
     for (const effect of effects) {
       if (effect.kind === "commit") this.#commits.set(effect.token, effect.ops);
     }
-    return kind === "tick" || kind === "disk-done" ? this.#reportIfDue(event.now) : null;
+    // A block may be repaired before the next tick, so its discovery is reported at once.
+    const { count } = this.#host.corrupt;
+    const isUrgent = count > this.#corruptCount || count === 0;
+    const isCorruptDue = count !== this.#corruptCount && (isUrgent || kind === "tick");
+    const mayReport = isCorruptDue || kind === "tick" || kind === "disk-done";
+    return mayReport ? this.#reportIfDue(event.now, isCorruptDue) : null;
   }
 
   #collect(token: number): void {
@@ -79,16 +88,20 @@ export class ChecksumFeed {
     this.#commits.delete(token);
   }
 
-  #reportIfDue(now: Instant): ChecksumReport | null {
+  #reportIfDue(now: Instant, isCorruptDue: boolean): ChecksumReport | null {
     const isStandalone = this.#host.page.right === "sole";
     const written = this.#written;
     const range = this.#nextRange();
     const areWritesDue = written.length > 0 && now - this.#reportedAt >= this.#period;
-    if (!areWritesDue && range === null && isStandalone === this.#wasStandalone) return null;
+    const isDue = areWritesDue || isCorruptDue || range !== null;
+    if (!isDue && isStandalone === this.#wasStandalone) return null;
     this.#written = [];
     this.#wasStandalone = isStandalone;
     this.#reportedAt = now;
-    return { isStandalone, written, range };
+    if (!isCorruptDue && range?.isLast !== true) return { isStandalone, written, range };
+    const corrupt = this.#host.corrupt.list();
+    this.#corruptCount = corrupt.length;
+    return { isStandalone, written, range, corrupt };
   }
 
   #nextRange(): ChecksumRange | null {

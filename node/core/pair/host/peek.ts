@@ -91,6 +91,11 @@ export class Peek {
     return this.#host.checksums.ofVolume(volume);
   }
 
+  /** The blocks that are known to fail their checksum. */
+  get corrupt(): Pick<HostState["corrupt"], "count" | "list"> {
+    return this.#host.corrupt;
+  }
+
   get running(): boolean {
     return this.#host.vm.kind === "running";
   }

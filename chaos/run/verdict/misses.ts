@@ -1,0 +1,105 @@
+/** Places a failure in time, so that excuses.ts can hold a disturbance against it. */
+
+import { isAboutOutage } from "../../../harness/check/concerns.ts";
+import { faultsOf } from "../../../harness/check/events.ts";
+import { type Gap, lengthOf, longestOf } from "../../../harness/check/recovery/gaps.ts";
+import { lengthOutside, pausesIn } from "../../../harness/check/recovery/pauses.ts";
+import { eventsNamed } from "../../../harness/record/events.ts";
+import type { Concern } from "../../../harness/record/excuse.ts";
+import type { CheckResult, GateResult, Micros } from "../../../harness/record/types.ts";
+import { groupBy } from "../../../reports/model/lists.ts";
+import { limitFor } from "../../plan/expectations-schema.ts";
+import type { Evidence } from "./evidence.ts";
+import type { Facts } from "./facts.ts";
+import { compareTime } from "./gates.ts";
+
+export type Measured = Evidence & Partial<Pick<Facts, "figures" | "operations">>;
+
+/** The period in which a failure arose, and how much of it a disturbance must account for. */
+export interface Miss extends Gap {
+  readonly excessUs: Micros;
+}
+
+/** Never empty. */
+export function missesOf(
+  result: CheckResult | GateResult,
+  concern: Concern,
+  run: Measured,
+): readonly Miss[] {
+  if ("gate" in result) return missesOfGate(result, run);
+  const { plan, events, figures } = run;
+  if (result.name === "convergence") {
+    const lateMs = eventsNamed(events, "converged")[0]?.lateAfterMs;
+    const wait = finalWait(run);
+    return [
+      lateMs === undefined
+        ? mostOf(wait)
+        : { ...wait, excessUs: 1_000 * (lateMs - plan.deadlineMs) },
+    ];
+  }
+  // One failover more, at any time, changes the roles and the counts.
+  if (concern !== "time") return [{ from: 0, to: faultPhase(run).to, excessUs: 0 }];
+  const limit = limitFor(plan.expect.interruptionMaxMs, plan.bed);
+  if (result.name === "expectations" && limit !== undefined) {
+    const { value } = compareTime("maxDowntimeMs", figures?.recovery ?? [], limit);
+    return missesOfGate({ gate: "maxDowntimeMs", value, limit }, run);
+  }
+  const wait = finalWait(run);
+  const outage = (isAboutOutage(result) ? longestOf(silencesIn(run)) : null) ?? wait;
+  // The plan's own faults account for the part of an outage before their end.
+  return [
+    mostOf(outage.to === wait.to ? { ...wait, from: Math.max(outage.from, wait.from) } : outage),
+  ];
+}
+
+function missesOfGate(
+  { gate, value, limit }: Pick<GateResult, "gate" | "value" | "limit">,
+  run: Measured,
+): readonly Miss[] {
+  if (value === null) return [mostOf(finalWait(run))];
+  const phase = faultPhase(run);
+  if (gate === "minAvailability")
+    return [{ ...phase, excessUs: (limit - value) * lengthOf(phase) }];
+  if (gate === "maxDivergenceBlocks") {
+    // The curve begins before the first fault, and grows with the time that the copies are apart.
+    const apartUs = 1_000 * (run.figures?.divergence.durationMs ?? 0);
+    return [{ from: 0, to: phase.to, excessUs: (1 - limit / value) * apartUs }];
+  }
+  const excessUs = 1_000 * (value - limit);
+  if (gate === "maxRedundancyMs") {
+    const to = Math.min(phase.to, (run.injected.at(-1)?.at ?? 0) + 1_000 * value);
+    return [{ ...phase, to, excessUs }];
+  }
+  const pauses = pausesIn(run.events);
+  const tooLong = silencesIn(run)
+    .map((gap) => ({ ...gap, excessUs: lengthOutside(gap, pauses) - 1_000 * limit }))
+    .filter((miss) => miss.excessUs > 0);
+  return [{ ...phase, excessUs }, ...tooLong];
+}
+
+/** A wait that never ended has no excess. The disturbance must then outweigh the undisturbed time. */
+function mostOf(wait: Gap): Miss {
+  return { ...wait, excessUs: lengthOf(wait) / 2 };
+}
+
+function faultPhase({ events, watchedTo }: Evidence): Gap {
+  return { from: faultsOf(events)[0]?.at ?? 0, to: watchedTo ?? Number.POSITIVE_INFINITY };
+}
+
+/** From the last injection or heal to the end of the measurement. */
+function finalWait(run: Evidence): Gap {
+  const { to } = faultPhase(run);
+  return { from: eventsNamed(run.events, "fault").findLast(({ at }) => at < to)?.at ?? 0, to };
+}
+
+/** The times between the replies to each site's probe, in the fault phase. */
+function silencesIn(run: Measured): readonly Gap[] {
+  const { from, to } = faultPhase(run);
+  const probes = (run.operations ?? []).filter(({ role }) => role === "probe");
+  return [...groupBy(probes, ({ site }) => site ?? "").values()].flatMap((sent) => {
+    const replies = sent
+      .flatMap(({ end }) => (end.kind === "ok" && end.at > from && end.at < to ? end.at : []))
+      .sort((left, right) => left - right);
+    return [from, ...replies].map((at, index) => ({ from: at, to: replies[index] ?? to }));
+  });
+}

@@ -1,0 +1,89 @@
+/**
+ * Computes the figures of a suite's own calls. Unlike the probe, they follow no timetable, so a time
+ * in which the client wanted nothing is no gap.
+ */
+import type { OwnCalls } from "../../record/own-calls.ts";
+import type { RunEvent } from "../../record/types.ts";
+import { faultsOf, healedAt } from "../events.ts";
+import { commonestFirst, percentile, summarize } from "../stats.ts";
+import type { Gap } from "./gaps.ts";
+import { PROBE_DEADLINE_US } from "./latency.ts";
+import { lengthOutside, pausesIn } from "./pauses.ts";
+
+/** On the run clock. An unanswered call lasts to the end of the measurement. */
+export interface TimedCall extends Gap {
+  readonly end: "ok" | "failed" | "unanswered";
+  readonly error?: string;
+}
+
+const ERRORS_MAX = 5;
+
+export function ownCallFigures(calls: readonly TimedCall[], events: readonly RunEvent[]): OwnCalls {
+  const pauses = pausesIn(events);
+  const msOf = (span: Gap): number => lengthOutside(span, pauses) / 1_000;
+  const faults = faultsOf(events).map((fault) => ({ from: fault.at, to: healedAt(fault, events) }));
+  const affected = calls.filter(({ to }) => to >= (faults[0]?.from ?? 0));
+  const served = affected.filter(
+    (call) => call.end === "ok" && msOf(call) <= PROBE_DEADLINE_US / 1_000,
+  );
+  const tails = faults.flatMap((fault) => {
+    // A call that fails at once would hide the slow ones.
+    const during = calls.filter(
+      ({ from, to, end }) => end !== "failed" && to >= fault.from && from <= fault.to,
+    );
+    return percentile(during.map(msOf), 0.99) ?? [];
+  });
+  const count = (wanted: TimedCall["end"]): number =>
+    calls.filter(({ end }) => end === wanted).length;
+  const errors = commonestFirst(calls.flatMap(({ error }) => error ?? [])).slice(0, ERRORS_MAX);
+  return {
+    ok: count("ok"),
+    failed: count("failed"),
+    unanswered: count("unanswered"),
+    errors: errors.map(([message, times]) => ({ message, count: times })),
+    latencyMs: summarize(calls.map(msOf)),
+    longestGapMs: affected.length === 0 ? null : longestGap(affected, msOf),
+    faultP99Ms: percentile(tails, 1),
+    availability: affected.length === 0 ? null : served.length / affected.length,
+  };
+}
+
+/**
+ * A gap runs from a call to the next success of any call. The service may have been back during the
+ * client's longest pause in it. As for the probe, one call's wait counts even while others succeed.
+ */
+function longestGap(
+  calls: readonly TimedCall[],
+  msOf: (span: Gap) => number,
+): OwnCalls["longestGapMs"] {
+  const moments = calls
+    .flatMap(({ from, to, end }) => [
+      { at: from, kind: "start" },
+      { at: to, kind: end },
+    ])
+    .sort((left, right) => left.at - right.at);
+  let atLeast = percentile(calls.map(msOf), 1) ?? 0;
+  let atMost = atLeast;
+  let inFlight = 0;
+  let waitingSince: number | null = null;
+  let lastEnd = 0;
+  let pauseMs = 0;
+  for (const { at, kind } of moments) {
+    if (kind === "start") {
+      if (waitingSince !== null && inFlight === 0)
+        pauseMs = Math.max(pauseMs, msOf({ from: lastEnd, to: at }));
+      waitingSince ??= at;
+      inFlight += 1;
+      continue;
+    }
+    inFlight -= 1;
+    lastEnd = at;
+    const gapMs = msOf({ from: waitingSince ?? at, to: at });
+    atLeast = Math.max(atLeast, gapMs - pauseMs);
+    atMost = Math.max(atMost, gapMs);
+    if (kind !== "ok") continue;
+    waitingSince = inFlight > 0 ? at : null;
+    pauseMs = 0;
+  }
+  return { atLeast, atMost: waitingSince === null ? atMost : null };
+}

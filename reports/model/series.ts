@@ -1,0 +1,60 @@
+/**
+ * Defines a series: the runs whose figures may be compared. They share their scenario, test bed,
+ * level and conditions (guest, topology, timeouts and load). Baselines and the history both use it.
+ */
+import { usesServices } from "../../harness/record/beds.ts";
+import { canonicalJson } from "../../harness/record/json.ts";
+import { protectionLevelOf } from "../../harness/record/level.ts";
+import type { VerdictDocument } from "../../harness/record/types.ts";
+
+export interface SeriesId extends Pick<VerdictDocument, "scenario" | "conditions"> {
+  /** Such as `bed sim, level 2`. Earlier releases recorded only this, without `conditions`. */
+  readonly setting: string;
+}
+
+export function seriesOf(run: VerdictDocument): SeriesId {
+  const { scenario, bed, system, conditions } = run;
+  const level = protectionLevelOf(run);
+  const subject = level === null ? (system?.name ?? "") : `level ${level}`;
+  // Earlier releases recorded the runs of a compose file as `local`.
+  const isUsualBed = level === null && (bed === "local" || usesServices(bed));
+  const setting = isUsualBed ? subject : `bed ${bed}, ${subject}`;
+  return { scenario, setting, ...(conditions && { conditions }) };
+}
+
+export function seriesKey({ scenario, setting, conditions }: SeriesId): string {
+  return canonicalJson([scenario, setting, conditions ?? null]);
+}
+
+/** Such as `failureTimeout 300 → 450`. Conditions that were not recorded cannot differ. */
+export function differencesBetween(before: SeriesId, after: SeriesId): readonly string[] {
+  if (before.setting !== after.setting) return [`${before.setting} → ${after.setting}`];
+  if (before.conditions === undefined || after.conditions === undefined) return [];
+  return differingIn([before, after]).map(
+    (name) => `${name} ${conditionOf(before, name)} → ${conditionOf(after, name)}`,
+  );
+}
+
+/** The setting, and the conditions that tell this series from the others of its scenario. */
+export function labelAmong(series: SeriesId, all: readonly SeriesId[]): string {
+  const { scenario, setting, conditions } = series;
+  const alike = all.filter(
+    (other) => other.scenario === scenario && other.setting === setting && other.conditions,
+  );
+  if (conditions === undefined) return `${setting}, conditions not recorded`;
+  return [
+    setting,
+    ...differingIn(alike).map((name) => `${name} ${conditionOf(series, name)}`),
+  ].join(", ");
+}
+
+function differingIn(all: readonly SeriesId[]): readonly string[] {
+  const names = new Set(all.flatMap(({ conditions = {} }) => Object.keys(conditions)));
+  return [...names]
+    .filter((name) => new Set(all.map((one) => conditionOf(one, name))).size > 1)
+    .sort();
+}
+
+function conditionOf({ conditions }: SeriesId, name: string): string {
+  return conditions?.[name] ?? "default";
+}
