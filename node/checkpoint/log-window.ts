@@ -2,41 +2,55 @@
  * Limits the checkpoint bytes that the standby has not acknowledged, so that they do not delay the
  * heartbeats on the same link. An emulator waits for its checkpoint to pass, so this slows a guest
  * that writes faster than the link carries (rule CP7 in docs/internals/protocol/checkpoints.md).
+ *
+ * As in a resync, the window grows until a queue builds up. Unlike a resync, this traffic is uneven
+ * and outlasts changes of the link. So the window grows only while it is used, the round trip is
+ * measured anew whenever the link is empty, and nothing is added to a queue that is too long.
  */
 import type { FollowerPeek } from "../core/pair/host/peek.ts";
-import { Pacer } from "../core/pair/state/pacer.ts";
 import type { Instant, Milliseconds } from "../core/units.ts";
 
-/** Half of what the log may hold, which leaves room for the clients' input. */
-const WINDOW_BYTES = 2 * 1_024 * 1_024;
+/** The most is half of what the log may hold, which leaves room for the clients' input. */
+const WINDOW_BYTES = { min: 16 * 1_024, first: 64 * 1_024, max: 2 * 1_024 * 1_024 } as const;
 /** A batch is encoded and executed in one turn of the host's event loop. */
-const BATCH_BYTES = 256 * 1_024;
+const BATCHES_PER_WINDOW = 8;
+/** The delay that checkpoints may add to the link. */
+const QUEUE_MAX: Milliseconds = 75;
 /** Unused time that the copy's rate limit carries over. It covers the gaps between ticks. */
 const BURST: Milliseconds = 20;
 
+interface Batch {
+  readonly entry: number;
+  readonly bytes: number;
+  readonly sentAt: Instant;
+  /** The bytes that were in flight before it. */
+  readonly ahead: number;
+}
+
 export class LogWindow {
-  readonly #pacer = new Pacer();
-  #inFlight: { readonly entry: number; readonly bytes: number; readonly sentAt: Instant }[] = [];
+  #inFlight: Batch[] = [];
+  #bytes: number = WINDOW_BYTES.first;
+  #roundTrip: Milliseconds = 0;
   #copyDueAt: Instant = 0;
 
   /** The log up to `entry` has grown by a batch of this size. */
   logged(entry: number, bytes: number, now: Instant): void {
-    this.#inFlight.push({ entry, bytes, sentAt: now });
+    this.#inFlight.push({ entry, bytes, sentAt: now, ahead: this.#unacknowledged });
   }
 
   /** The size of the next batch. 0 means wait. */
   room(follower: FollowerPeek | null, now: Instant): number {
     if (follower === null) {
       this.#inFlight = [];
-      return BATCH_BYTES;
+      this.#bytes = WINDOW_BYTES.first;
+      return WINDOW_BYTES.max / BATCHES_PER_WINDOW;
     }
-    let unacknowledged = 0;
-    for (const { entry, bytes, sentAt } of this.#inFlight) {
-      if (entry <= follower.received) this.#pacer.acknowledged(bytes, now - sentAt);
-      else unacknowledged += bytes;
-    }
+    for (const batch of this.#inFlight)
+      if (batch.entry <= follower.received) this.#adapt(batch, now - batch.sentAt);
     this.#inFlight = this.#inFlight.filter(({ entry }) => entry > follower.received);
-    return Math.min(BATCH_BYTES, this.#pacer.allowance(unacknowledged, WINDOW_BYTES, now));
+    const isQueueing = this.#isLate(now - (this.#inFlight[0]?.sentAt ?? now));
+    if (isQueueing || this.#unacknowledged >= this.#bytes) return 0;
+    return this.#bytes / BATCHES_PER_WINDOW;
   }
 
   mayCopy(now: Instant): boolean {
@@ -46,5 +60,22 @@ export class LogWindow {
   /** @param rateKBps the operator's limit on a join's copy; 0 for none */
   copied(bytes: number, rateKBps: number, now: Instant): void {
     if (rateKBps > 0) this.#copyDueAt = Math.max(this.#copyDueAt, now - BURST) + bytes / rateKBps;
+  }
+
+  get #unacknowledged(): number {
+    return this.#inFlight.reduce((sum, { bytes }) => sum + bytes, 0);
+  }
+
+  #isLate(delay: Milliseconds): boolean {
+    return delay > this.#roundTrip + QUEUE_MAX;
+  }
+
+  #adapt({ bytes, ahead }: Batch, delay: Milliseconds): void {
+    if (ahead === 0 || delay < this.#roundTrip) this.#roundTrip = delay;
+    const used = ahead + bytes;
+    const wanted = this.#isLate(delay)
+      ? Math.min(this.#bytes, used) - bytes / 2
+      : Math.max(this.#bytes, Math.min(this.#bytes + bytes, 2 * used));
+    this.#bytes = Math.max(WINDOW_BYTES.min, Math.min(WINDOW_BYTES.max, wanted));
   }
 }

@@ -2,6 +2,7 @@
 import t from "tap";
 import { forkRandom } from "../../../harness/workload/forked-random.ts";
 import { Feeder, type FeederHost } from "../../../node/checkpoint/feeder.ts";
+import { LogWindow } from "../../../node/checkpoint/log-window.ts";
 import { Memory, PAGE_BYTES } from "../../../node/checkpoint/memory.ts";
 import { type Checkpoint, encodePiece, piecesOf } from "../../../node/checkpoint/pieces.ts";
 import { Replica } from "../../../node/checkpoint/replica.ts";
@@ -162,6 +163,33 @@ await t.test("the guest waits for a link that carries nothing", async (t) => {
       active.acknowledge(received);
     }
     t.equal(active.calls.includes("applied"), received !== 0);
+  }
+});
+
+await t.test("the window fills a link that changes, and keeps its queue short", async (t) => {
+  const window = new LogWindow();
+  const ackTimes: number[] = [];
+  const follower = { received: 0, hasMachine: true, copyRateKBps: 0 };
+  let now = 0;
+  let freeAt = 0;
+  for (const [linkKBps, roundTripMs, guestKBps] of [
+    [100_000, 1, 200],
+    [100, 10, 200],
+    [100, 10, 50_000],
+    [4_000, 200, 50_000],
+  ] as const) {
+    const seen = { bytes: 0, queueMs: 0, dueAt: now };
+    for (const end = now + 10_000; now < end; now += 2) {
+      while ((ackTimes[follower.received] ?? end) <= now) follower.received += 1;
+      if (window.room(follower, now) === 0 || now < seen.dueAt) continue;
+      freeAt = Math.max(freeAt, now) + 12_000 / linkKBps;
+      window.logged(ackTimes.push(freeAt + roundTripMs), 12_000, now);
+      seen.bytes += 12_000;
+      seen.queueMs = Math.max(seen.queueMs, freeAt - now);
+      seen.dueAt = now + 12_000 / guestKBps;
+    }
+    const share = seen.bytes / 10_000 / Math.min(linkKBps, guestKBps);
+    t.ok(seen.queueMs < 500 && share > 0.7, `queue ${seen.queueMs} ms, share ${share}`);
   }
 });
 
