@@ -81,7 +81,7 @@ function describeMargin(judgement: Judgement, { objectives, sweep }: Findings): 
   const range = estimate.isBounded
     ? `${amount(estimate.low)} to ${amount(estimate.high)}`
     : `at least ${amount(estimate.low)}`;
-  const value = `${isObserved ? `was a ${bedSourceOf(sweep)}` : "is an estimated"} ${amount(estimate.value)}`;
+  const value = `${isObserved ? `was ${sweep.guest?.isEmulated ? "an" : "a"} ${bedSourceOf(sweep)}` : "is an estimated"} ${amount(estimate.value)}`;
   if (answer === "undecided")
     return `${nameOf(metric)} ${value} (${range}), against ${amount(bound)}. Undecided: ${why}.`;
   const side = estimate.value > bound ? "over" : "under";

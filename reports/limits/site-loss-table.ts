@@ -50,11 +50,13 @@ export function siteLossOf({ sweep, curves, dr }: Findings): SiteLoss | null {
     const place = asked === null ? `, at ${describeAsGiven(point.setRttMs, sweep)}` : "";
     return [name + place, ...cellsOf(point)];
   };
-  // A native guest, an ordinary program such as PostgreSQL, can only run at Level 2.
+  // A native guest, an ordinary program such as PostgreSQL, has Level 3 only in a VM image.
   const isNative = sweep.guest?.isNative === true;
   const advice = sweep.canDr === true ? " (add --with-dr)" : "";
-  const levels = (isNative ? ([2] as const) : ([2, 3] as const)).map((level) =>
-    row(OPTIONS[level], curves.find((curve) => curve.level === level)?.points),
+  const names = isNative ? { ...OPTIONS, 3: "Level 3: checkpoints, VM continues" } : OPTIONS;
+  const hasLevel3 = !isNative || sweep.levels.includes(3);
+  const levels = (hasLevel3 ? ([2, 3] as const) : ([2] as const)).map((level) =>
+    row(names[level], curves.find((curve) => curve.level === level)?.points),
   );
   return {
     title: `What losing a site costs${asked === null ? "" : ` at ${describeAsGiven(asked, sweep)}`}`,

@@ -195,7 +195,7 @@ export const sweepSchema = v.object({
    * What the pair's VM runs. A native guest, an ordinary program such as PostgreSQL, has no Level 3
    * and no recovery site.
    */
-  guest: v.optional(v.object({ name: v.string(), isNative: v.boolean() })),
+  guest: v.optional(v.object({ name: v.string(), isNative: v.boolean(), isEmulated: v.optional(v.boolean()) })),
   /** The guest served as the log of an ordinary database, which the figures describe. */
   isDatabase: v.optional(v.boolean()),
   /** `--with-dr` would be accepted. */
@@ -281,12 +281,13 @@ export function nearestTo<Placed extends Pick<Measurement, "setRttMs">>(
 }
 
 /** Where the figures of the bed itself come from, such as a downtime. */
-export function bedSourceOf({ bed }: Sweep): "simulated" | "measured" {
+export function bedSourceOf({ bed, guest }: Sweep): "simulated" | "emulated" | "measured" {
+  if (guest?.isEmulated === true) return "emulated";
   return isSimulated(bed) ? "simulated" : "measured";
 }
 
 /** Where the waits, bytes and rates of an estimate come from. */
-export function sampleSourceOf(sweep: Sweep): "simulated" | "measured" {
+export function sampleSourceOf(sweep: Sweep): ReturnType<typeof bedSourceOf> {
   return sweep.basis?.source === "simulated" ? "simulated" : bedSourceOf(sweep);
 }
 

@@ -17,6 +17,10 @@ const UNCOUNTED =
   "This sweep has no count of round trips, so its answer holds only for the bed that ran it. " +
   "Measure again for an estimate that holds elsewhere.";
 
+const EMULATED =
+  "The VM ran on an emulated processor, so its times are not a real server's. Only its round trips carry over.";
+const CHECKPOINTED = "Level 3 was checkpointing, not lockstep: each reply waited for a checkpoint.";
+
 /** Failed safety checks come first. */
 export function warningsOf(findings: Findings): readonly string[] {
   const { sweep, curves } = findings;
@@ -33,6 +37,8 @@ export function warningsOf(findings: Findings): readonly string[] {
       ...ofCurve(curve, findings),
     ]),
     ...(sweep.basis === undefined ? [UNCOUNTED] : []),
+    ...(sweep.guest?.isEmulated === true ? [EMULATED] : []),
+    ...(sweep.guest?.isNative === true && sweep.levels.includes(3) ? [CHECKPOINTED] : []),
     ...ofLinks(findings),
     ...(sweep.cautions ?? []),
     ...(sweep.given === "distance" ? [OPTIMISTIC] : []),

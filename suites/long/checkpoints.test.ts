@@ -141,6 +141,13 @@ await t.test("control: a host that releases replies early loses numbers", NEEDS,
   counter.close();
 });
 
+await t.test("limits measures the image, and calls its times emulated", NEEDS, async (t) => {
+  const sweep = faultline(`limits --level 3 --rtt 40ms --guest ./redis.qcow2 ${IMAGE_OPTIONS}`, cwd);
+  const { stdout } = await sweep.ended;
+  t.match(stdout, /round trips, emulated/);
+  t.match(stdout, /checkpointing, not lockstep/);
+});
+
 await t.test("a volume opens at the other level", NEEDS, async (t) => {
   await buildRedisImage(cwd, "durable.qcow2", "always");
   for (const [index, level] of [2, 3, 2].entries()) {

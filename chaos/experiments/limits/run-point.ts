@@ -177,6 +177,9 @@ export function planOfPoint(
 function shortestPeriodMs(spec: ClusterSpec): number {
   const isPipelined = hostedGuestOf(spec)?.wasm !== undefined;
   const rttMs = 2 * spec.linkDelayMs;
+  const { imageBytes, probePeriodMs = 0 } = guestOf(spec);
+  // An emulated VM serves few requests.
+  if (imageBytes !== undefined) return Math.max(probePeriodMs, Math.ceil(rttMs / 10));
   if (!isPipelined) return Math.ceil(rttMs / 10);
   return rttMs > LONG_LINK_MS ? Math.ceil(rttMs / 6) : 0;
 }

@@ -1,4 +1,5 @@
 import { isSimulated } from "../../../harness/record/beds.ts";
+import { withImageDefaults } from "./image-defaults.ts";
 import type { ClusterSpec } from "../../../harness/rig/rig.ts";
 import { systemOf } from "../../../harness/systems/registry.ts";
 import { askedRtt, isUsable, type Measurement, type Sweep } from "../../../reports/limits/sweep.ts";
@@ -150,7 +151,7 @@ class Sweeper {
   #specOf(level: number, sites?: Sites): ClusterSpec {
     const { topology } = planOf({ seed: this.#sweep.seed, level: level === 3 ? 3 : 2 });
     const { system, description } = this.#run.settings;
-    return { ...topology, ...sites, ...system, bootDelayMs: description.bootMs ?? 0 };
+    return withImageDefaults({ ...topology, ...sites, ...system, bootDelayMs: description.bootMs ?? 0 });
   }
 
   /**

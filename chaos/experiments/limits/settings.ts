@@ -5,6 +5,7 @@
  */
 
 import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
+import { withImageDefaults } from "./image-defaults.ts";
 import { ROUTE_FACTOR } from "../../../harness/record/fibre.ts";
 import type { ClusterSpec, LinkDelay } from "../../../harness/rig/rig.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
@@ -22,6 +23,7 @@ import { parseSites, type Sites } from "../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { DR_RTT_MAX_MS, parseClusterSpec } from "../../plan/topology.ts";
 import { planOf } from "../../run/suite/options.ts";
+import { accelerator } from "../../../harness/systems/vm/guests/image/qemu.ts";
 import { cautionsOf } from "./cautions.ts";
 import { samplesNeeded } from "./decision/samples.ts";
 import type { Method } from "./experiment.ts";
@@ -105,12 +107,13 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
   // For such a question, the HTML report compares Level 2, Level 3 and disaster recovery.
   const isQuestion = rtts.length === 1 && (hasRequest || flags.ping !== undefined);
   const canDr = hasCapability(system, "pair") && !isNative && (rtts.at(-1) ?? 0) <= DR_RTT_MAX_MS;
+  const imageBootMs = guestOf(flags).imageBytes === undefined ? 0 : (guestOf(flags).bootMs ?? 0);
   const sites = rtts.map((rtt) => sitesAt(rtt, flags));
   return {
     system,
     sites,
-    timeoutMs: timeoutOf({ ...planOf({ seed: 1 }).topology, ...sites[0], ...system }),
-    timeLimitMs: flags.timeLimit ?? (rtts.length === 1 ? ONE_DISTANCE_MS : Infinity),
+    timeoutMs: timeoutOf(withImageDefaults({ ...planOf({ seed: 1 }).topology, ...sites[0], ...system })),
+    timeLimitMs: flags.timeLimit ?? (rtts.length === 1 ? ONE_DISTANCE_MS + levels.length * imageBootMs : Infinity),
     isSearch:
       flags.points === undefined &&
       (rtts.length === 1 ? hasRequest || description.given === "distance" : isRange),
@@ -192,6 +195,12 @@ function methodOf(
   return { objectives, samples, isAdaptive, ...load, impairment, flush, isCounted };
 }
 
+/** Whether the guest is a VM image that runs without KVM, as it always does at Level 3. */
+function isEmulated(flags: SweepFlags): boolean {
+  if (guestOf(flags).imageBytes === undefined) return false;
+  return accelerator() === "tcg" || flags.level?.includes("3") === true;
+}
+
 function descriptionOf(
   flags: SweepFlags,
   method: Method,
@@ -220,7 +229,7 @@ function descriptionOf(
     bootMs: Math.round(read("bootMs", flags.bootMs ?? "0")),
     isImpaired: hasLoss || (impairment?.jitterMs ?? 0) + (impairment?.spikes?.length ?? 0) > 0,
     ...(systemOf(flags).vms !== undefined && {
-      guest: { name: guestOf(flags).name, isNative: guestOf(flags).program !== undefined },
+      guest: { name: guestOf(flags).name, isNative: guestOf(flags).program !== undefined, ...(isEmulated(flags) && { isEmulated: true }) },
     }),
     ...(method.flush && { flushes: summaryOf(method.flush) }),
     ...(flags.dataSize !== undefined && { dataBytes: read("dataSize", flags.dataSize) }),

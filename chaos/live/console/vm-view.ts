@@ -23,6 +23,7 @@ export function vmItems(
   guest: GuestDefinition,
 ): readonly VmItem[] {
   const { unsupported = {} } = guest;
+  const levels: typeof LEVELS = guest.checkpoints === undefined ? LEVELS : { ...LEVELS, 3: "checkpoints" };
   const isSupported = ({ label }: Action): boolean =>
     !(label === "Migrate"
       ? "migrate" in unsupported
@@ -31,7 +32,7 @@ export function vmItems(
     const { vm, level, active, resyncPercent, clients } = status;
     const priority = pool?.vms.find((other) => other.vm === vm)?.priority;
     const detail = [
-      level === null ? "One copy" : `Level ${level} (${LEVELS[level]})`,
+      level === null ? "One copy" : `Level ${level} (${levels[level]})`,
       ...(priority === undefined ? [] : [`${priority} priority`]),
       ...(active === null ? [] : [`on host ${active}`]),
     ];
