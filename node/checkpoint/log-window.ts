@@ -16,6 +16,8 @@ const WINDOW_BYTES = { min: 16 * 1_024, first: 64 * 1_024, max: 2 * 1_024 * 1_02
 const BATCHES_PER_WINDOW = 8;
 /** The delay that checkpoints may add to the link. */
 const QUEUE_MAX: Milliseconds = 75;
+/** A late batch empties the link if the round trip was last measured this many round trips ago. */
+const REMEASURE_AFTER = 10;
 /** Unused time that the copy's rate limit carries over. It covers the gaps between ticks. */
 const BURST: Milliseconds = 20;
 
@@ -31,6 +33,8 @@ export class LogWindow {
   #inFlight: Batch[] = [];
   #bytes: number = WINDOW_BYTES.first;
   #roundTrip: Milliseconds = 0;
+  #measuredAt: Instant = 0;
+  #isDraining = false;
   #copyDueAt: Instant = 0;
 
   /** The log up to `entry` has grown by a batch of this size. */
@@ -48,7 +52,8 @@ export class LogWindow {
     for (const batch of this.#inFlight)
       if (batch.entry <= follower.received) this.#adapt(batch, now - batch.sentAt);
     this.#inFlight = this.#inFlight.filter(({ entry }) => entry > follower.received);
-    const isQueueing = this.#isLate(now - (this.#inFlight[0]?.sentAt ?? now));
+    if (this.#inFlight.length === 0) this.#isDraining = false;
+    const isQueueing = this.#isDraining || this.#isLate(now - (this.#inFlight[0]?.sentAt ?? now));
     if (isQueueing || this.#unacknowledged >= this.#bytes) return 0;
     return this.#bytes / BATCHES_PER_WINDOW;
   }
@@ -70,11 +75,15 @@ export class LogWindow {
     return delay > this.#roundTrip + QUEUE_MAX;
   }
 
-  #adapt({ bytes, ahead }: Batch, delay: Milliseconds): void {
+  #adapt({ bytes, ahead, sentAt }: Batch, delay: Milliseconds): void {
     if (ahead === 0 || delay < this.#roundTrip) this.#roundTrip = delay;
+    if (ahead === 0) this.#measuredAt = sentAt;
+    const isStale = sentAt - this.#measuredAt > REMEASURE_AFTER * this.#roundTrip;
+    if (isStale && this.#isLate(delay)) this.#isDraining = true;
     const used = ahead + bytes;
+    // The link carried `used` bytes in `delay`, which gives the window that would be on time.
     const wanted = this.#isLate(delay)
-      ? Math.min(this.#bytes, used) - bytes / 2
+      ? Math.min(this.#bytes, (used * (this.#roundTrip + QUEUE_MAX)) / delay)
       : Math.max(this.#bytes, Math.min(this.#bytes + bytes, 2 * used));
     this.#bytes = Math.max(WINDOW_BYTES.min, Math.min(WINDOW_BYTES.max, wanted));
   }

@@ -257,7 +257,9 @@ function legend({ findings, objective, colours }: Panel, data: readonly Datum[])
   return [
     sweep.levels.map((level, index) => {
       const name =
-        level < 3 ? `● ${sweep.system ?? "Level 2 (mirrored disk)"}` : `■ Level 3 (${sweep.guest?.isNative === true ? "checkpoints" : "lockstep"})`;
+        level < 3
+          ? `● ${sweep.system ?? "Level 2 (mirrored disk)"}`
+          : `■ Level 3 (${sweep.guest?.isNative === true ? "checkpoints" : "lockstep"})`;
       const fill = colours[level < 3 ? 2 : 3];
       return Plot.text([name], { ...corner, dx: 170 * index - 44, dy: 56, fill });
     }),

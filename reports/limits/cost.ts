@@ -100,7 +100,10 @@ export function partsTableOf({ sweep, curves }: Findings): readonly (readonly st
       isShared ? titleOf(first) : "",
       ({ level, metric }) => subjectOf(level, sweep) + (isShared ? "" : `, ${nameOf(metric)}`),
     ),
-    row(`without distance, ${first.baseSource === "measured" && sweep.guest?.isEmulated ? "emulated" : SOURCES[first.baseSource]}`, ({ baseMs }) => withError(baseMs)),
+    row(
+      `without distance, ${first.baseSource === "measured" && sweep.guest?.isEmulated ? "emulated" : SOURCES[first.baseSource]}`,
+      ({ baseMs }) => withError(baseMs),
+    ),
     row(
       `+ round trips, ${bedSourceOf(sweep)}`,
       ({ roundTrips, rttMs }) => `${withError(roundTrips, String)} × ${time(rttMs)}`,

@@ -195,7 +195,9 @@ export const sweepSchema = v.object({
    * What the pair's VM runs. A native guest, an ordinary program such as PostgreSQL, has no Level 3
    * and no recovery site.
    */
-  guest: v.optional(v.object({ name: v.string(), isNative: v.boolean(), isEmulated: v.optional(v.boolean()) })),
+  guest: v.optional(
+    v.object({ name: v.string(), isNative: v.boolean(), isEmulated: v.optional(v.boolean()) }),
+  ),
   /** The guest served as the log of an ordinary database, which the figures describe. */
   isDatabase: v.optional(v.boolean()),
   /** `--with-dr` would be accepted. */

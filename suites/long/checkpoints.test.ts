@@ -8,7 +8,7 @@ import t from "tap";
 import type { Cluster } from "../../chaos/index.ts";
 import { faultline } from "../support/command.ts";
 import { freePort } from "../support/guest.ts";
-import { userProject } from "../support/servers.ts";
+import { BIN, nodeIn, userProject } from "../support/servers.ts";
 import {
   addressOf,
   bootsOf,
@@ -142,8 +142,8 @@ await t.test("control: a host that releases replies early loses numbers", NEEDS,
 });
 
 await t.test("limits measures the image, and calls its times emulated", NEEDS, async (t) => {
-  const sweep = faultline(`limits --level 3 --rtt 40ms --guest ./redis.qcow2 ${IMAGE_OPTIONS}`, cwd);
-  const { stdout } = await sweep.ended;
+  const words = `limits --level 3 --rtt 40ms --guest ./redis.qcow2 ${IMAGE_OPTIONS}`.split(" ");
+  const stdout = await nodeIn(cwd, BIN, ...words, "--objective", "write p50 < 500ms");
   t.match(stdout, /round trips, emulated/);
   t.match(stdout, /checkpointing, not lockstep/);
 });

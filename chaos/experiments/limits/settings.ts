@@ -5,7 +5,6 @@
  */
 
 import { NO_DELAY } from "../../../harness/bed/proxy/link-table.ts";
-import { withImageDefaults } from "./image-defaults.ts";
 import { ROUTE_FACTOR } from "../../../harness/record/fibre.ts";
 import type { ClusterSpec, LinkDelay } from "../../../harness/rig/rig.ts";
 import { timingOf } from "../../../harness/rig/sites.ts";
@@ -13,6 +12,7 @@ import { HarnessError } from "../../../harness/support/errors.ts";
 import { readDuration } from "../../../harness/support/input/duration.ts";
 import { UsageError } from "../../../harness/support/usage-error.ts";
 import { hasCapability, systemOf } from "../../../harness/systems/registry.ts";
+import { accelerator } from "../../../harness/systems/vm/guests/image/qemu.ts";
 import { guestOf } from "../../../harness/systems/vm/guests/registry.ts";
 import { CLUSTER_HOST } from "../../../harness/workload/clients/http.ts";
 import { isUrl } from "../../../harness/workload/registry.ts";
@@ -23,7 +23,6 @@ import { parseSites, type Sites } from "../../plan/sites.ts";
 import { parseSystem, type SystemChoice } from "../../plan/system.ts";
 import { DR_RTT_MAX_MS, parseClusterSpec } from "../../plan/topology.ts";
 import { planOf } from "../../run/suite/options.ts";
-import { accelerator } from "../../../harness/systems/vm/guests/image/qemu.ts";
 import { cautionsOf } from "./cautions.ts";
 import { samplesNeeded } from "./decision/samples.ts";
 import type { Method } from "./experiment.ts";
@@ -39,6 +38,7 @@ import {
   type SweepFlags,
 } from "./flags.ts";
 import { flushTimesOf, summaryOf } from "./flush/flush.ts";
+import { withImageDefaults } from "./image-defaults.ts";
 import { CLIENTS_MAX, parseObjective } from "./objectives.ts";
 import { OPERATIONS_MAX, parseRequest, REQUEST_EXAMPLE } from "./request-shape.ts";
 import { offeredBy } from "./workload-requests.ts";
@@ -112,8 +112,12 @@ export function settingsOf(given: SweepFlags, workload?: Method["workload"], cwd
   return {
     system,
     sites,
-    timeoutMs: timeoutOf(withImageDefaults({ ...planOf({ seed: 1 }).topology, ...sites[0], ...system })),
-    timeLimitMs: flags.timeLimit ?? (rtts.length === 1 ? ONE_DISTANCE_MS + levels.length * imageBootMs : Infinity),
+    timeoutMs: timeoutOf(
+      withImageDefaults({ ...planOf({ seed: 1 }).topology, ...sites[0], ...system }),
+    ),
+    timeLimitMs:
+      flags.timeLimit ??
+      (rtts.length === 1 ? ONE_DISTANCE_MS + levels.length * imageBootMs : Infinity),
     isSearch:
       flags.points === undefined &&
       (rtts.length === 1 ? hasRequest || description.given === "distance" : isRange),
@@ -229,7 +233,11 @@ function descriptionOf(
     bootMs: Math.round(read("bootMs", flags.bootMs ?? "0")),
     isImpaired: hasLoss || (impairment?.jitterMs ?? 0) + (impairment?.spikes?.length ?? 0) > 0,
     ...(systemOf(flags).vms !== undefined && {
-      guest: { name: guestOf(flags).name, isNative: guestOf(flags).program !== undefined, ...(isEmulated(flags) && { isEmulated: true }) },
+      guest: {
+        name: guestOf(flags).name,
+        isNative: guestOf(flags).program !== undefined,
+        ...(isEmulated(flags) && { isEmulated: true }),
+      },
     }),
     ...(method.flush && { flushes: summaryOf(method.flush) }),
     ...(flags.dataSize !== undefined && { dataBytes: read("dataSize", flags.dataSize) }),

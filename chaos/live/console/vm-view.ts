@@ -23,7 +23,8 @@ export function vmItems(
   guest: GuestDefinition,
 ): readonly VmItem[] {
   const { unsupported = {} } = guest;
-  const levels: typeof LEVELS = guest.checkpoints === undefined ? LEVELS : { ...LEVELS, 3: "checkpoints" };
+  const levels: typeof LEVELS =
+    guest.checkpoints === undefined ? LEVELS : { ...LEVELS, 3: "checkpoints" };
   const isSupported = ({ label }: Action): boolean =>
     !(label === "Migrate"
       ? "migrate" in unsupported

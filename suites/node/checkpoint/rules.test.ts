@@ -184,12 +184,13 @@ await t.test("the window fills a link that changes, and keeps its queue short", 
       if (window.room(follower, now) === 0 || now < seen.dueAt) continue;
       freeAt = Math.max(freeAt, now) + 12_000 / linkKBps;
       window.logged(ackTimes.push(freeAt + roundTripMs), 12_000, now);
-      seen.bytes += 12_000;
+      // The window has the first half of the time to adapt.
+      if (end - now <= 5_000) seen.bytes += 12_000;
       seen.queueMs = Math.max(seen.queueMs, freeAt - now);
       seen.dueAt = now + 12_000 / guestKBps;
     }
-    const share = seen.bytes / 10_000 / Math.min(linkKBps, guestKBps);
-    t.ok(seen.queueMs < 500 && share > 0.7, `queue ${seen.queueMs} ms, share ${share}`);
+    const share = seen.bytes / 5_000 / Math.min(linkKBps, guestKBps);
+    t.ok(seen.queueMs < 500 && share > 0.8, `queue ${seen.queueMs} ms, share ${share}`);
   }
 });
 

@@ -84,7 +84,11 @@ export const CHECKPOINT_MUTATIONS: readonly Mutation[] = [
     name: "checkpoints enter the log faster than the link carries them",
     rule: "CP7",
     edits: [
-      { file: "node/checkpoint/log-window.ts", find: "if (isQueueing || this.#unacknowledged >= this.#bytes) return 0;", replace: "" },
+      {
+        file: "node/checkpoint/log-window.ts",
+        find: "if (isQueueing || this.#unacknowledged >= this.#bytes) return 0;",
+        replace: "",
+      },
     ],
     ...scripted("The simulated guest writes too little to fill a link"),
   },
