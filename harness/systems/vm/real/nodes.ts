@@ -81,6 +81,7 @@ export class Nodes implements Launcher {
   /** The last periodic event, while it is not in the log. */
   unlogged: RunEvent | null = null;
   readonly #controls = new Map<Child, ControlClient | LiveControl>();
+  readonly #restarts = new Map<string, Promise<void>>();
   #files: RunFiles | null = null;
 
   constructor(bed: RealBed, options: NodesOptions) {
@@ -123,7 +124,13 @@ export class Nodes implements Launcher {
         if (child.exit() === null) bed.breakBy(error);
       },
     );
+    this.#restarts.set(name, startup);
     bed.processes.noteStartup(child, startup);
+  }
+
+  /** Resolves once a restarted process takes requests, or has exited. */
+  async untilAttached(name: string): Promise<void> {
+    await this.#restarts.get(name);
   }
 
   /** Returns the process's reply, or no fields if it exited instead. */

@@ -94,6 +94,8 @@ async function askAll(
   bed.throwIfBroken();
   // A paused process would not reply until it resumes.
   const running = names.filter((name) => bed.alive(name) && !bed.isPaused(name));
+  // A host that is still starting would miss the request, and write during the audit.
+  if (kind === "quiesce") await Promise.all(running.map((name) => nodes.untilAttached(name)));
   await Promise.all(running.map((name) => nodes.ask(name, { kind }, QUIESCE_DEADLINE_MS)));
 }
 
