@@ -6,6 +6,7 @@
  * A session drives a rig, the harness's handle on a started cluster. The probe is a client that
  * writes at a fixed rate to measure downtime.
  */
+
 import { rmSync } from "node:fs";
 import { isSimulated } from "../../harness/record/beds.ts";
 import type { Extensions } from "../../harness/rig/custom-fault.ts";
@@ -27,6 +28,7 @@ import { Injections } from "./timeline/injections.ts";
 import { awaitRecovery, withObservedDeadline } from "./timeline/recovery.ts";
 import { finalReadsUs, patienceUs, redundantWithinMs } from "./timeline/spans.ts";
 import { isSplitExpected } from "./verdict/evidence.ts";
+import { lastingGuestFailure } from "./verdict/guest-failures.ts";
 
 /** @param isLongWait the line explains a delay, so a table of runs shows it too */
 export type OnProgress = (line: string, isLongWait?: boolean) => void;
@@ -172,7 +174,12 @@ export class RunSession {
     onProgress("reading back");
     await injections.healAll();
     const onWait = (line: string): void => onProgress(line, true);
-    await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology), onWait);
+    if (hasConverged || (await this.#untilGuestRuns()))
+      await this.#workload?.finish(rig.now() + finalReadsUs(plan.topology), onWait);
+    else {
+      onWait("nothing can be read back: the guest does not start");
+      await this.#workload?.stop?.();
+    }
     if (has(rig, "disks")) onProgress("comparing the disks");
     await recordAudit(rig, { ...audit, name: "divergence-at-end", mustBeEqual });
     if (rig.examine !== undefined) onProgress("comparing the copies");
@@ -194,6 +201,13 @@ export class RunSession {
     throw new HarnessError("LEFTOVERS", `still running: ${left.join("; ")}`, {
       hint: "Stop these processes manually before the next run.",
     });
+  }
+
+  /** False if a native guest keeps failing, although every fault is healed. */
+  #untilGuestRuns(): Promise<boolean> | true {
+    const { rig, plan } = this;
+    const isRunning = (): boolean => lastingGuestFailure(rig.events()) === null;
+    return isRunning() || rig.waitFor(isRunning, rig.now() + finalReadsUs(plan.topology));
   }
 
   /** Stores what the run has observed in its plan, so that a check or a replay uses the same. */

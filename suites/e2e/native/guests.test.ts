@@ -147,3 +147,19 @@ await t.test("a program that cannot start gets one clear message", needsMount(),
   });
   await Promise.all(failures);
 });
+
+await fullSizeTest(
+  "a program that does not come back is named, and not read",
+  needsMount(),
+  async (t) => {
+    const cwd = project(t);
+    const refusal = 'if (lines.length > 0) throw new Error("stale lock");\nconst keys';
+    writeFileSync(join(cwd, "server.mjs"), SERVER.replace("const keys", refusal));
+    const { exitCode, stderr } = await faultline(
+      "run kill.yaml --guest ./my-app.mjs --deadline 1s",
+      cwd,
+    ).ended;
+    t.equal(exitCode, 1);
+    t.match(stderr, /stale\s+lock.*nothing can be read back/s);
+  },
+);
