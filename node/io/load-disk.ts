@@ -56,7 +56,7 @@ async function inTurns<Result>(
     if ("error" in step) return step;
     if (step.done === true) return step.value;
     if (step.value === undefined && performance.now() < turnEnd) continue;
-    await (step.value ?? nextTurn());
+    await (step.value instanceof Promise ? step.value : nextTurn());
     turnEnd = performance.now() + TURN_MS;
   }
 }

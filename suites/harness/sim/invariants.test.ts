@@ -12,6 +12,7 @@
  * `open` it may ask the quorum service for a grant. `elected` may continue without a grant, while
  * its peer, `ceded`, may not. With `none` its copy is not trusted.
  */
+
 import t from "tap";
 import {
   bootHoldsAcknowledged,
@@ -27,9 +28,11 @@ import {
   peerCurrent,
 } from "../../../harness/systems/pair/invariants/copies.ts";
 import type { BlockKey } from "../../../harness/systems/pair/invariants/disk-image.ts";
+import { ReadWatch } from "../../../harness/systems/pair/invariants/guest-reads.ts";
 import {
   intakeHasRight,
   promiseCoversLease,
+  replyHasLease,
 } from "../../../harness/systems/pair/invariants/intake.ts";
 import { oneGrant, oneRight, oneRunner } from "../../../harness/systems/pair/invariants/rights.ts";
 import { RULES } from "../../../harness/systems/pair/invariants/rules.ts";
@@ -298,6 +301,25 @@ await t.test("epoch-order", (t) => {
   t.match(landed({ [Y]: sumOf(2) }, [Y]), /b holds epoch 2 and lacks/, "of neither");
   t.match(given({}), /b submits a write of epoch 2 before block 0\/7 of epoch 1 is durable/);
   t.equal(given({ [X]: sumOf(1) }), null);
+  t.end();
+});
+
+await t.test("reply-has-lease", (t) => {
+  const checked = (leaseUntil: number) => replyHasLease(pair({ peek: { leaseUntil } }, {}), "a");
+  t.match(checked(999.9), /passes an ended lease/);
+  t.equal(checked(1_000.1), null);
+  t.end();
+});
+
+await t.test("last-write-read", (t) => {
+  const watch = new ReadWatch("a");
+  const sector = (byte: number) => new Uint8Array(512).fill(byte);
+  const allowed = () => [1, 2, 3].filter((byte) => watch.reading(0, 512)(sector(byte)) === null);
+  watch.writing(0, sector(1))();
+  const finish = watch.writing(0, sector(2));
+  t.same(allowed(), [1, 2], "while a write is in flight");
+  finish();
+  t.same(allowed(), [2]);
   t.end();
 });
 

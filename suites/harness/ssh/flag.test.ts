@@ -78,7 +78,7 @@ await t.test("run refuses what the sites cannot do, before it logs in", async (t
     ["splitsite/site-loss", { bed: "sim" }, /cannot be combined with --bed sim/],
     ["splitsite/site-loss", { bed: "ssh", ssh: undefined }, /bed ssh needs --ssh/],
     ["splitsite/site-loss", { ssh: "b=ops@ams1" }, /needs a third site/],
-    ["splitsite/site-loss", { guest: "redis" }, /does not run in bed ssh: a native program/],
+    ["splitsite/site-loss", { guest: "redis" }, /does not run in bed ssh: .* share one clock/],
     ["splitsite/site-loss", { keepCluster: true }, /--keep-cluster/],
     ["splitsite/site-loss", { queue: true }, /--queue/],
     ["any/kill-primary", { system: "etcd" }, /does not run in bed ssh, which serves only the pair/],

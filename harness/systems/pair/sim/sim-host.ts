@@ -392,7 +392,7 @@ export class SimHost implements SimProcess {
       invariant(this.#driver !== null, "a program runs on a host that has started");
       return this.#driver.sumsOf(volume);
     };
-    const { deliver: dispatch } = this.#owner;
+    const dispatch = this.#owner.deliver.bind(this.#owner);
     const options = { ...this.#options, clock: this.clock, sumsOf, dispatch };
     if (options.factory === null) return new ProgramHost(this.#world, options);
     return new CheckpointHost(this.#world, options, options.factory);

@@ -30,7 +30,7 @@ for (const topology of TOPOLOGIES) {
         .filter(({ code }) => code === "link-down")
         .map(({ detail = "" }) => detail.split(" ")[0]);
       const title = `${kind} ${direction} on ${channels}, ${JSON.stringify(topology)}`;
-      t.equal([...new Set(blamed)].sort().join(" "), channels, title);
+      t.equal([...new Set(blamed)].map(String).sort().join(" "), channels, title);
     }
   }
 }

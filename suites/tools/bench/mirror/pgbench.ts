@@ -16,7 +16,11 @@ export function mirrorPrice(bench: Bench): Promise<readonly Row[]> {
     try {
       const standby = await startWithStandby();
       const servers = [current, released, standby, nbdkit].map(({ at }) => at);
-      return await compare(bench, servers).finally(() => standby.close());
+      try {
+        return await compare(bench, servers);
+      } finally {
+        await standby.close();
+      }
     } finally {
       await nbdkit.close();
     }

@@ -108,7 +108,7 @@ export const GUEST_DISK_MUTATIONS: readonly Mutation[] = [
   {
     name: "a program's writes continue through the pairing",
     rule: "P43",
-    only,
+    beyondPlans: { why: "The check of the finished copy (P44) hides it", suite },
     edits: [
       {
         file: "node/core/pair/resync/source.ts",
@@ -168,7 +168,10 @@ export const GUEST_DISK_MUTATIONS: readonly Mutation[] = [
   {
     name: "a program's flush returns before its writes are complete",
     rule: "P3",
-    only,
+    beyondPlans: {
+      why: "A simulated reply travels behind its writes",
+      suite: "suites/node/native/volume.test.ts",
+    },
     edits: [
       { file: "node/native/volume.ts", find: "{ upTo: this.written,", replace: "{ upTo: 0," },
     ],

@@ -2,6 +2,7 @@
 import type { Mutation } from "./mutation.ts";
 
 const EXCUSES = "chaos/run/verdict/excuses.ts";
+const DISTURBANCES = "chaos/run/verdict/disturbances.ts";
 const LOST_NODE = "chaos/run/verdict/lost-node.ts";
 const PROMISES = "chaos/run/verdict/promises.ts";
 const CONCERNS = "harness/check/concerns.ts";
@@ -13,24 +14,36 @@ function mutant(name: string, file: string, find: string, replace: string): Muta
 }
 
 export const VERDICT_MUTATIONS: readonly Mutation[] = [
-  mutant("a starved machine excuses nothing", EXCUSES, "[starvationIn, ", "["),
-  mutant("every machine counts as starved", EXCUSES, "const [starved]", "const [starved = {}]"),
-  mutant("an outage of the real link excuses nothing", EXCUSES, "linkOutageIn, ", ""),
+  mutant("a starved machine excuses nothing", DISTURBANCES, "starvationIn,", ""),
   mutant(
-    "every run counts as hit by an outage of the real link",
-    EXCUSES,
-    'verdict === "pass"',
-    "false",
+    "every machine counts as starved",
+    DISTURBANCES,
+    "const [starved]",
+    "const [starved = {}]",
   ),
-  mutant("a fault that did not act excuses nothing", EXCUSES, ", idleFaultIn", ""),
-  mutant("every fault counts as not having acted", EXCUSES, " && proof?.hasBitten === false", ""),
+  mutant("an outage of the real link excuses nothing", DISTURBANCES, "linkOutageIn,", ""),
+  mutant(
+    "a disturbance excuses a far longer miss",
+    EXCUSES,
+    "coveredUs >= Math.min(excessUs, to - from)",
+    "true",
+  ),
+  mutant("a disturbance excuses a miss at any time", EXCUSES, "accountsFor(spans, miss)", "true"),
+  mutant("a stall before the fault excuses nothing", DISTURBANCES, "stallIn,", ""),
+  mutant("a fault that did not act excuses nothing", DISTURBANCES, "idleFaultIn,", ""),
+  mutant(
+    "every fault counts as not having acted",
+    DISTURBANCES,
+    " && proof?.hasBitten === false",
+    "",
+  ),
   mutant(
     "a fault that did not act excuses the downtime of another",
-    EXCUSES,
+    DISTURBANCES,
     "idle.length === injected.length",
     "true",
   ),
-  mutant("a fault that did not act excuses a random plan", EXCUSES, " || plan.swarm", ""),
+  mutant("a fault that did not act excuses a random plan", DISTURBANCES, " || plan.swarm", ""),
   mutant(
     "a disturbance excuses lost data",
     EXCUSES,
@@ -68,10 +81,15 @@ export const VERDICT_MUTATIONS: readonly Mutation[] = [
     '"budget" in step && step.budget === "outside"',
     "true",
   ),
-  mutant("a late job excuses nothing", EXCUSES, ", lateJobIn", ""),
-  mutant("every run counts as having a late job", EXCUSES, "jobs.length === 0", "false"),
-  mutant("stranded clients excuse nothing", EXCUSES, ", strandedIn", ""),
-  mutant("all clients count as stranded", EXCUSES, "lostSites.includes(site)", "true"),
-  mutant("a rate limit excuses nothing", EXCUSES, ", rateLimitIn", ""),
-  mutant("every error counts as a rate limit", EXCUSES, "2 * limited <= failures.length", "false"),
+  mutant("a late job excuses nothing", DISTURBANCES, "lateJobIn,", ""),
+  mutant("every run counts as having a late job", DISTURBANCES, "jobs.length === 0", "false"),
+  mutant("stranded clients excuse nothing", DISTURBANCES, "strandedIn,", ""),
+  mutant("all clients count as stranded", DISTURBANCES, "?.at ?? never", "?.at ?? 0"),
+  mutant("a rate limit excuses nothing", DISTURBANCES, "rateLimitIn,", ""),
+  mutant(
+    "every error counts as a rate limit",
+    DISTURBANCES,
+    "isRateLimited({ kind: type, error })",
+    "true",
+  ),
 ];

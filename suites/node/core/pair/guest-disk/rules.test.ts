@@ -1,4 +1,5 @@
 /** The rules of docs/internals/protocol/guest-disk.md that need a rare state, one host at a time. */
+
 import t from "tap";
 import { sumOfBlock } from "../../../../../node/core/block-sum.ts";
 import { PROGRAM_TRAITS } from "../../../../../node/core/machine/traits.ts";
@@ -10,6 +11,7 @@ import {
   onRangeRead,
 } from "../../../../../node/core/pair/guest/reads.ts";
 import { keepDetachedVm } from "../../../../../node/core/pair/reconnect/detached-vm.ts";
+import { mustPauseInput } from "../../../../../node/core/pair/resync/source.ts";
 import { acceptCopy, reattachVm } from "../../../../../node/core/pair/resync/under-guest.ts";
 import { fetchBlocks } from "../../../../../node/core/pair/session/fetch.ts";
 import type { OpenSession } from "../../../../../node/core/pair/state/session.ts";
@@ -169,4 +171,13 @@ await t.test("only a guest that outruns the copy is paused", async (t) => {
     return pace.isGuestAhead(16);
   };
   t.same([isPausedWith(1), isPausedWith(3)], [true, false]);
+});
+
+await t.test("the target takes no writes from its guest once the source has asked", async (t) => {
+  const { host, session } = reading(REDIRECT);
+  const isPausedIn = (flow: string): boolean => {
+    Object.assign(session, { resync: { side: "target", flow } });
+    return mustPauseInput(host);
+  };
+  t.same(["flowing", "paused"].map(isPausedIn), [false, true]);
 });
